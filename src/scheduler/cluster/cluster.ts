@@ -40,6 +40,7 @@ export class Cluster {
   readonly #priorities = new Map<number, number>();
   readonly #matched = new MatchedPods();
   readonly #repelling = new PlacedTerms();
+  readonly #needing = new PlacedTerms();
   readonly #attracting = new PlacedTerms();
   readonly #namespaces = new Map<string, Labels>();
   readonly #services = new Services();
@@ -93,10 +94,12 @@ export class Cluster {
     return this.#repelling.about(pod, this.namespaceLabels);
   }
 
-  /**
-   * Wishes of placed pods to be near this one, or (negative weights) not to be: preferred ones, and required affinity
-   * with weight 1.
-   */
+  /** Required affinity of placed pods to this one. */
+  needing(pod: PodShape): PlacedTerm[] {
+    return this.#needing.about(pod, this.namespaceLabels);
+  }
+
+  /** Wishes of placed pods to be near this one, or (negative weights) not to be. */
   attracting(pod: PodShape): PlacedTerm[] {
     return this.#attracting.about(pod, this.namespaceLabels);
   }
@@ -247,7 +250,7 @@ export class Cluster {
     else this.#priorities.set(shape.priority, alike);
     this.#matched.add(shape, slot, change, this.namespaceLabels);
     this.#repelling.add(shape.antiAffinity, slot, change);
-    this.#attracting.add(shape.affinity, slot, change);
+    this.#needing.add(shape.affinity, slot, change);
     this.#attracting.add(shape.preferredAffinity, slot, change);
   }
 }

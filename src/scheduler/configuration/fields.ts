@@ -2,7 +2,6 @@
 import { type Field, type Fields, largest, type Value } from '../../lib/config/fields.ts';
 import { type ExtenderConfiguration, extenderFields } from '../extenders/configuration.ts';
 import type { Plugin } from '../framework/plugin.ts';
-import type { ShapePoint } from '../plugins/node-resources/strategies.ts';
 
 /** The methods of a plugin at each extension point. What works out a state and what uses it go together. */
 export const extensionPoints = {
@@ -41,12 +40,11 @@ export interface SchedulerConfiguration {
   readonly extenders?: readonly ExtenderConfiguration[];
 }
 
-const field = (value: Value): Field => ({ ...value, meaning: '' });
-const needed = (value: Value): Field => ({ ...field(value), required: true });
-const text: Value = { type: 'text' };
-const percent = field({ type: 'number', min: 0, max: 100 });
-const weight = field({ type: 'number', min: 1, max: largest });
-const objects = (fields: Fields): Value => ({ type: 'list', of: { type: 'object', fields } });
+export const field = (value: Value): Field => ({ ...value, meaning: '' });
+export const needed = (value: Value): Field => ({ ...field(value), required: true });
+export const text: Value = { type: 'text' };
+export const percent = field({ type: 'number', min: 0, max: 100 });
+export const objects = (fields: Fields): Value => ({ type: 'list', of: { type: 'object', fields } });
 
 const set = field({
   type: 'object',
@@ -67,42 +65,9 @@ export const configurationFields: Fields = {
         type: 'object',
         fields: Object.fromEntries(['multiPoint', ...Object.keys(extensionPoints)].map((point) => [point, set])),
       }),
-      /** Their `args` are checked by {@link argumentFields}. */
+      /** Their `args` are checked by arguments.ts. */
       pluginConfig: field(objects({ name: needed(text) })),
     }),
   ),
   extenders: field(objects(extenderFields)),
-};
-
-const points = objects({
-  utilization: needed({ type: 'number', min: 0, max: 100 }),
-  score: needed({ type: 'number', min: 0, max: 10 }),
-} satisfies Record<keyof ShapePoint, Field>);
-
-/** The arguments that plugins take. */
-export const argumentFields: Readonly<Record<string, Fields>> = {
-  NodeResourcesFit: {
-    scoringStrategy: field({
-      type: 'object',
-      fields: {
-        type: needed({ type: 'text', values: ['LeastAllocated', 'MostAllocated', 'RequestedToCapacityRatio'] }),
-        resources: field(objects({ name: needed(text), weight })),
-        requestedToCapacityRatio: field({ type: 'object', fields: { shape: needed(points) } }),
-      },
-    }),
-  },
-  PodTopologySpread: {
-    defaultingType: field({ type: 'text', values: ['System', 'List'] }),
-    defaultConstraints: field(
-      objects({
-        topologyKey: needed(text),
-        maxSkew: needed({ type: 'number', min: 1, max: largest }),
-        whenUnsatisfiable: needed({ type: 'text', values: ['DoNotSchedule', 'ScheduleAnyway'] }),
-      }),
-    ),
-  },
-  DefaultPreemption: {
-    minCandidateNodesPercentage: percent,
-    minCandidateNodesAbsolute: field({ type: 'number', min: 0, max: largest }),
-  },
 };

@@ -9,10 +9,9 @@ import { Extenders } from '../extenders/extenders.ts';
 import type { Enabled } from '../framework/framework.ts';
 import type { Plugin } from '../framework/plugin.ts';
 import { defaultPlugins, type PluginOptions } from '../plugins/index.ts';
-import type { ScoringStrategy } from '../plugins/node-resources/strategies.ts';
 import { schedulerName as defaultName } from '../pod-shape.ts';
+import { checkArguments, optionsOf } from './arguments.ts';
 import {
-  argumentFields,
   configurationFields,
   type ExtensionPoint,
   extensionPoints,
@@ -47,11 +46,7 @@ export function readConfiguration(text: string, file: string, onUnknown: (messag
   }));
   checkFields({ ...found, ...(found?.profiles && { profiles }) }, configurationFields, options);
   for (const { pluginConfig } of found.profiles ?? []) {
-    for (const { name, args = {} } of pluginConfig ?? []) {
-      const fields = argumentFields[name];
-      if (fields) checkFields(args, fields, { ...options, file: `${file}: arguments of ${name}` });
-      else onUnknown(`${file}: ${name} takes no arguments in this version: they do nothing`);
-    }
+    for (const { name, args = {} } of pluginConfig ?? []) checkArguments(name, args, file, onUnknown);
   }
   checkExtenders(found.extenders ?? [], file);
   const make: MakeProfiles = (tools) => {
@@ -83,11 +78,12 @@ function makeProfile(
   tools: PluginOptions,
   file: string,
 ): Profile {
-  const args = Object.fromEntries((pluginConfig ?? []).map((one) => [one.name, one.args ?? {}]));
-  const ignoredResources = (common.extenders ?? []).flatMap(({ managedResources = [] }) =>
+  const own = optionsOf(Object.fromEntries((pluginConfig ?? []).map((one) => [one.name, one.args ?? {}])));
+  const ofExtenders = (common.extenders ?? []).flatMap(({ managedResources = [] }) =>
     managedResources.filter((one) => one.ignoredByScheduler).map(({ name }) => name),
   );
-  const known = defaultPlugins({ ...tools, ...optionsOf(args), ignoredResources });
+  const ignoredResources = [...(own.ignoredResources ?? []), ...ofExtenders];
+  const known = defaultPlugins({ ...tools, ...own, ignoredResources });
   const names = new Set(known.map(({ plugin }) => plugin.name));
   for (const { enabled = [] } of Object.values(sets)) {
     const stranger = enabled.find(({ name }) => !names.has(name));
@@ -121,24 +117,4 @@ function configured({ plugin, weight }: Enabled, sets: NonNullable<ProfileConfig
   }
   const weightOf = (set: PluginSet | undefined) => set?.enabled?.find((one) => one.name === name)?.weight;
   return { plugin: kept as unknown as Plugin, weight: weightOf(sets.score) || weightOf(sets.multiPoint) || weight };
-}
-
-interface Constraint {
-  readonly topologyKey: string;
-  readonly maxSkew: number;
-  readonly whenUnsatisfiable: string;
-}
-
-function optionsOf(args: Readonly<Record<string, Readonly<Record<string, unknown>>>>): PluginOptions {
-  const { scoringStrategy } = args.NodeResourcesFit ?? {};
-  const { defaultingType, defaultConstraints = [] } = args.PodTopologySpread ?? {};
-  const constraints = (defaultConstraints as readonly Constraint[]).map(({ whenUnsatisfiable, ...constraint }) => ({
-    ...constraint,
-    isHard: whenUnsatisfiable === 'DoNotSchedule',
-  }));
-  return {
-    ...args.DefaultPreemption,
-    ...(scoringStrategy !== undefined && { scoringStrategy: scoringStrategy as ScoringStrategy }),
-    ...(defaultingType === 'List' && { defaultConstraints: constraints }),
-  };
 }

@@ -1,10 +1,11 @@
 /** The default plugins, in the order of kube-scheduler's, with its weights. */
+import type { NodeAffinity } from '../../api/generated/types/core-v1.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Enabled } from '../framework/framework.ts';
 import { defaultBinder } from './default-binder/index.ts';
 import { defaultPreemption, type PreemptionOptions } from './default-preemption/index.ts';
 import { imageLocality } from './image-locality/index.ts';
-import { interPodAffinity } from './inter-pod-affinity/index.ts';
+import { type InterPodAffinityOptions, interPodAffinity } from './inter-pod-affinity/index.ts';
 import { nodeAffinity } from './node-affinity/index.ts';
 import { nodeName } from './node-name/index.ts';
 import { nodePorts } from './node-ports/index.ts';
@@ -19,14 +20,21 @@ import { schedulingGates } from './scheduling-gates/index.ts';
 import { taintToleration } from './taint-toleration/index.ts';
 import { type VolumeBindingOptions, volumeBinding } from './volume-binding/index.ts';
 import { volumeRestrictions } from './volume-restrictions/index.ts';
+import { volumeZone } from './volume-zone/index.ts';
 
-export interface PluginOptions extends PreemptionOptions, VolumeBindingOptions {
+export interface PluginOptions extends PreemptionOptions, VolumeBindingOptions, InterPodAffinityOptions {
   /** Of DefaultBinder. Absent: nothing will be bound. */
   readonly client?: Pick<ApiClient, 'bind'> | undefined;
   /** Of NodeResourcesFit. */
   readonly scoringStrategy?: ScoringStrategy | undefined;
   /** Of NodeResourcesFit: resources that others look after. */
   readonly ignoredResources?: readonly string[] | undefined;
+  /** The same by the domain in their names. */
+  readonly ignoredResourceGroups?: readonly string[] | undefined;
+  /** Of NodeResourcesBalancedAllocation. */
+  readonly balancedResources?: readonly string[] | undefined;
+  /** Of NodeAffinity. */
+  readonly addedAffinity?: NodeAffinity | undefined;
   /** Of PodTopologySpread. */
   readonly defaultConstraints?: readonly DefaultConstraint[] | undefined;
 }
@@ -38,16 +46,17 @@ export function defaultPlugins(options: PluginOptions = {}): Enabled[] {
     { plugin: nodeUnschedulable },
     { plugin: nodeName },
     { plugin: taintToleration, weight: 3 },
-    { plugin: nodeAffinity, weight: 2 },
+    { plugin: nodeAffinity(options.addedAffinity), weight: 2 },
     { plugin: nodePorts },
-    { plugin: nodeResourcesFit(options.scoringStrategy, options.ignoredResources) },
+    { plugin: nodeResourcesFit(options.scoringStrategy, options.ignoredResources, options.ignoredResourceGroups) },
     { plugin: volumeRestrictions(options.volumes) },
     { plugin: nodeVolumeLimits(options.volumes) },
     { plugin: volumeBinding(options) },
+    { plugin: volumeZone(options.volumes) },
     { plugin: podTopologySpread(options.defaultConstraints), weight: 2 },
-    { plugin: interPodAffinity, weight: 2 },
+    { plugin: interPodAffinity(options), weight: 2 },
     { plugin: defaultPreemption(options) },
-    { plugin: balancedAllocation },
+    { plugin: balancedAllocation(options.balancedResources) },
     { plugin: imageLocality },
     { plugin: defaultBinder(options.client) },
   ];

@@ -5,8 +5,8 @@
  */
 import type { ClusterView } from '../../cluster/cluster.ts';
 import { matchingAll } from '../../cluster/matcher.ts';
-import type { DomainCounts } from '../../cluster/topology.ts';
-import { definePlugin, finalRefusal, maxScore, refusal } from '../../framework/plugin.ts';
+import type { DomainCounts, PodCount } from '../../cluster/topology.ts';
+import { definePlugin, finalRefusal, maxScore, type Plugin, refusal } from '../../framework/plugin.ts';
 import type { PodShape } from '../../types.ts';
 
 const alone = finalRefusal("node(s) didn't match pod affinity rules");
@@ -27,65 +27,83 @@ interface Wish {
   readonly counts: DomainCounts;
 }
 
-export const interPodAffinity = definePlugin<Rules, readonly Wish[]>({
-  name: 'InterPodAffinity',
-  preFilter({ shape }, cluster) {
-    const repelling = cluster.repelling(shape);
-    if (shape.affinity.length + shape.antiAffinity.length + repelling.length === 0) return 'skip';
-    const far = shape.antiAffinity.map(({ matcher, topologyKey }) =>
-      cluster.count(matcher).within(cluster.topology(topologyKey)),
-    );
-    const state = {
-      ...nearOf(shape, cluster),
-      far,
-      repelling: repelling.map(({ owners, topologyKey }) => owners.within(cluster.topology(topologyKey))),
-    };
-    return { state };
-  },
-  filter(_pod, node, { near, matchesItself, far, repelling }) {
-    if (near.length > 0) {
-      if (!near.every((counts) => counts.has(node))) return alone;
-      // The first of pods that want to be together has nobody to go to.
-      const isFirst = matchesItself && near.every((counts) => counts.total === 0);
-      if (!isFirst && !near.every((counts) => counts.at(node) > 0)) return alone;
-    }
-    for (const counts of far) if (counts.at(node) > 0) return tooNear;
-    for (const counts of repelling) if (counts.at(node) > 0) return keptAway;
-    return undefined;
-  },
-  preScore({ shape }, _nodes, cluster) {
-    const own = shape.preferredAffinity.map(({ matcher, topologyKey, weight }) => ({
-      weight,
-      counts: cluster.count(matcher).within(cluster.topology(topologyKey)),
-    }));
-    const others = cluster.attracting(shape).map(({ owners, topologyKey, weight }) => ({
-      weight,
-      counts: owners.within(cluster.topology(topologyKey)),
-    }));
-    const wishes = [...own, ...others].filter(({ counts }) => counts.total > 0);
-    return wishes.length > 0 ? wishes : undefined;
-  },
-  score: (_pod, node, wishes) => wishes.reduce((sum, { weight, counts }) => sum + weight * counts.at(node), 0),
-  normalize(scores) {
-    let lowest = Number.POSITIVE_INFINITY;
-    let highest = Number.NEGATIVE_INFINITY;
-    for (const score of scores) {
-      lowest = Math.min(lowest, score);
-      highest = Math.max(highest, score);
-    }
-    const range = highest - lowest;
-    for (let i = 0; i < scores.length; i++) scores[i] = range > 0 ? (maxScore * (scores[i]! - lowest)) / range : 0;
-  },
-  curedBy: ['node-changed', 'node-gone', 'pod-placed', 'pod-gone', 'namespace-changed'],
-  mayCure(event, { shape }) {
-    if (event.type !== 'pod-placed' && event.type !== 'pod-gone') return true;
-    const other = event.pod.shape;
-    const means = (terms: PodShape['affinity'], pod: PodShape) =>
-      terms.some(({ matcher }) => matcher.asksNamespaces || matcher.matches(pod, () => undefined));
-    if (event.type === 'pod-placed') return means(shape.affinity, other);
-    return means(shape.antiAffinity, other) || means(other.antiAffinity, shape);
-  },
-});
+export interface InterPodAffinityOptions {
+  /** What required affinity of placed pods to the new one scores, as the weight of a wish; default 1. */
+  readonly hardPodAffinityWeight?: number | undefined;
+  /** A pod without wishes of its own is not scored by those of others. */
+  readonly ignorePreferredTermsOfExistingPods?: boolean | undefined;
+}
+
+export const interPodAffinity = (options: InterPodAffinityOptions = {}): Plugin =>
+  definePlugin<Rules, readonly Wish[]>({
+    name: 'InterPodAffinity',
+    preFilter({ shape }, cluster) {
+      const repelling = cluster.repelling(shape);
+      if (shape.affinity.length + shape.antiAffinity.length + repelling.length === 0) return 'skip';
+      const far = shape.antiAffinity.map(({ matcher, topologyKey }) =>
+        cluster.count(matcher).within(cluster.topology(topologyKey)),
+      );
+      const state = {
+        ...nearOf(shape, cluster),
+        far,
+        repelling: repelling.map(({ owners, topologyKey }) => owners.within(cluster.topology(topologyKey))),
+      };
+      return { state };
+    },
+    filter(_pod, node, { near, matchesItself, far, repelling }) {
+      if (near.length > 0) {
+        if (!near.every((counts) => counts.has(node))) return alone;
+        // The first of pods that want to be together has nobody to go to.
+        const isFirst = matchesItself && near.every((counts) => counts.total === 0);
+        if (!isFirst && !near.every((counts) => counts.at(node) > 0)) return alone;
+      }
+      for (const counts of far) if (counts.at(node) > 0) return tooNear;
+      for (const counts of repelling) if (counts.at(node) > 0) return keptAway;
+      return undefined;
+    },
+    preScore: ({ shape }, _nodes, cluster) => wishesOf(shape, cluster, options),
+    score: (_pod, node, wishes) => wishes.reduce((sum, { weight, counts }) => sum + weight * counts.at(node), 0),
+    normalize(scores) {
+      let lowest = Number.POSITIVE_INFINITY;
+      let highest = Number.NEGATIVE_INFINITY;
+      for (const score of scores) {
+        lowest = Math.min(lowest, score);
+        highest = Math.max(highest, score);
+      }
+      const range = highest - lowest;
+      for (let i = 0; i < scores.length; i++) scores[i] = range > 0 ? (maxScore * (scores[i]! - lowest)) / range : 0;
+    },
+    curedBy: ['node-changed', 'node-gone', 'pod-placed', 'pod-gone', 'namespace-changed'],
+    mayCure(event, { shape }) {
+      if (event.type !== 'pod-placed' && event.type !== 'pod-gone') return true;
+      const other = event.pod.shape;
+      const means = (terms: PodShape['affinity'], pod: PodShape) =>
+        terms.some(({ matcher }) => matcher.asksNamespaces || matcher.matches(pod, () => undefined));
+      if (event.type === 'pod-placed') return means(shape.affinity, other);
+      return means(shape.antiAffinity, other) || means(other.antiAffinity, shape);
+    },
+  });
+
+/** Undefined: there are none that tell nodes apart. */
+function wishesOf(
+  shape: PodShape,
+  cluster: ClusterView,
+  { hardPodAffinityWeight = 1, ignorePreferredTermsOfExistingPods }: InterPodAffinityOptions,
+): Wish[] | undefined {
+  if (ignorePreferredTermsOfExistingPods && shape.preferredAffinity.length === 0) return undefined;
+  const wish = (pods: PodCount, topologyKey: string, weight: number): Wish => ({
+    weight,
+    counts: pods.within(cluster.topology(topologyKey)),
+  });
+  const wishes = [
+    ...shape.preferredAffinity.map(({ matcher, topologyKey, weight }) =>
+      wish(cluster.count(matcher), topologyKey, weight),
+    ),
+    ...cluster.attracting(shape).map(({ owners, topologyKey, weight }) => wish(owners, topologyKey, weight)),
+    ...cluster.needing(shape).map(({ owners, topologyKey }) => wish(owners, topologyKey, hardPodAffinityWeight)),
+  ].filter(({ counts, weight }) => counts.total > 0 && weight !== 0);
+  return wishes.length > 0 ? wishes : undefined;
+}
 
 function nearOf({ affinity, ...shape }: PodShape, cluster: ClusterView): Pick<Rules, 'near' | 'matchesItself'> {
   if (affinity.length === 0) return { near: [], matchesItself: false };

@@ -1,18 +1,39 @@
+import { amountOf } from '../../cluster/amounts.ts';
 import type { NodeColumns } from '../../cluster/node-table.ts';
-import { definePlugin, maxScore } from '../../framework/plugin.ts';
+import { definePlugin, maxScore, type Plugin } from '../../framework/plugin.ts';
+import type { Amounts, NodeInfo } from '../../types.ts';
+import { isScored } from './strategies.ts';
 
-/** Prefers nodes whose cpu and memory would be used to about the same share. */
-export const balancedAllocation = definePlugin<undefined, NodeColumns>({
-  name: 'NodeResourcesBalancedAllocation',
-  // What asks for nothing would gather where the balance is best already.
-  preScore: ({ shape: { requests } }, _nodes, { columns }) =>
-    requests.cpu + requests.memory > 0 ? columns : undefined,
-  score({ shape: { requests } }, { slot }, columns) {
-    const cpuCapacity = columns.cpuCapacity[slot]!;
-    const memoryCapacity = columns.memoryCapacity[slot]!;
-    if (cpuCapacity === 0 || memoryCapacity === 0) return maxScore;
-    const cpu = Math.min(1, (columns.cpuRequested[slot]! + requests.cpu) / cpuCapacity);
-    const memory = Math.min(1, (columns.memoryRequested[slot]! + requests.memory) / memoryCapacity);
-    return maxScore * (1 - Math.abs(cpu - memory) / 2);
-  },
-});
+/** Prefers nodes whose resources would be used to about the same share. `names`: default cpu and memory. */
+export function balancedAllocation(names?: readonly string[]): Plugin {
+  const asksFor = (requests: Amounts) =>
+    names ? names.some((name) => amountOf(requests, name) > 0) : requests.cpu + requests.memory > 0;
+  return definePlugin<undefined, NodeColumns>({
+    name: 'NodeResourcesBalancedAllocation',
+    // What asks for nothing would gather where the balance is best already.
+    preScore: ({ shape }, _nodes, { columns }) => (asksFor(shape.requests) ? columns : undefined),
+    score: ({ shape: { requests } }, node, columns) =>
+      maxScore * (1 - (names ? deviationOf(names, requests, node) : deviationOfTwo(requests, node, columns))),
+  });
+}
+
+/** The standard deviation of the used shares, with the pod. */
+function deviationOf(names: readonly string[], requests: Amounts, node: NodeInfo): number {
+  const shares = names
+    .filter((name) => isScored(name, requests, node))
+    .map((name) => (amountOf(node.requested, name) + amountOf(requests, name)) / amountOf(node.allocatable, name))
+    .map((share) => Math.min(1, share));
+  if (shares.length < 2) return 0;
+  const mean = shares.reduce((sum, share) => sum + share, 0) / shares.length;
+  return Math.sqrt(shares.reduce((sum, share) => sum + (share - mean) ** 2, 0) / shares.length);
+}
+
+/** The same for cpu and memory, straight from the columns. */
+function deviationOfTwo(requests: Amounts, { slot }: NodeInfo, columns: NodeColumns): number {
+  const cpuCapacity = columns.cpuCapacity[slot]!;
+  const memoryCapacity = columns.memoryCapacity[slot]!;
+  if (cpuCapacity === 0 || memoryCapacity === 0) return 0;
+  const cpu = Math.min(1, (columns.cpuRequested[slot]! + requests.cpu) / cpuCapacity);
+  const memory = Math.min(1, (columns.memoryRequested[slot]! + requests.memory) / memoryCapacity);
+  return Math.abs(cpu - memory) / 2;
+}

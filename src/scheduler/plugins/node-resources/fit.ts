@@ -10,8 +10,10 @@ import { type ScoringStrategy, strategyScore } from './strategies.ts';
 export function nodeResourcesFit(
   scoringStrategy: ScoringStrategy = { type: 'LeastAllocated' },
   ignoredResources: readonly string[] = [],
+  ignoredGroups: readonly string[] = [],
 ): Plugin {
-  const ignored = new Set(ignoredResources);
+  const ignored = (name: string) =>
+    ignoredResources.includes(name) || ignoredGroups.some((group) => name.startsWith(`${group}/`));
   return definePlugin<NodeColumns, NodeColumns>({
     name: 'NodeResourcesFit',
     preFilter: (_pod, cluster) => ({ state: cluster.columns }),
@@ -34,7 +36,7 @@ function shortage(
   { requests }: PodShape,
   node: NodeInfo,
   columns: NodeColumns,
-  ignored: ReadonlySet<string>,
+  isIgnored: (resource: string) => boolean,
 ): Refusal | undefined {
   const { slot } = node;
   let short = columns.podRoom[slot]! < 1 ? pods : 0;
@@ -51,7 +53,7 @@ function shortage(
   }
   const names: string[] = [];
   for (const [name, amount] of requests.others) {
-    if (ignored.has(name)) continue;
+    if (isIgnored(name)) continue;
     const capacity = node.allocatable.others.get(name) ?? 0;
     if (amount <= capacity - (node.requested.others.get(name) ?? 0)) continue;
     names.push(name);

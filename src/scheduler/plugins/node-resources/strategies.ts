@@ -2,7 +2,7 @@
 import { amountOf } from '../../cluster/amounts.ts';
 import type { NodeColumns } from '../../cluster/node-table.ts';
 import { maxScore } from '../../framework/plugin.ts';
-import type { NodeInfo, PodInfo } from '../../types.ts';
+import type { Amounts, NodeInfo, PodInfo } from '../../types.ts';
 
 interface WeightedResource {
   readonly name: string;
@@ -30,15 +30,27 @@ type Score = (pod: PodInfo, node: NodeInfo, columns: NodeColumns) => number;
 export function strategyScore(strategy: ScoringStrategy): Score {
   const rate = rateOf(strategy);
   const resources = strategy.resources ?? defaultResources;
-  const weights = resources.reduce((sum, { weight = 1 }) => sum + weight, 0);
   return (pod, node, columns) => {
     let sum = 0;
-    for (const { name, weight = 1 } of resources) sum += weight * rate(usedShare(pod, node, columns, name));
-    return sum / weights;
+    let weights = 0;
+    for (const { name, weight = 1 } of resources) {
+      if (name !== 'cpu' && name !== 'memory' && !isScored(name, pod.shape.requests, node)) continue;
+      sum += weight * rate(usedShare(pod, node, columns, name));
+      weights += weight;
+    }
+    return weights > 0 ? sum / weights : 0;
   };
 }
 
-/** With the pod; of cpu and memory what scoring assumes. What a node does not have is used up. */
+/** What every pod uses, whether it asks for it or not. */
+const usedByAll: ReadonlySet<string> = new Set(['cpu', 'memory', 'ephemeral-storage']);
+
+/** A resource counts where the node has it and the pod uses it: a pod without a GPU is not drawn to those of others. */
+export function isScored(name: string, requests: Amounts, node: NodeInfo): boolean {
+  return amountOf(node.allocatable, name) > 0 && (usedByAll.has(name) || amountOf(requests, name) > 0);
+}
+
+/** With the pod; of cpu and memory what scoring assumes. */
 function usedShare({ shape }: PodInfo, node: NodeInfo, columns: NodeColumns, name: string): number {
   const { slot } = node;
   if (name === 'cpu') return (columns.cpuScored[slot]! + shape.scoredUse.cpu) / columns.cpuCapacity[slot]!;

@@ -16,9 +16,11 @@ export interface VolumeBindingOptions {
   readonly volumes?: VolumeView | undefined;
   /** Who gives volumes to claims. Absent: nobody does. */
   readonly volumeBinder?: { readonly known: KnownVolumes; readonly client: Pick<ApiClient, 'update'> } | undefined;
+  /** How long a pod waits for volumes that are made for it, until it is tried again; default 600. */
+  readonly bindTimeoutSeconds?: number | undefined;
 }
 
-export function volumeBinding({ volumes, volumeBinder }: VolumeBindingOptions): Plugin {
+export function volumeBinding({ volumes, volumeBinder, bindTimeoutSeconds = 600 }: VolumeBindingOptions): Plugin {
   /** Of pods on their way to a node. */
   const choices = new Map<string, Choice | 'gone'>();
   const isConcerned = ({ shape }: PodInfo) => volumes !== undefined && shape.claims.length > 0;
@@ -68,6 +70,7 @@ export function volumeBinding({ volumes, volumeBinder }: VolumeBindingOptions): 
       await known.allBound(
         given.map(({ claim }) => claim),
         asked,
+        bindTimeoutSeconds * 1_000,
       );
       forget(pod);
     },

@@ -31,9 +31,6 @@ export interface VolumeView {
 /** Told that a claim is there, has its volume, or has lost it; undefined: there may be another volume for anybody. */
 export type VolumesChanged = (claim: string | undefined) => void;
 
-/** As kube-scheduler's `bindTimeoutSeconds`: how long a pod waits for volumes that are made for it. */
-const bindTimeoutMs = 10 * 60_000;
-
 export class KnownVolumes implements VolumeView {
   readonly #claims: Informer<PersistentVolumeClaim>;
   readonly #volumes: Informer<PersistentVolume>;
@@ -76,7 +73,9 @@ export class KnownVolumes implements VolumeView {
     };
     this.#claims.addHandler({ add: claimChanged, update: claimChanged, delete: (claim) => claimChanged(claim) });
     const volumeChanged = (volume: PersistentVolume, old?: PersistentVolume) => {
-      if (isFree(volume) && !(old && isFree(old))) changed(undefined);
+      const isNewlyFree = isFree(volume) && !(old && isFree(old));
+      const isRelabelled = old && JSON.stringify(volume.metadata?.labels) !== JSON.stringify(old.metadata?.labels);
+      if (isNewlyFree || isRelabelled) changed(undefined);
     };
     this.#volumes.addHandler({ add: volumeChanged, update: volumeChanged });
     this.#classes.addHandler({ add: () => changed(undefined), update: () => changed(undefined) });
@@ -136,7 +135,11 @@ export class KnownVolumes implements VolumeView {
    * Resolves when all of these claims have their volume. `asked`: those for which one is being made, as they were written.
    * @throws Error when that is given up, or takes too long
    */
-  async allBound(given: readonly PersistentVolumeClaim[], asked: readonly PersistentVolumeClaim[]): Promise<void> {
+  async allBound(
+    given: readonly PersistentVolumeClaim[],
+    asked: readonly PersistentVolumeClaim[],
+    timeoutMs: number,
+  ): Promise<void> {
     const isMissing = (claim: PersistentVolumeClaim) => !hasVolume(this.#claims.get(keyOf(claim)));
     const missing = () => [...given, ...asked].filter(isMissing).map(keyOf);
     if (missing().length === 0) return;
@@ -152,7 +155,7 @@ export class KnownVolumes implements VolumeView {
         if (missing().length === 0) end();
         else if (givenUp) end(new Error(`provisioning failed for PVC "${givenUp.metadata?.name}"`));
       };
-      const cancel = this.#clock.setTimer(bindTimeoutMs, () =>
+      const cancel = this.#clock.setTimer(timeoutMs, () =>
         end(new Error(`timed out waiting for the volumes of ${missing().join(', ')}`)),
       );
       this.#waiting.add(look);
