@@ -53,14 +53,19 @@ export class PodWatch {
     await this.#done;
   }
 
+  /** kube-apiserver ends a watch that falls behind: the next one goes on from there. */
   async #run(client: HttpClient, options: ListOptions): Promise<void> {
-    for await (const event of client.watch<Pod>(resources.pods, { ...options, signal: this.#abort.signal })) {
-      if (event.type === 'ERROR') throw new Error(`the watch of pods has ended: ${JSON.stringify(event.object)}`);
-      if (event.type === 'BOOKMARK') continue;
-      this.#note(event.object as Pod, event.type === 'DELETED');
-      this.#tell();
+    const { signal } = this.#abort;
+    let { resourceVersion } = options;
+    while (!signal.aborted) {
+      for await (const event of client.watch<Pod>(resources.pods, { ...options, resourceVersion, signal })) {
+        if (event.type === 'ERROR') throw new Error(`the watch of pods has ended: ${JSON.stringify(event.object)}`);
+        resourceVersion = event.object.metadata?.resourceVersion;
+        if (event.type === 'BOOKMARK') continue;
+        this.#note(event.object as Pod, event.type === 'DELETED');
+        this.#tell();
+      }
     }
-    if (!this.#abort.signal.aborted) throw new Error('the watch of pods has ended');
   }
 
   #note({ metadata, spec, status }: Pod, isGone: boolean): void {
