@@ -13,6 +13,8 @@ export class Reports {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #events = new Map<string, EventRecorder>();
+  /** By uid, of pods whose status is being written: what is to be written next. */
+  readonly #next = new Map<string, object | undefined>();
 
   constructor(context: LeaderContext, clock: Clock, logger: Logger) {
     this.#context = context;
@@ -31,7 +33,9 @@ export class Reports {
     const known = conditions?.find((condition) => condition.type === 'PodScheduled');
     const isKnown = known?.status === 'False' && known.message === message;
     if (!isKnown) this.#eventsOf(pod).record(pod, 'Warning', 'FailedScheduling', message);
-    if (isKnown && knownNode === nominatedNodeName) return;
+    // While a write is under way the pod does not show what it will say.
+    const isWriting = this.#next.has(pod.metadata!.uid!);
+    if (isKnown && knownNode === nominatedNodeName && !isWriting) return;
     const condition = {
       type: 'PodScheduled',
       status: 'False',
@@ -39,8 +43,20 @@ export class Reports {
       message,
       lastTransitionTime: known?.status === 'False' ? known.lastTransitionTime : this.#now(),
     };
-    const nominated = knownNode === nominatedNodeName ? {} : { nominatedNodeName: nominatedNodeName || null };
-    void this.#patchStatus(pod, { conditions: [condition], ...nominated });
+    const nominated =
+      knownNode === nominatedNodeName && !isWriting ? {} : { nominatedNodeName: nominatedNodeName || null };
+    this.#next.set(pod.metadata!.uid!, { conditions: [condition], ...nominated });
+    if (!isWriting) void this.#writeInOrder(pod);
+  }
+
+  /** One write at a time, so that the last word stays. */
+  async #writeInOrder(pod: Pod): Promise<void> {
+    const uid = pod.metadata!.uid!;
+    for (let status = this.#next.get(uid); status; status = this.#next.get(uid)) {
+      this.#next.set(uid, undefined);
+      await this.#patchStatus(pod, status);
+    }
+    this.#next.delete(uid);
   }
 
   /** Deletes a pod in favour of another one, and says why. False: it stays. */

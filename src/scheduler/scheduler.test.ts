@@ -81,6 +81,28 @@ test('a pod that fits nowhere says why, and is bound when a node joins', async (
   );
 });
 
+test('of two reasons that come close after each other the later one stays, however slow the first write is', async () => {
+  const client = new FakeApiClient();
+  await join(client, node('small', '1'));
+  const first = Promise.withResolvers<void>();
+  const patch = client.patch.bind(client);
+  const patching = vi
+    .spyOn(client, 'patch')
+    .mockImplementationOnce((...call) => first.promise.then(() => patch(...call)));
+  void start(client);
+  await client.create(resources.pods, pod('big', '2'));
+  await vi.waitFor(() => expect(patching).toHaveBeenCalled(), patience);
+  await client.delete(resources.nodes, { name: 'small' });
+  await join(client, { ...node('cordoned', '4'), spec: { unschedulable: true } });
+  const later = '0/1 nodes are available: 1 node(s) were unschedulable.';
+  const events = async () => (await client.list<Event>(resources.events)).items.map(({ message }) => message);
+  await expect.poll(events, patience).toContain(later);
+  first.resolve();
+  await patching.mock.results[0]!.value;
+  const said = async () => (await client.list<Pod>(resources.pods)).items[0]?.status?.conditions?.[0]?.message;
+  await expect.poll(said, { timeout: 5_000 }).toBe(later);
+});
+
 test('room that a deleted pod leaves is used', async () => {
   const client = new FakeApiClient();
   await join(client, node('only', '1'));
