@@ -64,5 +64,9 @@ export const resources = {
   networkPolicies: { group: 'networking.k8s.io', version: 'v1', resource: 'networkpolicies' },
   runtimeClasses: { group: 'node.k8s.io', version: 'v1', resource: 'runtimeclasses' },
   podDisruptionBudgets: { group: 'policy', version: 'v1', resource: 'poddisruptionbudgets' },
+  resourceClaims: { group: 'resource.k8s.io', version: 'v1', resource: 'resourceclaims' },
+  resourceClaimTemplates: { group: 'resource.k8s.io', version: 'v1', resource: 'resourceclaimtemplates' },
+  resourceSlices: { group: 'resource.k8s.io', version: 'v1', resource: 'resourceslices' },
+  deviceClasses: { group: 'resource.k8s.io', version: 'v1', resource: 'deviceclasses' },
   leases: { group: 'coordination.k8s.io', version: 'v1', resource: 'leases' },
 } as const satisfies Record<string, GroupVersionResource>;

@@ -30,6 +30,7 @@ import { podGcController } from './pod-gc/controller.ts';
 import { policyStatusController } from './policy-status/controller.ts';
 import { replicaSetController } from './replicaset/controller.ts';
 import { replicaSetKind, replicationControllerKind } from './replicaset/kinds.ts';
+import { claimTemplateController, resourceClaimController } from './resource-claim/controller.ts';
 import { resourceQuotaController } from './resource-quota/controller.ts';
 import type { ControllerContext } from './runtime/context.ts';
 import type { Runnable } from './runtime/control-loop.ts';
@@ -176,6 +177,7 @@ const controllers: Record<string, (context: ControllerContext, env: Environment)
   'storage-protection': (its) => storageProtectionController(its),
   'volume-binder': (its) => volumeBinderController(its),
   'ephemeral-volume': (its) => ephemeralVolumeController(its),
+  'resource-claim': (its) => together(claimTemplateController(its), resourceClaimController(its)),
   'volume-attachment': (its) => together(volumeAttachmentController(its), attachedVolumesController(its)),
   'volume-takeover': (its) => volumeTakeoverController(its),
   'volume-attacher': (its, { options }) => withDrivers(options, (call) => volumeAttacherController(its, call)),

@@ -13,7 +13,7 @@ test('all, all but some, or some: by our names and those of Kubernetes', () => {
 });
 
 test('what is not here is told if it was asked for by name', () => {
-  expect(selectControllers(['*', 'resource-claim-controller', '-ttl']).missing).toEqual(['resource-claim-controller']);
+  expect(selectControllers(['*', 'persistentvolume-expander', '-ttl']).missing).toEqual(['persistentvolume-expander']);
   expect(() => selectControllers(['*', '-cronjobs'])).toThrow('there is no controller "cronjobs"');
 });
 

@@ -36,6 +36,7 @@ const theirNames: Readonly<Record<string, readonly string[]>> = {
   'policy-status': ['validatingadmissionpolicy-status-controller'],
   'volume-binder': ['persistentvolume-binder-controller persistentvolume-binder'],
   'ephemeral-volume': ['ephemeral-volume-controller'],
+  'resource-claim': ['resourceclaim-controller resource-claim-controller'],
   'volume-attachment': ['persistentvolume-attach-detach-controller attachdetach'],
   'storage-protection': [
     'persistentvolumeclaim-protection-controller pvc-protection',
@@ -50,7 +51,6 @@ const onlyByName: readonly string[] = ['bootstrap-signer', 'token-cleaner'];
 /** What Kubernetes has and we have not. */
 const notHere: readonly string[] = [
   'persistentvolume-expander-controller persistentvolume-expander',
-  'resourceclaim-controller resource-claim-controller',
   'legacy-serviceaccount-token-cleaner-controller legacy-service-account-token-cleaner',
   'ttl-controller ttl',
   'podcertificaterequest-cleaner-controller',

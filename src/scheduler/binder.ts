@@ -5,6 +5,7 @@
 import type { SchedulingCore } from './core.ts';
 import type { Framework } from './framework/framework.ts';
 import type { Placement } from './framework/plugin.ts';
+import type { NodeInfo } from './types.ts';
 
 /** Pods whose binding is on its way; past that, decisions wait. */
 const maxInFlight = 5_000;
@@ -21,6 +22,8 @@ export class Binder {
   readonly #core: Pick<SchedulingCore, 'cluster' | 'profileOf'>;
   readonly #handlers: BinderHandlers;
   #decided: Placement[] = [];
+  /** Where places were reserved: a node may be gone when that is taken back. */
+  readonly #nodes = new WeakMap<Placement, NodeInfo>();
   #inFlight = 0;
   #isClosed = false;
   #roomAgain: (() => void) | undefined;
@@ -32,6 +35,7 @@ export class Binder {
 
   add(placement: Placement): void {
     const node = this.#core.cluster.node(placement.nodeName)!;
+    this.#nodes.set(placement, node);
     for (const plugin of this.#frameworkOf(placement).reserve) plugin.reserve(placement.pod, node);
     this.#decided.push(placement);
   }
@@ -116,10 +120,9 @@ export class Binder {
   }
 
   #giveUp(placement: Placement): void {
-    const { pod, nodeName } = placement;
     this.#ended();
-    const node = this.#core.cluster.node(nodeName);
-    if (node) for (const plugin of this.#frameworkOf(placement).reserve) plugin.unreserve?.(pod, node);
+    const node = this.#nodes.get(placement)!;
+    for (const plugin of this.#frameworkOf(placement).reserve) plugin.unreserve?.(placement.pod, node);
   }
 
   #ended(): void {

@@ -123,17 +123,22 @@ export class SchedulingCore {
     this.#happened({ type: 'volume-changed', claim });
   }
 
+  /** See the event of this name. */
+  devicesChanged(claim: string | undefined): void {
+    this.#happened({ type: 'devices-changed', claim });
+  }
+
   /** A pod that has no node, new or changed. `nominatedNode`: as its status says, from a scheduler before this one. */
   setWaiting(pod: PodInfo, nominatedNode = ''): void {
     const known = this.#waiting.get(pod.key);
     this.#waiting.set(pod.key, pod);
     if (known) this.#gangs.delete(known);
-    if (pod.gates.length === 0) this.#gangs.add(pod);
+    const isHeld = this.profileOf(pod).framework.preEnqueue.some((plugin) => plugin.preEnqueue(pod) !== undefined);
+    if (!isHeld) this.#gangs.add(pod);
     // A change of nothing that decisions rest on must not bring a parked pod back.
     if (known?.uid === pod.uid && known.shape === pod.shape && known.gates.length === pod.gates.length) return;
     if (!known) this.#nominations.set(pod, nominatedNode);
-    if (this.profileOf(pod).framework.preEnqueue.some((plugin) => plugin.preEnqueue(pod) !== undefined))
-      this.queue.remove(pod.key);
+    if (isHeld) this.queue.remove(pod.key);
     // Not while its binding is on its way.
     else if (!this.cluster.isPlaced(pod.key)) this.queue.add(pod);
   }
@@ -291,7 +296,12 @@ export class SchedulingCore {
       if (!node) continue;
       this.cluster.assume(member, node.name);
       placed.push({ pod: member, nodeName: node.name });
+      // The next one must not count on the same devices or volumes.
+      for (const plugin of this.profileOf(member).framework.reserve) plugin.reserve(member, node);
     }
+    for (const { pod: member, nodeName } of placed)
+      for (const plugin of this.profileOf(member).framework.reserve)
+        plugin.unreserve?.(member, this.cluster.node(nodeName)!);
     for (const { key } of members) this.queue.remove(key);
     const isEnough = placedCount + placed.length >= gang.least;
     const message = `pod group "${gang.name}": ${placedCount + placed.length} of ${gang.least} pods fit. `;

@@ -7,6 +7,7 @@ import { systemClock } from '../lib/clock.ts';
 import { defaultProfiles, type MakeProfiles } from './configuration/read.ts';
 import { SchedulingCore } from './core.ts';
 import { explainRefusal } from './framework/diagnosis.ts';
+import { type ListedDevices, listedDevices } from './plugins/dynamic-resources/device-view.ts';
 import { type Listed, listedVolumes } from './plugins/volume-binding/listed-volumes.ts';
 import { isFinished, PodReader, podKey, toNodeFacts } from './pod-info.ts';
 import { schedulerName } from './pod-shape.ts';
@@ -19,6 +20,8 @@ export interface ExplainedCluster {
   readonly services?: readonly Service[];
   /** Absent: claims are not looked at. */
   readonly storage?: Listed | undefined;
+  /** Absent: ResourceClaims are not looked at. */
+  readonly devices?: ListedDevices | undefined;
 }
 
 export type ExplainedNode =
@@ -35,10 +38,10 @@ export interface PodExplanation {
 /** A pod that has a node is asked about as if it had none. `rules`: of the cluster. */
 export function explainPod(
   pod: Pod,
-  { nodes, pods, namespaces, services = [], storage }: ExplainedCluster,
+  { nodes, pods, namespaces, services = [], storage, devices }: ExplainedCluster,
   rules: MakeProfiles = defaultProfiles,
 ): PodExplanation {
-  const profiles = rules({ volumes: storage && listedVolumes(storage) });
+  const profiles = rules({ volumes: storage && listedVolumes(storage), devices: devices && listedDevices(devices) });
   const core = new SchedulingCore({ profiles, clock: systemClock, wake: () => undefined });
   const reader = new PodReader();
   for (const node of nodes) core.setNode(toNodeFacts(node));

@@ -16,6 +16,7 @@ import { SchedulingCore } from './core.ts';
 import { Extenders } from './extenders/extenders.ts';
 import { SchedulerMetrics } from './metrics.ts';
 import type { Budget } from './plugins/default-preemption/victims.ts';
+import { KnownDevices } from './plugins/dynamic-resources/known-devices.ts';
 import { KnownVolumes } from './plugins/volume-binding/known-volumes.ts';
 import { isFinished, PodReader, podKey, toNodeFacts } from './pod-info.ts';
 import { schedulerName } from './pod-shape.ts';
@@ -29,9 +30,11 @@ export interface KnownClusterOptions {
 
 /** Who decides on what is known here. */
 export interface Decides {
-  readonly client: Pick<ApiClient, 'bind' | 'update'>;
+  readonly client: Pick<ApiClient, 'bind' | 'get' | 'update'>;
   /** Called when there may be something to decide. */
   wake(): void;
+  /** Of a write that nobody waits for. */
+  failed(error: unknown): void;
 }
 
 export class KnownCluster {
@@ -45,14 +48,17 @@ export class KnownCluster {
   readonly #services: Informer<Service>;
   readonly #budgets: Informer<PodDisruptionBudget>;
   readonly #volumes: KnownVolumes;
+  readonly #devices: KnownDevices;
   #budgetList: readonly Budget[] = [];
   #leader: Decides | undefined;
 
   constructor({ informers, clock = systemClock, profiles = defaultProfiles }: KnownClusterOptions) {
     this.#volumes = new KnownVolumes(informers, clock);
+    this.#devices = new KnownDevices(informers, clock, (claim) => this.core.devicesChanged(claim));
     // Plugins are made before anybody leads.
     const client: Decides['client'] = {
       bind: (pod, nodeName) => this.#leading.client.bind(pod, nodeName),
+      get: (resource, key) => this.#leading.client.get(resource, key),
       update: (resource, object, subresource) => this.#leading.client.update(resource, object, subresource),
     };
     const rules = profiles({
@@ -60,6 +66,13 @@ export class KnownCluster {
       budgets: () => this.#budgetList,
       volumes: this.#volumes,
       volumeBinder: { known: this.#volumes, client },
+      devices: this.#devices,
+      deviceBinder: {
+        known: this.#devices,
+        client,
+        isUnplaced: (key, uid) => this.core.waitingPod(key)?.uid === uid && !this.core.cluster.isPlaced(key),
+        failed: (error) => this.#leading.failed(error),
+      },
     });
     this.extenders = rules[0]?.extenders ?? new Extenders([]);
     this.#reader = new PodReader((shape) => this.extenders.judgesNodesFor(shape));
@@ -111,16 +124,25 @@ export class KnownCluster {
   #podChanged(pod: Pod): void {
     const key = podKey(pod);
     const isOurs = this.core.serves(pod.spec?.schedulerName || schedulerName);
+    const needsDevices = isOurs && (pod.spec?.resourceClaims?.length ?? 0) > 0;
+    if (needsDevices) this.#devices.follow();
     if (isFinished(pod)) this.#podGone(key);
     else if (pod.spec?.nodeName) {
       this.core.setBound(this.#reader.read(pod));
       // Another replica's scheduler has bound it.
       if (!this.#leader) this.metrics.gone(key);
     } else if (!isOurs || pod.metadata?.deletionTimestamp) this.#podGone(key);
+    else if (needsDevices && !this.#devices.isKnown) void this.#onceDevicesAreKnown(key);
     else {
       this.metrics.arrived(key);
       this.core.setWaiting(this.#reader.read(pod), pod.status?.nominatedNodeName);
     }
+  }
+
+  /** It is not refused for want of a list, and overtaken by the next one. */
+  async #onceDevicesAreKnown(key: string): Promise<void> {
+    const pod = (await this.#devices.synced) && this.pods.get(key);
+    if (pod) this.#podChanged(pod);
   }
 
   #podGone(key: string): void {

@@ -30,6 +30,7 @@ const eventTypes = [
   'pod-gone',
   'namespace-changed',
   'volume-changed',
+  'devices-changed',
 ] as const satisfies readonly ClusterEvent['type'][];
 
 export class Parked<W extends { readonly pod: PodInfo }> {

@@ -1,5 +1,6 @@
 /** From API objects to what the scheduler keeps. */
 import type { Node, Pod } from '../api/generated/types/core-v1.ts';
+import { deviceClaimsOf } from '../api/meta/device-claims.ts';
 import { toResources } from '../api/meta/pod-resources.ts';
 import { toAmounts } from './cluster/amounts.ts';
 import { claimsOf, readShape } from './pod-shape.ts';
@@ -58,7 +59,8 @@ export class PodReader {
 }
 
 /** All that a shape is made from, as text. */
-function shapeId({ metadata, spec }: Pod): string {
+function shapeId(pod: Pod): string {
+  const { metadata, spec } = pod;
   const container = ({ image, resources, ports, restartPolicy }: NonNullable<Pod['spec']>['containers'][number]) => [
     image,
     resources?.requests,
@@ -81,6 +83,7 @@ function shapeId({ metadata, spec }: Pod): string {
     spec?.tolerations,
     spec?.topologySpreadConstraints,
     claimsOf(metadata?.name, spec),
+    deviceClaimsOf(pod),
   ]);
 }
 

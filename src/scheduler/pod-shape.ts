@@ -1,6 +1,7 @@
 /** What decisions need of a pod, parsed: selectors as requirements, terms with their matchers, defaults filled in. */
 import type { Pod, PodAffinityTerm, TopologySpreadConstraint } from '../api/generated/types/core-v1.ts';
 import type { LabelSelector } from '../api/generated/types/meta-v1.ts';
+import { deviceClaimsOf } from '../api/meta/device-claims.ts';
 import { fromLabelSelector, type LabelRequirement, type LabelRequirements } from '../api/meta/label-selector.ts';
 import { claimNameOf } from '../api/meta/pod-claims.ts';
 import { podRequests } from '../api/meta/pod-resources.ts';
@@ -19,7 +20,8 @@ const replicaOwners = ['ReplicaSet', 'StatefulSet', 'ReplicationController'];
 
 type Spec = NonNullable<Pod['spec']>;
 
-export function readShape({ metadata, spec = { containers: [] } }: Pod, id: string): PodShape {
+export function readShape(pod: Pod, id: string): PodShape {
+  const { metadata, spec = { containers: [] } } = pod;
   const namespace = metadata?.namespace ?? '';
   const labels = metadata?.labels ?? {};
   const { uid: ownerUid, kind: ownerKind = '' } = metadata?.ownerReferences?.find((owner) => owner.controller) ?? {};
@@ -63,6 +65,7 @@ export function readShape({ metadata, spec = { containers: [] } }: Pod, id: stri
     hardSpread: constraints(true),
     softSpread: constraints(false),
     claims: claimsOf(metadata?.name, spec),
+    deviceClaims: deviceClaimsOf(pod),
     nodesId: JSON.stringify([spec.nodeSelector, required]),
     tolerationsId: JSON.stringify(tolerations),
   };

@@ -69,7 +69,11 @@ class Scheduler {
 
   async run(): Promise<void> {
     const { client, signal } = this.#context;
-    if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.() }))) return;
+    const failed = (error: unknown) => {
+      if (!signal.aborted)
+        this.#logger.warn({ error: String(error) }, 'a claim was not changed; its pod is tried again later');
+    };
+    if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), failed }))) return;
     // Not by a race with one promise for all turns: it would keep something of each.
     const stop = () => {
       this.#wake?.();

@@ -1,5 +1,6 @@
 /** What the scheduler keeps of pods and nodes: compact, and parsed once. Plugins read it and never change it. */
 import type { NodeSelectorTerm, PreferredSchedulingTerm, Taint, Toleration } from '../api/generated/types/core-v1.ts';
+import type { DeviceClaimUse } from '../api/meta/device-claims.ts';
 import type { LabelRequirements } from '../api/meta/label-selector.ts';
 import type { PodMatcher } from './cluster/matcher.ts';
 import type { NodeColumns } from './cluster/node-table.ts';
@@ -80,6 +81,8 @@ export interface PodShape {
   readonly softSpread: readonly SpreadConstraint[];
   /** PersistentVolumeClaims of its namespace. */
   readonly claims: readonly ClaimUse[];
+  /** ResourceClaims of its namespace. */
+  readonly deviceClaims: readonly DeviceClaimUse[];
   /** Texts that stand for the node selector with the required affinity, and for the tolerations. */
   readonly nodesId: string;
   readonly tolerationsId: string;

@@ -30,7 +30,8 @@ export class QuantityValue extends OpaqueValue {
   }
 }
 
-function read(text: string): QuantityValue {
+/** @throws CelEvaluationError */
+export function readQuantity(text: string): QuantityValue {
   try {
     return new QuantityValue(parseQuantity(text));
   } catch (error) {
@@ -95,7 +96,7 @@ const two = 'kubernetes.Quantity, kubernetes.Quantity';
 
 export const quantityLibrary: Library = {
   overloads: [
-    fn('quantity', 'string_to_quantity', 'string -> kubernetes.Quantity', read, traversal(0)),
+    fn('quantity', 'string_to_quantity', 'string -> kubernetes.Quantity', readQuantity, traversal(0)),
     fn('isQuantity', 'is_quantity_string', 'string -> bool', isQuantity, traversal(0)),
     method('sign', 'quantity_sign', 'kubernetes.Quantity -> int', ({ quantity }: QuantityValue) =>
       quantity.nanos > 0n ? 1n : quantity.nanos < 0n ? -1n : 0n,

@@ -49,7 +49,8 @@ function normalize(text: string): string {
   return parts.join('.') + rest;
 }
 
-function read(text: string, loose = false): SemverValue {
+/** @throws CelEvaluationError */
+export function readSemver(text: string, loose = false): SemverValue {
   const version = parse(loose ? normalize(text) : text);
   if (!version) throw new CelEvaluationError(`${JSON.stringify(text)} is not a semantic version`);
   return new SemverValue(version);
@@ -94,8 +95,8 @@ function part(name: string, index: 0 | 1 | 2) {
 
 export const semverLibrary: Library = {
   overloads: [
-    fn('semver', 'string_to_semver', 'string -> kubernetes.Semver', read, traversal(0)),
-    fn('semver', 'string_bool_to_semver', 'string, bool -> kubernetes.Semver', read, traversal(0)),
+    fn('semver', 'string_to_semver', 'string -> kubernetes.Semver', readSemver, traversal(0)),
+    fn('semver', 'string_bool_to_semver', 'string, bool -> kubernetes.Semver', readSemver, traversal(0)),
     fn('isSemver', 'is_semver_string', 'string -> bool', (text: string) => parse(text) !== undefined, traversal(0)),
     fn(
       'isSemver',

@@ -1,10 +1,12 @@
 /** `trimast explain POD`: for every node, which plugin refuses the pod, or which gives it how many points. */
 import type { Event, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+import type { DeviceClass, ResourceClaim, ResourceSlice } from '../../api/generated/types/resource-v1.ts';
 import type { CSIDriver, CSINode, CSIStorageCapacity, StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { resources } from '../../api/types.ts';
 import { parseKey } from '../../client/object-cache.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { type ExplainedNode, explainPod } from '../../scheduler/explain.ts';
+import type { ListedDevices } from '../../scheduler/plugins/dynamic-resources/device-view.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { listAll } from '../api/list-all.ts';
 import { schedulerRules } from '../api/scheduler-rules.ts';
@@ -38,7 +40,8 @@ export async function explain(typed: string, options: ExplainOptions): Promise<v
         listAll<CSINode>(client, resources.csiNodes),
       ]);
     const storage = { claims, volumes, storageClasses, drivers, capacities, csiNodes };
-    const explanation = explainPod(pod, { nodes, pods, namespaces, services, storage }, rules);
+    const devices = pod.spec?.resourceClaims?.length ? await listDevices(client) : undefined;
+    const explanation = explainPod(pod, { nodes, pods, namespaces, services, storage, devices }, rules);
     const nodeGroups = pod.spec?.nodeName ? undefined : await saidByNodeGroups(client, pod);
     if (output) {
       process.stdout.write(`${JSON.stringify({ ...explanation, ...(nodeGroups && { nodeGroups }) }, undefined, 2)}\n`);
@@ -47,6 +50,15 @@ export async function explain(typed: string, options: ExplainOptions): Promise<v
     const summary = [explanation.summary, nodeGroups && `Node groups: ${nodeGroups}.`].filter(Boolean).join('\n');
     process.stdout.write(`${summary}\n\n${table(explanation.nodes)}`);
   });
+}
+
+async function listDevices(client: ApiClient): Promise<ListedDevices> {
+  const [claims, classes, slices] = await Promise.all([
+    listAll<ResourceClaim>(client, resources.resourceClaims),
+    listAll<DeviceClass>(client, resources.deviceClasses),
+    listAll<ResourceSlice>(client, resources.resourceSlices),
+  ]);
+  return { claims, classes, slices };
 }
 
 /** Whether a machine comes for the pod, or why none does; undefined: there are no groups, or they have not looked at it. */

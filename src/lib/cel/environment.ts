@@ -13,6 +13,8 @@ export interface CelEnvironment {
   readonly libraries?: readonly Library[] | undefined;
   /** Types of objects that an expression may build (`Object{…}`), by name. */
   readonly structs?: ((name: string) => StructType | undefined) | undefined;
+  /** With `cel.bind(name, value, expression)`. */
+  readonly hasBind?: boolean | undefined;
 }
 
 export type FunctionTable = ReadonlyMap<string, readonly Overload[]>;

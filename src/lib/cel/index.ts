@@ -48,7 +48,7 @@ const noSizes: SizeOf = () => undefined;
 
 /** @throws CelCompileError */
 export function compile(expression: string, environment: CelEnvironment): CompiledExpression {
-  const { checked, issues } = check(parse(expression), environment);
+  const { checked, issues } = check(parse(expression, environment), environment);
   if (issues.length > 0) throw new CelCompileError(expression, issues);
   const evaluator = compileEvaluator(checked, environment.structs);
   const run = (variables: Readonly<Record<string, unknown>>, options: EvaluateOptions = {}) => {

@@ -182,21 +182,36 @@ function collectMap(kind: 'value' | 'entry'): Macro {
   };
 }
 
+/** `cel.bind(name, value, expression)`. @throws MacroError */
+export function expandBind(
+  nextId: () => number,
+  offset: number,
+  [name, value, result]: readonly Expression[],
+): Expression {
+  const variable = variableName(name!, 'cel.bind() variable names must be simple identifiers');
+  return bind(new Builder(nextId, offset), variable, value!, result!);
+}
+
+/** A loop over nothing, whose accumulator is the variable. */
+function bind(build: Builder, name: string, value: Expression, result: Expression): Expression {
+  return build.fold({
+    range: build.list(),
+    variable: unusedVariable,
+    accumulator: name,
+    init: value,
+    condition: build.literal(false),
+    step: build.name(name),
+    result,
+  });
+}
+
 function optionalMap(flat: boolean): Macro {
   return (build, target, args) => {
     const name = variableName(
       args[0]!,
       `${flat ? 'optFlatMap' : 'optMap'}() variable name must be a simple identifier`,
     );
-    const bound = build.fold({
-      range: build.list(),
-      variable: unusedVariable,
-      accumulator: name,
-      init: build.member(target, 'value'),
-      condition: build.literal(false),
-      step: build.name(name),
-      result: args[1]!,
-    });
+    const bound = bind(build, name, build.member(target, 'value'), args[1]!);
     const none = build.member(build.name('optional'), 'none');
     const some = flat ? bound : build.member(build.name('optional'), 'of', bound);
     return build.call('_?_:_', build.member(target, 'hasValue'), some, none);

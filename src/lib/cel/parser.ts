@@ -1,7 +1,8 @@
 /** Source to syntax tree. Precedence as in CEL's definition; macros are expanded on the way (`macros.ts`). */
 import type { Entry, Expression, FieldEntry } from './ast.ts';
+import type { CelEnvironment } from './environment.ts';
 import { CelCompileError, type CelIssue } from './errors.ts';
-import { expandMacro, MacroError } from './macros.ts';
+import { expandBind, expandMacro, MacroError } from './macros.ts';
 import { type Token, tokenize } from './tokens.ts';
 import { reservedWords } from './types.ts';
 
@@ -17,7 +18,7 @@ const primaryStart =
   "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}";
 
 /** @throws CelCompileError */
-export function parse(source: string): Expression {
+export function parse(source: string, { hasBind = false }: Pick<CelEnvironment, 'hasBind'> = {}): Expression {
   if (source.length > maxExpressionLength) {
     const message = `expression code point size exceeds limit: size: ${source.length}, limit ${maxExpressionLength}`;
     throw new CelCompileError('', [{ offset: 0, message }]);
@@ -25,7 +26,7 @@ export function parse(source: string): Expression {
   const issues: CelIssue[] = [];
   const tokens = tokenize(source, issues);
   if (issues.length > 0) throw new CelCompileError(source, issues);
-  const parser = new Parser(tokens);
+  const parser = new Parser(tokens, hasBind);
   try {
     return parser.parse();
   } catch (error) {
@@ -46,12 +47,14 @@ class SyntaxFault extends Error {
 
 class Parser {
   readonly #tokens: readonly Token[];
+  readonly #hasBind: boolean;
   #at = 0;
   #id = 0;
   #depth = 0;
 
-  constructor(tokens: readonly Token[]) {
+  constructor(tokens: readonly Token[], hasBind: boolean) {
     this.#tokens = tokens;
+    this.#hasBind = hasBind;
   }
 
   parse(): Expression {
@@ -265,7 +268,10 @@ class Parser {
 
   #macroOr(offset: number, name: string, target: Expression | undefined, args: readonly Expression[]): Expression {
     try {
-      const expanded = expandMacro(() => this.#id++, offset, name, target, args);
+      const nextId = () => this.#id++;
+      const isBind = name === 'bind' && args.length === 3 && target?.kind === 'identifier' && target.name === 'cel';
+      if (isBind && this.#hasBind) return expandBind(nextId, offset, args);
+      const expanded = expandMacro(nextId, offset, name, target, args);
       if (expanded) return expanded;
     } catch (error) {
       if (error instanceof MacroError) throw new SyntaxFault(error.offset, error.message);

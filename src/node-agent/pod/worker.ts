@@ -27,6 +27,8 @@ import { allContainers, type Ending, type ObservedPod, type WantedPod } from './
 const MAX_SLEEP_MS = 3_600_000;
 /** For containers to end by themselves before the lease for their volumes is over. */
 const LEASE_GRACE_MS = 2_500;
+const DEVICES_NOT_PREPARED =
+  "This node's agent does not call drivers of devices: the pod runs without what its ResourceClaims were given. Such pods need a node with a kubelet.";
 
 export class PodWorker {
   readonly #context: WorkerContext;
@@ -256,6 +258,8 @@ export class PodWorker {
     const rejection = this.seen.sandboxes.length === 0 ? this.#context.admit(this.pod) : undefined;
     if (rejection) this.#ending.rejected(rejection);
     else this.#isAdmitted = true;
+    if (this.#isAdmitted && this.pod.spec.resourceClaims?.length && this.#context.runtime.kind !== 'hollow')
+      this.#pod.event('Warning', 'DevicesNotPrepared', DEVICES_NOT_PREPARED);
   }
 
   #syncProbes(): void {

@@ -135,6 +135,7 @@ export function optionsOf(args: PluginArguments): PluginOptions {
     ...constraint,
     isHard: whenUnsatisfiable === 'DoNotSchedule',
   }));
+  const { filterTimeout } = args.DynamicResources ?? {};
   const balanced = args.NodeResourcesBalancedAllocation?.resources?.map(({ name }) => name);
   return {
     scoringStrategy: fit?.scoringStrategy,
@@ -146,6 +147,7 @@ export function optionsOf(args: PluginArguments): PluginOptions {
     ignorePreferredTermsOfExistingPods: affinity?.ignorePreferredTermsOfExistingPods,
     defaultConstraints: defaultingType === 'List' ? constraints : undefined,
     bindTimeoutSeconds: args.VolumeBinding?.bindTimeoutSeconds,
+    filterTimeoutMs: filterTimeout === undefined ? undefined : timeoutMsOf(filterTimeout),
     minCandidateNodesPercentage: preemption?.minCandidateNodesPercentage,
     minCandidateNodesAbsolute: preemption?.minCandidateNodesAbsolute,
   };

@@ -36,7 +36,9 @@ export type ClusterEvent =
   | { readonly type: 'pod-gone'; readonly node: NodeInfo; readonly pod: PodInfo }
   | { readonly type: 'namespace-changed' }
   /** `claim`: namespace/name of one that has changed; undefined: there may be another volume for any of them. */
-  | { readonly type: 'volume-changed'; readonly claim: string | undefined };
+  | { readonly type: 'volume-changed'; readonly claim: string | undefined }
+  /** The same for ResourceClaims and devices. */
+  | { readonly type: 'devices-changed'; readonly claim: string | undefined };
 
 /** For `postFilter`: why the pod fits nowhere, and ways to ask again. */
 export interface Rescue {
@@ -100,7 +102,7 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
   /** Brings the scores of all nodes between 0 and 100, in place. */
   normalize?(scores: Float64Array): void;
 
-  /** Reserve: the pod will go there. */
+  /** Reserve: the pod will go there. For pods of a group it is called and taken back once before, to see whether all fit. */
   reserve?(pod: PodInfo, node: NodeInfo): void;
   /** Takes back `reserve`; also called if it never was. */
   unreserve?(pod: PodInfo, node: NodeInfo): void;

@@ -4,6 +4,7 @@ import type { ApiClient } from '../../client/types.ts';
 import type { Enabled } from '../framework/framework.ts';
 import { defaultBinder } from './default-binder/index.ts';
 import { defaultPreemption, type PreemptionOptions } from './default-preemption/index.ts';
+import { type DynamicResourcesOptions, dynamicResources } from './dynamic-resources/index.ts';
 import { imageLocality } from './image-locality/index.ts';
 import { type InterPodAffinityOptions, interPodAffinity } from './inter-pod-affinity/index.ts';
 import { nodeAffinity } from './node-affinity/index.ts';
@@ -22,7 +23,11 @@ import { type VolumeBindingOptions, volumeBinding } from './volume-binding/index
 import { volumeRestrictions } from './volume-restrictions/index.ts';
 import { volumeZone } from './volume-zone/index.ts';
 
-export interface PluginOptions extends PreemptionOptions, VolumeBindingOptions, InterPodAffinityOptions {
+export interface PluginOptions
+  extends PreemptionOptions,
+    VolumeBindingOptions,
+    InterPodAffinityOptions,
+    DynamicResourcesOptions {
   /** Of DefaultBinder. Absent: nothing will be bound. */
   readonly client?: Pick<ApiClient, 'bind'> | undefined;
   /** Of NodeResourcesFit. */
@@ -55,6 +60,7 @@ export function defaultPlugins(options: PluginOptions = {}): Enabled[] {
     { plugin: volumeZone(options.volumes) },
     { plugin: podTopologySpread(options.defaultConstraints), weight: 2 },
     { plugin: interPodAffinity(options), weight: 2 },
+    { plugin: dynamicResources(options), weight: 2 },
     { plugin: defaultPreemption(options) },
     { plugin: balancedAllocation(options.balancedResources) },
     { plugin: imageLocality },

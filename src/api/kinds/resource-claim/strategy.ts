@@ -6,13 +6,12 @@ import type {
   ResourceClaimStatus,
   ResourceClaimTemplate,
 } from '../../generated/types/resource-v1.ts';
+import { maxConsumers } from '../../meta/device-claims.ts';
 import { fieldForbidden, fieldInvalid } from '../../meta/field-error.ts';
 import { atMost, each, immutable, required, unique } from '../checks.ts';
 import { sayNull } from '../said-null.ts';
 import { keepAllButStatus, keepStatus, sameJson, typedStrategy } from '../strategy.ts';
 import { validateDeviceClaim } from './validate-requests.ts';
-
-const maxConsumers = 256;
 
 function setClaimDefaults(spec: ResourceClaimSpec | undefined): void {
   if (!spec) return;

@@ -1,0 +1,61 @@
+/** Selectors of devices: expressions about `device`, with its `driver`, and its `attributes` and `capacity` by domain. */
+import { type CompiledExpression, celTypes, compile, MapValue, type Value } from '../../lib/cel/index.ts';
+import { fromJson } from '../../lib/cel/values.ts';
+import type { Device, DeviceAttribute } from '../generated/types/resource-v1.ts';
+import { kubernetesEnvironment } from './index.ts';
+import { readQuantity } from './quantity.ts';
+import { readSemver } from './semver.ts';
+
+const { dynType, mapOf, opaqueType, stringType, structType } = celTypes;
+
+const byDomain = (value: celTypes.CelType) => mapOf(stringType, mapOf(stringType, value));
+const fields = {
+  driver: stringType,
+  attributes: byDomain(dynType),
+  capacity: byDomain(opaqueType('kubernetes.Quantity')),
+};
+const deviceType = structType(
+  'kubernetes.DRADevice',
+  new Map(Object.entries(fields).map(([jsonName, type]) => [jsonName, { type, jsonName }])),
+);
+
+/** @throws CelCompileError */
+export function compileDeviceSelector(expression: string): CompiledExpression {
+  return compile(expression, { ...kubernetesEnvironment({ device: deviceType }), hasBind: true });
+}
+
+/** What a selector is evaluated with. @throws CelEvaluationError for a version or an amount that is none */
+export function deviceVariables(driver: string, { attributes = {}, capacity = {} }: Device): Record<string, unknown> {
+  const amounts = new Domains(driver, capacity, ({ value }) => readQuantity(String(value)));
+  return { device: { driver, attributes: new Domains(driver, attributes, attributeValue), capacity: amounts } };
+}
+
+function attributeValue({ bool, int, string, version }: DeviceAttribute): Value {
+  return version === undefined ? fromJson(bool ?? int ?? string) : readSemver(version);
+}
+
+/** A name without a domain is of the driver's. A domain that a device says nothing of is there, and empty. */
+class Domains<T> extends MapValue {
+  readonly #domains = new Map<string, Record<string, Value>>();
+
+  constructor(driver: string, named: Readonly<Record<string, T>>, read: (one: T) => Value) {
+    super();
+    for (const [name, one] of Object.entries(named)) {
+      const slash = name.indexOf('/');
+      const domain = slash < 0 ? driver : name.slice(0, slash);
+      this.#domains.set(domain, { ...this.#domains.get(domain), [name.slice(slash + 1)]: read(one) });
+    }
+  }
+
+  get size(): number {
+    return this.#domains.size;
+  }
+
+  get(domain: Value): Value {
+    return fromJson(this.#domains.get(String(domain)) ?? {});
+  }
+
+  keys(): Iterable<Value> {
+    return this.#domains.keys();
+  }
+}

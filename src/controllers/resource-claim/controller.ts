@@ -1,0 +1,98 @@
+/** Makes the ResourceClaims that pods ask for by a template, and takes devices back when the last pod of a claim is done. */
+import type { Pod } from '../../api/generated/types/core-v1.ts';
+import type { ResourceClaim, ResourceClaimTemplate } from '../../api/generated/types/resource-v1.ts';
+import { allocationFinalizer, consumersOf, deviceClaimsOf, isPodConsumer } from '../../api/meta/device-claims.ts';
+import { resources } from '../../api/types.ts';
+import { keyOf } from '../../client/object-cache.ts';
+import type { ControllerContext } from '../runtime/context.ts';
+import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { gone } from '../runtime/gone.ts';
+import { controllerOf, isDeleting } from '../shared/owners.ts';
+import { isDone, planClaim, planPod } from './plan.ts';
+
+const workers = 16;
+const component = 'resource_claim';
+
+const none: readonly string[] = [];
+
+/** Keys of its claims, or of its templates. */
+function named(pod: Pod, what: 'name' | 'template'): readonly string[] {
+  const uses = deviceClaimsOf(pod);
+  return uses.length === 0 ? none : uses.flatMap((use) => (use[what] ? `${pod.metadata?.namespace}/${use[what]}` : []));
+}
+
+export function claimTemplateController(context: ControllerContext): Runnable {
+  const loop = new ControlLoop<Pod>(context, { resource: resources.pods, kind: 'Pod', component });
+  const claims = loop.owns<ResourceClaim>(resources.resourceClaims);
+  const concerns = (pod: Pod) => named(pod, 'template').length > 0 && !isDeleting(pod) && !isDone(pod);
+  // Seldom: a template mostly comes before its pods.
+  const templates = loop.watches<ResourceClaimTemplate>(resources.resourceClaimTemplates, ({ object, old, isGone }) =>
+    old || isGone
+      ? []
+      : loop.objects
+          .byNamespace(object.metadata?.namespace ?? '')
+          .filter((pod) => named(pod, 'template').includes(keyOf(object))),
+  );
+  const warn = (pod: Pod, message: string) =>
+    loop.recorder.record(pod, 'Warning', 'FailedResourceClaimCreation', message);
+
+  async function reconcile(pod: Pod): Promise<undefined> {
+    if (!concerns(pod)) return;
+    const { namespace, uid } = pod.metadata!;
+    const { create, statuses, problems } = planPod(pod, claims.of(pod), (name) =>
+      templates.get(`${namespace}/${name}`),
+    );
+    for (const problem of problems) warn(pod, problem);
+    if (statuses) await loop.patch(pod, { metadata: { uid }, status: { resourceClaimStatuses: statuses } }, 'status');
+    for (const claim of create) {
+      await claims.create(pod, claim).catch((error: Error) => {
+        warn(pod, `create ResourceClaim: ${error.message}`);
+        throw error;
+      });
+    }
+  }
+  return loop.runs(workers, reconcile, { concerns });
+}
+
+export function resourceClaimController(context: ControllerContext): Runnable {
+  const { client } = context;
+  const loop = new ControlLoop<ResourceClaim>(context, {
+    resource: resources.resourceClaims,
+    kind: 'ResourceClaim',
+    component,
+  });
+  const pods = loop.watches<Pod>(resources.pods, ({ object }) => named(object, 'name'));
+  pods.addIndexer('device-claim', (pod) => named(pod, 'name'));
+
+  /** A pod that the cache lacks may be too new for it: its devices must not go to another one. */
+  async function podsOf(claim: ResourceClaim): Promise<Pod[]> {
+    const { namespace } = claim.metadata!;
+    const owner = controllerOf(claim);
+    const ownerPod = owner?.kind === 'Pod' ? pods.get(`${namespace}/${owner.name}`) : undefined;
+    const known = [...new Set([...pods.byIndex('device-claim', keyOf(claim)), ...(ownerPod ? [ownerPod] : [])])];
+    const uids = new Set(known.map(({ metadata }) => metadata?.uid));
+    const unknown = consumersOf(claim).filter((consumer) => isPodConsumer(consumer) && !uids.has(consumer.uid));
+    const read = await Promise.all(
+      unknown.map(({ name }) => gone(client.get<Pod>(resources.pods, { namespace, name }))),
+    );
+    return [...known, ...read.filter((pod, index): pod is Pod => pod?.metadata?.uid === unknown[index]!.uid)];
+  }
+
+  return loop.runs(workers, async (known) => {
+    const plan = planClaim(known, await podsOf(known));
+    let claim: ResourceClaim | undefined = known;
+    if (plan.status)
+      claim = await gone(client.update(resources.resourceClaims, { ...known, status: plan.status }, 'status'));
+    if (claim && plan.unprotect) {
+      const { resourceVersion, finalizers = [] } = claim.metadata!;
+      await loop.patch(claim, {
+        metadata: { resourceVersion, finalizers: finalizers.filter((one) => one !== allocationFinalizer) },
+      });
+    }
+    if (claim && plan.delete) {
+      const { namespace, name = '', uid } = claim.metadata!;
+      await gone(client.delete(resources.resourceClaims, { namespace, name }, { preconditions: { uid } }));
+    }
+    return undefined;
+  });
+}

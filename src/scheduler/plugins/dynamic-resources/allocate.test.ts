@@ -1,0 +1,160 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { ResourceClaim, ResourceSlice } from '../../../api/generated/types/resource-v1.ts';
+import { claimOf, driver, gpuClass, gpus, gpusOf } from '../../testing/devices.ts';
+import { allocate } from './allocate.ts';
+import { Effort } from './effort.ts';
+import { DevicePools } from './pools.ts';
+import { Selectors } from './selectors.ts';
+
+const node = { name: 'a', labels: { rack: 'r1' } };
+const sameModel = { constraints: [{ matchAttribute: `${driver}/model` }] };
+
+function allocations(claims: ResourceClaim[], slices: ResourceSlice[], taken: string[] = [], deviceClass = gpuClass) {
+  const pools = new DevicePools();
+  for (const slice of slices) pools.add(slice);
+  const isTaken = (id: string) => taken.includes(id.split('/').at(-1)!);
+  const stock = { ...pools.on(node), deviceClass: () => deviceClass, isTaken, selectors: new Selectors() };
+  return allocate(claims, stock, new Effort())?.allocations;
+}
+
+/** `request=device` of all claims; undefined: they cannot have what they ask for. */
+function given(claims: ResourceClaim | ResourceClaim[], models: string[], taken: string[] = []) {
+  return allocations([claims].flat(), [gpusOf('a', models)], taken)
+    ?.flatMap(({ devices }) => devices!.results!.map(({ request, device }) => `${request}=${device}`))
+    .join(' ');
+}
+
+test('a claim gets free devices that its selectors mean', () => {
+  const claim = claimOf('c', { two: gpus(2, 'big') });
+  expect(given(claim, ['big', 'small', 'big', 'big'], ['gpu-0'])).toBe('two=gpu-2 two=gpu-3');
+  expect(given(claim, ['big', 'small', 'big'], ['gpu-0'])).toBeUndefined();
+});
+
+test('an earlier request leaves what a later claim needs', () => {
+  const claims = [claimOf('c', { any: gpus(1) }), claimOf('d', { big: gpus(1, 'big') })];
+  expect(given(claims, ['big', 'small'])).toBe('any=gpu-1 big=gpu-0');
+});
+
+test('a constraint keeps devices alike, those of all requests or of the ones that it names', () => {
+  const requests = { one: gpus(1), two: gpus(2) };
+  expect(given(claimOf('c', requests, sameModel), ['x', 'x', 'y', 'y', 'y'])).toBe('one=gpu-2 two=gpu-3 two=gpu-4');
+  const constraints = [{ ...sameModel.constraints[0], requests: ['two'] }];
+  expect(given(claimOf('c', requests, { constraints }), ['x', 'x', 'y'])).toBe('one=gpu-2 two=gpu-0 two=gpu-1');
+  expect(
+    given(claimOf('c', requests, { constraints: [{ matchAttribute: 'a.b/missing' }] }), ['x', 'x', 'x']),
+  ).toBeUndefined();
+});
+
+test('the first alternative that can be had is taken', () => {
+  const claim = claimOf('c', { gpu: { big: gpus(1, 'big'), small: gpus(2, 'small') } });
+  expect(given(claim, ['small', 'small', 'big'])).toBe('gpu/big=gpu-2');
+  expect(given(claim, ['small', 'small', 'big'], ['gpu-2'])).toBe('gpu/small=gpu-0 gpu/small=gpu-1');
+});
+
+test('all devices means one at least, and none that another claim has', () => {
+  const claim = claimOf('c', { all: gpus('All', 'big') });
+  expect(given(claim, ['big', 'small', 'big'], ['gpu-1'])).toBe('all=gpu-0 all=gpu-2');
+  expect(given(claim, ['big', 'big'], ['gpu-1'])).toBeUndefined();
+  expect(given(claim, ['small'])).toBeUndefined();
+});
+
+test('who administers devices gets those that are in use, too', () => {
+  const claim = claimOf('c', { all: { ...gpus('All'), adminAccess: true } });
+  const [allocation] = allocations([claim], [gpusOf('a', ['big'])], ['gpu-0'])!;
+  expect(allocation!.devices!.results).toEqual([
+    { request: 'all', driver, pool: 'a', device: 'gpu-0', adminAccess: true },
+  ]);
+});
+
+test('only whole pools of the newest generation count', () => {
+  const part = (name: string, generation: number, resourceSliceCount: number, device = name) => ({
+    ...gpusOf('a', [], { pool: { name: 'a', generation, resourceSliceCount }, devices: [{ name: device }] }),
+    metadata: { name },
+  });
+  const from = (wanted: ReturnType<typeof gpus>, ...slices: ResourceSlice[]) =>
+    allocations([claimOf('c', { wanted })], slices)?.flatMap(({ devices }) =>
+      devices!.results!.map(({ device }) => device),
+    );
+  expect(from(gpus('All'), part('old', 1, 1), part('x', 2, 2), part('y', 2, 2))).toEqual(['x', 'y']);
+  expect(from(gpus(1), part('old', 1, 1), part('x', 2, 2))).toBeUndefined();
+  expect(() => from(gpus('All'), part('x', 2, 2))).toThrow(`resource pool ${driver}/a is currently being updated`);
+  expect(() => from(gpus(1), part('x', 1, 2), part('y', 1, 2, 'x'))).toThrow('invalid resource pools were encountered');
+});
+
+test('the result says which nodes reach the devices', () => {
+  const inRack = (rack: string) => ({
+    nodeSelectorTerms: [{ matchExpressions: [{ key: 'rack', operator: 'In', values: [rack] }] }],
+  });
+  const where = (spec: Partial<ResourceSlice['spec']>) =>
+    allocations([claimOf('c', { two: gpus(2) })], [gpusOf('pool', ['x', 'x'], { nodeName: undefined, ...spec })])?.map(
+      (one) => one.nodeSelector,
+    );
+  expect(where({ allNodes: true })).toEqual([undefined]);
+  expect(where({ nodeSelector: inRack('r1') })).toEqual([inRack('r1')]);
+  expect(where({ nodeSelector: inRack('r2') })).toBeUndefined();
+  expect(where({ nodeName: 'a' })).toEqual([
+    { nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: ['a'] }] }] },
+  ]);
+});
+
+test('the result has the configuration of the class, then that of the claim for what was taken', () => {
+  const opaque = (mode: string) => ({ opaque: { driver, parameters: { mode } } });
+  const config = [{ ...opaque('big'), requests: ['gpu/big'] }, { ...opaque('any'), requests: ['gpu'] }, opaque('all')];
+  const claim = claimOf('c', { gpu: { big: gpus(1, 'big'), small: gpus(1, 'small') } }, { config });
+  const configured = { ...gpuClass, spec: { ...gpuClass.spec, config: [opaque('class')] } };
+  expect(allocations([claim], [gpusOf('a', ['small'])], [], configured)![0]!.devices!.config).toEqual([
+    { source: 'FromClass', requests: ['gpu/small'], ...opaque('class') },
+    { source: 'FromClaim', requests: ['gpu'], ...opaque('any') },
+    { source: 'FromClaim', ...opaque('all') },
+  ]);
+});
+
+test.each([
+  ['device.nonsense', 'claim default/c: selector #0: CEL compile error: '],
+  ['device.attributes["x"].y', 'claim default/c: selector #0: CEL runtime error: no such key: y'],
+  ['device.driver', 'is "gpu.example.com", not a bool'],
+])('the selector %s is named with what is wrong', (expression, message) => {
+  const claim = claimOf('c', { one: { ...gpus(1), selectors: [{ cel: { expression } }] } });
+  expect(() => given(claim, ['x'])).toThrow(message);
+});
+
+test('large claims are decided, and one that would take years is given up', () => {
+  const many = (count: number, model: string) => Array<string>(count).fill(model);
+  const hardForOthers = claimOf('c', { any: gpus(16), big: gpus(16, 'big') });
+  expect(given(hardForOthers, [...many(16, 'big'), ...many(16, 'small')])).toMatch(/^any=gpu-16 .* big=gpu-15$/);
+  expect(() => given(claimOf('c', { many: gpus(33) }), many(40, 'x'))).toThrow('33 exceeds the claim limit of 32');
+  const tooMany = claimOf('c', { x: gpus(10, 'big'), y: gpus(10, 'big'), z: gpus(10, 'big'), any: gpus(1) });
+  expect(() => given(tooMany, [...many(29, 'big'), ...many(9, 'small')])).toThrow(
+    'timed out trying to allocate devices',
+  );
+});
+
+test('devices are found whenever some assignment meets all requests', () => {
+  const model = fc.constantFrom('x', 'y', 'z');
+  const request = fc.record({ count: fc.integer({ min: 1, max: 2 }), model: fc.option(model, { nil: undefined }) });
+  const inputs = [
+    fc.array(model, { maxLength: 6 }),
+    fc.array(request, { minLength: 1, maxLength: 3 }),
+    fc.boolean(),
+  ] as const;
+  fc.assert(
+    fc.property(...inputs, (models, requests, areAlike) => {
+      /** `owners`: for each device the index of its request, or -1. */
+      const isRight = (owners: number[]) =>
+        requests.every(({ count }, index) => owners.filter((owner) => owner === index).length === count) &&
+        owners.every((owner, at) => owner < 0 || models[at] === (requests[owner]!.model ?? models[at])) &&
+        (!areAlike || new Set(models.filter((_, at) => owners[at]! >= 0)).size === 1);
+      const exists = (owners: number[]): boolean =>
+        owners.length === models.length
+          ? isRight(owners)
+          : [-1, ...requests.keys()].some((owner) => exists([...owners, owner]));
+      const wanted = Object.fromEntries(requests.map((one, index) => [index, gpus(one.count, one.model)]));
+      const found = given(claimOf('c', wanted, areAlike ? sameModel : {}), models)?.split(' ');
+      expect(found !== undefined).toBe(exists([]));
+      const ownerOf = (at: number) => Number(found!.find((one) => one.endsWith(`=gpu-${at}`))?.split('=')[0] ?? -1);
+      if (found) expect(isRight(models.map((_, at) => ownerOf(at)))).toBe(true);
+    }),
+    { seed: 17, numRuns: 300 },
+  );
+});

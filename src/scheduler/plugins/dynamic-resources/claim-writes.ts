@@ -1,0 +1,76 @@
+/** What the scheduler writes into ResourceClaims. */
+import type {
+  AllocationResult,
+  ResourceClaim,
+  ResourceClaimConsumerReference,
+} from '../../../api/generated/types/resource-v1.ts';
+import { allocationFinalizer, consumersOf, isProtected, isReservedFor } from '../../../api/meta/device-claims.ts';
+import { ApiError, isReason } from '../../../api/status.ts';
+import { resources } from '../../../api/types.ts';
+import { keyOf, parseKey } from '../../../client/object-cache.ts';
+import type { ApiClient } from '../../../client/types.ts';
+
+export type ClaimClient = Pick<ApiClient, 'get' | 'update'>;
+
+/** Lost races before the pod is decided anew. */
+const maxAttempts = 5;
+
+/**
+ * Gives the claim its devices, unless it has them, and these consumers. Resolves to what it is then.
+ * @throws ApiError; Conflict where it has gone another way since `known`
+ */
+export async function writeReservation(
+  client: ClaimClient,
+  known: ResourceClaim,
+  allocation: AllocationResult,
+  consumers: readonly ResourceClaimConsumerReference[],
+): Promise<ResourceClaim> {
+  let claim = known;
+  for (let attempt = 1; ; attempt++) {
+    const problem = problemOf(claim, known, allocation);
+    if (problem) throw new ApiError('Conflict', `claim ${keyOf(known)} got ${problem} in the meantime`);
+    try {
+      return await reserve(client, claim, allocation, consumers);
+    } catch (error) {
+      if (!isReason(error, 'Conflict') || attempt === maxAttempts) throw error;
+    }
+    claim = await client.get<ResourceClaim>(resources.resourceClaims, parseKey(keyOf(known)));
+  }
+}
+
+function problemOf({ metadata, status }: ResourceClaim, known: ResourceClaim, wanted: AllocationResult) {
+  if (metadata?.deletionTimestamp || metadata?.uid !== known.metadata?.uid) return 'deleted';
+  if (!status?.allocation) return known.status?.allocation && 'deallocated';
+  return devicesOf(status.allocation) === devicesOf(wanted) ? undefined : 'allocated elsewhere';
+}
+
+function devicesOf({ devices }: AllocationResult): string {
+  return (devices?.results ?? []).map(({ driver, pool, device }) => `${driver}/${pool}/${device}`).join();
+}
+
+async function reserve(
+  client: ClaimClient,
+  claim: ResourceClaim,
+  allocation: AllocationResult,
+  consumers: readonly ResourceClaimConsumerReference[],
+): Promise<ResourceClaim> {
+  const missing = consumers.filter(({ uid }) => !isReservedFor(claim, uid));
+  if (missing.length === 0) return claim;
+  // Before the devices, so that a claim never goes while it has them.
+  const finalizers = [...(claim.metadata?.finalizers ?? []), allocationFinalizer];
+  const kept =
+    claim.status?.allocation || isProtected(claim)
+      ? claim
+      : await client.update(resources.resourceClaims, { ...claim, metadata: { ...claim.metadata, finalizers } });
+  const status = { allocation, ...kept.status, reservedFor: [...consumersOf(kept), ...missing] };
+  return await client.update(resources.resourceClaims, { ...kept, status }, 'status');
+}
+
+/** Takes devices and consumers from the claim, unless it has changed: then whoever waits for it is tried again anyway. */
+export async function deallocate(client: ClaimClient, claim: ResourceClaim): Promise<void> {
+  try {
+    await client.update(resources.resourceClaims, { ...claim, status: {} }, 'status');
+  } catch (error) {
+    if (!isReason(error, 'Conflict') && !isReason(error, 'NotFound')) throw error;
+  }
+}

@@ -1,0 +1,58 @@
+/** The ResourceClaims of a pod, or why it can run nowhere with them, in Kubernetes' words. Pure. */
+import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
+import { consumersOf, isMadeFor, isReservedFor, maxConsumers } from '../../../api/meta/device-claims.ts';
+import { matchesAnyTerm, type SelectableNode } from '../../../api/meta/node-selector.ts';
+import type { Labels, PodInfo } from '../../types.ts';
+import { alternativesOf } from './allocate.ts';
+import type { DeviceView } from './device-view.ts';
+
+/** Only namespaces with it may reach devices that others use. */
+const adminLabel = 'resource.kubernetes.io/admin-access';
+
+export interface PodClaims {
+  /** Those that have their devices. */
+  readonly allocated: readonly ResourceClaim[];
+  readonly waiting: readonly ResourceClaim[];
+}
+
+/** `namespaceLabels`: of the pod's. */
+export function readClaims(pod: PodInfo, view: DeviceView, namespaceLabels: Labels | undefined): PodClaims | string {
+  if (!view.isKnown) return 'ResourceClaims, ResourceSlices and DeviceClasses (resource.k8s.io/v1) are not known yet';
+  const allocated: ResourceClaim[] = [];
+  const waiting: ResourceClaim[] = [];
+  const seen = new Set<string>();
+  for (const { localName, name, template } of pod.shape.deviceClaims) {
+    if (name === undefined) return notMade(localName);
+    // A pod may know one claim by two names.
+    if (seen.has(name)) continue;
+    seen.add(name);
+    const key = `${pod.namespace}/${name}`;
+    const claim = view.claim(key);
+    if (!claim) return `could not find ResourceClaim "${key}"`;
+    if (claim.metadata?.deletionTimestamp) return `resourceclaim "${name}" is being deleted`;
+    if (template !== undefined && !isMadeFor(claim, pod.uid))
+      return `ResourceClaim ${key} was not created for pod ${pod.key} (pod is not owner)`;
+    if (consumersOf(claim).length >= maxConsumers && !isReservedFor(claim, pod.uid)) return 'resourceclaim in use';
+    const problem = claim.status?.allocation ? undefined : problemOfRequests(claim, view, namespaceLabels);
+    if (problem) return problem;
+    (claim.status?.allocation ? allocated : waiting).push(claim);
+  }
+  return { allocated, waiting };
+}
+
+export const notMade = (localName: string) => `the ResourceClaim for "${localName}" is not created yet`;
+
+function problemOfRequests({ spec }: ResourceClaim, view: DeviceView, namespaceLabels: Labels | undefined) {
+  for (const [name, { deviceClassName, adminAccess }] of (spec.devices?.requests ?? []).flatMap(alternativesOf)) {
+    if (!view.deviceClass(deviceClassName)) return `request ${name}: device class ${deviceClassName} does not exist`;
+    if (adminAccess && namespaceLabels?.[adminLabel] !== 'true')
+      return `request ${name}: admin access to devices requires the label ${adminLabel}=true on the namespace`;
+  }
+  return undefined;
+}
+
+/** Of a claim that has its devices. */
+export function isAvailableOn({ status }: ResourceClaim, node: SelectableNode): boolean {
+  const terms = status?.allocation?.nodeSelector?.nodeSelectorTerms;
+  return !terms || matchesAnyTerm(terms, node);
+}

@@ -1,0 +1,147 @@
+/**
+ * Finds devices for all requests of some claims at once, or that there are none: depth first, earlier alternatives and
+ * earlier devices before later ones. Pure.
+ *
+ * Each set of devices is tried once, not in every order, and a choice that leaves a later request too few is taken back
+ * at once.
+ */
+import type { DeviceConstraint } from '../../../api/generated/types/resource-v1.ts';
+import type { Effort } from './effort.ts';
+import type { Offered } from './pools.ts';
+
+/** Of one claim. */
+export const maxDevices = 32;
+
+/** One way to meet a request: `exactly`, or one of `firstAvailable`. */
+export interface Alternative {
+  /** `request` or `request/subrequest`. */
+  readonly name: string;
+  /** Those that its selectors mean and that no other claim has. */
+  readonly candidates: readonly Offered[];
+  readonly count: number;
+  /** It takes them from nobody. */
+  readonly isAdmin: boolean;
+  /** Of its claim, those that concern it. */
+  readonly constraints: readonly DeviceConstraint[];
+}
+
+export interface Request<A extends Alternative> {
+  /** Which of the claims has it. */
+  readonly claim: number;
+  readonly alternatives: readonly A[];
+}
+
+export interface Met<A extends Alternative> {
+  readonly claim: number;
+  readonly alternative: A;
+  readonly devices: Offered[];
+}
+
+/** One for each request; undefined: not all can be met. @throws AllocationError */
+export function search<A extends Alternative>(requests: readonly Request<A>[], effort: Effort): Met<A>[] | undefined {
+  if (!areEnough(requests)) return undefined;
+  const searching = new Search(requests, effort);
+  return searching.meet(0) ? searching.met : undefined;
+}
+
+/** In all, whichever alternatives are taken. */
+function areEnough(requests: readonly Request<Alternative>[]): boolean {
+  const exclusive = requests.filter(({ alternatives }) => !alternatives.some(({ isAdmin }) => isAdmin));
+  const all = new Set(exclusive.flatMap(({ alternatives }) => alternatives.flatMap(({ candidates }) => candidates)));
+  const least = exclusive.map(({ alternatives }) => Math.min(...alternatives.map(({ count }) => count)));
+  return least.reduce((sum, count) => sum + count, 0) <= all.size;
+}
+
+class Search<A extends Alternative> {
+  readonly met: Met<A>[] = [];
+  readonly #requests: readonly Request<A>[];
+  readonly #effort: Effort;
+  /** The claims that have chosen each. */
+  readonly #chosen = new Map<Offered, number[]>();
+  /** What the devices under each constraint have for its attribute. */
+  readonly #values = new Map<DeviceConstraint, string[]>();
+
+  constructor(requests: readonly Request<A>[], effort: Effort) {
+    this.#requests = requests;
+    this.#effort = effort;
+  }
+
+  /** That request and all behind it. */
+  meet(index: number): boolean {
+    const request = this.#requests[index];
+    if (!request) return true;
+    const { claim } = request;
+    const has = this.met.reduce((sum, one) => sum + (one.claim === claim ? one.devices.length : 0), 0);
+    for (const alternative of request.alternatives) {
+      if (has + alternative.count > maxDevices) continue;
+      this.met.push({ claim, alternative, devices: [] });
+      if (this.#choose(index, 0)) return true;
+      this.met.pop();
+    }
+    return false;
+  }
+
+  /** What the request still lacks, among its candidates from `first` on. */
+  #choose(index: number, first: number): boolean {
+    const met = this.met[index]!;
+    const { alternative, claim, devices } = met;
+    const lacking = alternative.count - devices.length;
+    if (lacking === 0) return this.meet(index + 1);
+    if (!this.#has(lacking, alternative, claim, first)) return false;
+    for (let at = first; at + lacking <= alternative.candidates.length; at++) {
+      const offered = alternative.candidates[at]!;
+      if (!this.#fits(offered, alternative, claim)) continue;
+      this.#take(offered, met);
+      if (this.#leavesEnough(index) && this.#choose(index, at + 1)) return true;
+      this.#giveBack(offered, met);
+      this.#effort.deadEnd();
+    }
+    return false;
+  }
+
+  #leavesEnough(index: number): boolean {
+    return this.#requests
+      .slice(index + 1)
+      .every(({ claim, alternatives }) => alternatives.some((one) => this.#has(one.count, one, claim, 0)));
+  }
+
+  /** So many of its candidates from `first` on fit, each by itself. */
+  #has(count: number, alternative: Alternative, claim: number, first: number): boolean {
+    let found = 0;
+    for (let at = first; at < alternative.candidates.length && found < count; at++)
+      if (this.#fits(alternative.candidates[at]!, alternative, claim)) found++;
+    return found === count;
+  }
+
+  #fits(offered: Offered, { isAdmin, constraints }: Alternative, claim: number): boolean {
+    const claims = this.#chosen.get(offered) ?? [];
+    if (isAdmin ? claims.includes(claim) : claims.length > 0) return false;
+    return constraints.every((constraint) => {
+      const value = attributeOf(offered, constraint);
+      return value !== undefined && value === (this.#values.get(constraint)?.[0] ?? value);
+    });
+  }
+
+  #take(offered: Offered, { claim, alternative, devices }: Met<A>): void {
+    devices.push(offered);
+    push(this.#chosen, offered, claim);
+    for (const constraint of alternative.constraints) push(this.#values, constraint, attributeOf(offered, constraint)!);
+  }
+
+  #giveBack(offered: Offered, { alternative, devices }: Met<A>): void {
+    devices.pop();
+    this.#chosen.get(offered)!.pop();
+    for (const constraint of alternative.constraints) this.#values.get(constraint)!.pop();
+  }
+}
+
+function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
+  if (!lists.get(key)?.push(value)) lists.set(key, [value]);
+}
+
+/** Equal for the same value of the same type. A device may leave out the domain where that is its driver's. */
+function attributeOf({ device, slice }: Offered, { matchAttribute: name = '' }: DeviceConstraint): string | undefined {
+  const short = name.startsWith(`${slice.driver}/`) ? name.slice(slice.driver.length + 1) : name;
+  const attribute = device.attributes?.[name] ?? device.attributes?.[short];
+  return attribute && JSON.stringify(attribute);
+}

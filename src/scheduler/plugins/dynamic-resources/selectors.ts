@@ -1,0 +1,64 @@
+/** Whether a device meets selectors. Each expression is compiled once, and evaluated once for each device. */
+import { compileDeviceSelector, deviceVariables } from '../../../api/cel/device.ts';
+import type { DeviceSelector } from '../../../api/generated/types/resource-v1.ts';
+import { CelCompileError, CelEvaluationError, type CompiledExpression } from '../../../lib/cel/index.ts';
+import { AllocationError, type Effort } from './effort.ts';
+import type { Offered } from './pools.ts';
+
+/** Expressions that are remembered with their answers. */
+const maxKnown = 1_000;
+
+interface Known {
+  /** Or why it does not compile. */
+  readonly compiled: CompiledExpression | string;
+  /** A text says what went wrong. */
+  readonly answers: WeakMap<Offered['device'], boolean | string>;
+}
+
+export class Selectors {
+  readonly #known = new Map<string, Known>();
+
+  /** `whose` begins the message. @throws AllocationError */
+  meets(offered: Offered, selectors: readonly DeviceSelector[], whose: string, effort: Effort): boolean {
+    return selectors.every(({ cel }, index) => {
+      const answer = this.#answer(cel?.expression ?? '', offered, effort);
+      if (typeof answer === 'string') throw new AllocationError(`${whose}: selector #${index}: ${answer}`);
+      return answer;
+    });
+  }
+
+  #answer(expression: string, offered: Offered, effort: Effort): boolean | string {
+    let known = this.#known.get(expression);
+    if (!known) {
+      if (this.#known.size >= maxKnown) this.#known.delete(this.#known.keys().next().value!);
+      known = { compiled: compiled(expression), answers: new WeakMap() };
+      this.#known.set(expression, known);
+    }
+    if (typeof known.compiled === 'string') return known.compiled;
+    const answer = known.answers.get(offered.device) ?? evaluated(known.compiled, offered, effort);
+    known.answers.set(offered.device, answer);
+    return answer;
+  }
+}
+
+function compiled(expression: string): CompiledExpression | string {
+  try {
+    return compileDeviceSelector(expression);
+  } catch (error) {
+    if (error instanceof CelCompileError) return `CEL compile error: ${error.message}`;
+    throw error;
+  }
+}
+
+function evaluated(selector: CompiledExpression, { slice, device }: Offered, effort: Effort): boolean | string {
+  effort.beforeEvaluation();
+  try {
+    const value = selector.evaluate(deviceVariables(slice.driver, device), {
+      onCost: (cost) => effort.evaluated(cost),
+    });
+    return typeof value === 'boolean' ? value : `CEL runtime error: the result is ${JSON.stringify(value)}, not a bool`;
+  } catch (error) {
+    if (error instanceof CelEvaluationError) return `CEL runtime error: ${error.message}`;
+    throw error;
+  }
+}

@@ -1,0 +1,65 @@
+/** Devices, their class and claims for tests, as drivers and users write them. */
+import type {
+  DeviceClaim,
+  DeviceClass,
+  DeviceRequest,
+  ExactDeviceRequest,
+  ResourceClaim,
+  ResourceSlice,
+} from '../../api/generated/types/resource-v1.ts';
+
+export const driver = 'gpu.example.com';
+const apiVersion = 'resource.k8s.io/v1';
+
+export const gpuClass: DeviceClass = {
+  apiVersion,
+  kind: 'DeviceClass',
+  metadata: { name: 'gpu' },
+  spec: { selectors: [{ cel: { expression: `device.driver == "${driver}"` } }] },
+};
+
+/** A pool of one node. Its devices are `gpu-0`, `gpu-1`, … with these models. */
+export function gpusOf(
+  node: string,
+  models: readonly string[],
+  spec: Partial<ResourceSlice['spec']> = {},
+): ResourceSlice {
+  const devices = models.map((model, index) => ({ name: `gpu-${index}`, attributes: { model: { string: model } } }));
+  const pool = { name: node, generation: 1, resourceSliceCount: 1 };
+  return {
+    apiVersion,
+    kind: 'ResourceSlice',
+    metadata: { name: node },
+    spec: { driver, nodeName: node, pool, devices, ...spec },
+  };
+}
+
+/** `model`: absent: any. */
+export function gpus(count: number | 'All', model?: string): ExactDeviceRequest {
+  const expression = `device.attributes["${driver}"].model == "${model}"`;
+  return {
+    deviceClassName: 'gpu',
+    ...(count === 'All' ? { allocationMode: count } : { count }),
+    ...(model && { selectors: [{ cel: { expression } }] }),
+  };
+}
+
+/** Requests are called as they are here. */
+export function claimOf(
+  name: string,
+  wanted: Record<string, ExactDeviceRequest | Record<string, ExactDeviceRequest>>,
+  more: DeviceClaim = {},
+): ResourceClaim {
+  const requests = Object.entries(wanted).map(
+    ([name, one]): DeviceRequest =>
+      typeof one.deviceClassName === 'string'
+        ? { name, exactly: one as ExactDeviceRequest }
+        : { name, firstAvailable: Object.entries(one).map(([name, alternative]) => ({ ...alternative, name })) },
+  );
+  return {
+    apiVersion,
+    kind: 'ResourceClaim',
+    metadata: { namespace: 'default', name },
+    spec: { devices: { requests, ...more } },
+  };
+}

@@ -1,0 +1,229 @@
+/** Pods with ResourceClaims on the real API and store, with scheduler and controllers under the rights of their accounts. */
+import { afterEach, expect, test } from 'vitest';
+import type { Node, Pod, PodSpec } from '../../../api/generated/types/core-v1.ts';
+import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
+import { ApiError } from '../../../api/status.ts';
+import { resources } from '../../../api/types.ts';
+import { createLocalClient } from '../../../apiserver/local-client.ts';
+import { createTestApi } from '../../../apiserver/testing/test-api.ts';
+import { InformerSet } from '../../../client/informer-set.ts';
+import type { ApiClient } from '../../../client/types.ts';
+import { controllerNames, startControllers } from '../../../controllers/index.ts';
+import { silentLogger as logger } from '../../../lib/logger.ts';
+import { Prng } from '../../../lib/prng.ts';
+import { startScheduler } from '../../../scheduler/scheduler.ts';
+import { claimOf, gpuClass, gpus, gpusOf } from '../../../scheduler/testing/devices.ts';
+
+const namespace = 'default';
+const patience = { timeout: 60_000, interval: 10 };
+const leaders: AbortController[] = [];
+afterEach(() => {
+  for (const leader of leaders.splice(0)) leader.abort();
+});
+
+const fromTemplate = { resourceClaims: [{ name: 'gpu', resourceClaimTemplateName: 'one' }] };
+const sharing = (resourceClaimName: string) => ({ resourceClaims: [{ name: 'gpu', resourceClaimName }] });
+
+/** `models`: of the devices of each node. `meddle` may stand between the scheduler and the API. */
+async function setUp(models: Record<string, string[]>, meddle = (client: ApiClient) => client) {
+  const { api, client, proposer } = await createTestApi({ policy: true });
+  for (const [name, own] of Object.entries(models)) {
+    const metadata = { name, labels: { name } };
+    const made = await client.create<Node>(resources.nodes, { apiVersion: 'v1', kind: 'Node', metadata });
+    await client.update<Node>(resources.nodes, { ...made, spec: {} });
+    await client.create(resources.resourceSlices, gpusOf(name, own));
+  }
+  await client.create(resources.deviceClasses, gpuClass);
+  const one = claimOf('one', { gpu: gpus(1) });
+  await client.create(resources.resourceClaimTemplates, {
+    ...one,
+    kind: 'ResourceClaimTemplate',
+    spec: { spec: one.spec },
+  });
+
+  let term = 0;
+  async function lead() {
+    proposer.setTerm(++term);
+    const leader = new AbortController();
+    const { signal } = leader;
+    const fenceTerm = term;
+    const as = (name: string) =>
+      createLocalClient(api, { user: { name, groups: ['system:authenticated'] }, fenceTerm });
+    const scheduler = meddle(as('system:kube-scheduler'));
+    void startScheduler(
+      { client: scheduler, term, signal },
+      { informers: new InformerSet({ client: scheduler, signal, logger }) },
+      logger,
+    );
+    const clientOf = (account: string) => as(`system:serviceaccount:kube-system:${account}`);
+    const options = {
+      nodeLifecycle: { lastSeen: async () => [] },
+      network: { podCidr: '10.244.0.0/16', nodeCidrMaskSize: 24 },
+      caPem: 'PEM',
+      disabled: controllerNames.filter((name) => name !== 'resource-claim' && name !== 'garbage-collector'),
+    };
+    await startControllers({ client, clientOf, term, signal }, options, logger);
+    for (const last of leaders.splice(0, leaders.length, leader)) last.abort();
+  }
+  await lead();
+
+  const claims = async () => (await client.list<ResourceClaim>(resources.resourceClaims)).items;
+  return {
+    client,
+    lead,
+    claims,
+    claim: (name: string) => client.get<ResourceClaim>(resources.resourceClaims, { namespace, name }),
+    run: (name: string, spec: Partial<PodSpec>, labels = {}) =>
+      client.create<Pod>(resources.pods, {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { namespace, name, labels },
+        spec: { containers: [{ name: 'c', image: 'i' }], ...spec },
+      }),
+    remove: (name: string) => client.delete(resources.pods, { namespace, name }, { gracePeriodSeconds: 0 }),
+    /** For each pod, by name: its node, or why it has none. */
+    async places() {
+      const { items } = await client.list<Pod>(resources.pods);
+      return items.map(({ spec, status }) => spec?.nodeName ?? status?.conditions?.[0]?.message);
+    },
+    /** Of all claims. */
+    devices: async () =>
+      (await claims())
+        .flatMap(({ status }) => status?.allocation?.devices?.results ?? [])
+        .map(({ pool, device }) => `${pool}/${device}`)
+        .sort(),
+  };
+}
+
+const noneLeft = (nodes: number) => `0/${nodes} nodes are available: ${nodes} cannot allocate all claims.`;
+
+test('each pod gets a claim and a device of its own; one that waits gets what an ended one leaves', async () => {
+  const world = await setUp({ a: [], b: ['x', 'x'] });
+  await Promise.all(['p1', 'p2'].map((name) => world.run(name, fromTemplate)));
+  await expect.poll(world.places, patience).toEqual(['b', 'b']);
+  await world.run('p3', fromTemplate);
+  await expect.poll(world.places, patience).toEqual(['b', 'b', noneLeft(2)]);
+  expect(await world.devices()).toEqual(['b/gpu-0', 'b/gpu-1']);
+
+  await world.client.patch(
+    resources.pods,
+    { namespace, name: 'p1' },
+    'merge',
+    { status: { phase: 'Succeeded' } },
+    'status',
+  );
+  await expect.poll(world.places, patience).toEqual(['b', 'b', 'b']);
+  const users = async () => (await world.claims()).map(({ status }) => status?.reservedFor?.[0]?.name);
+  await expect.poll(users, patience).toEqual(['p2', 'p3']);
+  await Promise.all(['p1', 'p2', 'p3'].map(world.remove));
+  await expect.poll(world.claims, patience).toEqual([]);
+});
+
+test('pods that share a claim go where its device is; it is given back after the last one', async () => {
+  const world = await setUp({ a: ['x'], b: ['x'], c: ['x'] });
+  const names = Array.from({ length: 20 }, (_, index) => `p${index}`);
+  await Promise.all(names.map((name) => world.run(name, sharing('common'))));
+  await expect
+    .poll(world.places, patience)
+    .toContain('0/3 nodes are available: could not find ResourceClaim "default/common".');
+  await world.client.create(resources.resourceClaims, claimOf('common', { gpu: gpus(1) }));
+  await expect.poll(async () => (await world.places()).join(''), patience).toMatch(/^([abc])\1{19}$/);
+  const [nodeName] = await world.places();
+  expect(await world.devices()).toEqual([`${nodeName}/gpu-0`]);
+
+  await world.run('by-hand', { ...sharing('common'), nodeName });
+  const users = async () => (await world.claim('common')).status?.reservedFor?.length;
+  await expect.poll(users, patience).toBe(21);
+  await Promise.all(names.map(world.remove));
+  await expect.poll(users, patience).toBe(1);
+  await world.remove('by-hand');
+  await expect.poll(async () => (await world.claim('common')).metadata?.finalizers ?? [], patience).toEqual([]);
+  expect(await world.devices()).toEqual([]);
+});
+
+test('a node with the better alternative is preferred', async () => {
+  const world = await setUp({ a: ['small'], b: ['big'], c: ['small'] });
+  for (const name of ['p1', 'p2']) {
+    await world.client.create(
+      resources.resourceClaims,
+      claimOf(name, { gpu: { big: gpus(1, 'big'), small: gpus(1, 'small') } }),
+    );
+    await world.run(name, sharing(name));
+  }
+  await expect.poll(world.places, patience).toEqual(['b', expect.stringMatching(/^[ac]$/)]);
+});
+
+test('a group gets devices for all of its pods, or for none', async () => {
+  const world = await setUp({ a: ['x', 'x'] });
+  const group = { 'pod-group.scheduling.sigs.k8s.io/name': 'g', 'pod-group.scheduling.sigs.k8s.io/min-available': '3' };
+  await Promise.all(['p1', 'p2', 'p3'].map((name) => world.run(name, fromTemplate, group)));
+  await expect.poll(world.places, patience).toEqual(Array(3).fill(`pod group "g": 2 of 3 pods fit. ${noneLeft(1)}`));
+  expect(await world.devices()).toEqual([]);
+  await world.client.patch(resources.resourceSlices, { name: 'a' }, 'merge', {
+    spec: gpusOf('a', ['x', 'x', 'x']).spec,
+  });
+  await expect.poll(world.places, patience).toEqual(['a', 'a', 'a']);
+});
+
+test('a device that was given for a binding that failed is taken back when its node is out of the question', async () => {
+  const world = await setUp(
+    { a: ['x'], b: [] },
+    (client) =>
+      new Proxy(client, {
+        get: (target, verb: keyof ApiClient) =>
+          verb === 'bind'
+            ? (pod: { name: string }, node: string) =>
+                node === 'a' ? Promise.reject(new ApiError('Forbidden', 'not there')) : target.bind(pod, node)
+            : target[verb].bind(target),
+      }),
+  );
+  await world.client.create(resources.resourceClaims, claimOf('common', { gpu: gpus(1) }));
+  await Promise.all(['p1', 'p2'].map((name) => world.run(name, sharing('common'))));
+  await expect.poll(async () => (await world.claim('common')).status?.reservedFor?.length, patience).toBe(2);
+  await world.client.patch(resources.resourceSlices, { name: 'b' }, 'merge', { spec: gpusOf('b', ['x']).spec });
+  await world.client.patch(resources.nodes, { name: 'a' }, 'merge', { spec: { unschedulable: true } });
+  await expect.poll(world.places, patience).toEqual(['b', 'b']);
+  expect(await world.devices()).toEqual(['b/gpu-0']);
+});
+
+test('what a pod lacks is said, and it goes on when that is there', async () => {
+  const world = await setUp({ a: ['x'] });
+  const request = { deviceClassName: 'later', adminAccess: true };
+  await world.client.create(resources.resourceClaims, claimOf('watcher', { all: request }));
+  await world.run('p', sharing('watcher'));
+  await expect
+    .poll(world.places, patience)
+    .toEqual(['0/1 nodes are available: request all: device class later does not exist.']);
+  await world.client.create(resources.deviceClasses, { ...gpuClass, metadata: { name: 'later' } });
+  await expect
+    .poll(world.places, patience)
+    .toEqual([expect.stringContaining('admin access to devices requires the label')]);
+  const labels = { 'resource.kubernetes.io/admin-access': 'true' };
+  await world.client.patch(resources.namespaces, { name: namespace }, 'merge', { metadata: { labels } });
+  await expect.poll(world.places, patience).toEqual(['a']);
+});
+
+test('leaders end between any two writes: no device is given twice, no pod gets two claims, and none is left', async () => {
+  const prng = new Prng(17);
+  const world = await setUp({ a: Array(8).fill('x'), b: Array(8).fill('x') });
+  const isSound = async () => {
+    const devices = await world.devices();
+    expect(devices).toEqual([...new Set(devices)]);
+    const owners = (await world.claims()).map(({ metadata }) => metadata?.ownerReferences?.[0]?.uid);
+    expect(owners).toEqual([...new Set(owners)]);
+  };
+  const names: string[] = [];
+  for (let step = 0; step < 60; step++) {
+    if (names.length > 20 || (names.length > 0 && prng.chance(0.25)))
+      await world.remove(names.splice(prng.integer(0, names.length - 1), 1)[0]!);
+    else await world.run(names[names.push(`p${step}`) - 1]!, fromTemplate);
+    for (let turn = prng.integer(0, 12); turn > 0; turn--) await new Promise(setImmediate);
+    if (prng.chance(0.5)) await world.lead();
+    await isSound();
+  }
+  const placed = async () => (await world.places()).filter((place) => place === 'a' || place === 'b').length;
+  await expect.poll(placed, patience).toBe(16);
+  await isSound();
+  await Promise.all(names.map(world.remove));
+  await expect.poll(world.claims, patience).toEqual([]);
+}, 180_000);
