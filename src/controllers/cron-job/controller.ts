@@ -2,6 +2,7 @@
 import type { CronJob, Job } from '../../api/generated/types/batch-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
+import { metrics } from '../../lib/metrics/registry.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
@@ -11,6 +12,12 @@ import { timestamp } from '../shared/time.ts';
 import { jobFor, planCronJob, referenceTo } from './plan.ts';
 
 const workers = 8;
+
+const skews = metrics.histogram({
+  name: 'cronjob_controller_job_creation_skew_duration_seconds',
+  help: 'From when a Job was due until it was made.',
+  buckets: Array.from({ length: 10 }, (_, index) => 2 ** index),
+});
 
 export function cronJobController(context: ControllerContext): Runnable {
   const loop = new ControlLoop<CronJob>(context, { resource: resources.cronJobs, kind: 'CronJob' });
@@ -41,6 +48,7 @@ export function cronJobController(context: ControllerContext): Runnable {
     const { namespace, name = '' } = wanted.metadata!;
     try {
       const job = await jobs.create(cronJob, wanted);
+      skews.with().observe((loop.nowMs - startMs) / 1_000);
       loop.recorder.record(cronJob, 'Normal', 'SuccessfulCreate', `Created job ${name}`);
       return job;
     } catch (error) {

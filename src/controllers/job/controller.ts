@@ -8,7 +8,16 @@ import { gone } from '../runtime/gone.ts';
 import { selects } from '../shared/label-selector.ts';
 import { claim, controllerOf, isDeleting } from '../shared/owners.ts';
 import { PodControl } from '../workloads/pod-control.ts';
-import { planJob } from './plan.ts';
+import {
+  observeCreation,
+  observeExpiry,
+  observeForeign,
+  observePass,
+  observePod,
+  observeStatus,
+  observeUntracked,
+} from './monitor.ts';
+import { type JobPlan, planJob } from './plan.ts';
 import { isTracked, podFor, trackingFinalizer } from './pods.ts';
 import { findCondition, isEnded } from './verdict.ts';
 
@@ -23,6 +32,12 @@ export function jobController(context: ControllerContext): Runnable {
   pods.informer.addIndexer('trackedFor', trackedFor);
   // Pods that lose their Job keep its finalizer: they wake the key that stands for no Job at all.
   loop.watches<Pod>(resources.pods, ({ object }) => (controllerOf(object) ? [] : trackedFor(object)));
+  pods.informer.addHandler({
+    add: (pod) => observePod(undefined, pod),
+    update: (pod, old) => observePod(old, pod),
+    delete: (pod) => observePod(pod, undefined),
+  });
+  loop.objects.addHandler({ add: (job) => isForeign(job) && observeForeign(job.spec!.managedBy!) });
   const control = new PodControl(pods, loop.recorder);
 
   const bury = async (key: string) => {
@@ -39,22 +54,37 @@ export function jobController(context: ControllerContext): Runnable {
       await untrack(own.filter(isTracked));
       return expire(job);
     }
-    if (job.spec?.managedBy && job.spec.managedBy !== ourName) return undefined;
+    if (isForeign(job)) return undefined;
+    const startedMs = performance.now();
     const claimed = claim(job, pods.candidates(job), (pod) => isSelected(job, pod));
     await pods.changeHands(job, claimed);
     // They come back through the cache, which wakes the Job again.
     if (claimed.adopt.length > 0) return undefined;
     const plan = planJob({ job, pods: claimed.owned, nowMs: loop.nowMs });
+    try {
+      await execute(job, plan);
+    } catch (error) {
+      observePass(job, plan, 'error', startedMs);
+      throw error;
+    }
+    observePass(job, plan, 'success', startedMs);
+    return plan;
+  }
+
+  async function execute(job: Job, plan: JobPlan): Promise<void> {
     await loop.writeStatus(job, plan.status);
+    observeStatus(job, plan.status);
     for (const [type, reason, message] of plan.events) loop.recorder.record(job, type, reason, message);
     await untrack(plan.untrack, job);
+    observeUntracked(job, plan.untrack);
     await Promise.all(plan.track.map((pod) => pods.patch(job, pod, { metadata: { finalizers: [trackingFinalizer] } })));
     await control.delete(job, plan.delete);
-    await control.create(
-      job,
-      plan.create.map((one) => podFor(job, one)),
-    );
-    return plan;
+    const fresh = plan.create.map((one) => podFor(job, one));
+    await control.create(job, fresh).catch((error: unknown) => {
+      observeCreation(job, plan, 'failed');
+      throw error;
+    });
+    observeCreation(job, plan, 'succeeded');
   }
 
   async function untrack(some: readonly Pod[], job?: Job): Promise<void> {
@@ -73,8 +103,13 @@ export function jobController(context: ControllerContext): Runnable {
     await gone(
       afterwards.delete(resources.jobs, { namespace, name }, { propagationPolicy: 'Foreground', preconditions }),
     );
+    observeExpiry(-requeueAfterMs || 0);
     return undefined;
   }
+}
+
+function isForeign({ spec }: Job): boolean {
+  return Boolean(spec?.managedBy) && spec?.managedBy !== ourName;
 }
 
 /** The key of the Job that a pod still has to be counted for; without an owner, its namespace and no name. */

@@ -9,6 +9,7 @@ import { controllerOf, ownerIndexers } from '../shared/owners.ts';
 import { PodControl } from '../workloads/pod-control.ts';
 import { podOfTemplate } from '../workloads/pod-of-template.ts';
 import type { ReplicaKind } from './kinds.ts';
+import { observeAges } from './monitor.ts';
 import { planReplicaSet, restMsOf, withFailure } from './plan.ts';
 
 const workers = 32;
@@ -41,6 +42,7 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
       nowMs,
     });
     await pods.changeHands(set, plan);
+    if (plan.delete.length > 0) observeAges(plan.delete, pods.of(set), nowMs);
     const pod = podOfTemplate(set, set.spec?.template);
     const failed = await Promise.all([
       control.createCopies(set, pod, plan.create),

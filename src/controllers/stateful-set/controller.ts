@@ -14,6 +14,7 @@ import { PodControl } from '../workloads/pod-control.ts';
 import { RevisionHistory } from '../workloads/revision-history.ts';
 import { type ClaimPlan, planClaims } from './claims.ts';
 import { mayClaim, ordinalOf, podFor, podNameLabel, revisionOf } from './identity.ts';
+import { tellStatefulSets } from './monitor.ts';
 import { isInRange, planStatefulSet } from './plan.ts';
 
 const workers = 16;
@@ -34,6 +35,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
   const control = new PodControl(pods, loop.recorder);
   const history = new RevisionHistory(loop);
   const failures = new FailureBackoff(failureBaseMs, failureMaxMs);
+  tellStatefulSets(() => (context.signal.aborted ? [] : loop.objects.list()));
 
   return loop.runs(workers, async (set) => {
     if (isDeleting(set)) return undefined;

@@ -130,10 +130,14 @@ function shrink({ isOrdered, surplus, isHealthy }: View): Step {
   return !last || isDeleting(last) || !(isHealthy(last) || isAlone) ? wait : { create: [], delete: [last] };
 }
 
+export function mostUnavailable({ spec }: StatefulSet, replicas: number): number {
+  return Math.max(1, scaledValue(spec?.updateStrategy?.rollingUpdate?.maxUnavailable ?? 1, replicas, false) ?? 1);
+}
+
 /** One by one, or as many at a time as `maxUnavailable` says; then pods that are not available cost nothing. */
 function roll({ set, replicas, isHealthy, isUpToDate }: View): Step {
   const { partition = 0, maxUnavailable } = set.spec?.updateStrategy?.rollingUpdate ?? {};
-  const atOnce = Math.max(1, scaledValue(maxUnavailable ?? 1, replicas.length, false) ?? 1);
+  const atOnce = mostUnavailable(set, replicas.length);
   let unavailable = replicas.filter((pod) => !pod || !isHealthy(pod)).length;
   const replaced: Pod[] = [];
   for (let index = replicas.length - 1; index >= partition; index--) {

@@ -1,0 +1,97 @@
+/** What is measured of Jobs, under the names of kube-controller-manager. */
+import type { Job, JobStatus } from '../../api/generated/types/batch-v1.ts';
+import type { Pod } from '../../api/generated/types/core-v1.ts';
+import { metrics } from '../../lib/metrics/registry.ts';
+import { readIndexes } from './indexes.ts';
+import type { JobPlan } from './plan.ts';
+import { hasFailed, isIndexed, isTracked } from './pods.ts';
+import { failureOf } from './policies.ts';
+import { findCondition } from './verdict.ts';
+
+const doubling = (first: number, count: number) => Array.from({ length: count }, (_, index) => first * 2 ** index);
+const counter = (name: string, help: string, ...labels: string[]) =>
+  metrics.counter({ name: `job_controller_${name}`, help, labels });
+
+const passLabels = ['completion_mode', 'result', 'action'];
+const passes = counter('job_syncs_total', 'Passes over a Job that has not ended.', ...passLabels);
+const passDurations = metrics.histogram({
+  name: 'job_controller_job_sync_duration_seconds',
+  help: 'One pass over a Job.',
+  labels: passLabels,
+  buckets: doubling(0.004, 15),
+});
+const jobs = counter('jobs_finished_total', 'Jobs that have ended.', 'completion_mode', 'result', 'reason');
+const ofOthers = counter('jobs_by_external_controller_total', 'Jobs that others manage.', 'controller_name');
+const pods = counter('job_pods_finished_total', 'Pods that were counted.', 'completion_mode', 'result');
+const indexes = counter('job_finished_indexes_total', 'Indexes that have ended.', 'status', 'backoffLimit');
+const creations = counter('job_pods_creation_total', 'Pods that were to be made.', 'reason', 'status');
+const failures = counter('pod_failures_handled_by_failure_policy_total', 'Failures that a rule matched.', 'action');
+const tracked = counter(
+  'terminated_pods_tracking_finalizer_total',
+  'Pods that ended with the finalizer (add), and lost it (delete).',
+  'event',
+);
+const expiries = metrics.histogram({
+  name: 'ttl_after_finished_controller_job_deletion_duration_seconds',
+  help: 'From the end of the time to live to the deletion.',
+  buckets: doubling(0.1, 14),
+});
+
+const modeOf = ({ spec }: Job) => (isIndexed(spec!) ? 'Indexed' : 'NonIndexed');
+
+export function observePass(job: Job, plan: JobPlan, result: 'success' | 'error', startedMs: number): void {
+  const action = plan.delete.length > 0 ? 'pods_deleted' : plan.create.length > 0 ? 'pods_created' : 'tracking';
+  const labels = [modeOf(job), result, action];
+  passes.with(...labels).add();
+  passDurations.with(...labels).observe((performance.now() - startedMs) / 1_000);
+}
+
+/** The Job has got this status: what is new in it counts. */
+export function observeStatus(job: Job, status: JobStatus): void {
+  const before = job.status ?? {};
+  for (const result of ['succeeded', 'failed'] as const) {
+    const more = (status[result] ?? 0) - (before[result] ?? 0);
+    if (more > 0) pods.with(modeOf(job), result).add(more);
+  }
+  const limit = job.spec?.backoffLimitPerIndex === undefined ? 'global' : 'perIndex';
+  const succeeded = isIndexed(job.spec!) ? (status.succeeded ?? 0) - (before.succeeded ?? 0) : 0;
+  if (succeeded > 0) indexes.with('succeeded', limit).add(succeeded);
+  if (status.failedIndexes !== before.failedIndexes) {
+    const failed = readIndexes(status.failedIndexes).size - readIndexes(before.failedIndexes).size;
+    if (failed > 0) indexes.with('failed', limit).add(failed);
+  }
+  const end = findCondition({ status }, 'Complete') ?? findCondition({ status }, 'Failed');
+  if (end) jobs.with(modeOf(job), end.type === 'Complete' ? 'succeeded' : 'failed', end.reason ?? '').add();
+}
+
+/** These pods have lost the Job's finalizer. */
+export function observeUntracked({ spec }: Job, untracked: readonly Pod[]): void {
+  for (const pod of untracked) {
+    const failure = hasFailed(pod, spec!) ? failureOf(pod, spec!) : undefined;
+    if (failure?.message) failures.with(failure.action).add();
+  }
+}
+
+/** Once a pod of the Job has failed, new ones count as replacements. */
+export function observeCreation({ spec }: Job, plan: JobPlan, status: 'succeeded' | 'failed'): void {
+  const count = plan.create.length;
+  const isReplacing = (plan.status.failed ?? 0) + (plan.status.uncountedTerminatedPods?.failed?.length ?? 0) > 0;
+  const again = spec?.podReplacementPolicy === 'Failed' ? 'recreate_failed' : 'recreate_terminating_or_failed';
+  // The first failure ends a pass.
+  if (count > 0) creations.with(isReplacing ? again : 'new', status).add(status === 'failed' ? 1 : count);
+}
+
+/** From one state of any pod to the next; undefined: there is none. */
+export function observePod(old: Pod | undefined, pod: Pod | undefined): void {
+  const waits = (one: Pod | undefined) =>
+    one !== undefined && isTracked(one) && (one.status?.phase === 'Succeeded' || one.status?.phase === 'Failed');
+  if (waits(pod) !== waits(old)) tracked.with(waits(pod) ? 'add' : 'delete').add();
+}
+
+export function observeForeign(controller: string): void {
+  ofOthers.with(controller).add();
+}
+
+export function observeExpiry(lateMs: number): void {
+  expiries.with().observe(lateMs / 1_000);
+}

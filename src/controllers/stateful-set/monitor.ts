@@ -1,0 +1,22 @@
+/** How many pods each StatefulSet may lack during a rollout, and does lack; under the names of kube-controller-manager. */
+import type { StatefulSet } from '../../api/generated/types/apps-v1.ts';
+import { metrics } from '../../lib/metrics/registry.ts';
+import { mostUnavailable } from './plan.ts';
+
+const labels = ['statefulset_namespace', 'statefulset_name', 'pod_management_policy'];
+
+/** `list` is asked at each collection. */
+export function tellStatefulSets(list: () => readonly StatefulSet[]): void {
+  const gauge = (name: string, help: string, read: (set: StatefulSet, replicas: number) => number) =>
+    metrics.sampled({ name: `statefulset_controller_statefulset_${name}`, help, labels, type: 'gauge' }, () =>
+      list().map((set) => {
+        const { namespace = '', name: own = '' } = set.metadata ?? {};
+        const { podManagementPolicy = 'OrderedReady', replicas = 1 } = set.spec ?? {};
+        return [[namespace, own, podManagementPolicy], read(set, replicas)] as const;
+      }),
+    );
+  gauge('max_unavailable', 'Pods that a rolling update replaces at a time.', mostUnavailable);
+  gauge('unavailable_replicas', 'Pods that are missing or not available.', ({ status }, replicas) =>
+    Math.max(0, replicas - (status?.availableReplicas ?? 0)),
+  );
+}
