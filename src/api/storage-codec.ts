@@ -92,11 +92,17 @@ function textWithoutManagedFields(stored: Buffer, length: number): string {
   return before + stored.toString('utf8', isLast ? end : end + 1, length);
 }
 
-/** What {@link decodeWithoutManagedFields} leaves out. */
+/** Objects that were made together have the same, and are changed together. */
+let lastManagedFields: { readonly text: string; readonly entries: ManagedFieldsEntry[] } | undefined;
+
+/** What {@link decodeWithoutManagedFields} leaves out. Shared with other readers: never change it. */
 export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | undefined {
   const stored = asBuffer(bytes);
   const found = findManagedFields(stored);
-  return found && JSON.parse(stored.toString('utf8', found.begin + managedFieldsName.length + 1, found.end));
+  if (!found) return undefined;
+  const text = stored.toString('utf8', found.begin + managedFieldsName.length + 1, found.end);
+  if (lastManagedFields?.text !== text) lastManagedFields = { text, entries: JSON.parse(text) };
+  return lastManagedFields.entries;
 }
 
 /** Where that member of the metadata begins, and what follows it. */

@@ -1,23 +1,16 @@
 /** What the server, and not the client, says in an object's metadata. */
+
 import type { ResourceDefinition } from '../api/definition.ts';
+import { timestampOf } from '../api/meta/timestamp.ts';
 import { ApiError } from '../api/status.ts';
 import type { KubernetesObject, ObjectMeta } from '../api/types.ts';
 import type { ApiCore } from './core.ts';
 import { conflict, objectModified } from './errors.ts';
 import { storageNamespace, type Target } from './target.ts';
 
-/** The last one that was asked for: most writes of a second come one after the other. */
-let lastSecond = Number.NaN;
-let lastTimestamp = '';
-
 /** RFC 3339 with whole seconds, as metav1.Time is written. */
 export function timestamp(nowMs: number): string {
-  const second = Math.floor(nowMs / 1_000);
-  if (second !== lastSecond) {
-    lastTimestamp = `${new Date(nowMs).toISOString().slice(0, 19)}Z`;
-    lastSecond = second;
-  }
-  return lastTimestamp;
+  return timestampOf(nowMs);
 }
 
 export function metaOf(object: KubernetesObject): ObjectMeta {

@@ -51,7 +51,9 @@ export class Informer<T extends TypedObject> {
   readonly #clock: Clock;
   readonly #cache: ObjectCache<T>;
   readonly #handlers: InformerHandler<T>[] = [];
-  #revision = '';
+  #resourceVersion = '';
+  /** The same as a number: it is asked for with every change of other resources. */
+  #revision = 0;
   #hasSynced = false;
   #hasEnded = false;
   #synced = Promise.withResolvers<boolean>();
@@ -78,7 +80,7 @@ export class Informer<T extends TypedObject> {
 
   /** The cache holds every change up to here. 0 before the first list. */
   get revision(): number {
-    return Number(this.#revision);
+    return this.#revision;
   }
 
   /** By `namespace/name`, or `name`. */
@@ -117,7 +119,7 @@ export class Informer<T extends TypedObject> {
     if (this.#hasEnded) return;
     if (this.#hasSynced) this.#synced = Promise.withResolvers();
     this.#hasSynced = false;
-    this.#revision = '';
+    this.#reached('');
     this.#trustsCache = this.#cache.size > 0;
     this.#round.abort();
   }
@@ -135,17 +137,17 @@ export class Informer<T extends TypedObject> {
     while (!signal.aborted) {
       this.#round = new AbortController();
       const round = this.#round.signal;
-      const revisionBefore = this.#revision;
+      const revisionBefore = this.#resourceVersion;
       try {
-        if (this.#revision === '') await this.#relist(round);
+        if (this.#resourceVersion === '') await this.#relist(round);
         await this.#watch(round);
         failures = 0;
-        if (this.#revision !== revisionBefore || round.aborted) continue;
+        if (this.#resourceVersion !== revisionBefore || round.aborted) continue;
       } catch (error) {
         if (round.aborted) continue;
-        if (this.#revision !== revisionBefore) failures = 0;
+        if (this.#resourceVersion !== revisionBefore) failures = 0;
         if (error instanceof ApiError && error.code === 410) {
-          this.#revision = '';
+          this.#reached('');
           if (failures === 0) {
             failures = 1;
             continue;
@@ -181,7 +183,7 @@ export class Informer<T extends TypedObject> {
     if (signal.aborted) return;
     await this.#replace(items, signal);
     if (signal.aborted) return;
-    this.#revision = revision;
+    this.#reached(revision);
     this.#trustsCache = false;
     this.#hasSynced = true;
     this.#synced.resolve(true);
@@ -201,15 +203,20 @@ export class Informer<T extends TypedObject> {
   async #watch(signal: AbortSignal): Promise<void> {
     if (signal.aborted) return;
     const { client, bookmarkIntervalMs } = this.#options;
-    const options = { ...this.#selection(), resourceVersion: this.#revision, bookmarkIntervalMs, signal };
+    const options = { ...this.#selection(), resourceVersion: this.#resourceVersion, bookmarkIntervalMs, signal };
     for await (const event of client.watch<T>(this.resource, options)) {
       if (signal.aborted) return;
       if (event.type === 'ERROR') throw ApiError.fromStatus(event.object);
-      this.#revision = event.object.metadata?.resourceVersion ?? this.#revision;
+      this.#reached(event.object.metadata?.resourceVersion ?? this.#resourceVersion);
       if (event.type === 'BOOKMARK') continue;
       if (event.type === 'DELETED') this.#removed(keyOf(event.object), this.#kept(event.object));
       else this.#stored(this.#kept(event.object));
     }
+  }
+
+  #reached(resourceVersion: string): void {
+    this.#resourceVersion = resourceVersion;
+    this.#revision = Number(resourceVersion);
   }
 
   #known(): KnownObjects | undefined {

@@ -68,6 +68,7 @@ export class AssignmentSource {
   /** Of what many nodes are told. */
   readonly #encoded = new WeakMap<TypedObject, Uint8Array>();
   readonly #shelf = new ByteShelf();
+  readonly #informers: readonly Informer<TypedObject>[];
   /** Resources whose list is under way: what a list finds missing has no revision of its own. */
   readonly #listing: Set<Informer<TypedObject>>;
   #completeAfter = 0;
@@ -91,7 +92,16 @@ export class AssignmentSource {
       for (const node of this.#listeners.keys())
         if (namespace === logSystemNamespace || this.#index.namespacesOf(node).has(namespace)) this.#tell(node, items);
     });
-    this.#listing = new Set(this.#informers());
+    this.#informers = [
+      this.#pods,
+      this.#secrets,
+      this.#configMaps,
+      this.#runtimeClasses,
+      this.#claims,
+      this.#volumes,
+      this.#nodes,
+    ] as unknown as Informer<TypedObject>[];
+    this.#listing = new Set(this.#informers);
   }
 
   /** Begins to list and watch, until the signal aborts. */
@@ -100,7 +110,8 @@ export class AssignmentSource {
       this.#listed = undefined;
       this.#noteLists();
       const { nodeName } = pod.spec ?? {};
-      const isNew = nodeName !== undefined && !this.#index.wants(nodeName, itemOf('pods', pod));
+      const isNew =
+        nodeName !== undefined && !this.#logPipelines.isEmpty && !this.#index.wants(nodeName, itemOf('pods', pod));
       this.#index.setPod(pod, (node, item) => this.#touch(node, item, this.#revisionOf(pod)));
       // It may be the first of its namespace there.
       if (isNew) this.#tell(nodeName, this.#logPipelines.itemsFor(new Set([pod.metadata?.namespace ?? ''])));
@@ -124,7 +135,7 @@ export class AssignmentSource {
       update: (node) => this.#nodeChanged(node),
       delete: (node) => this.#nodeDeleted(node),
     });
-    for (const informer of this.#informers()) {
+    for (const informer of this.#informers) {
       // At once, before the first event moves the informer past the revision of its list.
       void informer.synced.then(() => this.#noteLists());
       void informer.run(this.#options.signal);
@@ -135,7 +146,7 @@ export class AssignmentSource {
   /** 0 while a list is under way. */
   get revision(): number {
     this.#noteLists();
-    return Math.min(...this.#informers().map((informer) => informer.revision));
+    return Math.min(...this.#informers.map((informer) => informer.revision));
   }
 
   /** Of pods alone: every change of a pod up to here has been taken in. 0 before the first list. */
@@ -194,7 +205,7 @@ export class AssignmentSource {
 
   /** Of any resource: all have been told of it, though some may still be taking in what came before. */
   get #latest(): number {
-    return Math.max(...this.#informers().map((informer) => informer.revision));
+    return Math.max(...this.#informers.map((informer) => informer.revision));
   }
 
   /** The item's JSON as the node has to see it now; undefined: it must not have it. */
@@ -220,25 +231,13 @@ export class AssignmentSource {
 
   /** Resolves once every resource is in memory. */
   async ready(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.#logPipelines.ready, ...this.#informers().map((informer) => informer.synced)]);
+    await Promise.all([this.#logPipelines.ready, ...this.#informers.map((informer) => informer.synced)]);
     while (this.revision === 0 && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
   }
 
   /** Resolves once every pod up to its state of `revision` is in memory. */
   async podsReached(revision: number, signal: AbortSignal): Promise<void> {
     while (this.#pods.revision < revision && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
-  }
-
-  #informers(): Informer<TypedObject>[] {
-    return [
-      this.#pods,
-      this.#secrets,
-      this.#configMaps,
-      this.#runtimeClasses,
-      this.#claims,
-      this.#volumes,
-      this.#nodes,
-    ] as unknown as Informer<TypedObject>[];
   }
 
   /** `known`: as what nodes know the object. */
@@ -260,7 +259,7 @@ export class AssignmentSource {
   }
 
   #logItemsOf(node: string): Item[] {
-    return this.#logPipelines.itemsFor(this.#index.namespacesOf(node));
+    return this.#logPipelines.isEmpty ? [] : this.#logPipelines.itemsFor(this.#index.namespacesOf(node));
   }
 
   #tell(node: string, items: readonly Item[]): void {
@@ -297,7 +296,7 @@ export class AssignmentSource {
       // Names of nodes that are long gone; agents that resume across this moment get the full set.
       if (this.#touched.size >= maxTouchedLogs) {
         this.#touched.clear();
-        this.#completeAfter = Math.max(this.#completeAfter, ...this.#informers().map((informer) => informer.revision));
+        this.#completeAfter = Math.max(this.#completeAfter, ...this.#informers.map((informer) => informer.revision));
       }
       log = new TouchedLog(maxTouchedPerNode);
       this.#touched.set(node, log);
@@ -311,13 +310,19 @@ export class AssignmentSource {
    * the pod but not of that: the later revision covers both.
    */
   #revisionOf(pod: Pod): number {
-    const references = [this.#secrets, this.#configMaps, this.#runtimeClasses, this.#claims, this.#volumes];
-    return Math.max(revisionOf(pod), ...references.map(({ revision }) => revision));
+    return Math.max(
+      revisionOf(pod),
+      this.#secrets.revision,
+      this.#configMaps.revision,
+      this.#runtimeClasses.revision,
+      this.#claims.revision,
+      this.#volumes.revision,
+    );
   }
 
   /** Resuming from before a list is not possible: what it found gone may have gone at any revision before. */
   #noteLists(): void {
-    for (const informer of this.#informers()) {
+    for (const informer of this.#informers) {
       if (informer.revision === 0) this.#listing.add(informer);
       else if (this.#listing.delete(informer)) this.#completeAfter = Math.max(this.#completeAfter, informer.revision);
     }

@@ -50,6 +50,11 @@ export class LogPipelineItems {
     this.ready = Promise.race([this.#informer.synced, this.#isMissing(signal)]);
   }
 
+  /** There is nothing to tell any node. */
+  get isEmpty(): boolean {
+    return this.#informer.size === 0 && this.#gone.size === 0;
+  }
+
   /** What a node has to know that has pods of these namespaces, and what it may still believe in. */
   itemsFor(namespaces: ReadonlySet<string>): Item[] {
     const pipelines = this.#informer.list();

@@ -86,7 +86,7 @@ export class StatusWriter {
         return new ApiError('Conflict', `pod "${name}" has uid ${current.metadata?.uid}, not ${uid}`);
       this.#requireOwn(current);
       const status = mergePodStatus(current.status, reported);
-      if (source.podsRevision >= this.#writtenRevision && isDeepStrictEqual(status, current.status)) return undefined;
+      if (source.podsRevision >= this.#writtenRevision && isSameStatus(status, current.status)) return undefined;
       const written = await client.update<Pod>(resources.pods, { ...current, status }, 'status');
       this.#writtenRevision = Math.max(this.#writtenRevision, Number(written.metadata?.resourceVersion ?? 0));
       return undefined;
@@ -156,12 +156,32 @@ export class StatusWriter {
   }
 }
 
+/** Most reports differ in their phase already. */
+function isSameStatus(a: PodStatus, b: PodStatus | undefined): boolean {
+  return a.phase === b?.phase && isDeepStrictEqual(a, b);
+}
+
+const decoder = new TextDecoder();
+
+/** Members only. What has none is not copied. */
+function withoutNulls(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const record = value as Record<string, unknown>;
+  let hasNull = false;
+  for (const key in record) {
+    const inner = record[key];
+    if (inner === null) hasNull = true;
+    else if (typeof inner === 'object') record[key] = withoutNulls(inner);
+  }
+  if (!hasNull || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(record).filter(([, inner]) => inner !== null));
+}
+
 function parse<T>(update: StatusUpdate): T {
   try {
-    const text = Buffer.from(update.object).toString();
+    const parsed: unknown = JSON.parse(decoder.decode(update.object));
     // The API stores a null as nothing: it must not look like a difference. Events are compared with nothing.
-    const hasNulls = update.kind !== Kind.EVENT && text.includes('null');
-    const value: unknown = hasNulls ? JSON.parse(text, (_, item) => item ?? undefined) : JSON.parse(text);
+    const value = update.kind === Kind.EVENT ? parsed : withoutNulls(parsed);
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as T;
   } catch (error) {
     throw new ApiError('BadRequest', `the object of a status update is no JSON: ${String(error)}`);

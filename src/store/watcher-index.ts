@@ -17,8 +17,8 @@ export class WatcherIndex<W> {
   readonly #byKey = new Map<string, Groups<W>>();
   readonly #byPrefix = new Map<string, Groups<W>>();
   readonly #others = new IntervalTree<Groups<W>>();
-  /** Length of a watched prefix, and how many ranges have it. */
-  readonly #prefixLengths = new Map<number, number>();
+  /** By length and last character: a key is cut and looked up only where it has that character. */
+  readonly #prefixEnds = new Map<string, { readonly length: number; readonly last: number; ranges: number }>();
 
   add(request: WatchRequest, watcher: W): void {
     const filters = request.filters ?? {};
@@ -42,8 +42,8 @@ export class WatcherIndex<W> {
     const each = (groups: Groups<W>): void => groups.forEach(visit);
     const exact = this.#byKey.get(key);
     if (exact) each(exact);
-    for (const length of this.#prefixLengths.keys()) {
-      if (length > key.length) continue;
+    for (const { length, last } of this.#prefixEnds.values()) {
+      if (length > 0 && key.charCodeAt(length - 1) !== last) continue;
       const groups = this.#byPrefix.get(key.slice(0, length));
       if (groups) each(groups);
     }
@@ -60,7 +60,10 @@ export class WatcherIndex<W> {
     if (range.end === undefined) this.#byKey.set(range.key, groups);
     else if (isPrefix(range)) {
       this.#byPrefix.set(range.key, groups);
-      this.#prefixLengths.set(range.key.length, (this.#prefixLengths.get(range.key.length) ?? 0) + 1);
+      const { length } = range.key;
+      const end = this.#prefixEnds.get(endOf(range)) ?? { length, last: range.key.charCodeAt(length - 1), ranges: 0 };
+      this.#prefixEnds.set(endOf(range), end);
+      end.ranges++;
     } else this.#others.add(idOf(range), range.key, range.end, groups);
     return groups;
   }
@@ -69,15 +72,17 @@ export class WatcherIndex<W> {
     if (range.end === undefined) this.#byKey.delete(range.key);
     else if (isPrefix(range)) {
       this.#byPrefix.delete(range.key);
-      const left = this.#prefixLengths.get(range.key.length)! - 1;
-      if (left === 0) this.#prefixLengths.delete(range.key.length);
-      else this.#prefixLengths.set(range.key.length, left);
+      if (--this.#prefixEnds.get(endOf(range))!.ranges === 0) this.#prefixEnds.delete(endOf(range));
     } else this.#others.delete(idOf(range));
   }
 }
 
 function isPrefix(range: KeyRange): boolean {
   return range.end === prefixEnd(range.key);
+}
+
+function endOf({ key }: KeyRange): string {
+  return `${key.length} ${key.slice(-1)}`;
 }
 
 function idOf(range: KeyRange): string {

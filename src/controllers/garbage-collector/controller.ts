@@ -79,8 +79,13 @@ export class GarbageCollector {
   }
 
   #changed(object: TypedObject): void {
-    const { uid, ownerReferences = [] } = object.metadata!;
-    if (ownerReferences.length > 0 || (isDeleting(object) && hasCollectorFinalizer(object))) this.#queue.add(uid!);
+    const { uid, namespace, ownerReferences = [] } = object.metadata!;
+    // Most have owners that are well. When one of those goes, or begins to, its dependents are looked at.
+    const isInDoubt = (reference: OwnerReference) => {
+      const owner = this.#absent.has(reference.uid) ? undefined : this.#graph.owner(reference, namespace);
+      return !owner || isDeleting(owner);
+    };
+    if (isDeleting(object) ? hasCollectorFinalizer(object) : ownerReferences.some(isInDoubt)) this.#queue.add(uid!);
     this.#visitOwners(object);
   }
 

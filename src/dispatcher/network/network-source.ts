@@ -23,6 +23,7 @@ import {
   slimPolicy,
   slimService,
   slimSlice,
+  untoldPod,
 } from './slim.ts';
 
 const pollMs = 10;
@@ -53,7 +54,7 @@ export class NetworkSource {
     this.#add<NetworkPolicy>('networkpolicies', resources.networkPolicies, slimPolicy);
     this.#add<Service>('services', resources.services, slimService);
     this.#add<EndpointSlice>('endpointslices', resources.endpointSlices, slimSlice);
-    this.#add<Pod>('pods', resources.pods, slimNetworkPod);
+    this.#add<Pod>('pods', resources.pods, (pod) => (hasAddress(pod) ? slimNetworkPod(pod) : untoldPod(pod)));
     this.#listing = new Set(this.#informers.values());
   }
 

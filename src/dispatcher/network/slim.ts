@@ -56,6 +56,11 @@ export function slimNetworkPod({ metadata, spec, status }: Pod): Pod {
   };
 }
 
+/** Of one without an address: that it is there. */
+export function untoldPod({ metadata }: Pod): Pod {
+  return { metadata: identity(metadata) };
+}
+
 /** A pod that nobody can reach or be reached by is nothing to tell. */
 export function hasAddress(pod: Pod): boolean {
   const { phase, podIP } = pod.status ?? {};

@@ -48,10 +48,10 @@ export function checkFit(pod: WantedPod, others: readonly WantedPod[], node: Nod
   const { allocatable } = node;
   const maxPods = allocatable.get('pods') ?? 0;
   if (others.length + 1 > maxPods) return tooLittle('pods', 1, others.length, maxPods);
-  const requests = podRequests(pod.spec);
+  const requests = requestsOf(pod);
   const used = new Map<string, number>();
   for (const other of others) {
-    for (const [name, amount] of podRequests(other.spec)) used.set(name, (used.get(name) ?? 0) + amount);
+    for (const [name, amount] of requestsOf(other)) used.set(name, (used.get(name) ?? 0) + amount);
   }
   for (const [name, requested] of requests) {
     const capacity = allocatable.get(name);
@@ -60,6 +60,15 @@ export function checkFit(pod: WantedPod, others: readonly WantedPod[], node: Nod
     if ((used.get(name) ?? 0) + requested > capacity) return tooLittle(name, requested, used.get(name) ?? 0, capacity);
   }
   return undefined;
+}
+
+/** Every pod that comes is held against all that are there. */
+const knownRequests = new WeakMap<WantedPod['spec'], Resources>();
+
+function requestsOf({ spec }: WantedPod): Resources {
+  const requests = knownRequests.get(spec) ?? podRequests(spec);
+  knownRequests.set(spec, requests);
+  return requests;
 }
 
 function tooLittle(name: string, requested: number, used: number, capacity: number): Rejection {

@@ -46,6 +46,9 @@ export class PodReport {
   update({ observed, ending, next, hasRecursiveReadOnly }: Finding, isWanted: boolean): void {
     const { given, wanted, context } = this.#pod;
     const before = this.#status;
+    const isQuiet = isStartingUp(observed, next, this.hasTold);
+    // Nothing is told, and nothing has run of which the status would be the only memory.
+    if (isQuiet && this.hasTold && this.#isStarting && observed.containers.length === 0) return;
     const status = podStatus({
       pod: given,
       observed,
@@ -62,7 +65,7 @@ export class PodReport {
       this.#isStarting = false;
       podStarts.observe((performance.now() - this.#arrivedMs) / 1000);
     }
-    if (isStartingUp(observed, next, this.hasTold)) return;
+    if (isQuiet) return;
     const text = JSON.stringify(status);
     if (text === this.#told) return;
     const canWait = ending?.kind === 'gone' && newsOf(text) === newsOf(this.#told);

@@ -2,8 +2,10 @@
  * A pod's status from what is observed: phase, conditions and one status per container. Pure; the previous status is only used for the times of
  * transitions and for containers whose remains are gone.
  */
+
 import type { Container, ContainerStatus, PodCondition, PodStatus } from '../../api/generated/types/core-v1.ts';
 import { qosClass } from '../../api/kinds/pod/qos.ts';
+import { timestampOf } from '../../api/meta/timestamp.ts';
 import { leasedCondition } from '../../volume-lease/terms.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { isResizing } from './allocation.ts';
@@ -330,5 +332,5 @@ function bool(value: boolean): string {
 
 /** Kubernetes' Time: whole seconds, UTC. */
 export function rfc3339(atMs: number): string {
-  return `${new Date(atMs).toISOString().slice(0, 19)}Z`;
+  return timestampOf(atMs);
 }
