@@ -2,6 +2,7 @@
  * The scheduler through kubectl, on hollow nodes: preemption with its budget and its traces, spreading, and the command
  * that explains it.
  */
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from './support/cluster.ts';
@@ -94,4 +95,36 @@ spec:
   const { items } = await cluster.json<{ items: Pod[] }>('get pods -l app=even');
   const counts = Map.groupBy(items, ({ spec }) => spec?.nodeName);
   expect([...counts.values()].map((pods) => pods.length)).toEqual([10, 10, 10]);
+});
+
+test('the pod of docs/devices.md gets the device that it asks for, and the next one gets it after it', async () => {
+  const page = readFileSync(new URL('../docs/devices.md', import.meta.url), 'utf8');
+  const example = /```yaml\n(.*?)```/s.exec(page)![1]!;
+  const { items } = await cluster.json<{ items: Node[] }>('get nodes');
+  const names = items.map(({ metadata }) => metadata!.name!);
+  const slice = (node: string, index: number) => `
+apiVersion: resource.k8s.io/v1
+kind: ResourceSlice
+metadata: { name: ${node} }
+spec:
+  driver: gpu.example.com
+  nodeName: ${node}
+  pool: { name: ${node}, generation: 1, resourceSliceCount: 1 }
+  devices: [{ name: gpu-0, capacity: { memory: { value: ${index === 1 ? 80 : 16}Gi } } }]
+---`;
+  await cluster.kubectl('apply -f -', `${names.map(slice).join('')}\n${example}`);
+  await cluster.kubectl('wait pod/train --for=condition=Ready --timeout=60s');
+  expect((await pod('train')).spec?.nodeName).toBe(names[1]);
+  expect(await cluster.kubectl('get resourceclaims')).toMatch(/train-gpu-\w{5} +allocated,reserved/);
+
+  await cluster.kubectl('apply -f -', example.replace('name: train', 'name: next'));
+  const sentence = '0/3 nodes are available: 3 cannot allocate all claims.';
+  await waitFor('the event', async () => (await cluster.kubectl('describe pod next')).includes(sentence));
+  expect((await cluster.must('explain', 'next')).match(/DynamicResources: cannot allocate/g)).toHaveLength(3);
+  await cluster.kubectl('delete pod train');
+  await cluster.kubectl('wait pod/next --for=condition=Ready --timeout=60s');
+  await waitFor('the first claim to go', async () => !(await cluster.kubectl('get resourceclaims')).includes('train-'));
+  expect(await cluster.kubectl('get --raw /metrics')).toContain(
+    'scheduler_plugin_execution_duration_seconds_count{plugin="DynamicResources",extension_point="PreBind",status="Success"} 2',
+  );
 });

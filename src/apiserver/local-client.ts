@@ -115,7 +115,7 @@ class LocalClient implements ApiClient {
     const request = { ...selection, allowWatchBookmarks: true, bookmarkIntervalMs };
     const stream = await this.#api.watch({ ...this.#context, signal }, { resource, namespace }, request);
     const { definition } = stream;
-    const slices = new Slices();
+    const slices = new Slices({ isBacklog: true });
     for await (const batch of stream)
       for (const record of batch) {
         if (slices.due) await slices.next();

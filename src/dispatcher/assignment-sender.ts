@@ -4,10 +4,11 @@
  */
 import { status } from '@grpc/grpc-js';
 import { Assignment_Action as Action, type Assignment } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
+import { backlogsDone } from '../lib/slices.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import { DispatchError } from './dispatch-error.ts';
 import { type Item, parseItem } from './items.ts';
-import { maxChunkBytes, maxChunkChanges, maxPendingItems } from './limits.ts';
+import { gatherMs, maxChunkBytes, maxChunkChanges, maxPendingItems } from './limits.ts';
 
 type Change = Pick<Assignment, 'action' | 'resource' | 'namespace' | 'name'> & { object?: Uint8Array };
 
@@ -54,8 +55,7 @@ export class AssignmentSender {
   #wake(): void {
     if (this.#sending) return;
     this.#sending = true;
-    // The rest of a batch is touched in this turn of the event loop.
-    setImmediate(() => void this.#run());
+    void backlogsDone(gatherMs).then(() => this.#run());
   }
 
   /** Sends `items`, even if there are none, and then what is pending. Never rejects. */

@@ -23,6 +23,7 @@ import { NetworkService } from '../gen/trimast/network/v1/network_pb.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { addService, peerSubject } from '../lib/grpc.ts';
 import type { Logger } from '../lib/logger.ts';
+import { Pace } from '../lib/pace.ts';
 import { neighbourOf } from '../network/neighbours.ts';
 import { AssignmentSource, type FindObject } from './assignment-source.ts';
 import { CatchUp } from './catch-up.ts';
@@ -35,7 +36,14 @@ import { watchIsolation } from './isolation-watch.ts';
 import { LastSeen, neverSeen, youngest } from './last-seen.ts';
 import type { LastSeenPeer } from './last-seen-peer.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
-import { heardWithinMs, leaseRenewIntervalMs, maxLastSeenNodes, maxSessions, progressIntervalMs } from './limits.ts';
+import {
+  busyPaceMs,
+  heardWithinMs,
+  leaseRenewIntervalMs,
+  maxLastSeenNodes,
+  maxSessions,
+  progressIntervalMs,
+} from './limits.ts';
 import { NetworkSource } from './network/network-source.ts';
 import { type NetworkCall, NetworkStream } from './network/network-stream.ts';
 import { answerTokenRequest, type PodToken, type PodTokenRequest } from './pod-token.ts';
@@ -102,6 +110,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const lastSeen = new LastSeen(clock);
   const leases = new LeaseRenewer({ client: systemClient, source, lastSeen, clock, logger });
   const all = new Set<Session>();
+  const pace = new Pace(clock, busyPaceMs);
   const network = new NetworkSource({ client: systemClient, clock, logger, signal });
   const networkStreams = new Set<NetworkStream>();
   const byNode = new Map<string, Session>();
@@ -218,6 +227,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
               onSeen: () => heard(nodeName),
               isHeard: () => isHeard(nodeName),
               isBusy: () => options.isBusy?.() ?? false,
+              pace,
               masters: () => masters?.current() ?? [],
               onClose: remove,
             });

@@ -7,6 +7,8 @@ export const heardWithinMs = 2 * heartbeatIntervalMs;
 /** One Assignments message holds at most this many changes and, unless a single object is larger, this many bytes. */
 export const maxChunkChanges = 100;
 export const maxChunkBytes = 256 * 1024;
+/** While this master is still taking in changes, those of a node wait so long for others to go with them. */
+export const gatherMs = 250;
 /** Things that changed while a stream did not take any more; past this the stream is closed and the agent resumes. */
 export const maxPendingItems = 20_000;
 /** A stream that takes nothing for this long is closed. */
@@ -21,6 +23,8 @@ export const maxTouchedLogs = 20_000;
 export const maxSessions = 12_000;
 /** A busy master asks agents to keep back for so long what can wait. */
 export const busyRestMs = 3_000;
+/** A busy master writes the statuses of all its agents together, so often: they share rounds of consensus. */
+export const busyPaceMs = 100;
 /** Updates in one batch of statuses. */
 export const maxBatchUpdates = 5_000;
 /**

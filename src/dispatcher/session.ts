@@ -15,6 +15,7 @@ import type {
 } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { Pace } from '../lib/pace.ts';
 import { AssignmentSender } from './assignment-sender.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import type { CatchUp } from './catch-up.ts';
@@ -44,6 +45,8 @@ export interface SessionOptions {
   isHeard(): boolean;
   /** Whether this master has better things to do than to write events. */
   isBusy(): boolean;
+  /** Of all sessions of this master, for when it is busy. */
+  readonly pace: Pace;
   /** Addresses for agents; none: nothing is known. */
   masters(): readonly string[];
   onClose(session: Session): void;
@@ -184,6 +187,7 @@ export class Session {
         `${batch.updates.length} updates in a batch; the limit is ${maxBatchUpdates}`,
       );
     this.#options.onSeen();
+    if (this.#options.isBusy()) await this.#options.pace.turn();
     const refusals = await this.#writer.write(batch);
     const restMs = BigInt(this.#options.isBusy() ? busyRestMs : 0);
     await this.#send({ message: { case: 'ack', value: { sequence: batch.sequence, refusals, restMs } } });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Slices } from './slices.ts';
+import { backlogsDone, Slices } from './slices.ts';
 
 test('long work lets others have their turn', async () => {
   const slices = new Slices();
@@ -47,4 +47,29 @@ test('loops share one slice of each turn, and all of them go on', async () => {
   expect(Math.max(...longestWaits)).toBeLessThanOrEqual(2);
   // 10 µs each: three slices in one turn would hold more.
   expect(Math.max(...items.values())).toBeLessThanOrEqual(600);
+});
+
+/** Takes that many turns; `done` says how many it has. */
+function longWork(turns: number, options?: { isBacklog: boolean }) {
+  const work = { done: 0, ended: Promise.resolve() };
+  work.ended = (async () => {
+    for (const slices = new Slices(options); work.done < turns; work.done++) await slices.next();
+  })();
+  return work;
+}
+
+test('who gathers waits for a backlog, and not for other long work', async () => {
+  const backlog = longWork(20, { isBacklog: true });
+  const other = longWork(100);
+  await backlogsDone(Number.POSITIVE_INFINITY);
+  expect(backlog.done).toBe(20);
+  expect(other.done).toBeLessThan(100);
+  await other.ended;
+});
+
+test('who gathers goes on when its time is over', async () => {
+  const backlog = longWork(20, { isBacklog: true });
+  await backlogsDone(0);
+  expect(backlog.done).toBeLessThan(20);
+  await backlog.ended;
 });

@@ -27,15 +27,41 @@ function beginSlice(): void {
   last!();
 }
 
+/** Loops that are to go on in the next turn, of those whose results others gather. */
+let backlogs = 0;
+
+/**
+ * Resolves in a later turn, when no backlog is being worked off any more, or after `mostMs`. For who passes on what such work brings: a message
+ * with a hundred changes costs little more than one with a single change, and without a backlog nothing waits.
+ */
+export async function backlogsDone(mostMs: number): Promise<void> {
+  const untilMs = performance.now() + mostMs;
+  do await new Promise(setImmediate);
+  while (backlogs > 0 && performance.now() < untilMs);
+}
+
 export class Slices {
+  readonly #isBacklog: boolean;
+
+  /** `isBacklog`: see {@link backlogsDone}. */
+  constructor({ isBacklog = false } = {}) {
+    this.#isBacklog = isBacklog;
+  }
+
   get due(): boolean {
     return performance.now() >= endMs;
   }
 
   /** Resolves when everything that was waiting had its turn. */
   next(): Promise<void> {
+    const backlog = this.#isBacklog ? 1 : 0;
+    backlogs += backlog;
     return new Promise<void>((resolve) => {
-      if (waiting.push(resolve) === 1) setImmediate(beginSlice);
+      const resume = () => {
+        backlogs -= backlog;
+        resolve();
+      };
+      if (waiting.push(resume) === 1) setImmediate(beginSlice);
     });
   }
 }

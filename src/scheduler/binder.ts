@@ -40,6 +40,10 @@ export class Binder {
     this.#decided.push(placement);
   }
 
+  get hasDecided(): boolean {
+    return this.#decided.length > 0;
+  }
+
   /** Sends what was added. */
   flush(): void {
     const placements = this.#decided;

@@ -15,10 +15,11 @@ import { defaultProfiles, type MakeProfiles } from './configuration/read.ts';
 import { SchedulingCore } from './core.ts';
 import { Extenders } from './extenders/extenders.ts';
 import { SchedulerMetrics } from './metrics.ts';
+import { PluginTimes } from './plugin-times.ts';
 import type { Budget } from './plugins/default-preemption/victims.ts';
 import { KnownDevices } from './plugins/dynamic-resources/known-devices.ts';
 import { KnownVolumes } from './plugins/volume-binding/known-volumes.ts';
-import { isFinished, PodReader, podKey, toNodeFacts } from './pod-info.ts';
+import { isFinished, keepsShape, PodReader, podKey, toNodeFacts } from './pod-info.ts';
 import { schedulerName } from './pod-shape.ts';
 
 export interface KnownClusterOptions {
@@ -41,6 +42,7 @@ export class KnownCluster {
   readonly core: SchedulingCore;
   readonly extenders: Extenders;
   readonly metrics = new SchedulerMetrics();
+  readonly pluginTimes = new PluginTimes();
   readonly nodes: Informer<Node>;
   readonly pods: Informer<Pod>;
   readonly #reader: PodReader;
@@ -77,7 +79,12 @@ export class KnownCluster {
     this.extenders = rules[0]?.extenders ?? new Extenders([]);
     this.#reader = new PodReader((shape) => this.extenders.judgesNodesFor(shape));
     const wake = () => this.#leader?.wake();
-    this.core = new SchedulingCore({ profiles: rules, extenders: rules[0]?.extenders, clock, wake });
+    this.core = new SchedulingCore({
+      profiles: rules.map((one) => this.pluginTimes.measured(one)),
+      extenders: rules[0]?.extenders,
+      clock,
+      wake,
+    });
     this.nodes = informers.of(resources.nodes);
     this.pods = informers.of(resources.pods);
     this.#namespaces = informers.of(resources.namespaces);
@@ -111,7 +118,7 @@ export class KnownCluster {
       core.cluster.setService(metadata!.namespace!, metadata!.name!, spec?.selector);
     const serviceGone = ({ metadata }: Service) => core.cluster.removeService(metadata!.namespace!, metadata!.name!);
     this.#services.addHandler({ add: serviceChanged, update: serviceChanged, delete: serviceGone });
-    const podChanged = (pod: Pod) => this.#podChanged(pod);
+    const podChanged = (pod: Pod, old?: Pod) => this.#podChanged(pod, old);
     const podGone = (pod: Pod) => this.#podGone(podKey(pod));
     this.pods.addHandler({ add: podChanged, update: podChanged, delete: podGone });
     const budgetsChanged = () => {
@@ -121,14 +128,15 @@ export class KnownCluster {
     this.#volumes.follow((claim) => core.volumeChanged(claim));
   }
 
-  #podChanged(pod: Pod): void {
+  #podChanged(pod: Pod, old?: Pod): void {
     const key = podKey(pod);
     const isOurs = this.core.serves(pod.spec?.schedulerName || schedulerName);
     const needsDevices = isOurs && (pod.spec?.resourceClaims?.length ?? 0) > 0;
     if (needsDevices) this.#devices.follow();
     if (isFinished(pod)) this.#podGone(key);
     else if (pod.spec?.nodeName) {
-      this.core.setBound(this.#reader.read(pod));
+      const shape = old && this.core.cluster.placed(key)?.shape;
+      this.core.setBound(this.#reader.read(pod, shape && keepsShape(pod, old, shape) ? shape : undefined));
       // Another replica's scheduler has bound it.
       if (!this.#leader) this.metrics.gone(key);
     } else if (!isOurs || pod.metadata?.deletionTimestamp) this.#podGone(key);

@@ -23,15 +23,10 @@ export class PodReader {
     this.#isAlone = isAlone;
   }
 
-  read(pod: Pod): PodInfo {
+  /** `known`: its shape, where that cannot have changed ({@link keepsShape}). */
+  read(pod: Pod, known?: PodShape): PodInfo {
     const { metadata, spec, status } = pod;
-    const id = shapeId(pod);
-    let shape = this.#remembered(id, () => readShape(pod, id));
-    if (!spec?.nodeName && this.#isAlone(shape)) {
-      const ownId = `${id} ${metadata?.uid}`;
-      const common = shape;
-      shape = this.#remembered(ownId, () => ({ ...common, id: ownId }));
-    }
+    const shape = known ?? this.#shapeOf(pod);
     const gates = spec?.schedulingGates;
     return {
       key: podKey(pod),
@@ -47,6 +42,14 @@ export class PodReader {
     };
   }
 
+  #shapeOf(pod: Pod): PodShape {
+    const id = shapeId(pod);
+    const common = this.#remembered(id, () => readShape(pod, id));
+    if (pod.spec?.nodeName || !this.#isAlone(common)) return common;
+    const ownId = `${id} ${pod.metadata?.uid}`;
+    return this.#remembered(ownId, () => ({ ...common, id: ownId }));
+  }
+
   #remembered(id: string, make: () => PodShape): PodShape {
     let shape = this.#shapes.get(id);
     if (!shape) {
@@ -56,6 +59,22 @@ export class PodReader {
     }
     return shape;
   }
+}
+
+/**
+ * From one state of a bound pod to the next, as when its status changes. Its generation counts changes of the spec;
+ * older API servers give pods none.
+ */
+export function keepsShape({ metadata, spec }: Pod, old: Pod, shape: PodShape): boolean {
+  if (!metadata?.generation || metadata.generation !== old.metadata?.generation) return false;
+  if (!old.spec?.nodeName || spec?.resourceClaims?.length) return false;
+  const labels = metadata.labels ?? {};
+  const names = Object.keys(labels);
+  return (
+    metadata.ownerReferences?.find((owner) => owner.controller)?.uid === shape.ownerUid &&
+    names.length === Object.keys(shape.labels).length &&
+    names.every((name) => labels[name] === shape.labels[name])
+  );
 }
 
 /** All that a shape is made from, as text. */

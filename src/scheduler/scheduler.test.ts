@@ -1,4 +1,4 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Event, Node, Pod, PodSpec } from '../api/generated/types/core-v1.ts';
 import { ApiError } from '../api/status.ts';
 import { resources } from '../api/types.ts';
@@ -6,6 +6,7 @@ import { InformerSet } from '../client/informer-set.ts';
 import { FakeApiClient } from '../client/testing/fake-api-client.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
+import { Slices } from '../lib/slices.ts';
 import { KnownCluster } from './known-cluster.ts';
 import { startScheduler } from './scheduler.ts';
 
@@ -101,6 +102,72 @@ test('of two reasons that come close after each other the later one stays, howev
   await patching.mock.results[0]!.value;
   const said = async () => (await client.list<Pod>(resources.pods)).items[0]?.status?.conditions?.[0]?.message;
   await expect.poll(said, { timeout: 5_000 }).toBe(later);
+});
+
+test('metrics say how long each plugin takes', async () => {
+  const client = new FakeApiClient();
+  for (const name of ['a', 'b']) await join(client, node(name));
+  await join(client, node('small', '500m'));
+  const before = metrics.text();
+  void start(client);
+  await client.create(resources.pods, pod('first', '1'));
+  const calls = (text: string, plugin: string, point: string, status: string) => {
+    const series = `_count{plugin="${plugin}",extension_point="${point}",status="${status}"} `;
+    return Number(text.split(`scheduler_plugin_execution_duration_seconds${series}`)[1]?.split('\n')[0] ?? 0);
+  };
+  const since = (...labels: [string, string, string]) => calls(metrics.text(), ...labels) - calls(before, ...labels);
+  await expect.poll(() => since('DefaultBinder', 'Bind', 'Success')).toBe(1);
+  expect(since('NodeResourcesFit', 'Filter', 'Success')).toBe(2);
+  expect(since('NodeResourcesFit', 'Filter', 'UnschedulableAndUnresolvable')).toBe(1);
+  expect(since('NodeResourcesFit', 'Score', 'Success')).toBe(2);
+  expect(since('InterPodAffinity', 'PreFilter', 'Skip')).toBe(1);
+});
+
+test('pods that come together are bound together, however long it takes to decide them', async () => {
+  const client = new FakeApiClient();
+  for (let i = 0; i < 20; i++) await join(client, node(`node-${i}`));
+  for (let i = 0; i < 50; i++) await client.create(resources.pods, pod(`pod-${i}`));
+  // Every slice is over after one pod, and no time passes.
+  const due = vi.spyOn(Slices.prototype, 'due', 'get').mockReturnValue(true);
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  onTestFinished(() => {
+    for (const spy of [due, clock]) spy.mockRestore();
+  });
+  const turns = new Set<number>();
+  let turn = 0;
+  const bind = client.bind.bind(client);
+  const binding = vi.spyOn(client, 'bind').mockImplementation((...call) => {
+    turns.add(turn);
+    return bind(...call);
+  });
+  void start(client);
+  for (; binding.mock.calls.length < 50; turn++) await new Promise(setImmediate);
+  expect(turns.size).toBe(1);
+});
+
+test('a bound pod counts anew when it is resized or relabelled', async () => {
+  const client = new FakeApiClient();
+  const abort = new AbortController();
+  controllers.push(abort);
+  const known = new KnownCluster({
+    informers: new InformerSet({ client, signal: abort.signal, logger: silentLogger }),
+  });
+  const metadata = { namespace: 'default', name: 'p', uid: 'u', generation: 1, labels: { app: 'a' } };
+  const states = [
+    [{ ...pod('p', '1', { nodeName: 'n' }), metadata }, 1_000, 'a'],
+    [{ ...pod('p', '2', { nodeName: 'n' }), metadata: { ...metadata, generation: 2 } }, 2_000, 'a'],
+    [
+      { ...pod('p', '2', { nodeName: 'n' }), metadata: { ...metadata, generation: 2, labels: { app: 'b' } } },
+      2_000,
+      'b',
+    ],
+  ] as const;
+  for (const [state, cpu, app] of states) {
+    client.seed(resources.pods, state);
+    await expect
+      .poll(() => known.core.cluster.placed('default/p')?.shape)
+      .toMatchObject({ requests: { cpu }, labels: { app } });
+  }
 });
 
 test('room that a deleted pod leaves is used', async () => {

@@ -7,9 +7,9 @@ import { isReason } from '../api/status.ts';
 import type { LeaderContext } from '../client/types.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { Slices } from '../lib/slices.ts';
+import { backlogsDone, Slices } from '../lib/slices.ts';
 import { Binder } from './binder.ts';
-import { isQuestion, type SchedulingCore, type Unplaced } from './core.ts';
+import { isQuestion, type Outcome, type SchedulingCore, type Unplaced } from './core.ts';
 import { Consultations } from './extenders/consultations.ts';
 import type { Placement } from './framework/plugin.ts';
 import { KnownCluster, type KnownClusterOptions } from './known-cluster.ts';
@@ -18,6 +18,9 @@ import { Reports } from './reports.ts';
 import type { PodInfo } from './types.ts';
 
 export { schedulerName } from './pod-shape.ts';
+
+/** The longest that a decided pod waits for others that are still being decided. */
+const gatherMs = 250;
 
 export interface SchedulerOptions extends KnownClusterOptions {
   /** What was known before this replica led, by the same informers. Absent: it begins to look. */
@@ -41,6 +44,7 @@ class Scheduler {
   readonly #binder: Binder;
   readonly #reports: Reports;
   #wake: (() => void) | undefined;
+  #isGathering = false;
 
   constructor(context: LeaderContext, options: SchedulerOptions, logger: Logger) {
     this.#context = context;
@@ -80,19 +84,35 @@ class Scheduler {
       this.#binder.close();
     };
     signal.addEventListener('abort', stop, { once: true });
-    const slices = new Slices();
+    const slices = new Slices({ isBacklog: true });
     while (!signal.aborted) {
-      const startedMs = performance.now();
-      const decided = this.#core.next();
-      if (decided && isQuestion(decided)) this.#consultations.ask(decided);
-      else if (decided) this.#decided(decided, startedMs);
+      const decided = this.#known.pluginTimes.sample(() => this.#decideNext());
       if (decided && !slices.due) continue;
-      this.#binder.flush();
+      this.#bindSoon();
       await (decided ? slices.next() : this.#nextWake());
       await this.#binder.room();
     }
     this.#core.queue.close();
     this.#known.extenders.close();
+  }
+
+  /** Undefined: no pod is to be tried now. */
+  #decideNext(): Outcome | undefined {
+    const startedMs = performance.now();
+    const decided = this.#core.next();
+    if (decided && isQuestion(decided)) this.#consultations.ask(decided);
+    else if (decided) this.#decided(decided, startedMs);
+    return decided;
+  }
+
+  /** Pods that came together are bound together: masters, agents and watchers then each hear of them once. */
+  #bindSoon(): void {
+    if (this.#isGathering || !this.#binder.hasDecided) return;
+    this.#isGathering = true;
+    void backlogsDone(gatherMs).then(() => {
+      this.#isGathering = false;
+      this.#binder.flush();
+    });
   }
 
   #decided(decided: Placement | Unplaced, startedMs: number): void {
