@@ -4,7 +4,7 @@
  *
  *   file  = place* ; all of one size, each with what one slab of value-memory.ts held: values, each with its CRC-32 before it
  */
-import { openSync, readSync, statfsSync, unlinkSync, write } from 'node:fs';
+import { openSync, readSync, statfsSync, unlinkSync, writev } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 
@@ -31,7 +31,9 @@ export class ValueFile {
   readonly #options: ValueFileOptions;
   readonly #placeBytes: number;
   #descriptor: number | undefined;
+  /** Of the places that were ever taken, and of those that were ever written. */
   #end = 0;
+  #size = 0;
   readonly #free: number[] = [];
   readonly #unused = new FinalizationRegistry<number>((start) => this.#free.push(start));
   #refuses = false;
@@ -41,25 +43,40 @@ export class ValueFile {
     this.#placeBytes = placeBytes;
   }
 
-  /** `bytes` must not change before the end. Undefined: refused. */
-  async write(bytes: Uint8Array): Promise<Place | undefined> {
-    const start = this.#free.pop() ?? this.#end;
-    const grows = start === this.#end;
-    if (grows) this.#end += this.#placeBytes;
+  /** Free places that follow each other, for {@link write}: that many, or fewer. */
+  take(most: number): readonly number[] {
+    const free = this.#free.sort((a, b) => b - a);
+    const starts: number[] = [];
+    const isFromFree = free.length > 0;
+    for (let start = free.at(-1) ?? this.#end; starts.length < most; start += this.#placeBytes) {
+      if (isFromFree && free.at(-1) !== start) break;
+      if (isFromFree) free.pop();
+      else this.#end += this.#placeBytes;
+      starts.push(start);
+    }
+    return starts;
+  }
+
+  /** With one call of the system. `parts`: one for each place, of its size; they must not change before the end. Undefined: refused. */
+  async write(starts: readonly number[], parts: readonly Uint8Array[]): Promise<Place[] | undefined> {
+    const end = starts.at(-1)! + this.#placeBytes;
     try {
-      if (grows) this.#checkRoom();
+      if (end > this.#size) this.#checkRoom();
       this.#descriptor ??= openUnnamed(join(this.#options.dir, 'values'));
-      for (let at = 0; at < bytes.length; ) at += await writeSome(this.#descriptor, bytes, at, start + at);
+      await writeAll(this.#descriptor, parts, starts[0]!);
+      this.#size = Math.max(this.#size, end);
       this.#refuses = false;
     } catch (error) {
-      this.#free.push(start);
+      this.#free.push(...starts);
       if (!this.#refuses) this.#options.onRefused(error as Error);
       this.#refuses = true;
       return undefined;
     }
-    const place = { start };
-    this.#unused.register(place, start);
-    return place;
+    return starts.map((start) => {
+      const place = { start };
+      this.#unused.register(place, start);
+      return place;
+    });
   }
 
   #checkRoom(): void {
@@ -102,11 +119,11 @@ function openUnnamed(path: string): number {
   return descriptor;
 }
 
-function writeSome(descriptor: number, bytes: Uint8Array, offset: number, position: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    write(descriptor, bytes, offset, bytes.length - offset, position, (error, written) => {
-      if (error) reject(error);
-      else resolve(written);
-    });
+async function writeAll(descriptor: number, parts: readonly Uint8Array[], position: number): Promise<void> {
+  const written = await new Promise<number>((resolve, reject) => {
+    writev(descriptor, parts, position, (error, count) => (error ? reject(error) : resolve(count)));
   });
+  // A disk that fills up takes a part, and says why with the next write.
+  const isWhole = written === parts.reduce((sum, { length }) => sum + length, 0);
+  if (!isWhole) await writeAll(descriptor, [Buffer.concat(parts).subarray(written)], position + written);
 }

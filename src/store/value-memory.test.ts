@@ -103,6 +103,17 @@ describe('with a file', () => {
     expect(readdirSync(dir)).toEqual([]);
   });
 
+  it('keeps up with a thread that fills many slabs in each turn of its event loop', async () => {
+    const space = onDisk();
+    const writing = vi.spyOn(space.file, 'write');
+    const memory = new ValueMemory(space);
+    const versions = Array.from({ length: 2_000 }, (_, number) => versionOf(memory, Buffer.alloc(200, number)));
+    await vi.waitFor(() => expect(versions.slice(0, -20).every(isOnDisk)).toBe(true), { timeout: 30_000 });
+    // A hundred slabs, and each write takes a turn.
+    expect(writing.mock.calls.length).toBeLessThan(10);
+    expect(versions.every(({ value }, number) => Buffer.alloc(200, number).equals(value))).toBe(true);
+  });
+
   it('a value that somebody keeps stays what it is when its memory is used for others', async () => {
     const memory = new ValueMemory(onDisk());
     const first = versionOf(memory, Buffer.alloc(200, 'a'));

@@ -29,6 +29,7 @@ const maxViewBytes = 512 * 1024;
 const viewOverheadBytes = 300;
 /** Memory that is kept for the next slabs, so that it need not be freed and allocated all the time. */
 const maxSpareSlabs = 16;
+const maxSlabsInWrite = 64;
 
 /** Values begin at whole words, so that they can be hashed in words. */
 export interface SlabMemory {
@@ -170,37 +171,49 @@ export class ValueMemory {
     if (this.#spare.length < maxSpareSlabs) this.#spare.push(memory);
   }
 
-  /** One slab at a time: a disk that hangs must not take all threads that Node.js has for files. After a refusal the next full slab tries again. */
+  /**
+   * One write at a time: a disk that hangs must not take all threads that Node.js has for files. It has many slabs, for a busy thread fills many
+   * before it hears of its end. After a refusal the next full slab tries again.
+   */
   async #toFile({ file, maxFullSlabs }: ValueSpace): Promise<void> {
     if (this.#isWriting) return;
     this.#isWriting = true;
     let goesOn = true;
     while (goesOn && this.#full.length > maxFullSlabs) {
-      const oldest = this.#full.shift()!;
-      if (oldest.live > 0) goesOn = await this.#write(oldest, file);
+      const oldest = this.#full.splice(0, Math.min(this.#full.length - maxFullSlabs, maxSlabsInWrite));
+      const slabs = oldest.filter(({ live }) => live > 0);
+      if (slabs.length === 0) continue;
+      const starts = file.take(slabs.length);
+      this.#full.unshift(...slabs.splice(starts.length));
+      goesOn = await this.#write(slabs, starts, file);
     }
     this.#isWriting = false;
   }
 
-  async #write(slab: Slab, file: ValueFile): Promise<boolean> {
-    const memory = slab.memory!;
-    const versions = slab.versions!;
-    for (const { slab: at, offset, length } of versions)
-      if (at === slab)
-        memory.bytes.writeUInt32LE(crc32(memory.bytes.subarray(offset, offset + length)), offset - valueHeadBytes);
-    const place = await file.write(memory.bytes.subarray(0, slab.used));
-    if (!place) {
-      this.#full.push(slab);
+  async #write(slabs: readonly Slab[], starts: readonly number[], file: ValueFile): Promise<boolean> {
+    const places = await file.write(starts, slabs.map(sealed));
+    if (!places) {
+      this.#full.push(...slabs);
       return false;
     }
-    // Emptied meanwhile: who still reads from it does so in memory.
-    if (slab.live === 0) return true;
-    slab.place = place;
-    slab.memory = undefined;
-    if (slab.shown) for (const version of versions) version.view = undefined;
-    else this.#reuse(memory);
+    for (const [index, slab] of slabs.entries()) {
+      // Emptied meanwhile: who still reads from it does so in memory.
+      if (slab.live === 0) continue;
+      if (slab.shown) for (const version of slab.versions!) version.view = undefined;
+      else this.#reuse(slab.memory!);
+      slab.place = places[index];
+      slab.memory = undefined;
+    }
     return true;
   }
+}
+
+/** All of its memory as the file gets it: with checksums, and with nothing of what the memory held before. */
+function sealed(slab: Slab): Buffer {
+  const { bytes } = slab.memory!;
+  for (const { slab: at, offset, length } of slab.versions!)
+    if (at === slab) bytes.writeUInt32LE(crc32(bytes.subarray(offset, offset + length)), offset - valueHeadBytes);
+  return bytes.fill(0, slab.used);
 }
 
 const scratch = newMemory(defaultSlabBytes * maxSharedPart + valueHeadBytes);
