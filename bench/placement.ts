@@ -1,7 +1,7 @@
 /**
  * Where a scheduler places the pods of the recorded scenarios (`src/scheduler/placement`), and how the judge of our own tests finds that.
  *
- *   ./trimast bench placement KUBECONFIG [ROUNDS]
+ *   ./trimast bench placement KUBECONFIG [ROUNDS] [WORD]     WORD: only scenarios with it in their name
  *
  * For a cluster without controllers, nodes and pods: etcd, kube-apiserver and kube-scheduler. TRIMAST_KEEP=1 adds what that did to
  * `src/scheduler/placement/kube-scheduler.json`, which our scheduler is measured by.
@@ -20,7 +20,7 @@ import { judge } from '../src/scheduler/placement/judge.ts';
 import { replay, type Target } from '../src/scheduler/placement/replay.ts';
 import { scenarios } from '../src/scheduler/placement/scenarios.ts';
 
-const [kubeconfig, rounds = '3'] = process.argv.slice(2);
+const [kubeconfig, rounds = '3', word = ''] = process.argv.slice(2);
 if (!kubeconfig) throw new Error('which cluster? ./trimast bench placement KUBECONFIG [ROUNDS]');
 const fixture = new URL('../src/scheduler/placement/kube-scheduler.json', import.meta.url);
 const namespace = 'default';
@@ -51,13 +51,17 @@ async function clear(): Promise<void> {
 }
 
 /** Priorities are numbers in scenarios, and classes in the API. */
-async function withClass(pod: Pod): Promise<Pod> {
+function withClass(pod: Pod): Pod {
   const { priority, ...spec } = pod.spec!;
-  if (priority === undefined) return pod;
-  const name = `priority-${priority}`;
+  return priority === undefined ? pod : { ...pod, spec: { ...spec, priorityClassName: `priority-${priority}` } };
+}
+
+/** Long before their pods: kube-apiserver admits those by a cache. */
+async function makeClasses(): Promise<void> {
+  const workloads = scenarios.flatMap(({ steps }) => steps.flatMap((step) => ('create' in step ? step.create : [])));
   const kind = { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass' };
-  await ensure(priorityClasses, { ...kind, metadata: { name }, value: priority } as TypedObject);
-  return { ...pod, spec: { ...spec, priorityClassName: name } };
+  for (const value of new Set(workloads.flatMap(({ spec }) => spec?.priority ?? [])))
+    await ensure(priorityClasses, { ...kind, metadata: { name: `priority-${value}` }, value } as TypedObject);
 }
 
 function apiTarget(journal: Journal, signal: AbortSignal): Target {
@@ -86,7 +90,7 @@ function apiTarget(journal: Journal, signal: AbortSignal): Target {
       return (await client.create<TypedObject>(resources.replicaSets, set as TypedObject)).metadata!.uid!;
     },
     async create(pod) {
-      await client.create(resources.pods, await withClass(pod));
+      await client.create(resources.pods, withClass(pod));
       const isDecided = () => {
         const { spec, status } = podOf(pod.metadata!.name!) ?? {};
         return spec?.nodeName || status?.conditions?.some(({ type }) => type === 'PodScheduled');
@@ -115,8 +119,9 @@ const recorded: Recorded = existsSync(fixture)
       made: 'kube-scheduler 1.35.4 with its defaults: TRIMAST_KEEP=1 ./trimast bench placement KUBECONFIG',
       scenarios: {},
     };
+await makeClasses();
 for (let round = 0; round < Number(rounds); round++) {
-  for (const scenario of scenarios) {
+  for (const scenario of scenarios.filter(({ name }) => name.includes(word))) {
     await clear();
     const abort = new AbortController();
     const lines = await replay(scenario, (journal) => apiTarget(journal, abort.signal));

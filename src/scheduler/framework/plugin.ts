@@ -97,7 +97,7 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
 
   /** PreScore: once for all nodes that are left; undefined: `score` would not tell them apart. */
   preScore?(pod: PodInfo, nodes: readonly NodeInfo[], cluster: ClusterView): ScoreState | undefined;
-  /** Score: higher is better. Between 0 and 100, here or after `normalize`. */
+  /** Score: higher is better. Between 0 and 100, here or after `normalize`; only {@link wholePoints} count. */
   score?(pod: PodInfo, node: NodeInfo, state: ScoreState): number;
   /** Brings the scores of all nodes between 0 and 100, in place. */
   normalize?(scores: Float64Array): void;
@@ -125,6 +125,9 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
 
 export const maxScore = 100;
 
+/** As kube-scheduler counts, so that the same nodes come out best. What a division has left a hair short is whole. */
+export const wholePoints = (score: number) => Math.floor(score + 1e-9);
+
 /** Checks that the parts of a plugin agree on their state; the framework only carries it. */
 export function definePlugin<State, ScoreState = undefined>(plugin: Plugin<State, ScoreState>): Plugin {
   return plugin as Plugin;
@@ -143,5 +146,5 @@ export function scaleToBest(scores: Float64Array): void {
 /** For scores that count what is bad: 0 becomes 100, the most becomes 0. */
 export function scaleFromWorst(scores: Float64Array): void {
   scaleToBest(scores);
-  for (let i = 0; i < scores.length; i++) scores[i] = maxScore - scores[i]!;
+  for (let i = 0; i < scores.length; i++) scores[i] = maxScore - wholePoints(scores[i]!);
 }

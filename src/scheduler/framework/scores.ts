@@ -2,6 +2,7 @@
 import type { ClusterView } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo } from '../types.ts';
 import type { Framework } from './framework.ts';
+import { wholePoints } from './plugin.ts';
 
 export interface Scores {
   /** In the order of the nodes, as in each plugin's. */
@@ -24,7 +25,10 @@ export function scoreNodes(
     const scores = new Float64Array(nodes.length);
     for (let i = 0; i < nodes.length; i++) scores[i] = plugin.score(pod, nodes[i]!, state);
     plugin.normalize?.(scores);
-    for (let i = 0; i < nodes.length; i++) totals[i]! += scores[i]! *= weight;
+    for (let i = 0; i < nodes.length; i++) {
+      scores[i] = weight * wholePoints(scores[i]!);
+      totals[i]! += scores[i]!;
+    }
     byPlugin.set(plugin.name, scores);
   }
   return { totals, byPlugin };

@@ -4,13 +4,17 @@
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { PodReader, toNodeFacts } from '../pod-info.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
+import type { PodInfo } from '../types.ts';
 import { coreTarget } from './core-target.ts';
 import { judge, type Verdict } from './judge.ts';
 import { replay } from './replay.ts';
+import { podOf, podsOf, type Scenario } from './scenario.ts';
 import { scenarios } from './scenarios.ts';
 
 interface Recorded {
-  /** Journals of all runs, by scenario: it draws lots among equal nodes. */
+  /** Journals of all runs, by scenario. */
   readonly scenarios: Readonly<Record<string, readonly (readonly string[])[]>>;
 }
 
@@ -24,7 +28,6 @@ const measures: Record<string, (verdict: Verdict) => number> = {
   'deviation of cpu': ({ deviation }) => deviation.cpu,
   'deviation of memory': ({ deviation }) => deviation.memory,
 };
-const mean = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
 
 /** As many as fit: one ingress for each node without a taint, and of the full cluster all but those that made room. */
 const placed = [105, 65, 38, 96, 42, 88, 74];
@@ -36,15 +39,52 @@ test.each(cases)('$name: no rule is broken, and nobody waits who has room', asyn
   expect(ours.placed).toBe(count);
 });
 
-test.each(cases.filter(({ name }) => recorded.scenarios[name]))(
-  '$name: as kube-scheduler does it',
-  async ({ scenario }) => {
-    const theirs = recorded.scenarios[scenario.name]!.map((journal) => judge(scenario, journal));
-    // A judge that finds fault with kube-scheduler is wrong.
-    expect(theirs.flatMap(({ broken }) => broken)).toEqual([]);
-    const ours = judge(scenario, await replay(scenario, coreTarget));
-    expect(ours.placed).toBeGreaterThanOrEqual(Math.max(...theirs.map((verdict) => verdict.placed)));
-    for (const [what, measure] of Object.entries(measures))
-      expect(measure(ours), what).toBeLessThanOrEqual(mean(theirs.map(measure)) * tolerated);
-  },
-);
+const runsOf = ({ name }: Scenario) => recorded.scenarios[name]!;
+
+/** Among equal nodes its choice varies, and its runs differ by more than a percent: ours has to be as good as one of them in every measure. */
+test.each(cases)('$name: as even as kube-scheduler does it', async ({ scenario }) => {
+  const theirs = runsOf(scenario).map((journal) => judge(scenario, journal));
+  // A judge that finds fault with kube-scheduler is wrong.
+  expect(theirs.flatMap(({ broken }) => broken)).toEqual([]);
+  const ours = judge(scenario, await replay(scenario, coreTarget));
+  expect(ours.placed).toBe(Math.max(...theirs.map((verdict) => verdict.placed)));
+  const isAsGoodAs = (run: Verdict) =>
+    run.placed === ours.placed && Object.values(measures).every((measure) => measure(ours) <= measure(run) * tolerated);
+  expect(theirs.some(isAsGoodAs), JSON.stringify(ours)).toBe(true);
+});
+
+test.each(cases)('$name: each node that kube-scheduler chose has our best score', ({ scenario }) => {
+  const choices = runsOf(scenario).flatMap((journal) => [...choicesOf(scenario, journal)]);
+  expect(choices.length).toBeGreaterThan(100);
+  expect(choices.filter(({ isBest }) => !isBest)).toEqual([]);
+});
+
+/** Follows a journal and scores each pod in it anew. It ends where pods are preempted: their successors go where room is. */
+function* choicesOf({ nodes, steps }: Scenario, journal: readonly string[]) {
+  const world = new TestCluster({});
+  const reader = new PodReader();
+  const facts = nodes.map(toNodeFacts);
+  for (const node of facts) world.cluster.setNode(node);
+  const pods: PodInfo[] = [];
+  for (const [index, step] of steps.entries()) {
+    const words = journal[index]!.split(' ').filter(Boolean);
+    if ('drain' in step)
+      world.cluster.setNode({ ...facts.find(({ name }) => name === step.drain)!, unschedulable: true });
+    else if (words.some((word) => word.startsWith('-'))) return;
+    else
+      pods.push(
+        ...podsOf(step.create).map(({ workload, index }) => reader.read(podOf(workload, index, workload.name))),
+      );
+    for (const word of words) {
+      const [pod, node] = word.replace(/^[=-]/, '').split('>').map(Number) as [number, number];
+      if (word.startsWith('=')) pods.push(pods[pod]!);
+      else if (word.startsWith('-')) world.cluster.removePod(pods[pod]!.key);
+      else {
+        const { fitting, scores } = world.decider.explain(pods[pod]!);
+        const score = scores.totals[fitting.findIndex(({ name }) => name === facts[node]!.name)];
+        yield { word, isBest: score === Math.max(...scores.totals) };
+        world.cluster.assume(pods[pod]!, facts[node]!.name);
+      }
+    }
+  }
+}

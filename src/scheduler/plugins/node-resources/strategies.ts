@@ -1,7 +1,7 @@
 /** Scoring strategies of NodeResourcesFit, as in KubeSchedulerConfiguration. */
 import { amountOf } from '../../cluster/amounts.ts';
 import type { NodeColumns } from '../../cluster/node-table.ts';
-import { maxScore } from '../../framework/plugin.ts';
+import { maxScore, wholePoints } from '../../framework/plugin.ts';
 import type { Amounts, NodeInfo, PodInfo } from '../../types.ts';
 
 interface WeightedResource {
@@ -35,7 +35,7 @@ export function strategyScore(strategy: ScoringStrategy): Score {
     let weights = 0;
     for (const { name, weight = 1 } of resources) {
       if (name !== 'cpu' && name !== 'memory' && !isScored(name, pod.shape.requests, node)) continue;
-      sum += weight * rate(usedShare(pod, node, columns, name));
+      sum += weight * wholePoints(rate(usedShare(pod, node, columns, name)));
       weights += weight;
     }
     return weights > 0 ? sum / weights : 0;

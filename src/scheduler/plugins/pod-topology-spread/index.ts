@@ -7,7 +7,7 @@ import type { ClusterView } from '../../cluster/cluster.ts';
 import { type PodMatcher, podsOfOwner } from '../../cluster/matcher.ts';
 import type { DomainCounts, NodeRule } from '../../cluster/topology.ts';
 import { definePlugin, finalRefusal, maxScore, type Plugin, refusal } from '../../framework/plugin.ts';
-import type { PodInfo, PodShape, SpreadConstraint } from '../../types.ts';
+import type { NodeInfo, PodInfo, PodShape, SpreadConstraint } from '../../types.ts';
 import { wantsNode } from '../node-affinity/index.ts';
 import { toleratesNode } from '../taint-toleration/index.ts';
 
@@ -67,7 +67,7 @@ export function podTopologySpread(defaults: readonly DefaultConstraint[] = syste
       const needsAll = hasOwn(pod) || !isSystem;
       const scored = counted(pod, constraints, cluster, needsAll).map((one) => ({
         ...one,
-        weight: Math.log(Math.min(one.counts.topology.size, nodes.length) + 2),
+        weight: Math.log(domainsAmong(nodes, one) + 2),
       }));
       return { constraints: scored, needsAll };
     },
@@ -77,7 +77,7 @@ export function podTopologySpread(defaults: readonly DefaultConstraint[] = syste
         if (counts.has(node)) score += counts.at(node) * weight + constraint.maxSkew - 1;
         else if (needsAll) return outside;
       }
-      return score;
+      return Math.round(score);
     },
     normalize(scores) {
       let least = Number.POSITIVE_INFINITY;
@@ -96,6 +96,15 @@ export function podTopologySpread(defaults: readonly DefaultConstraint[] = syste
     curedBy: ['node-changed', 'node-gone', 'pod-placed', 'pod-gone'],
     mayCure: (event, { shape }) => !('pod' in event) || event.pod.namespace === shape.namespace,
   });
+}
+
+/** Of the nodes that fit: a zone that is full does not count. */
+function domainsAmong(nodes: readonly NodeInfo[], { constraint: { topologyKey }, counts }: Counted): number {
+  const most = Math.min(counts.topology.size, nodes.length);
+  if (topologyKey === 'kubernetes.io/hostname') return most;
+  const domains = new Set<string | undefined>();
+  for (const node of nodes) if (counts.has(node) && domains.add(node.labels[topologyKey]).size === most) break;
+  return domains.size;
 }
 
 const hasOwn = ({ shape }: PodInfo) => shape.hardSpread.length + shape.softSpread.length > 0;
