@@ -7,6 +7,7 @@ import { isReason } from '../api/status.ts';
 import type { LeaderContext } from '../client/types.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { Pace } from '../lib/pace.ts';
 import { backlogsDone, Slices } from '../lib/slices.ts';
 import { Binder } from './binder.ts';
 import { isQuestion, type Outcome, type SchedulingCore, type Unplaced } from './core.ts';
@@ -21,6 +22,8 @@ export { schedulerName } from './pod-shape.ts';
 
 /** The longest that a decided pod waits for others that are still being decided. */
 const gatherMs = 250;
+/** A busy master binds only so often: pods that come one by one then share rounds of consensus, too. */
+const busyPaceMs = 100;
 
 export interface SchedulerOptions extends KnownClusterOptions {
   /** What was known before this replica led, by the same informers. Absent: it begins to look. */
@@ -45,6 +48,7 @@ class Scheduler {
   readonly #reports: Reports;
   #wake: (() => void) | undefined;
   #isGathering = false;
+  readonly #pace: Pace;
 
   constructor(context: LeaderContext, options: SchedulerOptions, logger: Logger) {
     this.#context = context;
@@ -52,6 +56,7 @@ class Scheduler {
     this.#known = options.known ?? new KnownCluster(options);
     const { core, extenders, pods, nodes } = this.#known;
     this.#core = core;
+    this.#pace = new Pace(options.clock ?? systemClock, busyPaceMs);
     this.#reports = new Reports(context, options.clock ?? systemClock, logger);
     this.#binder = new Binder(core, {
       bound: (placement) => this.#bound(placement),
@@ -109,10 +114,14 @@ class Scheduler {
   #bindSoon(): void {
     if (this.#isGathering || !this.#binder.hasDecided) return;
     this.#isGathering = true;
-    void backlogsDone(gatherMs).then(() => {
-      this.#isGathering = false;
-      this.#binder.flush();
-    });
+    void this.#bindGathered();
+  }
+
+  async #bindGathered(): Promise<void> {
+    if (this.#context.isBusy?.()) await this.#pace.turn();
+    await backlogsDone(gatherMs);
+    this.#isGathering = false;
+    this.#binder.flush();
   }
 
   #decided(decided: Placement | Unplaced, startedMs: number): void {
