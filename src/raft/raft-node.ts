@@ -552,7 +552,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     this.#snapshotSchedule.restart();
     const snapshot = { index: this.#appliedIndex, term: this.#appliedTerm, configuration: this.#configuration };
     // The state machine takes the state of this very moment; the chunks may be read later.
-    const chunks = this.#stateMachine.snapshot();
+    const chunks = this.#stateMachine.snapshot({ inTurn: true });
     this.#snapshot = this.#writeSnapshot(snapshot, chunks).then(
       () => {
         this.#snapshot = undefined;

@@ -23,8 +23,11 @@ export interface StateMachine<Result> {
   apply(entry: CommittedEntry): Result;
   /** Called once after each batch of `apply` calls; the place to wake watchers. */
   applied(lastIndex: number): void;
-  /** The state as of the last applied entry, as chunks of at most 1 MiB. The state may move on while the chunks are read; the snapshot must not. */
-  snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /**
+   * The state as of the last applied entry, as chunks of at most 1 MiB. The state may move on while the chunks are read; the snapshot must not.
+   * `inTurn`: the caller is done with each chunk when it asks for the next, so all may lie in the same memory.
+   */
+  snapshot(options?: { readonly inTurn: boolean }): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /** Replaces the whole state by that of a snapshot taken at `index`. */
   restore(chunks: AsyncIterable<Uint8Array>, index: number): Promise<void>;
 }

@@ -34,6 +34,22 @@ describe('a snapshot', () => {
     expect(Buffer.from(store.get('c')!.value).equals(value)).toBe(true);
   });
 
+  it('is the same for who reads it in turn, and then takes the memory of one chunk', async () => {
+    const { store, stateMachine } = createMemoryStore();
+    for (const key of ['a', 'b', 'c'])
+      await store.transact({ compare: [], success: [{ type: 'put', key, value: Buffer.alloc(400_000, key) }] });
+    const memories = new Set<ArrayBufferLike>();
+    const copies: Buffer[] = [];
+    for await (const chunk of stateMachine.snapshot({ inTurn: true })) {
+      memories.add(chunk.buffer);
+      copies.push(Buffer.from(chunk));
+    }
+    const kept = await Array.fromAsync(stateMachine.snapshot());
+    expect(kept.length).toBeGreaterThan(3);
+    expect(Buffer.concat(copies).equals(Buffer.concat(kept))).toBe(true);
+    expect(memories.size).toBe(1);
+  });
+
   it('has every value right that lies on disk, although others are read while it is written', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'snapshot-'));
     const fail = (error: Error) => expect.unreachable(String(error));

@@ -37,9 +37,9 @@ const maxSliceVersions = 1_024;
 
 /**
  * One block per chunk. What is written is the state at the time of the call, however long the reading takes; the state is walked as the chunks are
- * taken, so that writes between them do not wait.
+ * taken, so that writes between them do not wait. `reusesMemory`: a chunk is good only until the next one is taken.
  */
-export function writeSnapshot(state: State): Iterable<Uint8Array> {
+export function writeSnapshot(state: State, reusesMemory = false): Iterable<Uint8Array> {
   const header = Buffer.alloc(magicBytes + 4 * 6);
   header.write(magicStart, 0, 'latin1');
   header[magicStart.length] = state.keepsDeletions ? 3 : 2;
@@ -58,7 +58,7 @@ export function writeSnapshot(state: State): Iterable<Uint8Array> {
   // A version counts for more than its record takes, so a small state is one block that is hardly larger.
   const enoughBytes = header.length + leases.length + state.liveBytes + state.historyBytes + trailer.length;
   const blockBytes = Math.min(writtenBlockBytes, blockHeadBytes + enoughBytes);
-  return blocks(content([header, leases], state.scan(), state.versions, trailer), blockBytes);
+  return blocks(content([header, leases], state.scan(), state.versions, trailer), blockBytes, reusesMemory);
 }
 
 function writeLease(buffer: Buffer, at: number, lease: LeaseRecord): number {
@@ -99,7 +99,7 @@ function recordHeadBytes(format: number): number {
   return 4 + 4 + 3 * 6 + (format === 1 ? 0 : 8);
 }
 
-function* blocks(parts: Iterable<Uint8Array>, blockBytes: number): Generator<Uint8Array> {
+function* blocks(parts: Iterable<Uint8Array>, blockBytes: number, reusesMemory: boolean): Generator<Uint8Array> {
   let block = Buffer.allocUnsafeSlow(blockBytes);
   let length = 0;
   const maxWritten = blockBytes - blockHeadBytes;
@@ -119,7 +119,7 @@ function* blocks(parts: Iterable<Uint8Array>, blockBytes: number): Generator<Uin
       // Until this goes on, the part's memory may be used for something else.
       part = Buffer.from(part);
       yield seal();
-      block = Buffer.allocUnsafeSlow(blockBytes);
+      if (!reusesMemory) block = Buffer.allocUnsafeSlow(blockBytes);
       length = 0;
     }
   }

@@ -67,8 +67,8 @@ export class StoreStateMachine implements StateMachine<ApplyResult> {
     this.waiters.reached(this.#state.revision);
   }
 
-  snapshot(): Iterable<Uint8Array> {
-    return writeSnapshot(this.#state);
+  snapshot(options?: { readonly inTurn: boolean }): Iterable<Uint8Array> {
+    return writeSnapshot(this.#state, options?.inTurn);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>, index: number): Promise<void> {
