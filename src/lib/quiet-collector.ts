@@ -7,8 +7,10 @@
 const quietShare = 0.1;
 /** Less is not worth the time. */
 const worthBytes = 2 * 2 ** 20;
-/** A collection stops the program for about a millisecond per MiB. */
-const largestHeapBytes = 64 * 2 ** 20;
+/** A collection stops the program for about a millisecond per MiB that stays. */
+const largestKeptBytes = 64 * 2 ** 20;
+/** With its garbage. */
+const largestHeapBytes = 128 * 2 ** 20;
 
 /** To be called now and then; returns whether it has collected. */
 export function quietCollector(): () => boolean {
@@ -23,7 +25,10 @@ export function quietCollector(): () => boolean {
     cpu = process.cpuUsage();
     lookedMs = performance.now();
     const { heapUsed } = process.memoryUsage();
-    if (share > quietShare || heapUsed > largestHeapBytes || heapUsed < keptBytes + worthBytes) return false;
+    // V8 has collected meanwhile.
+    keptBytes = Math.min(keptBytes, heapUsed);
+    const isLarge = keptBytes > largestKeptBytes || heapUsed > largestHeapBytes;
+    if (share > quietShare || isLarge || heapUsed < keptBytes + worthBytes) return false;
     collect();
     keptBytes = process.memoryUsage().heapUsed;
     return true;

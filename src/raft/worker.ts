@@ -298,7 +298,7 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
       log.error({ stalled }, 'no progress on this leader: it gives leadership away');
   }, pingIntervalMs);
   useSmallPools();
-  collectBuffers(8 * 2 ** 20, 2_500);
+  collectBuffers(8 * 2 ** 20, 1_000);
   // What was read from Node's compile cache stays in memory until then; each thread has its own.
   setTimeout(() => flushCompileCache(), compileCacheDelayMs).unref();
   post(port, { type: 'listening' });

@@ -18,7 +18,7 @@ export async function master(options: { config: string; disable?: readonly strin
   countBuffersApart();
   useSmallPools();
   // A burst of writes leaves tens of MiB behind, and V8 would let them lie until its heap has grown, too.
-  collectBuffers(20 * 2 ** 20, 2_000);
+  collectBuffers(20 * 2 ** 20, 1_000);
   tidyUpAfterStart();
   loadLateParts(async () => {
     await import('../../lib/tls/explain-connection.ts');

@@ -20,6 +20,11 @@ const rotateBytes = 16 * 1024 * 1024;
  * among small ones. The launcher (`./trimast`) does the same for members that somebody else starts.
  */
 const nodeOptions = ['--no-parallel-scavenge', '--max-semi-space-size=4', '--heap-growing-percent=40', '--expose-gc'];
+/**
+ * A master does not look for old garbage before its heap is as large as that of a busy one is anyway. A small heap grows by 40 % with every few hundred
+ * pods, and a collection takes as long as handling them.
+ */
+const masterOptions = [...nodeOptions, '--initial-old-space-size=96'];
 /** The agent of a worker makes little garbage, and compiled code is a large part of it. */
 export const workerOptions = [
   '--optimize-for-size',
@@ -43,7 +48,8 @@ export function memberCommand(
 ): [command: string, ...args: string[]] {
   if (member.kind === 'containerd') return ['containerd', '--config', paths.configFile(member.name, 'toml')];
   const config = ['--config', paths.configFile(member.name)];
-  const options = member.kind !== 'agent' ? nodeOptions : member.worker === undefined ? hollowOptions : workerOptions;
+  const agentOptions = member.worker === undefined ? hollowOptions : workerOptions;
+  const options = member.kind === 'agent' ? agentOptions : member.kind === 'master' ? masterOptions : nodeOptions;
   return [process.execPath, ...process.execArgv, ...options, program, member.kind, ...config];
 }
 
@@ -52,7 +58,7 @@ export async function programCommand(
   kind: 'master' | 'agent',
   config: string,
 ): Promise<[command: string, ...args: string[]]> {
-  const options = kind === 'agent' ? workerOptions : nodeOptions;
+  const options = kind === 'agent' ? workerOptions : masterOptions;
   return [process.execPath, ...process.execArgv, ...options, await programOf(kind), kind, '--config', config];
 }
 
