@@ -77,3 +77,18 @@ test('identical pods each get a place of their own', () => {
   });
   expect(places.sort()).toEqual(['a', 'b', 'c']);
 });
+
+test('an identical pod does not take a node where more important pods have come meanwhile', () => {
+  const world = new TestCluster({ a: {}, b: {}, c: {} });
+  for (const name of ['a', 'b', 'c']) world.running(name, small(`on-${name}`));
+  const plugin = defaultPreemption();
+  const rescue = (name: string) => {
+    const pod = world.pod({ name, priority: 10, ...asking('2') });
+    const rescued = plugin.postFilter!(pod, world.decider.rescue(pod, world.decider.decide(pod).diagnosis!))!;
+    world.nominations.set(pod, rescued.nodeName!);
+    return rescued;
+  };
+  expect(rescue('x').nodeName).toBe('a');
+  world.running('b', small('important', 9));
+  expect(names(rescue('y').victims)).toEqual(['on-c']);
+});

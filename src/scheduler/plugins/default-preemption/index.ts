@@ -18,13 +18,24 @@ export interface PreemptionOptions {
   readonly minCandidateNodesAbsolute?: number | undefined;
 }
 
+/** What room on a node costs. */
+interface Cost {
+  readonly violations: number;
+  readonly highest: number;
+  readonly victimCount: number;
+}
+
+interface Remembered extends Cost {
+  readonly nodeName: string;
+}
+
 /** Searches whose other candidates are remembered. */
 const maxRemembered = 100;
 
 export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   const { budgets = () => [], minCandidateNodesPercentage = 0, minCandidateNodesAbsolute = 100 } = options;
   /** Best last. An identical pod takes the next one, if that is still good, instead of searching anew. */
-  const leftOver = new Map<PodShape, NodeInfo[]>();
+  const leftOver = new Map<PodShape, Remembered[]>();
   let turn = 0;
 
   /** The reasons of those nodes where it would not help go into `reasons`. */
@@ -41,17 +52,19 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
     const [best, ...others] = candidates;
     if (leftOver.size >= maxRemembered) leftOver.delete(leftOver.keys().next().value!);
     // Only those that cost no more than the best: others would be worse than what a new search may find.
-    const alike = others.filter((candidate) => isAsGood(candidate, best!)).map(({ node }) => node);
+    const alike = others
+      .map((candidate) => ({ nodeName: candidate.node.name, ...costOf(candidate) }))
+      .filter((other) => isSameCost(other, costOf(best!)));
     leftOver.set(pod.shape, alike.reverse());
     return candidates;
   }
 
   function next(pod: PodInfo, rescue: Rescue): Candidate | undefined {
-    const nodes = leftOver.get(pod.shape);
-    for (let node = nodes?.pop(); node; node = nodes?.pop()) {
-      const current = rescue.cluster.node(node.name);
-      const found = current && selectVictims(pod, current, rescue, budgets());
-      if (found && 'victims' in found && found.violations === 0) return found;
+    const others = leftOver.get(pod.shape);
+    for (let other = others?.pop(); other; other = others?.pop()) {
+      const node = rescue.cluster.node(other.nodeName);
+      const found = node && selectVictims(pod, node, rescue, budgets());
+      if (found && 'victims' in found && found.violations === 0 && isSameCost(costOf(found), other)) return found;
     }
     return undefined;
   }
@@ -88,10 +101,10 @@ function isMakingRoom(pod: PodInfo, node: NodeInfo): boolean {
   return node.pods.values().some((other) => other.isEnding && other.priority < pod.priority);
 }
 
-function isAsGood(candidate: Candidate, best: Candidate): boolean {
-  return (
-    candidate.violations === best.violations &&
-    candidate.highest === best.highest &&
-    candidate.victims.length === best.victims.length
-  );
+function costOf({ violations, highest, victims }: Candidate): Cost {
+  return { violations, highest, victimCount: victims.length };
+}
+
+function isSameCost(a: Cost, b: Cost): boolean {
+  return a.violations === b.violations && a.highest === b.highest && a.victimCount === b.victimCount;
 }
