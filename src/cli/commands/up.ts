@@ -113,7 +113,7 @@ function firstLine({ cluster, isNew, reason }: MadeCluster, paths: ClusterPaths)
   const hollow = agents.find((agent) => agent.worker === undefined)?.hollowNodes ?? 0;
   if (hollow > 0) shape.push(count(hollow, 'hollow node'));
   const which = `${isNew ? 'New cluster' : 'Cluster'} ${cluster.id} in ${paths.dir}: ${shape.join(', ')}.`;
-  if (cluster.runtime === 'containerd') return `${which} Pods run as real containers.`;
+  if (cluster.runtime === 'containerd') return workers > 0 ? `${which} Pods run as real containers.` : which;
   return `HOLLOW NODES: pods are reported as running, but no containers are started (${reason}). ${which}`;
 }
 
