@@ -162,20 +162,19 @@ export function readSync(
   return file.content.copy(target, offset, position, position + length);
 }
 
-export function write(
+export function writev(
   file: SimulatedFile,
-  bytes: Buffer,
-  offset: number,
-  length: number,
+  parts: readonly Uint8Array[],
   position: number,
   done: (error: Error | null, written: number) => void,
 ): void {
   const { disk, lane } = mounted();
   lane.at(disk.delayMs, () => {
-    const content = Buffer.alloc(Math.max(file.content.length, position + length));
+    const bytes = Buffer.concat(parts);
+    const content = Buffer.alloc(Math.max(file.content.length, position + bytes.length));
     file.content.copy(content);
-    bytes.copy(content, position, offset, offset + length);
+    bytes.copy(content, position);
     file.content = content;
-    done(null, length);
+    done(null, bytes.length);
   });
 }
