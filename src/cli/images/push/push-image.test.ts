@@ -1,12 +1,12 @@
 /** Pushes into a real registry with real nodes, through connections that break. */
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { buildImage } from '../../../node-agent/images/index.ts';
-import { startTestRegistry } from '../../../server/testing/registry.ts';
+import { startTestRegistry, type TestNode } from '../../../server/testing/registry.ts';
 import { destinationOf, usualName } from './destination.ts';
 import { openFile } from './from-file.ts';
 import type { Descriptor, ImageSource } from './image-source.ts';
@@ -111,16 +111,27 @@ test('a connection that breaks costs only what had not arrived; of an index the 
 
 test('the node that an upload goes to is killed: it begins anew at another', async () => {
   let reads = 0;
-  const { source, target, layer } = imageWith(randomBytes(8_000_000), () => {
-    if (reads++ > 0) return;
-    setTimeout(() => {
-      // The upload's file is on one of them.
-      const [first] = cluster.nodes;
-      void first!.kill();
-    }, 20);
-  });
+  const { source, target, layer } = imageWith(randomBytes(8_000_000), () => reads++);
+  const uploadsOf = ({ folder }: TestNode) =>
+    readdirSync(join(folder, 'uploads')).map((name) => join(folder, 'uploads', name));
+  const earlier = new Set(cluster.nodes.flatMap(uploadsOf));
+  const isLayer = (path: string) =>
+    !earlier.has(path) && (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 500_000;
+  // Which node has the most space is chance: they share a disk that others write to.
+  const receiver = () => cluster.nodes.find((node) => uploadsOf(node).some(isLayer));
+  let isKilled = false;
+  async function* read(digest: string, offset: number) {
+    let bytes = 0;
+    for await (const piece of source.read(digest, offset)) {
+      yield piece;
+      bytes += piece.length;
+      if (isKilled || bytes < 4_000_000) continue;
+      isKilled = true;
+      await (await vi.waitUntil(receiver, { timeout: 60_000 })).kill();
+    }
+  }
   const client = clientAt(cluster.server.port);
-  await pushImage(source, target, { repository: 'team/killed', tag: '1' }, client, quiet);
+  await pushImage({ ...source, read }, target, { repository: 'team/killed', tag: '1' }, client, quiet);
   client.close();
   expect(reads).toBeGreaterThan(1);
   const { bytes } = await cluster.call('GET', `/v2/team/killed/blobs/${layer}`);
