@@ -12,7 +12,8 @@ export default defineConfig({
           testTimeout: 120_000,
           hookTimeout: 120_000,
           expect: { poll: { timeout: 60_000, interval: 10 } },
-          pool: 'threads',
+          // Not threads: a program that one test starts would for a moment hold the ports and files that another has closed.
+          pool: 'forks',
           maxWorkers: 2,
         },
       },
