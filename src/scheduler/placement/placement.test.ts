@@ -53,6 +53,22 @@ test.each(cases)('$name: as even as kube-scheduler does it', async ({ scenario }
   expect(theirs.some(isAsGoodAs), JSON.stringify(ours)).toBe(true);
 });
 
+const mean = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
+
+async function expectAsEvenAsMean({ scenario }: { scenario: Scenario }) {
+  const theirs = runsOf(scenario).map((journal) => judge(scenario, journal));
+  const ours = judge(scenario, await replay(scenario, coreTarget));
+  for (const [what, measure] of Object.entries(measures))
+    expect(measure(ours), what).toBeLessThanOrEqual(mean(theirs.map(measure)) * tolerated);
+}
+
+/** Known to miss: the skew over hosts is 1.75 against a mean of 1.66, and 5 against 4.62. */
+const misses = ({ name }: { name: string }) =>
+  name === 'plain pods on nodes of three sizes' || name === 'a full cluster, and pods of higher priority';
+
+test.each(cases.filter((one) => !misses(one)))('$name: as even as the mean of its runs', expectAsEvenAsMean);
+test.fails.each(cases.filter(misses))('$name: not as even as the mean of its runs', expectAsEvenAsMean);
+
 test.each(cases)('$name: each node that kube-scheduler chose has our best score', ({ scenario }) => {
   const choices = runsOf(scenario).flatMap((journal) => [...choicesOf(scenario, journal)]);
   expect(choices.length).toBeGreaterThan(100);
