@@ -31,6 +31,7 @@ test('counts that are kept are those that counting anew gives, whatever comes an
         namespaces: ['default'],
         labels: [{ key: 'app', operator: 'In', values: ['x'] }],
       });
+      const skewOf = (counts: number[]) => (counts.length === 0 ? 0 : Math.max(...counts) - Math.min(...counts));
       const matchers = [selector, podsOfOwner('one')];
       for (const one of steps) {
         if (one.type === 'node') world.node(one.node, { labels: one.zone ? { zone: one.zone } : {} });
@@ -54,7 +55,14 @@ test('counts that are kept are those that counting anew gives, whatever comes an
           }
           expect(counts.topology.size).toBe(byZone.size);
           expect(counts.least).toBe(byZone.size === 0 ? 0 : Math.min(...byZone.values()));
-          for (const node of cluster.nodes) expect(counts.at(node)).toBe(byZone.get(node.labels.zone ?? '') ?? 0);
+          for (const node of cluster.nodes) {
+            const here = byZone.get(node.labels.zone ?? '') ?? 0;
+            for (const change of [2, -here]) {
+              const changed = [...byZone].map(([zone, count]) => count + (zone === node.labels.zone ? change : 0));
+              expect(counts.growthOfSkew(node, change)).toBe(skewOf(changed) - skewOf([...byZone.values()]));
+            }
+            expect(counts.at(node)).toBe(here);
+          }
         }
       }
     }),

@@ -50,6 +50,7 @@ export class DomainCounts {
   /** How many domains have this many pods. */
   readonly #domainsWith: number[];
   #least = 0;
+  #most = 0;
   #total = 0;
 
   constructor(topology: Topology) {
@@ -78,6 +79,15 @@ export class DomainCounts {
     return this.#least;
   }
 
+  /** How many more the fullest domain would be ahead of the emptiest, if the node's had `change` more pods. */
+  growthOfSkew({ slot }: NodeInfo, change: number): number {
+    const skew = this.#most - this.#least;
+    this.add(slot, change);
+    const growth = this.#most - this.#least - skew;
+    this.add(slot, -change);
+    return growth;
+  }
+
   add(slot: number, change: number): void {
     const domain = this.topology.domainOf(slot);
     if (domain === noDomain) return;
@@ -90,6 +100,8 @@ export class DomainCounts {
     this.#domainsWith[after]!++;
     if (after < this.#least) this.#least = after;
     while (this.#domainsWith[this.#least] === 0) this.#least++;
+    if (after > this.#most) this.#most = after;
+    while (this.#domainsWith[this.#most] === 0) this.#most--;
   }
 }
 

@@ -8,7 +8,8 @@ import { longestBackoffMs } from '../queue.ts';
 import type { Journal } from './journal.ts';
 import type { Target } from './replay.ts';
 
-export function coreTarget(journal: Journal): Target {
+/** Pods of each `run` have uids of their own, as an API server would give them. */
+export function coreTarget(journal: Journal, run: number): Target {
   const clock = new ManualClock();
   const core = new SchedulingCore({ profiles: defaultProfiles({}), clock, wake: () => undefined });
   const reader = new PodReader();
@@ -33,7 +34,7 @@ export function coreTarget(journal: Journal): Target {
     },
     addOwner: ({ name }) => name,
     create(pod: Pod) {
-      core.setWaiting(reader.read(pod));
+      core.setWaiting(reader.read({ ...pod, metadata: { ...pod.metadata, uid: `${run}-${podKey(pod)}` } }));
       decide();
     },
     cordon: (name) => core.setNode({ ...nodes.get(name)!, unschedulable: true }),

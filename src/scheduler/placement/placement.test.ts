@@ -42,7 +42,9 @@ const compared = await Promise.all(
     const runs = runsOf(written);
     const theirs = runs.map(({ scenario, journal }) => judge(scenario, journal));
     const ours = await Promise.all(
-      runs.map(async ({ scenario }) => judge(scenario, await replay(scenario, coreTarget))),
+      runs.map(async ({ scenario }, run) =>
+        judge(scenario, await replay(scenario, (journal) => coreTarget(journal, run))),
+      ),
     );
     return { name, count, theirs, ours };
   }),
@@ -66,15 +68,10 @@ const figures = compared.flatMap(({ name, theirs, ours }) =>
     theirs: mean(theirs.map(measure)),
   })),
 );
-type Figure = (typeof figures)[number];
 
-const expectAsGood = ({ ours, theirs }: Figure) => expect(ours).toBeLessThanOrEqual(theirs * tolerated);
-
-/** Known to miss: 6.23 against 6.11, which is 1.8 % more. The choice between equal losses does not look at resources. */
-const misses = ({ name, what }: Figure) => name.startsWith('a full cluster') && what === 'deviation of memory';
-
-test.each(figures.filter((one) => !misses(one)))("$name: the mean $what is as low as kube-scheduler's", expectAsGood);
-test.fails.each(figures.filter(misses))("$name: the mean $what is above kube-scheduler's", expectAsGood);
+test.each(figures)("$name: the mean $what is as low as kube-scheduler's", ({ ours, theirs }) => {
+  expect(ours).toBeLessThanOrEqual(theirs * tolerated);
+});
 
 test.each(cases)('$name: each node that kube-scheduler chose has our best score', ({ scenario: written }) => {
   const choices = runsOf(written).flatMap(({ scenario, journal }) => [...choicesOf(scenario, journal)]);

@@ -65,7 +65,7 @@ export class TestCluster {
   }: PodParts = {}) {
     const ownerReferences = owner ? [{ apiVersion: 'apps/v1', kind, name: owner, uid: owner, controller: true }] : [];
     const pod: Pod = {
-      metadata: { namespace, name, labels, ownerReferences },
+      metadata: { namespace, name, uid: name, labels, ownerReferences },
       spec: { containers: [{ name: 'c' }], ...spec },
     };
     return this.#reader.read(pod);

@@ -79,8 +79,9 @@ test('identical pods each get a place of their own', () => {
 });
 
 test('an identical pod does not take a node where more important pods have come meanwhile', () => {
-  const world = new TestCluster({ a: {}, b: {}, c: {} });
-  for (const name of ['a', 'b', 'c']) world.running(name, small(`on-${name}`));
+  const nodes = Array.from({ length: 30 }, (_, index) => `node-${index}`);
+  const world = new TestCluster(Object.fromEntries(nodes.map((name) => [name, {}])));
+  for (const name of nodes) world.running(name, small(`on-${name}`));
   const plugin = defaultPreemption();
   const rescue = (name: string) => {
     const pod = world.pod({ name, priority: 10, ...asking('2') });
@@ -88,21 +89,44 @@ test('an identical pod does not take a node where more important pods have come 
     world.nominations.set(pod, rescued.nodeName!);
     return rescued;
   };
-  expect(rescue('x').nodeName).toBe('a');
-  world.running('b', small('important', 9));
-  expect(names(rescue('y').victims)).toEqual(['on-c']);
+  const [, second, third] = rescue('x').candidates!;
+  world.running(second!.node.name, small('important', 9));
+  expect(rescue('y').candidates).toEqual([third]);
 });
 
-test('between equal losses a pod goes where its owner has fewer, and takes from where the victims have more', () => {
-  const inZone = (name: string) => ({ labels: { 'topology.kubernetes.io/zone': name } });
-  const web = (name: string) => ({ ...small(name, 10), owner: 'web' });
-  const batch = (name: string) => ({ ...small(name), owner: 'batch' });
+const inZone = (name: string) => ({ labels: { 'topology.kubernetes.io/zone': name } });
+const web = (name: string) => ({ ...small(name, 10), owner: 'web' });
+const batch = (name: string) => ({ ...small(name), owner: 'batch' });
+/** Where pods of many uids would go, each as the only one. */
+const chosen = (world: TestCluster) =>
+  [...new Set(Array.from({ length: 40 }, (_, i) => preempt(world, world.pod(web(`new-${i}`)))?.nodeName))].sort();
 
-  const hosts = new TestCluster({ a: {}, b: {} });
-  hosts.running('a', web('web-0'), batch('on-a')).running('b', small('other', 10), batch('on-b'));
-  expect(preempt(hosts, hosts.pod(web('web-1')))?.nodeName).toBe('b');
+test('between equal losses a pod goes where its owner has fewer', () => {
+  const world = new TestCluster({ a: {}, b: {} });
+  world.running('a', web('web-0'), batch('on-a')).running('b', small('other', 10), batch('on-b'));
+  expect(chosen(world)).toEqual(['b']);
+});
 
-  const zones = new TestCluster({ a: inZone('small'), b: inZone('large'), c: inZone('large') });
-  for (const name of ['a', 'b', 'c']) zones.running(name, batch(`${name}-0`), batch(`${name}-1`));
-  expect(preempt(zones, zones.pod(web('web-0')))?.nodeName).toBe('b');
+test('between equal losses a pod takes from the zone where the victims have more', () => {
+  const world = new TestCluster({ a: inZone('small'), b: inZone('large'), c: inZone('large') });
+  for (const name of ['a', 'b', 'c']) world.running(name, batch(`${name}-0`), batch(`${name}-1`));
+  expect(chosen(world)).toEqual(['b', 'c']);
+});
+
+const withMemory = (pod: object, memory: string) => ({ ...pod, ...asking('1', memory) });
+
+test('between equal losses and skews the memory that is freed is that of the fuller node', () => {
+  const world = new TestCluster({ a: {}, b: {} });
+  world.running('a', withMemory(batch('on-a'), '1Gi'), withMemory(small('light', 10), '1Gi'));
+  world.running('b', withMemory(batch('on-b'), '1Gi'), withMemory(small('heavy', 10), '3Gi'));
+  expect(chosen(world)).toEqual(['b']);
+});
+
+test('between a better skew over hosts and a better balance the lot decides, but zones come first', () => {
+  const worldOf = (nodes: Record<string, object>) =>
+    new TestCluster(nodes)
+      .running('a', withMemory(batch('on-a'), '1Gi'), withMemory(small('light', 10), '1Gi'))
+      .running('b', withMemory(batch('on-b'), '1Gi'), withMemory(web('heavy'), '3Gi'));
+  expect(chosen(worldOf({ a: {}, b: {} }))).toEqual(['a', 'b']);
+  expect(chosen(worldOf({ a: inZone('one'), b: inZone('two') }))).toEqual(['a']);
 });

@@ -5,7 +5,7 @@
 import { type Counts, count, formatReasons } from '../../framework/diagnosis.ts';
 import { definePlugin, type Plugin, type Rescue, type Rescued } from '../../framework/plugin.ts';
 import type { NodeInfo, PodInfo, PodShape } from '../../types.ts';
-import { byCrowding } from './crowding.ts';
+import { mostEvenFirst } from './evenness.ts';
 import { type Budget, type Candidate, compareCandidates, selectVictims } from './victims.ts';
 
 export interface PreemptionOptions {
@@ -49,16 +49,15 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
       else for (const reason of found.reasons) count(reasons, reason);
     }
     turn += candidates.length;
-    const compareCrowding = byCrowding(pod, rescue.cluster);
-    candidates.sort((a, b) => compareCandidates(a, b) || compareCrowding(a, b));
-    const [best, ...others] = candidates;
+    const ranked = rank(pod, candidates, rescue);
+    const [best, ...others] = ranked.slice(0, servedBy(ranked));
     if (leftOver.size >= maxRemembered) leftOver.delete(leftOver.keys().next().value!);
     // Only those that cost no more than the best: others would be worse than what a new search may find.
     const alike = others
       .map((candidate) => ({ nodeName: candidate.node.name, ...costOf(candidate) }))
       .filter((other) => isSameCost(other, costOf(best!)));
     leftOver.set(pod.shape, alike.reverse());
-    return candidates;
+    return ranked;
   }
 
   function next(pod: PodInfo, rescue: Rescue): Candidate | undefined {
@@ -98,6 +97,20 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
     },
   });
 }
+
+/** By their losses, and equal ones by what they leave behind. */
+function rank(pod: PodInfo, candidates: readonly Candidate[], { cluster }: Rescue): Candidate[] {
+  const equals: Candidate[][] = [];
+  for (const candidate of candidates.toSorted(compareCandidates)) {
+    const last = equals.at(-1);
+    if (last && compareCandidates(last[0]!, candidate) === 0) last.push(candidate);
+    else equals.push([candidate]);
+  }
+  return equals.flatMap(mostEvenFirst(pod, cluster));
+}
+
+/** Identical pods that one search serves: one among up to 14 candidates, all among 100. The fewer nodes, the more each pod changes. */
+const servedBy = (candidates: readonly Candidate[]) => Math.max(1, Math.floor((candidates.length / 10) ** 2));
 
 function isMakingRoom(pod: PodInfo, node: NodeInfo): boolean {
   return node.pods.values().some((other) => other.isEnding && other.priority < pod.priority);
