@@ -8,6 +8,15 @@ const knownNames = new Map<string, string>();
 const maxKnownNames = 4_096;
 const maxKnownLength = 64;
 
+/** Stands for a value whose canonical text is known. */
+export class KnownJson {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
 /** As `JSON.stringify`, but with sorted keys; keys named in `leading` come first, in that order, at the top level only. */
 export function canonicalJson(value: unknown, leading: readonly string[] = []): string {
   if (value === null || typeof value !== 'object') return JSON.stringify(value) ?? 'null';
@@ -16,6 +25,7 @@ export function canonicalJson(value: unknown, leading: readonly string[] = []): 
     for (let index = 0; index < value.length; index++) text += (index > 0 ? ',' : '') + canonicalJson(value[index]);
     return `${text}]`;
   }
+  if (value instanceof KnownJson) return value.text;
   const record = value as Record<string, unknown>;
   const keys = sortedKeys(record);
   if (keys.length === 0) return '{}';

@@ -119,6 +119,18 @@ function reversed(value: unknown): unknown {
   );
 }
 
+test('encodeChanged() keeps managed fields that are the same, and writes those that are not', () => {
+  const managedFields = [{ manager: 'a"]}é', fieldsV1: { 'f:spec': { 'k:{"name":"c"}': {} } } }];
+  const bytes = encodeForStorage({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', managedFields }, spec: {} });
+  const before = decodeStored(bytes, 7);
+  for (const more of [{ labels: { zone: 'b' } }, { managedFields: [{ manager: 'b' }] }, { managedFields: undefined }]) {
+    const after = { ...before, metadata: { ...before.metadata, ...more } };
+    expect(Buffer.from(encodeChanged(bytes, before, after)).toString()).toBe(
+      Buffer.from(encodeForStorage(after)).toString(),
+    );
+  }
+});
+
 test('encodeChanged() equals encoding the changed object, whatever it has in common with the old one', () => {
   const member = fc.constantFrom('data', 'spec', 'status', 'type', 'webhooks', 'a', 'z');
   const members = fc.dictionary(member, fc.jsonValue(), { noNullPrototype: true });

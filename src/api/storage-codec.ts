@@ -7,7 +7,7 @@
  * spliced in right after `"metadata":{` when bytes go out: get, list and watch copy bytes and parse nothing.
  */
 import { assert } from '../lib/assert.ts';
-import { canonicalJson } from './canonical-json.ts';
+import { canonicalJson, KnownJson } from './canonical-json.ts';
 import type { ManagedFieldsEntry } from './generated/types/meta-v1.ts';
 import type { KubernetesObject } from './types.ts';
 
@@ -41,9 +41,11 @@ export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after
   const names = Object.keys(after).filter((name) => after[name] !== undefined && !leadingKeys.includes(name));
   const isCommon = (name: string) => after[name] === before[name];
   if (!names.some(isCommon)) return encodeForStorage(after);
-  const { apiVersion, kind, metadata } = after;
-  const parts = [encodeForStorage({ apiVersion, kind, metadata }).subarray(0, -1)];
+  const { apiVersion, kind } = after;
   const stored = asBuffer(bytes);
+  const parts = [
+    encodeForStorage({ apiVersion, kind, metadata: metadataAfter(stored, before, after) }).subarray(0, -1),
+  ];
   let at = endOfObject(stored, stored.indexOf(metadataStart) + metadataStart.length - 1);
   for (const name of names.sort()) {
     if (!isCommon(name)) {
@@ -63,6 +65,22 @@ export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after
   }
   parts.push(closing);
   return Buffer.concat(parts);
+}
+
+/** For encoding only: managed fields that are the very same stay the text that they are. */
+function metadataAfter(
+  stored: Buffer,
+  before: KubernetesObject,
+  { metadata }: KubernetesObject,
+): KubernetesObject['metadata'] {
+  const isSame = metadata?.managedFields !== undefined && metadata.managedFields === before.metadata?.managedFields;
+  const text = isSame ? managedFieldsText(stored) : undefined;
+  return text === undefined ? metadata : { ...metadata, managedFields: new KnownJson(text) as never };
+}
+
+function managedFieldsText(stored: Buffer): string | undefined {
+  const found = findManagedFields(stored);
+  return found && stored.toString('utf8', found.begin + managedFieldsName.length + 1, found.end);
 }
 
 /** The object, private to the caller, with `metadata.resourceVersion` set. */
@@ -97,10 +115,8 @@ let lastManagedFields: { readonly text: string; readonly entries: ManagedFieldsE
 
 /** What {@link decodeWithoutManagedFields} leaves out. Shared with other readers: never change it. */
 export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | undefined {
-  const stored = asBuffer(bytes);
-  const found = findManagedFields(stored);
-  if (!found) return undefined;
-  const text = stored.toString('utf8', found.begin + managedFieldsName.length + 1, found.end);
+  const text = managedFieldsText(asBuffer(bytes));
+  if (text === undefined) return undefined;
   if (lastManagedFields?.text !== text) lastManagedFields = { text, entries: JSON.parse(text) };
   return lastManagedFields.entries;
 }
