@@ -2,6 +2,7 @@
  * The API for callers in this process: no sockets, no serialization on the way out, the same path as everybody else's otherwise.
  * Objects that come out of `get`, `list` and `watch` are shared: copy before changing.
  */
+import type { PodCondition } from '../api/generated/types/core-v1.ts';
 import { ApiError } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { evictionOf } from '../client/eviction.ts';
@@ -188,6 +189,10 @@ class LocalClient implements ApiClient {
       { resource: resources.pods, subresource: 'binding', namespace, name },
       { object },
     );
+  }
+
+  async disrupt(pod: ObjectKey & { readonly uid?: string | undefined }, why: PodCondition): Promise<void> {
+    await this.#api.disrupt(this.#context, targetOf(resources.pods, pod), pod.uid, why);
   }
 
   async evict(pod: ObjectKey & { readonly uid?: string | undefined }): Promise<void> {

@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto';
 import type { KindRegistry, ResourceDefinition } from '../api/definition.ts';
 import type { TokenRequest } from '../api/generated/types/authentication-v1.ts';
 import type { Scale } from '../api/generated/types/autoscaling-v1.ts';
+import type { PodCondition } from '../api/generated/types/core-v1.ts';
 import type { IpFamily } from '../api/meta/address-range.ts';
 import { createKindRegistry, type OptionalKinds } from '../api/registry.ts';
 import { builtInSchemas, type SchemaSet } from '../api/schema/schema.ts';
@@ -36,6 +37,7 @@ import { collectionRange } from './keys.ts';
 import type { ObjectRecord } from './object-record.ts';
 import { servedList, servedRecord, servedStream } from './served-form.ts';
 import { bindPod } from './subresources/binding.ts';
+import { disruptPod } from './subresources/disruption.ts';
 import { evictPod } from './subresources/eviction.ts';
 import { getScale, patchScale, updateScale } from './subresources/scale.ts';
 import { requestToken } from './subresources/token.ts';
@@ -285,6 +287,11 @@ export class ResourceApi {
   async delete(context: RequestContext, target: NamedTarget, options?: DeleteOptions): Promise<ChangeResult> {
     const result = await deleteObject(this.#core, context, target, options);
     return { ...result, record: this.#served(target, result.record) };
+  }
+
+  /** Deletes a pod, and gives it a condition that says why. @throws ApiError NotFound, Conflict */
+  disrupt(context: RequestContext, target: NamedTarget, uid: string | undefined, why: PodCondition): Promise<void> {
+    return disruptPod(this.#core, context, target, uid, why);
   }
 
   async deleteCollection(

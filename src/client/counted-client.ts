@@ -14,10 +14,12 @@ export function countedClient(client: ApiClient, host: string): ApiClient {
 class CountedClient implements ApiClient {
   readonly #client: ApiClient;
   readonly #host: string;
+  readonly disrupt: ApiClient['disrupt'];
 
   constructor(client: ApiClient, host: string) {
     this.#client = client;
     this.#host = host;
+    this.disrupt = client.disrupt && ((pod, why) => this.#counted('DELETE', client.disrupt!(pod, why)));
   }
 
   /** What comes out is the very promise that was given. */

@@ -2,6 +2,7 @@
  * How everything but the API server itself sees the API: leader loops through an in-process side (`src/apiserver/local-client.ts`),
  * the CLI and others over HTTP (`src/client/http-client.ts`). Every failure is an `ApiError`.
  */
+import type { PodCondition } from '../api/generated/types/core-v1.ts';
 import type { Status } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 
@@ -112,6 +113,10 @@ export interface ApiClient {
   bind(pod: ObjectKey & { readonly uid?: string | undefined }, nodeName: string): Promise<void>;
   /** POST to `/eviction`: deletes the pod. @throws ApiError TooManyRequests: its disruption budget does not let it go now */
   evict(pod: ObjectKey & { readonly uid?: string | undefined }): Promise<void>;
+  /** Within a master: gives the pod a condition that says why it goes, and deletes it, in one write. No budget is asked. */
+  readonly disrupt?:
+    | ((pod: ObjectKey & { readonly uid?: string | undefined }, why: PodCondition) => Promise<void>)
+    | undefined;
 }
 
 /** What a leader loop is given when this replica begins to lead, and the signal that ends it. */

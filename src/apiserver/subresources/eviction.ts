@@ -20,6 +20,7 @@ import { linearizableTimeoutMs } from '../resource-version.ts';
 import { withStoreErrors } from '../store-errors.ts';
 import { authorize, type NamedTarget, resolve } from '../target.ts';
 import type { RequestContext } from '../types.ts';
+import { tellDisruption } from './disruption.ts';
 import { judgeEviction, spend, stillProcessed } from './disruption-budget.ts';
 
 const evictionKind = {
@@ -86,7 +87,7 @@ export async function evictPod(
         checkPreconditions(definition, decodeShared(current), { ...preconditions, resourceVersion });
         const object = decodeFresh(current);
         const step = planDeletion(definition, object, deleteOptions, nowMs);
-        tellDisruption(object as Pod, timestamp(nowMs));
+        tellDisruption(object as Pod, evicted(timestamp(nowMs)));
         return { type: step === 'remove' ? 'delete' : 'put', object };
       },
     });
@@ -117,16 +118,10 @@ async function chargeBudget(
   });
 }
 
-/** Controllers tell by it a pod that was made to go from one that failed. */
-function tellDisruption(pod: Pod, now: string): void {
-  const conditions = pod.status?.conditions ?? [];
-  const before = conditions.find(({ type }) => type === 'DisruptionTarget');
-  const condition: PodCondition = {
-    type: 'DisruptionTarget',
-    status: 'True',
-    reason: 'EvictionByEvictionAPI',
-    message: 'Eviction API: evicting',
-    lastTransitionTime: before?.status === 'True' ? before.lastTransitionTime : now,
-  };
-  pod.status = { ...pod.status, conditions: [...conditions.filter((one) => one !== before), condition] };
-}
+const evicted = (now: string): PodCondition => ({
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'EvictionByEvictionAPI',
+  message: 'Eviction API: evicting',
+  lastTransitionTime: now,
+});

@@ -27,7 +27,7 @@ export async function deleteObject(
   return deleteAuthorized(core, context, definition, storageNamespace(definition, target), target.name, options);
 }
 
-/** For verbs that imply deletion and have been authorized as themselves (deletecollection, eviction). */
+/** For verbs that imply deletion and have been authorized as themselves (deletecollection, eviction). `amend` replaces members of an object that stays for a while. */
 export function deleteAuthorized(
   core: ApiCore,
   context: RequestContext,
@@ -36,6 +36,7 @@ export function deleteAuthorized(
   name: string,
   options: DeleteOptions,
   select?: (object: KubernetesObject) => boolean,
+  amend?: (object: KubernetesObject) => void,
 ): Promise<ChangeResult> {
   const dryRun = options.dryRun === true;
   return changeObject(core, context, {
@@ -65,9 +66,10 @@ export function deleteAuthorized(
       const isPlain = !definition.custom && !definition.strategy.prepareForDeletion;
       const object = isPlain ? { ...old, metadata: { ...old.metadata } } : decodeFresh(current);
       const step = planDeletion(definition, object, options, core.clock.nowMs());
-      if (step === 'keep') return { type: 'keep' };
-      if (step === 'mark') return { type: 'put', object };
-      return { type: 'delete', object, bytes: isPlain ? current.value : undefined };
+      if (step === 'remove') return { type: 'delete', object, bytes: isPlain ? current.value : undefined };
+      if (step === 'keep' && !amend) return { type: 'keep' };
+      amend?.(object);
+      return { type: 'put', object };
     },
   });
 }

@@ -70,7 +70,7 @@ it('scales custom resources to zero and back', async () => {
   const watched = new Proxy(client, {
     get: (target, verb: keyof ApiClient) =>
       verb !== 'update'
-        ? target[verb].bind(target)
+        ? target[verb]?.bind(target)
         : async (...args: Parameters<ApiClient['update']>) => {
             const object = await target.update(...args);
             written.push(object);

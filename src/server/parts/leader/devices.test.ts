@@ -176,7 +176,7 @@ test('a device that was given for a binding that failed is taken back when its n
           verb === 'bind'
             ? (pod: { name: string }, node: string) =>
                 node === 'a' ? Promise.reject(new ApiError('Forbidden', 'not there')) : target.bind(pod, node)
-            : target[verb].bind(target),
+            : target[verb]?.bind(target),
       }),
   );
   await world.client.create(resources.resourceClaims, claimOf('common', { gpu: gpus(1) }));
