@@ -44,6 +44,10 @@ export class Binder {
     return this.#decided.length > 0;
   }
 
+  get isAtWork(): boolean {
+    return this.hasDecided || this.#inFlight > 0;
+  }
+
   /** Sends what was added. */
   flush(): void {
     const placements = this.#decided;

@@ -8,18 +8,17 @@ import { Cluster } from './cluster/cluster.ts';
 import type { Profile } from './configuration/read.ts';
 import { Advice, extenderPlugin, type Said } from './extenders/advice.ts';
 import type { Extenders } from './extenders/extenders.ts';
+import { Followers } from './followers.ts';
 import { Decider } from './framework/decider.ts';
 import { type Diagnosis, explainRefusal, refusingPlugins } from './framework/diagnosis.ts';
 import { Framework } from './framework/framework.ts';
+import { KnownRefusals } from './framework/known-refusals.ts';
 import { Nominations } from './framework/nominations.ts';
 import type { ClusterEvent, Placement, Rescued, Way } from './framework/plugin.ts';
 import { type Gang, Gangs, gangOf, incompleteGang } from './gangs.ts';
 import type { Hopeless } from './parked.ts';
 import { SchedulingQueue } from './queue.ts';
-import type { Labels, NodeFacts, NodeInfo, PodInfo, PodShape } from './types.ts';
-
-/** Diagnoses that are remembered; each has a list of all nodes. */
-const maxRemembered = 100;
+import type { Labels, NodeFacts, NodeInfo, PodInfo } from './types.ts';
 
 /** It fits nowhere for the time being. */
 export interface Unplaced {
@@ -64,19 +63,24 @@ export class SchedulingCore {
   readonly cluster = new Cluster();
   readonly queue: SchedulingQueue;
   readonly #profiles = new Map<string, { readonly framework: Framework; readonly decider: Decider }>();
-  readonly #nominations = new Nominations();
+  readonly #nominations = new Nominations({
+    set: (pod, nodeName) => this.cluster.expect(pod, nodeName),
+    ended: (pod, nodeName) => this.#nominationEnded(pod, nodeName),
+  });
+  readonly #followers = new Followers();
+  readonly #wake: () => void;
   /** Those that are not bound. */
   readonly #waiting = new Map<string, PodInfo>();
   readonly #gangs = new Gangs();
   /** Of a group that was decided at once: what `next` has not told yet. */
   readonly #decided: (Placement | Unplaced)[] = [];
-  /** What was found out since the last event: identical pods that preempt need not look at all nodes again. */
-  readonly #refused = new Map<PodShape, Diagnosis>();
+  readonly #refused = new KnownRefusals();
   readonly #extenders: CoreOptions['extenders'];
   readonly #advice = new Map<string, Advice>();
 
   constructor({ profiles, extenders, clock, wake }: CoreOptions) {
     this.#extenders = extenders;
+    this.#wake = wake;
     const advised = extenders ? [{ plugin: extenderPlugin(({ key }) => this.#advice.get(key)) }] : [];
     for (const { schedulerName, plugins, ...options } of profiles) {
       const framework = new Framework([...plugins, ...advised]);
@@ -205,7 +209,11 @@ export class SchedulingCore {
     if (decided) return decided;
     for (;;) {
       const [popped] = this.queue.pop(1);
-      if (!popped) return undefined;
+      if (!popped) {
+        if (this.#wakeFollowers()) continue;
+        this.#refused.clear();
+        return undefined;
+      }
       const pod = this.#waiting.get(popped.key);
       if (pod && !this.cluster.isPlaced(pod.key)) return this.#decide(pod);
       this.queue.done(popped.key);
@@ -258,21 +266,69 @@ export class SchedulingCore {
     const gang = gangOf(pod.shape);
     const placedCount = gang ? this.cluster.count(gang.matcher).total : 0;
     if (gang && placedCount < gang.least) return this.#decideGang(pod, gang, placedCount);
+    this.#followers.delete(pod);
+    const awaited = this.#followsTo(pod);
+    if (awaited) return this.#follow(pod, awaited);
     const question = this.#questionAbout(pod);
     if (question) return question;
     const isNominated = this.#nominations.nodeOf(pod.key) !== undefined;
     const known = isNominated ? undefined : this.queue.hopeless(pod);
     if (known) return this.#leaveOut(pod, known);
-    const refused = isNominated ? undefined : this.#refused.get(pod.shape);
-    const { node, diagnosis } = refused ? { diagnosis: refused } : this.profileOf(pod).decider.decide(pod);
+    const { decider } = this.profileOf(pod);
+    const isAlone = isNominated || this.#advice.has(pod.key);
+    const recalled = isAlone ? undefined : this.#refused.get(pod.shape, (nodes) => decider.areFull(pod, nodes));
+    if (recalled) {
+      const rescued = this.#findWay(pod, recalled.diagnosis);
+      // Who has to wait is told the reasons as they are.
+      if (recalled.isExact || rescued?.nodeName) return this.#rescue(pod, recalled.diagnosis, rescued);
+    }
+    const { node, diagnosis } = decider.decide(pod);
     // Of this attempt. Whether room can be made is for the plugins to say, and then for extenders again.
     this.#advice.delete(pod.key);
-    if (!node) return this.#rescue(pod, diagnosis);
+    if (!node) {
+      this.#refused.set(pod.shape, diagnosis);
+      return this.#rescue(pod, diagnosis, this.#findWay(pod, diagnosis));
+    }
     this.#nominations.delete(pod.key);
     this.cluster.assume(pod, node.name);
     this.queue.placed(pod);
     this.#happened({ type: 'pod-placed', node, pod });
     return { pod, nodeName: node.name };
+  }
+
+  /** Other pods like this one are nominated, and one of them will get on without it. */
+  #hasForerunners({ key, shape }: PodInfo): boolean {
+    const others = this.#nominations.countOf(shape) - (this.#nominations.nodeOf(key) === undefined ? 0 : 1);
+    return this.#followers.canMove(shape, others);
+  }
+
+  /** The node for which it is nominated, if only its forerunners are missing for it to go there. */
+  #followsTo(pod: PodInfo): NodeInfo | undefined {
+    const node = this.cluster.node(this.#nominations.nodeOf(pod.key) ?? '');
+    if (!node || !this.#hasForerunners(pod)) return undefined;
+    const isRefused = () => this.profileOf(pod).decider.refusalOf(pod, node) !== undefined;
+    return isRefused() && !this.cluster.expecting(pod, isRefused) ? node : undefined;
+  }
+
+  #follow(pod: PodInfo, { name }: NodeInfo): Unplaced {
+    this.#followers.add(pod);
+    this.queue.nominate(pod, name);
+    const message = `node ${name} has room, but its spread or affinity needs other pods of its kind to be placed first.`;
+    return { pod, message, nominatedNode: name, victims: [] };
+  }
+
+  /** False: there were none. */
+  #wakeFollowers(): boolean {
+    const keys = this.#followers.takeDue();
+    for (const key of keys) this.queue.wakeNominated(this.#nominations.nodeOf(key) ?? '');
+    return keys.length > 0;
+  }
+
+  #nominationEnded(pod: PodInfo, nodeName: string): void {
+    this.cluster.expect(pod, '');
+    const node = this.cluster.node(nodeName);
+    if (node) this.#refused.freed(node);
+    if (this.#followers.wentAhead(pod)) this.#wake();
   }
 
   /** As many as it takes, or none. */
@@ -324,17 +380,20 @@ export class SchedulingCore {
     return { pod, message: why.message, nominatedNode: '', victims: [] };
   }
 
-  /** It fits nowhere: a PostFilter plugin may know a way, or it waits. */
-  #rescue(pod: PodInfo, diagnosis: Diagnosis): Unplaced | Question {
-    if (this.#refused.size >= maxRemembered) this.#refused.clear();
-    this.#refused.set(pod.shape, diagnosis);
+  /** It fits nowhere: a PostFilter plugin may know a way. */
+  #findWay(pod: PodInfo, diagnosis: Diagnosis): Rescued | undefined {
     const { framework, decider } = this.profileOf(pod);
     const rescue = decider.rescue(pod, diagnosis);
     let rescued: Rescued | undefined;
     for (const plugin of framework.postFilters) {
-      rescued = plugin.postFilter(pod, rescue);
+      const ask = () => plugin.postFilter(pod, rescue);
+      rescued = this.#hasForerunners(pod) ? this.cluster.expecting(pod, ask) : ask();
       if (rescued?.nodeName) break;
     }
+    return rescued;
+  }
+
+  #rescue(pod: PodInfo, diagnosis: Diagnosis, rescued: Rescued | undefined): Unplaced | Question {
     const ways = rescued?.candidates;
     if (ways && this.#extenders?.judgesVictimsFor(pod.shape)) return { pod, about: pod, ways, diagnosis };
     return this.#conclude(pod, diagnosis, rescued);
@@ -344,6 +403,8 @@ export class SchedulingCore {
     const { nodeName: nominatedNode = '', victims = [], message: more } = rescued ?? {};
     const message = [explainRefusal(diagnosis), more].filter(Boolean).join(' ');
     this.#nominations.set(pod, nominatedNode);
+    const awaited = victims.length === 0 ? this.#followsTo(pod) : undefined;
+    if (awaited) return this.#follow(pod, awaited);
     if (nominatedNode) this.queue.nominate(pod, nominatedNode);
     else this.queue.park(pod, { message, refusedBy: refusingPlugins(diagnosis), isShared: true });
     for (const victim of victims) this.cluster.setPod({ ...victim, isEnding: true });
@@ -356,7 +417,7 @@ export class SchedulingCore {
   }
 
   #happened(event: ClusterEvent): void {
-    this.#refused.clear();
+    this.#refused.happened(event);
     if (this.queue.awaits(event.type)) this.queue.clusterChanged(event);
   }
 }

@@ -28,7 +28,7 @@ export class Reports {
   }
 
   /** Written only when the words or the nominated node change. */
-  unschedulable(pod: Pod, message: string, nominatedNodeName = '', reason = 'Unschedulable'): void {
+  async unschedulable(pod: Pod, message: string, nominatedNodeName = '', reason = 'Unschedulable'): Promise<void> {
     const { conditions, nominatedNodeName: knownNode = '' } = pod.status ?? {};
     const known = conditions?.find((condition) => condition.type === 'PodScheduled');
     const isKnown = known?.status === 'False' && known.message === message;
@@ -46,7 +46,7 @@ export class Reports {
     const nominated =
       knownNode === nominatedNodeName && !isWriting ? {} : { nominatedNodeName: nominatedNodeName || null };
     this.#next.set(pod.metadata!.uid!, { conditions: [condition], ...nominated });
-    if (!isWriting) void this.#writeInOrder(pod);
+    if (!isWriting) await this.#writeInOrder(pod);
   }
 
   /** One write at a time, so that the last word stays. */
@@ -68,10 +68,14 @@ export class Reports {
       message: `${nameOf(preemptor)}: preempting to accommodate a higher priority pod`,
       lastTransitionTime: this.#now(),
     };
-    await this.#patchStatus(victim, { conditions: [condition] });
+    const { client } = this.#context;
     const { namespace, name, uid } = victim.metadata!;
     try {
-      await this.#context.client.delete(resources.pods, { namespace, name: name! }, { preconditions: { uid } });
+      if (client.disrupt) await client.disrupt({ namespace, name: name!, uid }, condition);
+      else {
+        await this.#patchStatus(victim, { conditions: [condition] });
+        await client.delete(resources.pods, { namespace, name: name! }, { preconditions: { uid } });
+      }
       const message = `Preempted by pod ${preemptor.metadata?.uid} on node ${nodeName}`;
       this.#eventsOf(preemptor).record(victim, 'Normal', 'Preempted', message);
       return true;

@@ -14,6 +14,7 @@ import { Binder } from './binder.ts';
 import { isQuestion, type Outcome, type SchedulingCore, type Unplaced } from './core.ts';
 import { Consultations } from './extenders/consultations.ts';
 import type { Placement } from './framework/plugin.ts';
+import { HeldReports } from './held-reports.ts';
 import { KnownCluster, type KnownClusterOptions } from './known-cluster.ts';
 import { podKey } from './pod-info.ts';
 import { Reports } from './reports.ts';
@@ -53,6 +54,9 @@ export async function startScheduler(context: LeaderContext, options: SchedulerO
   await scheduler.run();
 }
 
+const takesTime = ({ metadata, spec }: Pod) =>
+  spec?.terminationGracePeriodSeconds !== 0 || (metadata?.finalizers?.length ?? 0) > 0;
+
 class Scheduler {
   readonly #context: LeaderContext;
   readonly #logger: Logger;
@@ -61,6 +65,9 @@ class Scheduler {
   readonly #consultations: Consultations;
   readonly #binder: Binder;
   readonly #reports: Reports;
+  readonly #held: HeldReports;
+  /** Victims whose deletion is on its way. */
+  #preempting = 0;
   #wake: (() => void) | undefined;
   #isGathering = false;
   readonly #hurriesUntilMs: number;
@@ -75,6 +82,10 @@ class Scheduler {
     this.#core = core;
     this.#pace = new Pace(options.clock ?? systemClock, busyPaceMs);
     this.#reports = new Reports(context, options.clock ?? systemClock, logger);
+    this.#held = new HeldReports(
+      options.clock ?? systemClock,
+      () => core.queue.size.active > 0 || this.#binder.isAtWork || this.#preempting > 0,
+    );
     this.#binder = new Binder(core, {
       bound: (placement) => this.#bound(placement),
       failed: (placement, error) => this.#bindingFailed(placement, error),
@@ -113,7 +124,10 @@ class Scheduler {
       this.#bindSoon();
       await (decided ? slices.next() : this.#nextWake());
       await this.#binder.room();
+      // Who has preempted waits for news of its victims, which would not get a turn beside further decisions.
+      if (this.#preempting > 0) await backlogsDone(gatherMs);
     }
+    this.#held.close();
     this.#core.queue.close();
     this.#known.extenders.close();
   }
@@ -147,6 +161,7 @@ class Scheduler {
 
   #decided(decided: Placement | Unplaced, startedMs: number): void {
     this.#known.metrics.decided(decided, startedMs);
+    this.#held.drop(decided.pod.key);
     if (decided.nodeName !== undefined) this.#binder.add(decided);
     else this.#unplaced(decided);
   }
@@ -162,15 +177,24 @@ class Scheduler {
     if (victims.length > 0) this.#known.metrics.preempted(victims.length);
     const object = this.#known.pods.get(pod.key);
     if (!object) return;
-    this.#reports.unschedulable(object, message, nominatedNode);
-    for (const { key } of victims) {
-      const victim = this.#known.pods.get(key);
-      if (victim) void this.#preempt(victim, object, nominatedNode);
-    }
+    const leaving = victims.flatMap(({ key }) => this.#known.pods.get(key) ?? []);
+    // While victims take their time, the next leader has to know for whom they go.
+    if (leaving.some(takesTime)) void this.#tell(pod, message, nominatedNode);
+    else this.#held.add(pod.key, () => this.#tell(pod, message, nominatedNode));
+    for (const victim of leaving) void this.#preempt(victim, object, nominatedNode);
+  }
+
+  async #tell({ key, uid }: PodInfo, message: string, nominatedNode: string, reason?: string): Promise<void> {
+    const object = this.#known.pods.get(key);
+    if (!object || (object.metadata?.uid ?? '') !== uid || object.spec?.nodeName) return;
+    await this.#reports.unschedulable(object, message, nominatedNode, reason);
   }
 
   async #preempt(victim: Pod, preemptor: Pod, nodeName: string): Promise<void> {
-    if (!(await this.#reports.preempt(victim, preemptor, nodeName))) this.#core.spare(podKey(victim));
+    this.#preempting++;
+    const isGone = await this.#reports.preempt(victim, preemptor, nodeName);
+    this.#preempting--;
+    if (!isGone) this.#core.spare(podKey(victim));
   }
 
   #bound(placement: Placement): void {
@@ -196,8 +220,7 @@ class Scheduler {
     if (this.#context.signal.aborted) return;
     this.#core.queue.retry(pod);
     this.#logger.warn({ pod: pod.key, error: error.message }, 'an extender failed, will ask again');
-    const object = this.#known.pods.get(pod.key);
-    if (object) this.#reports.unschedulable(object, error.message, '', 'SchedulerError');
+    this.#held.add(pod.key, () => this.#tell(pod, error.message, '', 'SchedulerError'));
   }
 
   #bindingFailed(placement: Placement, error: Error): void {

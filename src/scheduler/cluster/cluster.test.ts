@@ -69,3 +69,42 @@ test('counts that are kept are those that counting anew gives, whatever comes an
     { numRuns: 200 },
   );
 });
+
+test('counts show what is supposed, one within the other, and are as they were afterwards', () => {
+  const world = new TestCluster({ a: {}, b: {} }).running('a', { name: 'there', owner: 'one' });
+  const { cluster } = world;
+  const node = cluster.node('a')!;
+  const onA = () => cluster.count(podsOfOwner('one')).on(node);
+  const seen: number[] = [];
+  // The count is first asked for in the midst of it.
+  cluster.whatIf(node, ({ remove }) => {
+    remove(cluster.placed('default/there')!);
+    cluster.whatIf(node, ({ add }) => {
+      for (const name of ['x', 'y']) add(world.pod({ name, owner: 'one' }));
+      seen.push(onA());
+    });
+    seen.push(onA());
+  });
+  expect([...seen, onA()]).toEqual([2, 0, 1]);
+});
+
+test('nominated pods count for identical others only, and once', () => {
+  const world = new TestCluster({ a: {} });
+  const { cluster } = world;
+  const node = cluster.node('a')!;
+  const onA = () => cluster.count(podsOfOwner('one')).on(node);
+  const [first, second] = [world.pod({ owner: 'one' }), world.pod({ owner: 'one' })];
+  cluster.expect(first, 'a');
+  expect(onA()).toBe(0);
+  expect(cluster.expecting(first, onA)).toBe(0);
+  expect(cluster.expecting(second, onA)).toBe(1);
+  expect(cluster.expecting(world.pod({ owner: 'one', priority: 5 }), onA)).toBe(0);
+  const withFirst = () =>
+    cluster.whatIf(node, ({ add }) => {
+      add(first);
+      return onA();
+    });
+  expect(cluster.expecting(second, () => [withFirst(), onA()])).toEqual([1, 1]);
+  cluster.expect(first, '');
+  expect(cluster.expecting(second, onA)).toBe(0);
+});

@@ -7,8 +7,10 @@
  */
 import { assert } from '../../lib/assert.ts';
 import type { Labels, NodeFacts, NodeInfo, PodInfo, PodShape } from '../types.ts';
+import { ExpectedPods } from './expected-pods.ts';
 import { MatchedPods } from './matched-pods.ts';
 import type { PodMatcher } from './matcher.ts';
+import type { NodeEntry } from './node-entry.ts';
 import type { NodeColumns } from './node-table.ts';
 import { Nodes } from './nodes.ts';
 import { type PlacedTerm, PlacedTerms } from './placed-terms.ts';
@@ -24,6 +26,8 @@ export type ClusterView = Omit<
   | 'removePod'
   | 'assume'
   | 'forget'
+  | 'expect'
+  | 'expecting'
   | 'setNamespace'
   | 'removeNamespace'
   | 'setService'
@@ -33,12 +37,19 @@ export type ClusterView = Omit<
 export class Cluster {
   readonly #nodes = new Nodes();
   #changes = 0;
+  /** Calls of `whatIf` that are under way, one within the other. */
+  #whatIfs = 0;
   readonly #placed = new Map<string, PodInfo>();
   readonly #byShape = new Map<PodShape, Map<PodInfo, number>>();
   readonly #assumed = new Set<string>();
   /** How many placed pods have which. */
   readonly #priorities = new Map<number, number>();
   readonly #matched = new MatchedPods();
+  readonly #expected = new ExpectedPods((shape, slot, change) =>
+    this.#matched.expect(shape, slot, change, this.namespaceLabels),
+  );
+  /** Expected pods of this shape are counted at the moment. */
+  #expecting: PodShape | undefined;
   readonly #repelling = new PlacedTerms();
   readonly #needing = new PlacedTerms();
   readonly #attracting = new PlacedTerms();
@@ -81,7 +92,8 @@ export class Cluster {
 
   /** How many placed pods match. */
   count(matcher: PodMatcher): PodCount {
-    return this.#matched.of(matcher, this.#byShape, this.namespaceLabels);
+    const expected = this.#expecting && this.#expected.of(this.#expecting);
+    return this.#matched.of(matcher, this.#byShape, this.namespaceLabels, expected);
   }
 
   /** The domains of a label, among the nodes that the rule includes. */
@@ -126,29 +138,54 @@ export class Cluster {
 
   /**
    * Calls `ask` with ways to take pods off the node and to put others there, and undoes that afterwards. What was
-   * worked out from the cluster before has to be worked out again after each change.
+   * worked out from the cluster before has to be worked out again after each change. Nodes, counts and terms show the
+   * changes; `placed`, `isPlaced` and `hasPodsBelow` do not.
    */
   whatIf<T>(node: NodeInfo, ask: (change: Change) => T): T {
+    const entry = this.#nodes.entry(node.name);
     const removed = new Set<PodInfo>();
     const added = new Set<PodInfo>();
+    /** Added pods with the slots where they were expected: nobody counts twice. */
+    const arrived: [PodInfo, number | undefined][] = [];
     const change: Change = {
       remove: (pod) => {
-        this.#unplace(pod);
+        this.#suppose(pod, entry, -1);
         if (!added.delete(pod)) removed.add(pod);
       },
       add: (pod) => {
-        if (this.#placed.has(pod.key)) return;
         const isBack = removed.delete(pod);
+        if (!isBack && (this.#placed.has(pod.key) || entry.pods.has(pod.key))) return;
         const there = isBack ? pod : { ...pod, nodeName: node.name };
         if (!isBack) added.add(there);
-        this.#place(there);
+        if (pod.shape === this.#expecting && !isBack) arrived.push([pod, this.#expected.set(pod, undefined)]);
+        this.#suppose(there, entry, 1);
       },
     };
+    this.#whatIfs++;
     try {
       return ask(change);
     } finally {
-      for (const pod of added) this.#unplace(pod);
-      for (const pod of removed) this.#place(pod);
+      for (const pod of added) this.#suppose(pod, entry, -1);
+      for (const pod of removed) this.#suppose(pod, entry, 1);
+      for (const [pod, slot] of arrived) this.#expected.set(pod, slot);
+      if (--this.#whatIfs === 0) this.#matched.endSupposing(this.namespaceLabels);
+    }
+  }
+
+  /** The pod is nominated for that node; empty: for none. */
+  expect(pod: PodInfo, nodeName: string): void {
+    this.#expected.set(pod, this.node(nodeName)?.slot);
+  }
+
+  /** During `ask`, {@link count} includes the other pods like this one that are nominated for a node. */
+  expecting<T>(pod: PodInfo, ask: () => T): T {
+    const own = this.#expected.set(pod, undefined);
+    this.#expecting = pod.shape;
+    try {
+      return ask();
+    } finally {
+      this.#expecting = undefined;
+      this.#expected.set(pod, own);
     }
   }
 
@@ -243,12 +280,24 @@ export class Cluster {
     this.#count(pod.shape, entry.slot, -1);
   }
 
+  /** Only what filters read of a node and of counts: it is done thousands of times for one decision. */
+  #suppose(pod: PodInfo, entry: NodeEntry, change: 1 | -1): void {
+    if (change > 0) entry.add(pod);
+    else entry.remove(pod);
+    this.#matched.suppose(pod.shape, entry.slot, change);
+    this.#countTerms(pod.shape, entry.slot, change);
+  }
+
   #count(shape: PodShape, slot: number, change: number): void {
     this.#changes++;
     const alike = (this.#priorities.get(shape.priority) ?? 0) + change;
     if (alike === 0) this.#priorities.delete(shape.priority);
     else this.#priorities.set(shape.priority, alike);
     this.#matched.add(shape, slot, change, this.namespaceLabels);
+    this.#countTerms(shape, slot, change);
+  }
+
+  #countTerms(shape: PodShape, slot: number, change: number): void {
     this.#repelling.add(shape.antiAffinity, slot, change);
     this.#needing.add(shape.affinity, slot, change);
     this.#attracting.add(shape.preferredAffinity, slot, change);

@@ -10,6 +10,18 @@ export interface PlacedTerm extends AffinityTerm {
   readonly owners: PodCount;
 }
 
+const ids = new WeakMap<AffinityTerm, string>();
+
+/** The same string each time: a new one would have to be hashed. */
+function idOf(term: AffinityTerm): string {
+  let id = ids.get(term);
+  if (id === undefined) {
+    id = `${term.topologyKey} ${term.weight} ${term.matcher.id}`;
+    ids.set(term, id);
+  }
+  return id;
+}
+
 export class PlacedTerms {
   readonly #byId = new Map<string, PlacedTerm>();
   readonly #index = new MatcherIndex<PlacedTerm>();
@@ -17,7 +29,7 @@ export class PlacedTerms {
   /** `change`: pods that have the terms and have come (or, negative, gone). */
   add(terms: readonly AffinityTerm[], slot: number, change: number): void {
     for (const term of terms) {
-      const id = `${term.topologyKey} ${term.weight} ${term.matcher.id}`;
+      const id = idOf(term);
       let placed = this.#byId.get(id);
       if (!placed) {
         placed = { ...term, owners: new PodCount() };

@@ -8,7 +8,7 @@ import type { NodeInfo, PodInfo } from '../types.ts';
 import { type Diagnosis, Refusals, type Refused } from './diagnosis.ts';
 import type { Framework, Prepared } from './framework.ts';
 import type { Nominations } from './nominations.ts';
-import type { Plugin, Refusal, Rescue } from './plugin.ts';
+import { looksAtOneNode, type Plugin, type Refusal, type Rescue } from './plugin.ts';
 import { RunnersUp } from './runners-up.ts';
 import { type Scores, scoreNodes } from './scores.ts';
 import { type Candidates, SharedAnswers } from './shared-answers.ts';
@@ -100,6 +100,16 @@ export class Decider {
     if (everywhere) return everywhere.refusal;
     if (onlyNodes && !onlyNodes.has(node.name)) return elsewhere(prepared);
     return (this.#shared.refusalOf(pod, node) ?? this.#refusedNow(pod, node, prepared))?.[1];
+  }
+
+  /** Each of the nodes is refused for what it is or holds: nothing that happens on others can change that. */
+  areFull(pod: PodInfo, nodes: readonly NodeInfo[]): boolean {
+    if (nodes.length === 0) return true;
+    const prepared = this.#framework.prepare(pod, this.#cluster);
+    return nodes.every((node) => {
+      const [plugin] = this.#refusedNow(pod, node, prepared) ?? this.#shared.refusalOf(pod, node) ?? [];
+      return plugin !== undefined && looksAtOneNode(plugin);
+    });
   }
 
   /** For plugins that look for a way out. */

@@ -16,20 +16,25 @@ export interface Diagnosis {
   readonly everywhere?: Omit<Refused, 'nodes'> | undefined;
 }
 
+type Gathered = Refused & { readonly nodes: NodeInfo[] };
+
 /**
  * Gathers refusals. Plugins give the same object for the same reasons, so there are few of them for thousands of nodes.
  */
 export class Refusals {
-  readonly #byRefusal = new Map<Refusal, Refused & { readonly nodes: NodeInfo[] }>();
+  readonly #byRefusal = new Map<Refusal, Gathered>();
+  #last: Gathered | undefined;
 
   get all(): readonly Refused[] {
     return [...this.#byRefusal.values()];
   }
 
   add(node: NodeInfo, plugin: Plugin, refusal: Refusal): void {
-    const known = this.#byRefusal.get(refusal);
-    if (known) known.nodes.push(node);
-    else this.#byRefusal.set(refusal, { plugin, refusal, nodes: [node] });
+    if (this.#last?.refusal !== refusal) {
+      this.#last = this.#byRefusal.get(refusal) ?? { plugin, refusal, nodes: [] };
+      this.#byRefusal.set(refusal, this.#last);
+    }
+    this.#last.nodes.push(node);
   }
 }
 

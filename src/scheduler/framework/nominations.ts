@@ -1,41 +1,71 @@
 /** Pods for which others were preempted: their place is kept until they take it, against pods of lower priority. */
-import type { PodInfo } from '../types.ts';
+import type { PodInfo, PodShape } from '../types.ts';
+
+export interface NominationHandlers {
+  set(pod: PodInfo, nodeName: string): void;
+  ended(pod: PodInfo, nodeName: string): void;
+}
 
 export class Nominations {
-  readonly #nodeOf = new Map<string, string>();
+  readonly #byKey = new Map<string, { readonly pod: PodInfo; readonly nodeName: string }>();
   readonly #byNode = new Map<string, Map<string, PodInfo>>();
+  readonly #byShape = new Map<PodShape, Map<string, PodInfo>>();
+  readonly #handlers: NominationHandlers | undefined;
+
+  constructor(handlers?: NominationHandlers) {
+    this.#handlers = handlers;
+  }
 
   /** In place of what was said of the pod before; `nodeName` empty: nowhere. */
   set(pod: PodInfo, nodeName: string): void {
+    const known = this.#byKey.get(pod.key);
+    if (known?.nodeName === nodeName && known.pod.shape === pod.shape) return;
     this.delete(pod.key);
     if (nodeName === '') return;
-    this.#nodeOf.set(pod.key, nodeName);
-    const pods = this.#byNode.get(nodeName);
-    if (pods) pods.set(pod.key, pod);
-    else this.#byNode.set(nodeName, new Map([[pod.key, pod]]));
+    this.#byKey.set(pod.key, { pod, nodeName });
+    enter(this.#byNode, nodeName, pod);
+    enter(this.#byShape, pod.shape, pod);
+    this.#handlers?.set(pod, nodeName);
   }
 
   delete(key: string): void {
-    const nodeName = this.#nodeOf.get(key);
-    if (nodeName === undefined) return;
-    this.#nodeOf.delete(key);
-    const pods = this.#byNode.get(nodeName);
-    pods?.delete(key);
-    if (pods?.size === 0) this.#byNode.delete(nodeName);
+    const known = this.#byKey.get(key);
+    if (!known) return;
+    this.#byKey.delete(key);
+    leave(this.#byNode, known.nodeName, key);
+    leave(this.#byShape, known.pod.shape, key);
+    this.#handlers?.ended(known.pod, known.nodeName);
   }
 
   nodeOf(key: string): string | undefined {
-    return this.#nodeOf.get(key);
+    return this.#byKey.get(key)?.nodeName;
   }
 
   get isEmpty(): boolean {
-    return this.#nodeOf.size === 0;
+    return this.#byKey.size === 0;
   }
 
-  /** Those that come before `pod` on that node. */
+  countOf(shape: PodShape): number {
+    return this.#byShape.get(shape)?.size ?? 0;
+  }
+
+  /** Those that come before `pod` on that node. Identical ones go in their order: else each could keep the other one away. */
   ahead(pod: PodInfo, nodeName: string): readonly PodInfo[] {
     const pods = this.#byNode.get(nodeName);
     if (!pods) return [];
-    return [...pods.values()].filter((other) => other.key !== pod.key && other.priority >= pod.priority);
+    const all = [...pods.values()];
+    const own = all.findIndex(({ key }) => key === pod.key);
+    const isBehind = (other: PodInfo, index: number) =>
+      index === own || (own >= 0 && index > own && other.shape === pod.shape);
+    return all.filter((other, index) => other.priority >= pod.priority && !isBehind(other, index));
   }
+}
+
+function enter<Group>(groups: Map<Group, Map<string, PodInfo>>, group: Group, pod: PodInfo): void {
+  groups.set(group, (groups.get(group) ?? new Map<string, PodInfo>()).set(pod.key, pod));
+}
+
+function leave<Group>(groups: Map<Group, Map<string, PodInfo>>, group: Group, key: string): void {
+  const pods = groups.get(group);
+  if (pods?.delete(key) && pods.size === 0) groups.delete(group);
 }

@@ -92,6 +92,8 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
    * alike. They share one answer for each node.
    */
   sharedBy?(pod: PodInfo): string;
+  /** Promises that the answer of `filter` changes only with the node and the pods on it. */
+  readonly isLocal?: boolean;
   /** PostFilter: the pod fits nowhere. The first plugin that finds a way ends the search. */
   postFilter?(pod: PodInfo, rescue: Rescue): Rescued | undefined;
 
@@ -122,6 +124,8 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
   /** Looks closer at one of them: may it end the refusal of this pod? Absent: it may. */
   mayCure?(event: ClusterEvent, pod: PodInfo): boolean;
 }
+
+export const looksAtOneNode = ({ isLocal, sharedBy }: Plugin): boolean => isLocal === true || sharedBy !== undefined;
 
 export const maxScore = 100;
 

@@ -80,9 +80,11 @@ function imbalanceOf(pod: PodInfo, { node, victims }: Way, meanShares: readonly 
   }, 0);
 }
 
-function meanShare(resource: (typeof balanced)[number], { nodes }: ClusterView): number {
+function meanShare(resource: (typeof balanced)[number], { nodes, columns }: ClusterView): number {
+  const requested = columns[`${resource}Requested`];
+  const capacity = columns[`${resource}Capacity`];
   let sum = 0;
-  for (const { requested, allocatable } of nodes) sum += share(requested[resource], allocatable[resource]);
+  for (const { slot } of nodes) sum += share(requested[slot]!, capacity[slot]!);
   return sum / nodes.length;
 }
 

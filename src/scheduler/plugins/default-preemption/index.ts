@@ -31,7 +31,7 @@ interface Remembered extends Cost {
 }
 
 /** Searches whose other candidates are remembered. */
-const maxRemembered = 100;
+const maxRemembered = 1_000;
 
 export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   const { budgets = () => [], minCandidateNodesPercentage = 0, minCandidateNodesAbsolute = 100 } = options;
@@ -61,11 +61,14 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   }
 
   function next(pod: PodInfo, rescue: Rescue): Candidate | undefined {
-    const others = leftOver.get(pod.shape);
-    for (let other = others?.pop(); other; other = others?.pop()) {
+    const others = leftOver.get(pod.shape) ?? [];
+    for (let left = others.length; left > 0; left--) {
+      const other = others.pop()!;
       const node = rescue.cluster.node(other.nodeName);
       const found = node && selectVictims(pod, node, rescue, budgets());
       if (found && 'victims' in found && found.violations === 0 && isSameCost(costOf(found), other)) return found;
+      // Its zone may have had its share only for now.
+      if (found && !('victims' in found) && !found.isFinal) others.unshift(other);
     }
     return undefined;
   }

@@ -105,7 +105,8 @@ function wishesOf(
   return wishes.length > 0 ? wishes : undefined;
 }
 
-function nearOf({ affinity, ...shape }: PodShape, cluster: ClusterView): Pick<Rules, 'near' | 'matchesItself'> {
+function nearOf(shape: PodShape, cluster: ClusterView): Pick<Rules, 'near' | 'matchesItself'> {
+  const { affinity } = shape;
   if (affinity.length === 0) return { near: [], matchesItself: false };
   const matcher = matchingAll(affinity.map((term) => term.matcher));
   const count = cluster.count(matcher);

@@ -18,6 +18,7 @@ export function nodeResourcesFit(
     name: 'NodeResourcesFit',
     preFilter: (_pod, cluster) => ({ state: cluster.columns }),
     filter: ({ shape }, node, columns) => shortage(shape, node, columns, ignored),
+    isLocal: true,
     preScore: (_pod, _nodes, cluster) => cluster.columns,
     score: strategyScore(scoringStrategy),
     curedBy: ['node-changed', 'pod-gone'],
@@ -51,6 +52,7 @@ function shortage(
       short |= requests.memory > capacity ? memory | always : memory;
     }
   }
+  if (requests.others.size === 0) return short === 0 ? undefined : plainRefusal(short);
   const names: string[] = [];
   for (const [name, amount] of requests.others) {
     if (isIgnored(name)) continue;
@@ -60,6 +62,14 @@ function shortage(
     if (amount > capacity) short |= always;
   }
   return short === 0 && names.length === 0 ? undefined : refusalOf(short, names);
+}
+
+const plain: Refusal[] = [];
+
+/** Asked for each node of a full cluster, so without a map. */
+function plainRefusal(short: number): Refusal {
+  plain[short] ??= refusalOf(short, []);
+  return plain[short];
 }
 
 const known = new Map<string | number, Refusal>();

@@ -1,0 +1,131 @@
+/** Victims take their time, and go in any order while further pods are decided. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { PodSpec } from '../api/generated/types/core-v1.ts';
+import { ManualClock } from '../lib/clock.ts';
+import { Prng } from '../lib/prng.ts';
+import { defaultProfiles } from './configuration/read.ts';
+import { SchedulingCore, type Unplaced } from './core.ts';
+import { definePlugin } from './framework/plugin.ts';
+import { PodReader, toNodeFacts } from './pod-info.ts';
+
+const zone = 'topology.kubernetes.io/zone';
+const hostname = 'kubernetes.io/hostname';
+const labelSelector = { matchLabels: { app: 'high' } };
+const required = (topologyKey: string) => ({
+  requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey, labelSelector }],
+});
+const skewOf = (counts: number[]) => Math.max(...counts) - Math.min(...counts);
+
+/** Each node has two pods of low priority, and room for no more. */
+function fullCluster(zones: number, nodesInZone: number) {
+  let looks = 0;
+  const counter = definePlugin({
+    name: 'Counter',
+    isLocal: true,
+    filter() {
+      looks++;
+      return undefined;
+    },
+  });
+  const [usual] = defaultProfiles({});
+  const profiles = [{ ...usual!, plugins: [{ plugin: counter }, ...usual!.plugins] }];
+  const core = new SchedulingCore({ profiles, clock: new ManualClock(), wake: () => undefined });
+  const reader = new PodReader();
+  const pod = (app: string, name: string, spec: Partial<PodSpec>) =>
+    reader.read({
+      metadata: { namespace: 'default', name, uid: name, labels: { app } },
+      spec: { containers: [{ name: 'c', resources: { requests: { cpu: '1' } } }], ...spec },
+    });
+  for (let i = 0; i < zones * nodesInZone; i++) {
+    const name = `node-${i}`;
+    const labels = { [hostname]: name, [zone]: `${i % zones}` };
+    core.setNode(toNodeFacts({ metadata: { name, labels }, status: { allocatable: { cpu: '2', pods: '9' } } }));
+    for (const one of ['a', 'b']) core.setBound(pod('low', `low-${i}-${one}`, { nodeName: name }));
+  }
+  const want = (count: number, spec: Partial<PodSpec> = {}) => {
+    for (let i = 0; i < count; i++) core.setWaiting(pod('high', `high-${i}`, { priority: 10, ...spec }));
+  };
+  return { core, want, looks: () => looks };
+}
+
+const rules = [
+  {
+    name: 'spread over zones',
+    spec: {
+      topologySpreadConstraints: [{ maxSkew: 1, topologyKey: zone, whenUnsatisfiable: 'DoNotSchedule', labelSelector }],
+    },
+    most: (zones: number, nodesInZone: number) => zones * nodesInZone,
+    holds: (counts: number[]) => skewOf(counts) <= 1,
+  },
+  {
+    name: 'together in a zone',
+    spec: { affinity: { podAffinity: required(zone) } },
+    most: (_zones: number, nodesInZone: number) => nodesInZone,
+    holds: (counts: number[]) => counts.filter((count) => count > 0).length === 1,
+  },
+  {
+    name: 'one in a zone',
+    spec: { affinity: { podAntiAffinity: required(zone) } },
+    most: (zones: number) => zones,
+    holds: (counts: number[]) => Math.max(...counts) === 1,
+  },
+];
+
+test.each(rules)('pods that must be $name get their nodes for one victim each', ({ spec, most, holds }) => {
+  fc.assert(
+    fc.property(
+      fc.integer({ min: 2, max: 4 }),
+      fc.integer({ min: 2, max: 12 }),
+      fc.nat(),
+      (zones, nodesInZone, seed) => {
+        const prng = new Prng(seed);
+        const { core, want } = fullCluster(zones, nodesInZone);
+        const count = most(zones, nodesInZone);
+        want(count, spec);
+        const inZones = Array.from({ length: zones }, () => 0);
+        const victims = new Set<string>();
+        const leaving: string[] = [];
+        for (;;) {
+          const outcome = core.next();
+          if (outcome?.nodeName !== undefined) {
+            inZones[Number(core.cluster.node(outcome.nodeName)!.labels[zone])]!++;
+            expect(holds(inZones), `${inZones}`).toBe(true);
+          }
+          for (const { key } of (outcome as Unplaced | undefined)?.victims ?? []) {
+            if (!victims.has(key)) leaving.push(key);
+            victims.add(key);
+          }
+          if (!outcome && leaving.length === 0) break;
+          if (leaving.length > 0 && (!outcome || prng.uint32() % 4 === 0))
+            core.removePod(leaving.splice(prng.uint32() % leaving.length, 1)[0]!);
+        }
+        expect(inZones.reduce((sum, one) => sum + one)).toBe(count);
+        expect(victims.size).toBe(count);
+      },
+    ),
+    { numRuns: 40 },
+  );
+});
+
+test('identical pods that preempt do not each look at all nodes, though victims go meanwhile', () => {
+  const nodes = 1_000;
+  const { core, want, looks } = fullCluster(4, nodes / 4);
+  want(50);
+  let placed = 0;
+  for (let outcome = core.next(); outcome; outcome = core.next()) {
+    if (outcome.nodeName !== undefined) placed++;
+    else for (const { key } of outcome.victims ?? []) core.removePod(key);
+  }
+  expect(placed).toBe(50);
+  expect(looks()).toBeLessThan(3 * nodes);
+});
+
+test('a pod takes room that has become free since an identical one had to preempt', () => {
+  const { core, want } = fullCluster(2, 2);
+  want(2);
+  const { nominatedNode } = core.next() as Unplaced;
+  const other = nominatedNode === 'node-0' ? 1 : 0;
+  core.removePod(`default/low-${other}-a`);
+  expect(core.next()).toMatchObject({ pod: { name: 'high-1' }, nodeName: `node-${other}` });
+});
