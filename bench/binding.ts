@@ -1,11 +1,13 @@
 /**
  * Pods that get a node a second, all included: decision, binding, the replicated log, and a client that hears of it.
  *
- *   ./trimast bench binding [PODS] [NODES] [PODS-THERE] [MASTERS]     default 6000, 5000, 10000 and 1
+ *   ./trimast bench binding [PODS] [NODES] [PODS-THERE] [MASTERS] [LOAD]     default 6000, 5000, 10000, 1 and mixed
  *
  * A third of the pods is plain, a third has affinity, a third spread constraints (`node/scheduler-load.ts`). The cluster begins with them, without a
- * scheduler; then the masters are restarted with one. Counted is from the first that a client sees bound to the last, by the clock, and in processor
- * time of the first master, which other work on the machine does not change much.
+ * scheduler; then the masters are restarted with one. Counted is from the first pod that a client sees changed to the last that it sees bound, by the
+ * clock, and in processor time of the first master, which other work on the machine does not change much.
+ *
+ * LOAD `hopeless`: 2,000 pods that fit nowhere wait, too, and are not counted. `preemption`: as well, and each counted pod has to preempt another.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,10 +20,17 @@ import { silentLogger } from '../src/lib/logger.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { prepareState } from './node/prepared-state.ts';
 import { save } from './node/results.ts';
-import { fillCluster } from './node/scheduler-load.ts';
+import { fillCluster, type Load } from './node/scheduler-load.ts';
 
-const [pods = 6_000, nodes = 5_000, there = 10_000, masters = 1] = process.argv.slice(2).map(Number);
-const barPerSecond = 1_500;
+const loads: Record<string, Pick<Load, 'hopeless' | 'isFull'> & { readonly barPerSecond: number }> = {
+  mixed: { barPerSecond: 1_500 },
+  hopeless: { barPerSecond: 1_500, hopeless: 2_000 },
+  preemption: { barPerSecond: 1_000, hopeless: 2_000, isFull: true },
+};
+const [pods = 6_000, nodes = 5_000, there = 10_000, masters = 1] = process.argv.slice(2, 6).map(Number);
+const loadName = process.argv[6] ?? 'mixed';
+if (!loads[loadName]) throw new Error(`there is no load "${loadName}", only ${Object.keys(loads).join(', ')}`);
+const { barPerSecond, ...more } = loads[loadName];
 /** Nobody plays the nodes: they would be called lost. */
 const disabled = ['node-lifecycle', 'node-ipam', 'pod-gc'];
 const ticksPerSecond = 100;
@@ -45,7 +54,9 @@ function processorSeconds(): number {
 }
 
 try {
-  const backup = await prepareState(cluster.dir, (client) => fillCluster(client, { nodes, there, waiting: pods }));
+  const backup = await prepareState(cluster.dir, (client) =>
+    fillCluster(client, { nodes, there, waiting: pods, ...more }),
+  );
   console.log(`${nodes} nodes, ${there} pods on them and ${pods} that wait are prepared`);
   await cluster.must('backup', 'restore', join(cluster.dir, backup), '--masters', String(masters), '--workers', '0');
   disable(['scheduler', ...disabled]);
@@ -57,13 +68,12 @@ try {
   const abort = new AbortController();
   const informer = new Informer<Pod>({ client, resource: resources.pods, namespace: 'default', logger: silentLogger });
   const seen = ({ metadata, spec }: Pod) => {
-    if (!spec?.nodeName || !metadata?.name?.startsWith('new-') || bound.has(metadata.name)) return;
-    bound.add(metadata.name);
-    if (bound.size > 1 && bound.size < pods) return;
+    if (spec?.nodeName && metadata?.name?.startsWith('new-')) bound.add(metadata.name);
+    if (moments.length > 0 && bound.size < pods) return;
     moments.push({ atMs: performance.now(), count: bound.size, processorSeconds: processorSeconds() });
     if (bound.size === pods) allBound.resolve();
   };
-  informer.addHandler({ add: seen, update: seen });
+  informer.addHandler({ update: seen });
   void informer.run(abort.signal);
   await informer.synced;
   disable(disabled);
@@ -79,10 +89,18 @@ try {
   const microsecondsEach = Math.round(((last!.processorSeconds - first!.processorSeconds) * 1e6) / count);
   const met = perSecond >= barPerSecond;
   console.log(
-    `${perSecond} pods/s bound on ${nodes} nodes with ${there} pods (bar ${barPerSecond}: ${met ? 'met' : 'MISSED'}), ` +
+    `${loadName}: ${perSecond} pods/s bound on ${nodes} nodes with ${there} pods (bar ${barPerSecond}: ${met ? 'met' : 'MISSED'}), ` +
       `${microsecondsEach} µs of processor time each; ${load()}`,
   );
-  save('binding', { pods, nodes, there, masters, machine: load(), perSecond, microsecondsEach });
+  save(loadName === 'mixed' ? 'binding' : `binding-${loadName}`, {
+    pods,
+    nodes,
+    there,
+    masters,
+    machine: load(),
+    perSecond,
+    microsecondsEach,
+  });
   process.exitCode = met ? 0 : 1;
 } finally {
   await cluster.destroy();

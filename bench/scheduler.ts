@@ -5,11 +5,13 @@
  *
  * 5,000 nodes in 10 zones, 10,000 pods on them. `mixed`: 15,000 new pods of 300 workloads, a third each plain, with
  * affinity, with spread constraints. `hopeless`: the same with 2,000 pods among them that fit nowhere, and a pod that
- * goes for each hundred that are placed, so that they are tried again; they are not counted. `preemption`: the nodes
- * are full of pods of low priority; 2,000 pods fit nowhere,
- * and 3,000 of high priority have to preempt; the victims are gone when all have been decided, and then those have
- * their second turn. Seconds are those of the processor, so that other work on the machine does not count.
+ * goes for each hundred that are placed, so that they are tried again; they are not counted. `preemption`: the 10,000
+ * fill the nodes, 2,000 pods fit nowhere and are not counted, and each of 6,000 of that mix has to preempt another;
+ * victims go while later pods are decided.
+ *
+ * Seconds are those of the processor, so that other work on the machine does not count.
  */
+import type { PodSpec } from '../src/api/generated/types/core-v1.ts';
 import { ManualClock } from '../src/lib/clock.ts';
 import { defaultProfiles } from '../src/scheduler/configuration/read.ts';
 import { SchedulingCore } from '../src/scheduler/core.ts';
@@ -72,27 +74,32 @@ function mixed(hopelessCount = 0): Measure {
   });
 }
 
+/** Victims go in batches of so many, each when as many again have been chosen after it. */
+const victimsAtOnce = 100;
+
 function preemption(): Measure {
   const core = cluster();
   const reader = new PodReader();
-  for (let i = 0; i < nodeCount * 4; i++) {
-    core.setBound(reader.read(podOf(`low-${i % 100}`, i, '900m', { nodeName: `node-${i % nodeCount}` })));
-  }
-  const hopeless = Array.from({ length: 2_000 }, (_, i) => podOf(`hopeless-${i % 40}`, i, '3', { priority: 0 }));
-  const urgent = Array.from({ length: 3_000 }, (_, i) => podOf(`urgent-${i % 60}`, i, '3', { priority: 1_000 }));
+  const podsOf = (kind: string, count: number, place: (index: number) => Partial<PodSpec>) =>
+    Array.from({ length: count }, (_, i) => {
+      const app = `${kind}-${i % 300}`;
+      return podOf(app, i, '2', { ...wishes(i % 300, app), ...place(i) });
+    });
+  for (const pod of podsOf('old', 10_000, (i) => ({ nodeName: `node-${i % nodeCount}` })))
+    core.setBound(reader.read(pod));
+  const hopeless = Array.from({ length: 2_000 }, (_, i) => podOf(`hopeless-${i % 40}`, i, '5'));
+  const urgent = podsOf('urgent', 6_000, () => ({ priority: 1_000 }));
   return measure(() => {
     for (const pod of [...hopeless, ...urgent]) core.setWaiting(reader.read(pod));
     let placed = 0;
-    for (let victims: string[] | undefined = []; victims; ) {
-      for (const key of victims) core.removePod(key);
-      const next: string[] = [];
-      for (let outcome = core.next(); outcome; outcome = core.next()) {
-        if (outcome.nodeName !== undefined) placed++;
-        else next.push(...(outcome.victims ?? []).map(({ key }) => key));
-      }
-      victims = next.length > 0 ? next : undefined;
+    const leaving: string[] = [];
+    for (let outcome = core.next(); outcome || leaving.length > 0; outcome = core.next()) {
+      if (outcome?.nodeName !== undefined) placed++;
+      else leaving.push(...(outcome?.victims ?? []).map(({ key }) => key));
+      if (outcome && leaving.length < 2 * victimsAtOnce) continue;
+      for (const key of leaving.splice(0, victimsAtOnce)) core.removePod(key);
     }
-    return { pods: hopeless.length + urgent.length, placed };
+    return { pods: urgent.length, placed };
   });
 }
 

@@ -65,14 +65,27 @@ async function makeAll(count: number, make: (index: number) => Promise<unknown>)
   }
 }
 
-/** Ready nodes in ten zones, pods on them (`old-…`), and pods that wait (`new-…`), a third each plain, with affinity, with spread constraints. */
-export async function fillCluster(
-  client: ApiClient,
-  { nodes, there, waiting }: { readonly nodes: number; readonly there: number; readonly waiting: number },
-): Promise<void> {
+export interface Load {
+  readonly nodes: number;
+  /** Pods on the nodes, `old-…`. */
+  readonly there: number;
+  /** Pods that wait, `new-…`. */
+  readonly waiting: number;
+  /** Pods that fit nowhere, `hopeless-…`. */
+  readonly hopeless?: number;
+  /** The old pods fill the nodes, and each new one has to preempt one of them. */
+  readonly isFull?: boolean;
+}
+
+const milliCpuOfNode = 4_000;
+const priorityClasses = { group: 'scheduling.k8s.io', version: 'v1', resource: 'priorityclasses' };
+
+/** Ready nodes in ten zones, and pods: a third each plain, with affinity, with spread constraints. */
+export async function fillCluster(client: ApiClient, load: Load): Promise<void> {
+  const { nodes, there, waiting, hopeless = 0, isFull = false } = load;
   await makeAll(nodes, async (index) => {
     const name = `node-${index}`;
-    const amounts = { cpu: '4', memory: '32Gi', pods: '110' };
+    const amounts = { cpu: `${milliCpuOfNode}m`, memory: '32Gi', pods: '110' };
     const made = await client.create<Node>(resources.nodes, {
       apiVersion: 'v1',
       kind: 'Node',
@@ -82,13 +95,25 @@ export async function fillCluster(
     // New nodes are tainted until somebody says that they are ready.
     await client.update<Node>(resources.nodes, { ...made, spec: { ...made.spec, taints: [] } });
   });
-  const create = (kind: string, index: number, place: Partial<PodSpec>) => {
+  const urgent = {
+    apiVersion: 'scheduling.k8s.io/v1',
+    kind: 'PriorityClass',
+    metadata: { name: 'urgent' },
+    value: 1_000,
+  };
+  await client.create(priorityClasses, urgent);
+  const usualCpu = isFull ? `${Math.floor(milliCpuOfNode / Math.ceil(there / nodes))}m` : '100m';
+  const create = (kind: string, index: number, place: Partial<PodSpec>, cpu = usualCpu) => {
     const number = index % workloads;
     const workload = `${kind}-${number}`;
-    const { metadata, ...rest } = podOf(workload, index, '100m', { ...wishes(number, workload), ...place });
+    const { metadata, ...rest } = podOf(workload, index, cpu, { ...wishes(number, workload), ...place });
     const { uid: _, ownerReferences: __, ...own } = metadata!;
     return client.create<Pod>(resources.pods, { ...rest, metadata: own });
   };
-  await makeAll(there, (index) => create('old', index, { nodeName: `node-${index % nodes}` }));
-  await makeAll(waiting, (index) => create('new', index, {}));
+  // Nobody plays the nodes, so nobody would end a victim that has time.
+  await makeAll(there, (index) =>
+    create('old', index, { nodeName: `node-${index % nodes}`, terminationGracePeriodSeconds: 0 }),
+  );
+  await makeAll(hopeless, (index) => create('hopeless', index, {}, `${milliCpuOfNode + 1}m`));
+  await makeAll(waiting, (index) => create('new', index, isFull ? { priorityClassName: 'urgent' } : {}));
 }
