@@ -74,6 +74,39 @@ test('explain says of every node who refuses a pod that waits; describe says it 
   expect(explained.match(/NodeResourcesFit: /g)).toHaveLength(1);
 });
 
+test('pods that must be spread preempt only where all of them can run', async () => {
+  await cluster.kubectl('delete pod --all');
+  await cluster.kubectl('label node -l zone!=2 hall=large');
+  await cluster.kubectl('label node -l zone=2 hall=small');
+  await cluster.kubectl('create priorityclass middle --value=10');
+  // Both victims in the large hall would be the least loss. They linger until the finalizer is taken away.
+  const victims = ['low', 'low', 'middle'].map((priority, zone) =>
+    manifest(`victim-${zone}`, priority, 2, `nodeSelector: { zone: "${zone}" }`),
+  );
+  await cluster.kubectl(
+    'apply -f -',
+    victims.join('').replaceAll('metadata: {', 'metadata: { finalizers: [example.com/wait],'),
+  );
+  await cluster.kubectl('wait pod --all --for=condition=Ready --timeout=60s');
+  const constraint =
+    '{ maxSkew: 1, topologyKey: hall, whenUnsatisfiable: DoNotSchedule, labelSelector: { matchLabels: { app: apart } } }';
+  const apart = [1, 2].map((index) =>
+    manifest(`apart-${index}`, 'high', 2, `topologySpreadConstraints: [${constraint}]`),
+  );
+  await cluster.kubectl('apply -f -', apart.join(''));
+  const victimsNow = async () => (await cluster.json<{ items: Pod[] }>('get pods -l app=victim')).items;
+  const preempted = async () =>
+    (await victimsNow()).filter(({ status }) =>
+      status?.conditions?.some(({ reason }) => reason === 'PreemptionByScheduler'),
+    );
+  await waitFor('two victims', async () => (await preempted()).length >= 2);
+  for (const { metadata } of await victimsNow())
+    await cluster.kubectl(`patch pod ${metadata!.name} --type=merge -p {"metadata":{"finalizers":null}}`);
+  await cluster.kubectl('wait pod -l app=apart --for=condition=Ready --timeout=60s');
+  const staying = (await victimsNow()).filter(({ metadata }) => !metadata?.deletionTimestamp);
+  expect(staying.map(({ spec }) => spec?.priorityClassName)).toEqual(['low']);
+});
+
 test('a Deployment is spread over zones by its constraint', async () => {
   await cluster.kubectl('delete pod --all');
   const deployment = `
