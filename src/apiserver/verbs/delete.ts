@@ -27,7 +27,10 @@ export async function deleteObject(
   return deleteAuthorized(core, context, definition, storageNamespace(definition, target), target.name, options);
 }
 
-/** For verbs that imply deletion and have been authorized as themselves (deletecollection, eviction). `amend` replaces members of an object that stays for a while. */
+/**
+ * For verbs that imply deletion and have been authorized as themselves (deletecollection, eviction). `amend` replaces
+ * members of an object that stays for a while.
+ */
 export function deleteAuthorized(
   core: ApiCore,
   context: RequestContext,
