@@ -59,3 +59,17 @@ it('does not wait for ever, and begins anew afterwards', () => {
   clock.advance(1_000);
   expect(timesMs).toEqual([350, 700]);
 });
+
+it('asks whether others are busy also when its timer comes a hair early', () => {
+  class EarlyClock extends ManualClock {
+    override setTimer(delayMs: number, callback: () => void) {
+      return super.setTimer(delayMs - 0.5, callback);
+    }
+  }
+  const clock = new EarlyClock();
+  const timesMs: number[] = [];
+  const onLull = () => timesMs.push(clock.monotonicMs());
+  new Lull({ clock, quietMs: 100, mostMs: 350, isBusy: () => true, onLull }).await();
+  clock.advance(1_000);
+  expect(timesMs).toEqual([349.5]);
+});

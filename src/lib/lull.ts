@@ -1,6 +1,9 @@
 /** A timer for work that nobody waits for: it comes when other work pauses, and at the latest after a while. */
 import type { Clock } from './clock.ts';
 
+/** Timers may come a fraction of this early. */
+const earlyMs = 1;
+
 export interface LullOptions {
   readonly clock: Clock;
   /** So long nothing may have happened. */
@@ -44,10 +47,9 @@ export class Lull {
 
   readonly #look = (): void => {
     const { clock, mostMs, isBusy, onLull } = this.#options;
-    if (this.#quietFromMs <= clock.monotonicMs() && isBusy?.()) this.disturb();
+    if (this.#quietFromMs - clock.monotonicMs() < earlyMs && isBusy?.()) this.disturb();
     const leftMs = Math.min(this.#quietFromMs, this.#firstMs + mostMs) - clock.monotonicMs();
-    // Timers may come a fraction of a millisecond early.
-    if (leftMs >= 1) {
+    if (leftMs >= earlyMs) {
       this.#cancel = clock.setTimer(leftMs, this.#look);
       return;
     }
