@@ -141,7 +141,7 @@ export class SchedulingCore {
     if (!isHeld) this.#gangs.add(pod);
     // A change of nothing that decisions rest on must not bring a parked pod back.
     if (known?.uid === pod.uid && known.shape === pod.shape && known.gates.length === pod.gates.length) return;
-    if (!known) this.#nominations.set(pod, nominatedNode);
+    this.#nominations.set(pod, known ? (this.#nominations.nodeOf(pod.key) ?? '') : nominatedNode);
     if (isHeld) this.queue.remove(pod.key);
     // Not while its binding is on its way.
     else if (!this.cluster.isPlaced(pod.key)) this.queue.add(pod);

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { PodSpec } from '../api/generated/types/core-v1.ts';
 import { ManualClock } from '../lib/clock.ts';
 import { Prng } from '../lib/prng.ts';
+import { selectedPods } from './cluster/matcher.ts';
 import { defaultProfiles } from './configuration/read.ts';
 import { SchedulingCore, type Unplaced } from './core.ts';
 import { definePlugin } from './framework/plugin.ts';
@@ -128,4 +129,15 @@ test('a pod takes room that has become free since an identical one had to preemp
   const other = nominatedNode === 'node-0' ? 1 : 0;
   core.removePod(`default/low-${other}-a`);
   expect(core.next()).toMatchObject({ pod: { name: 'high-1' }, nodeName: `node-${other}` });
+});
+
+test('a nominated pod that is changed counts for those that are like it now', () => {
+  const { core, want } = fullCluster(2, 1);
+  want(1);
+  const { nominatedNode } = core.next() as Unplaced;
+  want(2, { tolerations: [{ operator: 'Exists' }] });
+  const { cluster } = core;
+  const high = selectedPods({ namespaces: ['default'], labels: [{ key: 'app', operator: 'In', values: ['high'] }] });
+  const countThere = () => cluster.count(high).on(cluster.node(nominatedNode)!);
+  expect(cluster.expecting(core.waitingPod('default/high-1')!, countThere)).toBe(1);
 });
