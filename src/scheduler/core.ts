@@ -275,8 +275,8 @@ export class SchedulingCore {
     const known = isNominated ? undefined : this.queue.hopeless(pod);
     if (known) return this.#leaveOut(pod, known);
     const { decider } = this.profileOf(pod);
-    const isAlone = isNominated || this.#advice.has(pod.key);
-    const recalled = isAlone ? undefined : this.#refused.get(pod.shape, (nodes) => decider.areFull(pod, nodes));
+    const isLikeOthers = !isNominated && !this.#advice.has(pod.key);
+    const recalled = isLikeOthers ? this.#refused.get(pod, decider) : undefined;
     if (recalled) {
       const rescued = this.#findWay(pod, recalled.diagnosis);
       // Who has to wait is told the reasons as they are.
@@ -286,7 +286,7 @@ export class SchedulingCore {
     // Of this attempt. Whether room can be made is for the plugins to say, and then for extenders again.
     this.#advice.delete(pod.key);
     if (!node) {
-      this.#refused.set(pod.shape, diagnosis);
+      this.#refused.set(pod, diagnosis, decider);
       return this.#rescue(pod, diagnosis, this.#findWay(pod, diagnosis));
     }
     this.#nominations.delete(pod.key);

@@ -23,7 +23,7 @@ function fullCluster(zones: number, nodesInZone: number) {
   let looks = 0;
   const counter = definePlugin({
     name: 'Counter',
-    isLocal: true,
+    localBy: () => '',
     filter() {
       looks++;
       return undefined;
@@ -44,8 +44,8 @@ function fullCluster(zones: number, nodesInZone: number) {
     core.setNode(toNodeFacts({ metadata: { name, labels }, status: { allocatable: { cpu: '2', pods: '9' } } }));
     for (const one of ['a', 'b']) core.setBound(pod('low', `low-${i}-${one}`, { nodeName: name }));
   }
-  const want = (count: number, spec: Partial<PodSpec> = {}) => {
-    for (let i = 0; i < count; i++) core.setWaiting(pod('high', `high-${i}`, { priority: 10, ...spec }));
+  const want = (count: number, spec: Partial<PodSpec> = {}, app = 'high') => {
+    for (let i = 0; i < count; i++) core.setWaiting(pod(app, `${app}-${i}`, { priority: 10, ...spec }));
   };
   return { core, want, looks: () => looks };
 }
@@ -120,6 +120,26 @@ test('identical pods that preempt do not each look at all nodes, though victims 
   }
   expect(placed).toBe(50);
   expect(looks()).toBeLessThan(3 * nodes);
+});
+
+test('nor do pods of different workloads that need the same', () => {
+  const nodes = 4_000;
+  const { core, want, looks } = fullCluster(4, nodes / 4);
+  for (let i = 0; i < 10; i++) want(1, {}, `app-${i}`);
+  for (let i = 0; i < 10; i++) expect(core.next()?.victims).toHaveLength(1);
+  expect(looks()).toBeLessThan(2 * nodes);
+});
+
+test.each([
+  { name: 'less', first: {}, second: { containers: [{ name: 'c' }] } },
+  { name: 'other nodes', first: { nodeSelector: { [zone]: '1' } }, second: {} },
+])('a pod that needs $name than one that had to preempt takes the room that there is for it', ({ first, second }) => {
+  const { core, want } = fullCluster(2, 1);
+  if (Object.keys(second).length === 0) core.removePod('default/low-0-a');
+  want(1, first, 'first');
+  expect(core.next()?.victims?.length).toBeGreaterThan(0);
+  want(1, second, 'second');
+  expect(core.next()).toMatchObject({ pod: { name: 'second-0' }, nodeName: expect.any(String) });
 });
 
 test('a pod takes room that has become free since an identical one had to preempt', () => {

@@ -19,6 +19,7 @@ export function toAmounts(resources: Resources): Amounts {
 export function addAmounts(sum: Sum, { cpu, memory, others }: Amounts, sign: 1 | -1): void {
   sum.cpu += sign * cpu;
   sum.memory += sign * memory;
+  if (others.size === 0) return;
   for (const [name, amount] of others) sum.others.set(name, (sum.others.get(name) ?? 0) + sign * amount);
 }
 

@@ -13,6 +13,7 @@ import type { PodMatcher } from './matcher.ts';
 import type { NodeEntry } from './node-entry.ts';
 import type { NodeColumns } from './node-table.ts';
 import { Nodes } from './nodes.ts';
+import { PlacedPods } from './placed-pods.ts';
 import { type PlacedTerm, PlacedTerms } from './placed-terms.ts';
 import { Services } from './services.ts';
 import type { NodeRule, PodCount, Topology } from './topology.ts';
@@ -40,7 +41,7 @@ export class Cluster {
   /** Calls of `whatIf` that are under way, one within the other. */
   #whatIfs = 0;
   readonly #placed = new Map<string, PodInfo>();
-  readonly #byShape = new Map<PodShape, Map<PodInfo, number>>();
+  readonly #byShape = new PlacedPods();
   readonly #assumed = new Set<string>();
   /** How many placed pods have which. */
   readonly #priorities = new Map<number, number>();
@@ -143,20 +144,20 @@ export class Cluster {
    */
   whatIf<T>(node: NodeInfo, ask: (change: Change) => T): T {
     const entry = this.#nodes.entry(node.name);
-    const removed = new Set<PodInfo>();
-    const added = new Set<PodInfo>();
+    const removed: PodInfo[] = [];
+    const added: PodInfo[] = [];
     /** Added pods with the slots where they were expected: nobody counts twice. */
     const arrived: [PodInfo, number | undefined][] = [];
     const change: Change = {
       remove: (pod) => {
         this.#suppose(pod, entry, -1);
-        if (!added.delete(pod)) removed.add(pod);
+        if (!takeOut(added, pod)) removed.push(pod);
       },
       add: (pod) => {
-        const isBack = removed.delete(pod);
+        const isBack = takeOut(removed, pod);
         if (!isBack && (this.#placed.has(pod.key) || entry.pods.has(pod.key))) return;
         const there = isBack ? pod : { ...pod, nodeName: node.name };
-        if (!isBack) added.add(there);
+        if (!isBack) added.push(there);
         if (pod.shape === this.#expecting && !isBack) arrived.push([pod, this.#expected.set(pod, undefined)]);
         this.#suppose(there, entry, 1);
       },
@@ -255,18 +256,13 @@ export class Cluster {
     const entry = this.#nodes.entry(pod.nodeName);
     this.#placed.set(pod.key, pod);
     entry.replace(known, pod);
-    const alike = this.#byShape.get(pod.shape)!;
-    alike.delete(known);
-    alike.set(pod, entry.slot);
   }
 
   #place(pod: PodInfo): void {
     const entry = this.#nodes.entry(pod.nodeName);
     this.#placed.set(pod.key, pod);
     entry.add(pod);
-    const alike = this.#byShape.get(pod.shape);
-    if (alike) alike.set(pod, entry.slot);
-    else this.#byShape.set(pod.shape, new Map([[pod, entry.slot]]));
+    this.#byShape.add(pod, entry.slot);
     this.#count(pod.shape, entry.slot, 1);
   }
 
@@ -274,9 +270,7 @@ export class Cluster {
     const entry = this.#nodes.entry(pod.nodeName);
     this.#placed.delete(pod.key);
     entry.remove(pod);
-    const alike = this.#byShape.get(pod.shape);
-    alike?.delete(pod);
-    if (alike?.size === 0) this.#byShape.delete(pod.shape);
+    this.#byShape.delete(pod);
     this.#count(pod.shape, entry.slot, -1);
   }
 
@@ -302,6 +296,15 @@ export class Cluster {
     this.#needing.add(shape.affinity, slot, change);
     this.#attracting.add(shape.preferredAffinity, slot, change);
   }
+}
+
+/** Whether it was there. The order of the others changes. */
+function takeOut(pods: PodInfo[], pod: PodInfo): boolean {
+  const index = pods.lastIndexOf(pod);
+  if (index < 0) return false;
+  pods[index] = pods.at(-1)!;
+  pods.pop();
+  return true;
 }
 
 /** What a `whatIf` supposes. */

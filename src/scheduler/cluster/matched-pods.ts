@@ -1,9 +1,10 @@
 /**
- * Counts of the placed pods that a matcher means. Made when first asked for, then kept up to date; the least recently
- * asked for go.
+ * Counts of the placed pods that a matcher means. Made when first asked for, then kept up to date; those that are no
+ * longer asked for go.
  */
-import type { PodInfo, PodShape } from '../types.ts';
+import type { PodShape } from '../types.ts';
 import { MatcherIndex, type NamespaceLabels, type PodMatcher } from './matcher.ts';
+import type { PlacedPods } from './placed-pods.ts';
 import { PodCount } from './topology.ts';
 
 /** Counts that are kept: workloads that are being scheduled at about the same time. */
@@ -21,6 +22,10 @@ interface Kept {
   /** Pods of this shape count as soon as they are expected. */
   readonly expects: PodShape | undefined;
   readonly count: PodCount;
+  /** Since room was last looked for. */
+  wasAsked: boolean;
+  /** Of how many supposed changes it has learnt. */
+  learnt: number;
 }
 
 export class MatchedPods {
@@ -29,29 +34,26 @@ export class MatchedPods {
   readonly #ids = new WeakMap<PodShape, Map<string, string>>();
   #idCount = 0;
   /** Changes that will be taken back. A count learns of them only when it is asked for. */
-  readonly #supposed: (readonly [shape: PodShape, slot: number, change: number])[] = [];
-  /** Of how many of them which count has learnt. */
-  readonly #learnt = new Map<Kept, number>();
+  #supposed: (readonly [shape: PodShape, slot: number, change: number])[] = [];
+  /** Those that have learnt of some. */
+  readonly #misled: Kept[] = [];
 
-  /** `placed`: all pods that there are, by shape, with their slots. `expected`: those count, too. */
+  /** `placed`: all pods that there are. `expected`: those count, too. */
   of(matcher: PodMatcher, placed: PlacedPods, namespaceLabels: NamespaceLabels, expected?: Expected): PodCount {
     const also = expected && matcher.matches(expected.shape, namespaceLabels) ? expected : undefined;
     const id = also ? this.#idWith(matcher, also.shape) : matcher.id;
     const known = this.#byId.get(id);
     if (known) {
-      this.#byId.delete(id);
-      this.#byId.set(id, known);
+      known.wasAsked = true;
       return this.#upToDate(known, namespaceLabels);
     }
     const count = new PodCount();
-    for (const [shape, slots] of placed) {
-      if (matcher.matches(shape, namespaceLabels)) for (const slot of slots.values()) count.add(slot, 1);
-    }
+    for (const slot of placed.slotsOf(matcher, namespaceLabels)) count.add(slot, 1);
     for (const slot of also?.slots.values() ?? []) count.add(slot, 1);
-    const kept = { id, matcher, expects: also?.shape, count };
+    const kept = { id, matcher, expects: also?.shape, count, wasAsked: true, learnt: 0 };
+    if (this.#byId.size >= maxKept) this.#makeRoom();
     this.#byId.set(id, kept);
     this.#index.add(kept);
-    if (this.#byId.size > maxKept) this.#drop(this.#byId.values().next().value!);
     return this.#upToDate(kept, namespaceLabels);
   }
 
@@ -66,20 +68,20 @@ export class MatchedPods {
 
   /** All that was supposed has been taken back. */
   endSupposing(namespaceLabels: NamespaceLabels): void {
-    if (this.#learnt.size > 0) {
-      for (const kept of this.#learnt.keys()) this.#upToDate(kept, namespaceLabels);
-      this.#learnt.clear();
+    for (let kept = this.#misled.pop(); kept; kept = this.#misled.pop()) {
+      this.#upToDate(kept, namespaceLabels);
+      kept.learnt = 0;
     }
-    this.#supposed.length = 0;
+    this.#supposed = [];
   }
 
   #upToDate(kept: Kept, namespaceLabels: NamespaceLabels): PodCount {
     if (this.#supposed.length === 0) return kept.count;
-    for (let i = this.#learnt.get(kept) ?? 0; i < this.#supposed.length; i++) {
-      const [shape, slot, change] = this.#supposed[i]!;
+    if (kept.learnt === 0) this.#misled.push(kept);
+    while (kept.learnt < this.#supposed.length) {
+      const [shape, slot, change] = this.#supposed[kept.learnt++]!;
       if (kept.matcher.matches(shape, namespaceLabels)) kept.count.add(slot, change);
     }
-    this.#learnt.set(kept, this.#supposed.length);
     return kept.count;
   }
 
@@ -101,11 +103,21 @@ export class MatchedPods {
     return ids.get(id)!;
   }
 
+  /** The oldest goes; one that was asked for gets a second chance. */
+  #makeRoom(): void {
+    for (const kept of this.#byId.values()) {
+      if (!kept.wasAsked) {
+        this.#drop(kept);
+        return;
+      }
+      kept.wasAsked = false;
+      this.#byId.delete(kept.id);
+      this.#byId.set(kept.id, kept);
+    }
+  }
+
   #drop(kept: Kept): void {
     this.#byId.delete(kept.id);
     this.#index.delete(kept);
   }
 }
-
-/** Slots of the pods of each shape, by pod. */
-export type PlacedPods = ReadonlyMap<PodShape, ReadonlyMap<PodInfo, number>>;

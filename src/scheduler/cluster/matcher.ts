@@ -88,11 +88,11 @@ export class MatcherIndex<T extends { readonly matcher: PodMatcher }> {
   matching(pod: PodShape, namespaceLabels: NamespaceLabels): T[] {
     const found: T[] = [];
     if (this.#byMark.size === 0) return found;
-    const collect = (items: Iterable<T> | undefined) => {
-      for (const item of items ?? []) if (item.matcher.matches(pod, namespaceLabels)) found.push(item);
-    };
-    collect(this.#byMark.get(undefined));
-    for (const mark of pod.marks) collect(this.#byMark.get(mark));
+    // The last turn is for those without a mark.
+    for (let i = 0; i <= pod.marks.length; i++) {
+      const items = this.#byMark.get(i < pod.marks.length ? pod.marks[i] : undefined);
+      if (items) for (const item of items) if (item.matcher.matches(pod, namespaceLabels)) found.push(item);
+    }
     return found;
   }
 }

@@ -7,8 +7,8 @@ import type { Plugin } from '../framework/plugin.ts';
 export const extensionPoints = {
   preEnqueue: ['preEnqueue'],
   queueSort: ['compare'],
-  preFilter: ['preFilter', 'filter', 'sharedBy'],
-  filter: ['preFilter', 'filter', 'sharedBy'],
+  preFilter: ['preFilter', 'filter', 'sharedBy', 'localBy'],
+  filter: ['preFilter', 'filter', 'sharedBy', 'localBy'],
   postFilter: ['postFilter'],
   preScore: ['preScore', 'score', 'normalize'],
   score: ['preScore', 'score', 'normalize'],

@@ -4,7 +4,7 @@
  * In a large cluster not all nodes are looked at. Each search goes on where the last one ended, so all get their turn.
  */
 import type { Cluster } from '../cluster/cluster.ts';
-import type { NodeInfo, PodInfo } from '../types.ts';
+import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
 import { type Diagnosis, Refusals, type Refused } from './diagnosis.ts';
 import type { Framework, Prepared } from './framework.ts';
 import type { Nominations } from './nominations.ts';
@@ -49,6 +49,7 @@ export class Decider {
   readonly #options: DeciderOptions;
   readonly #shared: SharedAnswers;
   readonly #runnersUp: RunnersUp;
+  readonly #needs = new WeakMap<PodShape, string>();
   /** Where the next search begins. */
   #turn = 0;
 
@@ -102,10 +103,24 @@ export class Decider {
     return (this.#shared.refusalOf(pod, node) ?? this.#refusedNow(pod, node, prepared))?.[1];
   }
 
-  /** Each of the nodes is refused for what it is or holds: nothing that happens on others can change that. */
+  /** The same text for pods whom a node refuses alike for what it is or holds, with the places that are kept there. */
+  needsOf(pod: PodInfo): string {
+    let needs = this.#needs.get(pod.shape);
+    if (needs === undefined) {
+      const texts = this.#framework.plugins.map((plugin) => plugin.localBy?.(pod) ?? plugin.sharedBy?.(pod));
+      needs = JSON.stringify([pod.shape.schedulerName, pod.priority, ...texts]);
+      this.#needs.set(pod.shape, needs);
+    }
+    return needs;
+  }
+
+  /**
+   * Each of the nodes is refused for what it is or holds: nothing that happens on others can change that. False, too,
+   * for a pod that is decided sooner than by a look at all nodes.
+   */
   areFull(pod: PodInfo, nodes: readonly NodeInfo[]): boolean {
-    if (nodes.length === 0) return true;
     const prepared = this.#framework.prepare(pod, this.#cluster);
+    if (prepared.everywhere || prepared.onlyNodes) return false;
     return nodes.every((node) => {
       const [plugin] = this.#refusedNow(pod, node, prepared) ?? this.#shared.refusalOf(pod, node) ?? [];
       return plugin !== undefined && looksAtOneNode(plugin);

@@ -92,8 +92,8 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
    * alike. They share one answer for each node.
    */
   sharedBy?(pod: PodInfo): string;
-  /** Promises that the answer of `filter` changes only with the node and the pods on it. */
-  readonly isLocal?: boolean;
+  /** Promises that `filter` looks only at the node and the pods on it, and treats pods with the same text alike. */
+  localBy?(pod: PodInfo): string;
   /** PostFilter: the pod fits nowhere. The first plugin that finds a way ends the search. */
   postFilter?(pod: PodInfo, rescue: Rescue): Rescued | undefined;
 
@@ -125,7 +125,8 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
   mayCure?(event: ClusterEvent, pod: PodInfo): boolean;
 }
 
-export const looksAtOneNode = ({ isLocal, sharedBy }: Plugin): boolean => isLocal === true || sharedBy !== undefined;
+export const looksAtOneNode = ({ localBy, sharedBy }: Plugin): boolean =>
+  localBy !== undefined || sharedBy !== undefined;
 
 export const maxScore = 100;
 

@@ -29,7 +29,7 @@ export function mostEvenFirst(pod: PodInfo, cluster: ClusterView): <W extends Wa
   const lots = new Prng(crc32(pod.uid));
   let meanShares: readonly number[] | undefined;
   const effectOf = (way: Way): Effect => {
-    meanShares ??= balanced.map((resource) => meanShare(resource, cluster));
+    meanShares ??= meanSharesOf(cluster);
     const { zoneSkew, hostSkew } = skewsOf(pod, way, cluster);
     return { zoneSkew, hostSkew, imbalance: imbalanceOf(pod, way, meanShares) };
   };
@@ -80,12 +80,16 @@ function imbalanceOf(pod: PodInfo, { node, victims }: Way, meanShares: readonly 
   }, 0);
 }
 
-function meanShare(resource: (typeof balanced)[number], { nodes, columns }: ClusterView): number {
-  const requested = columns[`${resource}Requested`];
-  const capacity = columns[`${resource}Capacity`];
-  let sum = 0;
-  for (const { slot } of nodes) sum += share(requested[slot]!, capacity[slot]!);
-  return sum / nodes.length;
+/** In the order of `balanced`. */
+function meanSharesOf({ nodes, columns }: ClusterView): number[] {
+  const { cpuRequested, cpuCapacity, memoryRequested, memoryCapacity } = columns;
+  let cpu = 0;
+  let memory = 0;
+  for (const { slot } of nodes) {
+    cpu += share(cpuRequested[slot]!, cpuCapacity[slot]!);
+    memory += share(memoryRequested[slot]!, memoryCapacity[slot]!);
+  }
+  return [cpu / nodes.length, memory / nodes.length];
 }
 
 const share = (requested: number, allocatable: number) => (allocatable > 0 ? requested / allocatable : 0);

@@ -88,7 +88,7 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
       // Who comes again has lost the room that was made for it: what is left of that may be the best.
       const remembered = nominatedNode ? undefined : next(pod, rescue);
       if (remembered) return { nodeName: remembered.node.name, victims: remembered.victims, candidates: [remembered] };
-      const nodes = curable.flatMap((alike) => alike.filter((node) => node.leastPriority < pod.priority));
+      const nodes = withPodsBelow(pod.priority, curable);
       const reasons: Counts = new Map();
       const candidates = search(pod, nodes, rescue, reasons);
       const [best] = candidates;
@@ -99,6 +99,12 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
       return { message: `preemption: ${formatReasons(cluster.nodes.length, reasons)}` };
     },
   });
+}
+
+function withPodsBelow(priority: number, lists: Rescue['curable']): NodeInfo[] {
+  const nodes: NodeInfo[] = [];
+  for (const alike of lists) for (const node of alike) if (node.leastPriority < priority) nodes.push(node);
+  return nodes;
 }
 
 /** By their losses, and equal ones by what they leave behind. */

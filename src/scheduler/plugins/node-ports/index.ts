@@ -9,7 +9,7 @@ export const nodePorts = definePlugin({
   name: 'NodePorts',
   preFilter: ({ shape }) => (shape.hostPorts.length > 0 ? { state: undefined } : 'skip'),
   filter: ({ shape }, node) => (arePortsFree(shape, node) ? undefined : taken),
-  isLocal: true,
+  localBy: ({ shape }) => JSON.stringify(shape.hostPorts),
   curedBy: ['node-changed', 'pod-gone'],
   mayCure: (event, { shape }) =>
     event.type === 'node-changed' || (event.type === 'pod-gone' && event.pod.shape.hostPorts.some(collides(shape))),

@@ -18,7 +18,7 @@ export function nodeResourcesFit(
     name: 'NodeResourcesFit',
     preFilter: (_pod, cluster) => ({ state: cluster.columns }),
     filter: ({ shape }, node, columns) => shortage(shape, node, columns, ignored),
-    isLocal: true,
+    localBy: ({ shape: { requests } }) => JSON.stringify([requests.cpu, requests.memory, ...requests.others]),
     preScore: (_pod, _nodes, cluster) => cluster.columns,
     score: strategyScore(scoringStrategy),
     curedBy: ['node-changed', 'pod-gone'],
