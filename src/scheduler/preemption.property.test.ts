@@ -126,7 +126,7 @@ test('nor do pods of different workloads that need the same', () => {
   const nodes = 4_000;
   const { core, want, looks } = fullCluster(4, nodes / 4);
   for (let i = 0; i < 10; i++) want(1, {}, `app-${i}`);
-  for (let i = 0; i < 10; i++) expect(core.next()?.victims).toHaveLength(1);
+  for (let i = 0; i < 10; i++) expect((core.next() as Unplaced).victims).toHaveLength(1);
   expect(looks()).toBeLessThan(2 * nodes);
 });
 
@@ -137,7 +137,7 @@ test.each([
   const { core, want } = fullCluster(2, 1);
   if (Object.keys(second).length === 0) core.removePod('default/low-0-a');
   want(1, first, 'first');
-  expect(core.next()?.victims?.length).toBeGreaterThan(0);
+  expect((core.next() as Unplaced).victims.length).toBeGreaterThan(0);
   want(1, second, 'second');
   expect(core.next()).toMatchObject({ pod: { name: 'second-0' }, nodeName: expect.any(String) });
 });

@@ -74,8 +74,10 @@ export class ObjectGraph {
 
   dependents(uid: string): GraphNode[] {
     const result: GraphNode[] = [];
-    for (const [resource, informer] of this.#informers)
-      for (const object of informer.byIndex('owner', uid)) result.push({ resource, object });
+    // Asked for each object that goes, and most kinds have no objects.
+    this.#informers.forEach((informer, resource) => {
+      if (informer.size > 0) for (const object of informer.byIndex('owner', uid)) result.push({ resource, object });
+    });
     return result;
   }
 }

@@ -3,7 +3,7 @@
  * deletes them.
  */
 import { type Counts, count, formatReasons } from '../../framework/diagnosis.ts';
-import { definePlugin, type Plugin, type Rescue, type Rescued } from '../../framework/plugin.ts';
+import { definePlugin, type Plugin, type Rescue, type Rescued, refusal } from '../../framework/plugin.ts';
 import type { NodeInfo, PodInfo, PodShape } from '../../types.ts';
 import { mostEvenFirst } from './evenness.ts';
 import { type Budget, type Candidate, compareCandidates, selectVictims } from './victims.ts';
@@ -33,6 +33,8 @@ interface Remembered extends Cost {
 /** Searches whose other candidates are remembered. */
 const maxRemembered = 1_000;
 
+const noVictims = refusal('No preemption victims found for incoming pod');
+
 export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   const { budgets = () => [], minCandidateNodesPercentage = 0, minCandidateNodesAbsolute = 100 } = options;
   /** Best last. An identical pod takes the next one, if that is still good, instead of searching anew. */
@@ -44,7 +46,8 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
     const enough = Math.max(minCandidateNodesAbsolute, (nodes.length * minCandidateNodesPercentage) / 100);
     const candidates: Candidate[] = [];
     for (let i = 0; i < nodes.length && candidates.length < enough; i++) {
-      const found = selectVictims(pod, nodes[(turn + i) % nodes.length]!, rescue, budgets());
+      const node = nodes[(turn + i) % nodes.length]!;
+      const found = node.leastPriority < pod.priority ? selectVictims(pod, node, rescue, budgets()) : noVictims;
       if ('victims' in found) candidates.push(found);
       else for (const reason of found.reasons) count(reasons, reason);
     }
@@ -88,23 +91,15 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
       // Who comes again has lost the room that was made for it: what is left of that may be the best.
       const remembered = nominatedNode ? undefined : next(pod, rescue);
       if (remembered) return { nodeName: remembered.node.name, victims: remembered.victims, candidates: [remembered] };
-      const nodes = withPodsBelow(pod.priority, curable);
+      const nodes = ([] as NodeInfo[]).concat(...curable);
       const reasons: Counts = new Map();
       const candidates = search(pod, nodes, rescue, reasons);
       const [best] = candidates;
       if (best) return { nodeName: best.node.name, victims: best.victims, candidates };
-      const curableCount = curable.reduce((sum, alike) => sum + alike.length, 0);
-      count(reasons, 'No preemption victims found for incoming pod', curableCount - nodes.length);
-      count(reasons, 'Preemption is not helpful for scheduling', cluster.nodes.length - curableCount);
+      count(reasons, 'Preemption is not helpful for scheduling', cluster.nodes.length - nodes.length);
       return { message: `preemption: ${formatReasons(cluster.nodes.length, reasons)}` };
     },
   });
-}
-
-function withPodsBelow(priority: number, lists: Rescue['curable']): NodeInfo[] {
-  const nodes: NodeInfo[] = [];
-  for (const alike of lists) for (const node of alike) if (node.leastPriority < priority) nodes.push(node);
-  return nodes;
 }
 
 /** By their losses, and equal ones by what they leave behind. */
