@@ -4,7 +4,7 @@
  *   ./trimast bench binding [PODS] [NODES] [PODS-THERE] [MASTERS] [LOAD]     default 6000, 5000, 10000, 1 and mixed
  *
  * A third of the pods is plain, a third has affinity, a third spread constraints (`node/scheduler-load.ts`). The cluster begins with them, without a
- * scheduler; then the masters are restarted with one. Counted is from the first pod that a client sees changed to the last that it sees bound, by the
+ * scheduler; then the masters are restarted with one. Counted is from the scheduler's first decision to the last pod that a client sees bound, by the
  * clock, and in processor time of the first master, which other work on the machine does not change much.
  *
  * LOAD `hopeless`: 2,000 pods that fit nowhere wait, too, and are not counted. `preemption`: as well, and each counted pod has to preempt another.
@@ -34,6 +34,7 @@ const { barPerSecond, ...more } = loads[loadName];
 /** Nobody plays the nodes: they would be called lost. */
 const disabled = ['node-lifecycle', 'node-ipam', 'pod-gc'];
 const ticksPerSecond = 100;
+const sampleMs = 50;
 
 const cluster = new Cluster();
 
@@ -46,11 +47,32 @@ function disable(parts: readonly string[]): void {
   }
 }
 
-/** Seconds of processor time that the first master has used. */
-function processorSeconds(): number {
-  const { pid } = JSON.parse(readFileSync(join(cluster.dir, 'run/master-1.pid'), 'utf8')) as { pid: number };
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
+interface Moment {
+  readonly atMs: number;
+  /** That the first master has used; NaN while it does not run. */
+  readonly processorSeconds: number;
+}
+
+function now(): Moment {
+  const atMs = Date.now();
+  try {
+    const { pid } = JSON.parse(readFileSync(join(cluster.dir, 'run/master-1.pid'), 'utf8')) as { pid: number };
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
+    return { atMs, processorSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond };
+  } catch {
+    return { atMs, processorSeconds: Number.NaN };
+  }
+}
+
+/** By the masters' logs. A client may be back only later, and then hears of many pods at once. */
+function schedulingBegunMs(): number {
+  const logs = Array.from({ length: masters }, (_, index) => join(cluster.dir, `logs/master-${index + 1}.log`));
+  const lines = logs.flatMap((file) => readFileSync(file, 'utf8').split('\n'));
+  const times = lines
+    .filter((line) => line.includes('"scheduling begins"'))
+    .map((line) => JSON.parse(line).time as number);
+  if (times.length === 0) throw new Error(`no scheduler has said that it begins, in ${logs.join(', ')}`);
+  return Math.min(...times);
 }
 
 try {
@@ -63,30 +85,30 @@ try {
   await cluster.up();
   const client = connect(cluster.kubeconfig);
   const bound = new Set<string>();
-  const moments: { readonly atMs: number; readonly count: number; readonly processorSeconds: number }[] = [];
-  const allBound = Promise.withResolvers<void>();
+  const allBound = Promise.withResolvers<Moment>();
   const abort = new AbortController();
   const informer = new Informer<Pod>({ client, resource: resources.pods, namespace: 'default', logger: silentLogger });
   const seen = ({ metadata, spec }: Pod) => {
     if (spec?.nodeName && metadata?.name?.startsWith('new-')) bound.add(metadata.name);
-    if (moments.length > 0 && bound.size < pods) return;
-    moments.push({ atMs: performance.now(), count: bound.size, processorSeconds: processorSeconds() });
-    if (bound.size === pods) allBound.resolve();
+    if (bound.size === pods) allBound.resolve(now());
   };
   informer.addHandler({ update: seen });
   void informer.run(abort.signal);
   await informer.synced;
   disable(disabled);
   const load = machineLoad();
+  const moments: Moment[] = [];
+  const sampling = setInterval(() => moments.push(now()), sampleMs).unref();
   await cluster.must('restart', 'all-masters');
-  await allBound.promise;
+  const last = await allBound.promise;
+  clearInterval(sampling);
   abort.abort();
   client.close();
 
-  const [first, last] = moments;
-  const count = last!.count - first!.count;
-  const perSecond = Math.round(count / ((last!.atMs - first!.atMs) / 1_000));
-  const microsecondsEach = Math.round(((last!.processorSeconds - first!.processorSeconds) * 1e6) / count);
+  const begunMs = schedulingBegunMs();
+  const first = moments.findLast(({ atMs }) => atMs <= begunMs)!;
+  const perSecond = Math.round(pods / ((last.atMs - begunMs) / 1_000));
+  const microsecondsEach = Math.round(((last.processorSeconds - first.processorSeconds) * 1e6) / pods);
   const met = perSecond >= barPerSecond;
   console.log(
     `${loadName}: ${perSecond} pods/s bound on ${nodes} nodes with ${there} pods (bar ${barPerSecond}: ${met ? 'met' : 'MISSED'}), ` +
