@@ -8,8 +8,8 @@ import {
   decodeWithoutManagedFields,
   encodeChanged,
   encodeForStorage,
+  withMembers,
   withResourceVersion,
-  withSpecMember,
 } from './storage-codec.ts';
 import type { KubernetesObject } from './types.ts';
 
@@ -68,28 +68,26 @@ test('managedFields are read apart from the rest, whatever is in both', () => {
   );
 });
 
-test('withSpecMember() equals encoding the changed object, whatever else is in it', () => {
-  const member = fc.stringMatching(/^[a-z][A-Za-z]{0,6}$/).filter((name) => name !== 'nodeName');
-  fc.assert(
-    fc.property(
-      fc.dictionary(member, fc.jsonValue()),
-      fc.option(fc.dictionary(member, fc.jsonValue())),
-      (spec, before) => {
-        const object = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', labels: { '"spec":{': '}' } } };
-        const old = encodeForStorage({ ...object, spec, ...(before && { status: before }) } as KubernetesObject);
-        const status = { ...before, phase: 'x' };
-        const expected = encodeForStorage({
-          ...object,
-          spec: { ...spec, nodeName: 'a"b' },
-          status,
-        } as KubernetesObject);
-        expect(Buffer.from(withSpecMember(old, 'nodeName', 'a"b', status)!).toString()).toBe(
-          Buffer.from(expected).toString(),
-        );
-      },
-    ),
+test('withMembers() equals encoding the changed object, whatever else is in it', () => {
+  // Few names, so that those that are set are often there already.
+  const members = fc.dictionary(
+    fc.stringMatching(/^[a-c][A-Bb]?$/),
+    fc.oneof(fc.jsonValue(), fc.constant('"spec":{}')),
   );
-  expect(withSpecMember(encodeForStorage({ apiVersion: 'v1', kind: 'Pod' }), 'nodeName', 'a', {})).toBeUndefined();
+  fc.assert(
+    fc.property(fc.array(members, { minLength: 4, maxLength: 4 }), fc.option(members), (all, before) => {
+      const [metadata, spec, inMetadata, inSpec] = all;
+      const kind = { apiVersion: 'v1', kind: 'Pod' };
+      const old = encodeForStorage({ ...kind, metadata, spec, ...(before && { status: before }) } as KubernetesObject);
+      const status = { ...before, phase: 'x' };
+      const after = { ...kind, metadata: { ...metadata, ...inMetadata }, spec: { ...spec, ...inSpec }, status };
+      expect(Buffer.from(withMembers(old, { ...inMetadata, d: undefined }, inSpec!, status)!).toString()).toBe(
+        Buffer.from(encodeForStorage(after as KubernetesObject)).toString(),
+      );
+    }),
+    { numRuns: 500 },
+  );
+  expect(withMembers(encodeForStorage({ apiVersion: 'v1', kind: 'Pod' }), {}, { nodeName: 'a' }, {})).toBeUndefined();
 });
 
 test('decodeHead() refuses bytes that are cut short, wherever', () => {

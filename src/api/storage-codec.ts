@@ -7,7 +7,8 @@
  * spliced in right after `"metadata":{` when bytes go out: get, list and watch copy bytes and parse nothing.
  */
 import { assert } from '../lib/assert.ts';
-import { canonicalJson, KnownJson } from './canonical-json.ts';
+import { Generations } from '../lib/generations.ts';
+import { canonicalJson, KnownJson, sortedKeys } from './canonical-json.ts';
 import type { ManagedFieldsEntry } from './generated/types/meta-v1.ts';
 import type { KubernetesObject } from './types.ts';
 
@@ -110,15 +111,19 @@ function textWithoutManagedFields(stored: Buffer, length: number): string {
   return before + stored.toString('utf8', isLast ? end : end + 1, length);
 }
 
-/** Objects that were made together have the same, and are changed together. */
-let lastManagedFields: { readonly text: string; readonly entries: ManagedFieldsEntry[] } | undefined;
+/** By their text: objects that were made together have the same, and are changed together. */
+const knownManagedFields = new Generations<string, ManagedFieldsEntry[]>(128 * 1024);
 
 /** What {@link decodeWithoutManagedFields} leaves out. Shared with other readers: never change it. */
 export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | undefined {
   const text = managedFieldsText(asBuffer(bytes));
   if (text === undefined) return undefined;
-  if (lastManagedFields?.text !== text) lastManagedFields = { text, entries: JSON.parse(text) };
-  return lastManagedFields.entries;
+  let entries = knownManagedFields.get(text);
+  if (!entries) {
+    entries = JSON.parse(text) as ManagedFieldsEntry[];
+    knownManagedFields.set(text, entries, text.length);
+  }
+  return entries;
 }
 
 /** Where that member of the metadata begins, and what follows it. */
@@ -174,36 +179,50 @@ function endOfString(json: Buffer, at: number): number {
   return next;
 }
 
+/** Members to set; those that are undefined stay as they are. */
+type Members = Readonly<Record<string, unknown>>;
+
 /**
- * Stored bytes with one member more in `spec`, which must not have it, and with this `status`: as if the object were encoded anew, without reading the rest
- * of it. For kinds that have nothing else behind their metadata; undefined if the object has no `spec`.
+ * Stored bytes with these members in `metadata` and `spec`, and with this `status`: as if the object were encoded anew, without reading the rest of it. For
+ * kinds that have nothing else behind their metadata; undefined if the object has no `spec`.
  */
-export function withSpecMember(
+export function withMembers(
   bytes: Uint8Array,
-  name: string,
-  value: unknown,
+  metadata: Members,
+  spec: Members,
   status: object,
 ): Uint8Array | undefined {
   const stored = asBuffer(bytes);
-  const metadataEnd = endOfObject(stored, stored.indexOf(metadataStart) + metadataStart.length - 1);
-  const begin = metadataEnd + specStart.length;
-  if (!stored.subarray(metadataEnd, begin).equals(specStart)) return undefined;
+  const parts: Uint8Array[] = [];
+  const metadataEnd = copyWith(stored, 0, stored.indexOf(metadataStart) + metadataStart.length, metadata, parts);
+  const specBegin = metadataEnd + specStart.length;
+  if (stored.compare(specStart, 0, specStart.length, metadataEnd, Math.min(specBegin, stored.length)) !== 0)
+    return undefined;
+  copyWith(stored, metadataEnd, specBegin, spec, parts);
+  parts.push(Buffer.from(`,"status":${canonicalJson(status)}}`));
+  return Buffer.concat(parts);
+}
+
+/** Adds to `parts` all from `from` to the end of the object whose members begin at `begin`; returns what follows that. */
+function copyWith(stored: Buffer, from: number, begin: number, members: Members, parts: Uint8Array[]): number {
+  const names = sortedKeys(members).filter((name) => members[name] !== undefined);
+  const textOf = (name: string) => `${JSON.stringify(name)}:${canonicalJson(members[name])}`;
+  let copied = from;
   let at = begin;
   while (stored[at] === quote) {
     const nameEnd = endOfString(stored, at);
-    if (stored.toString('utf8', at + 1, nameEnd) > name) break;
-    at = endOfValue(stored, nameEnd + 2);
-    if (stored[at] === comma) at++;
+    const end = endOfValue(stored, nameEnd + 2);
+    const own = names.length > 0 ? stored.toString('utf8', at + 1, nameEnd) : '';
+    while (names.length > 0 && names[0]! <= own) {
+      const name = names.shift()!;
+      parts.push(stored.subarray(copied, at), Buffer.from(name === own ? textOf(name) : `${textOf(name)},`));
+      copied = name === own ? end : at;
+    }
+    at = stored[end] === comma ? end + 1 : end;
   }
-  const isLast = stored[at] === closingBrace;
-  const member = `${isLast && at > begin ? ',' : ''}${JSON.stringify(name)}:${canonicalJson(value)}${isLast ? '' : ','}`;
-  const specEnd = endOfObject(stored, begin - 1);
-  return Buffer.concat([
-    stored.subarray(0, at),
-    Buffer.from(member),
-    stored.subarray(at, specEnd),
-    Buffer.from(`,"status":${canonicalJson(status)}}`),
-  ]);
+  if (names.length === 0) parts.push(stored.subarray(copied, at + 1));
+  else parts.push(stored.subarray(copied, at), Buffer.from(`${at > begin ? ',' : ''}${names.map(textOf).join(',')}}`));
+  return at + 1;
 }
 
 /** The stored bytes with the resource version in place. */

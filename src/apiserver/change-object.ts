@@ -14,7 +14,7 @@ import { readable, storedBytes } from './custom-resources/stored-form.ts';
 import { notFound, objectModified } from './errors.ts';
 import { objectKey } from './keys.ts';
 import { timedTransact } from './metrics/store-metrics.ts';
-import { decodeShared, noteWritten, type ObjectRecord, recordOf } from './object-record.ts';
+import { decodeLean, decodeShared, noteLean, noteWritten, type ObjectRecord, recordOf } from './object-record.ts';
 import { linearizableTimeoutMs } from './resource-version.ts';
 import { withStoreErrors } from './store-errors.ts';
 import type { RequestContext } from './types.ts';
@@ -27,7 +27,7 @@ export type Change =
   | {
       readonly type: 'put' | 'delete';
       readonly object: KubernetesObject;
-      /** What is stored of the object, if that is known already. */
+      /** What is stored of the object, if that is known already. Then `object` may lack its `managedFields`. */
       readonly bytes?: Uint8Array | undefined;
       readonly charge?: Charge | undefined;
     }
@@ -64,6 +64,8 @@ export async function changeObject(
     let failure: unknown;
     let allocated: TransactionPart | undefined;
     const record = current && recordOf(current);
+    const held = record && core.held.at(definition, { namespace, name }, record.revision);
+    if (held) noteLean(record, held);
     try {
       if (!record) throw notFound(definition, name);
       change = await options.change(await readable(definition, record));
@@ -96,8 +98,7 @@ export async function changeObject(
         deleted: change.type === 'delete',
       };
     }
-    const written = change.type === 'put' && !definition.custom ? change.object : undefined;
-    noteWritten(value!, written && storedValue(written, decodeShared(record)));
+    if (change.type === 'put') noteWritten(value!, definition.custom ? undefined : storedAfter(record, change.object));
     const result = await write(core, context, { definition, key, current, change, value: value!, allocated });
     if (result.succeeded) {
       const record = { value: shownBytes(definition, change, value!), revision: result.revision };
@@ -119,6 +120,11 @@ async function bytesAfter(
 ): Promise<Uint8Array> {
   if (definition.custom) return storedBytes(definition, object);
   return encodeChanged(record.value, decodeShared(record), object);
+}
+
+/** What reading `object` back would give; it shares with the record's what is the same. */
+function storedAfter(record: ObjectRecord, object: KubernetesObject): KubernetesObject {
+  return storedValue(object, object.metadata?.managedFields ? decodeShared(record) : decodeLean(record));
 }
 
 /** What the writer sees of what it wrote. */

@@ -5,6 +5,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { ObjectStore } from '../store/types.ts';
 import type { AdmissionChain } from './admission/types.ts';
 import type { Allocators } from './allocation/types.ts';
+import type { HeldObjects } from './held-objects.ts';
 import type { Authorizer } from './types.ts';
 
 export interface ApiCore {
@@ -14,6 +15,7 @@ export interface ApiCore {
   readonly authorizer: Authorizer;
   readonly admission: AdmissionChain;
   readonly allocators: Allocators;
+  readonly held: HeldObjects;
   readonly clock: Clock;
   /** A fresh UID (RFC 4122). */
   readonly newUid: () => string;

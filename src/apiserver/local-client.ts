@@ -2,10 +2,12 @@
  * The API for callers in this process: no sockets, no serialization on the way out, the same path as everybody else's otherwise.
  * Objects that come out of `get`, `list` and `watch` are shared: copy before changing.
  */
-import type { PodCondition } from '../api/generated/types/core-v1.ts';
+
+import type { Event, PodCondition } from '../api/generated/types/core-v1.ts';
 import { ApiError } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { evictionOf } from '../client/eviction.ts';
+import type { Occurrence } from '../client/occurrence.ts';
 import type {
   ApiClient,
   DeleteOptions,
@@ -137,6 +139,10 @@ class LocalClient implements ApiClient {
     return results.map((result) =>
       result.status === 'fulfilled' ? { status: result.status, value: decoded<T>(result.value) } : result,
     );
+  }
+
+  createEvents(common: Event, occurrences: readonly Occurrence[]): Promise<PromiseSettledResult<unknown>[]> {
+    return this.#api.createEvents(this.#context, common, occurrences, this.#write);
   }
 
   async update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T> {

@@ -140,6 +140,11 @@ export function noteWritten(value: Uint8Array, object?: KubernetesObject): void 
   written.set(crc32(value), { value: writtenShelf.put(value), object }, value.length);
 }
 
+/** `object`: what {@link decodeLean} of the record would give. */
+export function noteLean(record: ObjectRecord, object: KubernetesObject): void {
+  decoded.set(record.value, object);
+}
+
 function writtenAs(value: Uint8Array): Written | undefined {
   const known = written.get(crc32(value));
   return known && Buffer.compare(known.value, value) === 0 ? known : undefined;

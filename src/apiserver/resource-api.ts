@@ -7,11 +7,12 @@ import { randomUUID } from 'node:crypto';
 import type { KindRegistry, ResourceDefinition } from '../api/definition.ts';
 import type { TokenRequest } from '../api/generated/types/authentication-v1.ts';
 import type { Scale } from '../api/generated/types/autoscaling-v1.ts';
-import type { PodCondition } from '../api/generated/types/core-v1.ts';
+import type { Event, PodCondition } from '../api/generated/types/core-v1.ts';
 import type { IpFamily } from '../api/meta/address-range.ts';
 import { createKindRegistry, type OptionalKinds } from '../api/registry.ts';
 import { builtInSchemas, type SchemaSet } from '../api/schema/schema.ts';
 import type { GroupVersionKind, KubernetesObject, TypedObject } from '../api/types.ts';
+import type { Occurrence } from '../client/occurrence.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { ObjectStore } from '../store/types.ts';
 import { createAdmissionChain } from './admission/chain.ts';
@@ -33,6 +34,7 @@ import { type CustomChecks, CustomRegistry } from './custom-resources/registry.t
 import { webhookConversion } from './custom-resources/webhook-conversion.ts';
 import { decodeObject } from './decode-object.ts';
 import type { PatchBody } from './decode-patch.ts';
+import { HeldObjects } from './held-objects.ts';
 import { collectionRange } from './keys.ts';
 import type { ObjectRecord } from './object-record.ts';
 import { servedList, servedRecord, servedStream } from './served-form.ts';
@@ -45,6 +47,7 @@ import { authorize, findDefinition, type NamedTarget, storageNamespace, type Tar
 import type { Authorizer, RequestContext } from './types.ts';
 import { createObject } from './verbs/create.ts';
 import { createCopies } from './verbs/create-copies.ts';
+import { createEvents } from './verbs/create-events.ts';
 import { type DeleteOptions, deleteObject } from './verbs/delete.ts';
 import { deleteCollection } from './verbs/delete-collection.ts';
 import { type GetOptions, getObject, readObject } from './verbs/get.ts';
@@ -87,6 +90,7 @@ export class ResourceApi {
   /** Roles and bindings. */
   readonly policy: RbacPolicy;
   readonly authenticator: Authenticator;
+  readonly held = new HeldObjects();
 
   constructor(options: ResourceApiOptions) {
     const { store } = options;
@@ -118,6 +122,7 @@ export class ResourceApi {
     const authorizing = options.authorizer ?? authorizer;
     const plugins = defaultAdmission({
       store,
+      held: this.held,
       registry,
       schemas,
       authorizer: authorizing,
@@ -133,6 +138,7 @@ export class ResourceApi {
       authorizer: authorizing,
       admission: createAdmissionChain(options.admission ?? plugins),
       allocators,
+      held: this.held,
       clock,
       newUid,
       random,
@@ -261,6 +267,16 @@ export class ResourceApi {
     options?: WriteRequestOptions,
   ): Promise<PromiseSettledResult<ObjectRecord>[]> {
     return createCopies(this.#core, context, target, object, count, options);
+  }
+
+  /** New Events that differ in their occurrences only, each as if it were created by itself. */
+  createEvents(
+    context: RequestContext,
+    common: Event,
+    occurrences: readonly Occurrence[],
+    options?: WriteRequestOptions,
+  ): Promise<PromiseSettledResult<unknown>[]> {
+    return createEvents(this.#core, context, common, occurrences, options);
   }
 
   /** @throws ApiError NotFound, Conflict, Invalid */

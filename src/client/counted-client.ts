@@ -14,11 +14,14 @@ export function countedClient(client: ApiClient, host: string): ApiClient {
 class CountedClient implements ApiClient {
   readonly #client: ApiClient;
   readonly #host: string;
+  readonly createEvents: ApiClient['createEvents'];
   readonly disrupt: ApiClient['disrupt'];
 
   constructor(client: ApiClient, host: string) {
     this.#client = client;
     this.#host = host;
+    this.createEvents =
+      client.createEvents && ((common, all) => this.#counted('POST', client.createEvents!(common, all)));
     this.disrupt = client.disrupt && ((pod, why) => this.#counted('DELETE', client.disrupt!(pod, why)));
   }
 

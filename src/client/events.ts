@@ -2,20 +2,24 @@
  * Writes core/v1 Events. Repeats of an event (same object, reason and message) raise its `count` instead of making another.
  * It never fails and never delays its caller: what does not fit or cannot be written is dropped and logged.
  */
-import type { Event } from '../api/generated/types/core-v1.ts';
+
+import type { Event, ObjectReference } from '../api/generated/types/core-v1.ts';
+import { timestampOf } from '../api/meta/timestamp.ts';
 import { isReason } from '../api/status.ts';
 import { resources, type TypedObject } from '../api/types.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { EventIds } from '../lib/event-id.ts';
+import { Generations } from '../lib/generations.ts';
 import type { Logger } from '../lib/logger.ts';
 import { Lull } from '../lib/lull.ts';
 import { Turns } from '../lib/turns.ts';
+import { eventWith, type Occurrence } from './occurrence.ts';
 import type { ApiClient } from './types.ts';
 
 /** Of one object and reason, within {@link similarMs}: what comes beyond it is told as one event. */
 const maxSimilar = 50;
 const similarMs = 10 * 60_000;
-/** Distinct events that are remembered for aggregation; the least recently used goes first. */
+/** Distinct events that are remembered for aggregation; the half that was used least recently goes first. */
 const maxRemembered = 4_096;
 /** Events waiting to be written; more are dropped. */
 const maxPending = 5_000;
@@ -26,6 +30,9 @@ const maxDelayMs = 15_000;
 const maxWaiting = 2_000;
 /** Normal events on their way at the same time. */
 const writtenAtOnce = 32;
+/** Where the client takes many new ones in a call: so many in each, which is a few milliseconds' work, and so many calls. */
+const bulkSize = 128;
+const bulksAtOnce = 2;
 /** `note` and `message` may be this long. */
 const maxMessageLength = 1_024;
 
@@ -47,12 +54,15 @@ export interface EventRecorderOptions {
 /** Events that differ in their message only. */
 interface Similar {
   readonly sinceMs: number;
-  readonly messages: Set<string>;
+  readonly messages: string[];
 }
 
 interface Remembered {
   /** Drawn when the event is recorded: lists show events in the order of their names. */
   name: string;
+  readonly involvedObject: ObjectReference;
+  readonly type: string;
+  readonly reason: string;
   exists: boolean;
   /** Milliseconds since 1970, of the first and the last record. */
   firstMs: number;
@@ -67,14 +77,15 @@ interface Remembered {
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #clock: Clock;
-  readonly #remembered = new Map<string, Remembered>();
-  readonly #similar = new Map<string, Similar>();
+  readonly #remembered = new Generations<string, Remembered>(maxRemembered);
+  readonly #similar = new Generations<string, Similar>(maxRemembered);
   #pending = 0;
   readonly #ids = new EventIds();
   readonly #lull: Lull;
-  /** Writes that wait for it. */
-  readonly #waiting: (() => void)[] = [];
+  /** Those that wait for it. */
+  readonly #waiting: Remembered[] = [];
   readonly #turns = new Turns(writtenAtOnce);
+  readonly #bulkTurns = new Turns(bulksAtOnce);
 
   constructor(options: EventRecorderOptions) {
     this.#options = options;
@@ -98,8 +109,7 @@ export class EventRecorder {
     const whole = isOneOfMany ? `(combined from similar events): ${message}` : message;
     const text = whole.length > maxMessageLength ? `${whole.slice(0, maxMessageLength - 1)}…` : whole;
     const key = isOneOfMany ? about : `${about}\0${text}`;
-    const entry = this.#remembered.get(key) ?? this.#remember(object);
-    keepLatest(this.#remembered, key, entry);
+    const entry = this.#remembered.get(key) ?? this.#remember(key, object, type, reason);
     entry.message = text;
     entry.count++;
     entry.lastMs = this.#clock.nowMs();
@@ -108,115 +118,148 @@ export class EventRecorder {
       return;
     }
     if (this.#pending >= maxPending) {
-      this.#options.logger.warn({ reason, object: object.metadata?.name }, 'too many events waiting: dropped one');
+      this.#options.logger.warn({ reason, object: metadata?.name }, 'too many events waiting: dropped one');
       return;
     }
-    void this.#write(entry, object, type, reason);
+    this.#pending++;
+    entry.writing = true;
+    if (this.#options.delayMs === 0 || type !== 'Normal') void this.#write(entry);
+    else if (this.#waiting.push(entry) >= maxWaiting) this.#release();
+    else this.#lull.await();
   }
 
   /** A workload of a thousand pods would have a thousand events. */
   #isOneOfMany(about: string, message: string): boolean {
     const nowMs = this.#clock.nowMs();
-    let similar = this.#similar.get(about);
-    if (!similar || nowMs - similar.sinceMs > similarMs) similar = { sinceMs: nowMs, messages: new Set() };
-    keepLatest(this.#similar, about, similar);
-    if (similar.messages.has(message)) return false;
-    if (similar.messages.size >= maxSimilar) return true;
-    similar.messages.add(message);
+    const similar = this.#similar.get(about);
+    if (!similar || nowMs - similar.sinceMs > similarMs) {
+      this.#similar.set(about, { sinceMs: nowMs, messages: [message] }, 1);
+      return false;
+    }
+    if (similar.messages.includes(message)) return false;
+    if (similar.messages.length >= maxSimilar) return true;
+    similar.messages.push(message);
     return false;
   }
 
-  #remember({ metadata }: TypedObject): Remembered {
+  #remember(key: string, { apiVersion, kind, metadata }: TypedObject, type: string, reason: string): Remembered {
+    const { name, namespace, resourceVersion, uid } = metadata ?? {};
     const nowMs = this.#clock.nowMs();
-    const name = `${metadata?.name}.${this.#ids.next(nowMs)}`;
-    return { name, exists: false, firstMs: nowMs, lastMs: nowMs, count: 0, message: '', writing: false, dirty: false };
-  }
-
-  async #write(entry: Remembered, object: TypedObject, type: string, reason: string): Promise<void> {
-    const write = async () => {
-      do {
-        entry.dirty = false;
-        await this.#writeOnce(entry, object, type, reason);
-      } while (entry.dirty);
+    const entry = {
+      name: `${name}.${this.#ids.next(nowMs)}`,
+      involvedObject: { apiVersion, kind, name, namespace, resourceVersion, uid },
+      type,
+      reason,
+      exists: false,
+      firstMs: nowMs,
+      lastMs: nowMs,
+      count: 0,
+      message: '',
+      writing: false,
+      dirty: false,
     };
-    this.#pending++;
-    entry.writing = true;
-    try {
-      if (this.#options.delayMs !== 0 && type === 'Normal') {
-        await this.#calm();
-        await this.#turns.run(write);
-      } else await write();
-    } catch (error) {
-      // The answer to an earlier write was lost.
-      if (isReason(error, 'AlreadyExists')) entry.exists = true;
-      this.#options.logger.debug({ reason, object: object.metadata?.name, error: String(error) }, 'event not written');
-    } finally {
-      entry.writing = false;
-      this.#pending--;
-    }
-  }
-
-  /** Resolves when nobody has to wait for what is done then. */
-  #calm(): Promise<void> {
-    this.#lull.await();
-    return new Promise((resolve) => {
-      if (this.#waiting.push(resolve) >= maxWaiting) this.#release();
-    });
+    this.#remembered.set(key, entry, 1);
+    return entry;
   }
 
   #release(): void {
     this.#lull.cancel();
-    for (const resume of this.#waiting.splice(0)) resume();
+    const isBulk = this.#options.client.createEvents !== undefined;
+    const groups = Map.groupBy(this.#waiting.splice(0), (entry) =>
+      isBulk && !entry.exists ? `${namespaceOf(entry)}\0${entry.reason}` : entry,
+    );
+    for (const alike of groups.values()) {
+      if (alike.length === 1) void this.#turns.run(() => this.#write(alike[0]!));
+      else
+        for (let from = 0; from < alike.length; from += bulkSize)
+          void this.#bulkTurns.run(() => this.#createAll(alike.slice(from, from + bulkSize)));
+    }
   }
 
-  async #writeOnce(entry: Remembered, object: TypedObject, type: string, reason: string): Promise<void> {
+  async #write(entry: Remembered): Promise<void> {
+    try {
+      do {
+        entry.dirty = false;
+        await this.#writeOnce(entry);
+      } while (entry.dirty);
+    } catch (error) {
+      this.#failed(entry, error);
+    }
+    this.#ended(entry);
+  }
+
+  /** New ones of one namespace and reason. */
+  async #createAll(entries: readonly Remembered[]): Promise<void> {
+    for (const entry of entries) entry.dirty = false;
+    const results = await this.#options.client.createEvents!(
+      this.#commonOf(entries[0]!),
+      entries.map(occurrenceOf),
+    ).catch((reason: unknown) => entries.map(() => ({ status: 'rejected', reason }) as const));
+    for (const [index, entry] of entries.entries()) {
+      const result = results[index]!;
+      if (result.status === 'rejected') this.#failed(entry, result.reason);
+      else entry.exists = true;
+      if (result.status === 'fulfilled' && entry.dirty) void this.#turns.run(() => this.#write(entry));
+      else this.#ended(entry);
+    }
+  }
+
+  #failed(entry: Remembered, error: unknown): void {
+    // The answer to an earlier write was lost.
+    if (isReason(error, 'AlreadyExists')) entry.exists = true;
+    const { reason, involvedObject } = entry;
+    this.#options.logger.debug({ reason, object: involvedObject.name, error: String(error) }, 'event not written');
+  }
+
+  #ended(entry: Remembered): void {
+    entry.writing = false;
+    this.#pending--;
+  }
+
+  async #writeOnce(entry: Remembered): Promise<void> {
     const { client } = this.#options;
-    const { message } = entry;
-    const namespace = object.metadata?.namespace ?? 'default';
-    const lastTimestamp = timestamp(entry.lastMs);
     if (entry.exists) {
-      const key = { namespace, name: entry.name };
+      const { name, count, message, lastTimestamp } = occurrenceOf(entry);
+      const key = { namespace: namespaceOf(entry), name };
       try {
-        await client.patch<Event>(resources.events, key, 'merge', { count: entry.count, message, lastTimestamp });
+        await client.patch<Event>(resources.events, key, 'merge', { count, message, lastTimestamp });
         return;
       } catch (error) {
         if (!isReason(error, 'NotFound')) throw error;
-        Object.assign(entry, this.#remember(object), { count: 1, message, writing: true });
+        const nowMs = this.#clock.nowMs();
+        const name = `${entry.involvedObject.name}.${this.#ids.next(nowMs)}`;
+        Object.assign(entry, { name, exists: false, firstMs: nowMs, lastMs: nowMs, count: 1 });
       }
     }
+    await client.create<Event>(resources.events, eventWith(this.#commonOf(entry), occurrenceOf(entry)));
+    entry.exists = true;
+  }
+
+  #commonOf(entry: Remembered): Event {
     const { component } = this.#options;
-    await client.create<Event>(resources.events, {
+    return {
       apiVersion: 'v1',
       kind: 'Event',
-      metadata: { name: entry.name, namespace },
-      involvedObject: {
-        apiVersion: object.apiVersion,
-        kind: object.kind,
-        namespace: object.metadata?.namespace,
-        name: object.metadata?.name,
-        uid: object.metadata?.uid,
-        resourceVersion: object.metadata?.resourceVersion,
-      },
-      reason,
-      message,
-      type,
-      count: entry.count,
-      firstTimestamp: timestamp(entry.firstMs),
-      lastTimestamp,
+      metadata: { namespace: namespaceOf(entry) },
+      involvedObject: {},
+      reason: entry.reason,
+      type: entry.type,
       source: { component },
       reportingComponent: component,
       reportingInstance: '',
-    });
-    entry.exists = true;
+    };
   }
 }
 
-/** Puts it last; the one that was not asked for the longest goes. */
-function keepLatest<T>(map: Map<string, T>, key: string, value: T): void {
-  map.delete(key);
-  map.set(key, value);
-  if (map.size > maxRemembered) map.delete(map.keys().next().value!);
-}
+const namespaceOf = ({ involvedObject }: Remembered) => involvedObject.namespace ?? 'default';
 
-/** RFC 3339 in whole seconds, as `metav1.Time` is written. */
-const timestamp = (ms: number) => `${new Date(ms).toISOString().slice(0, 19)}Z`;
+function occurrenceOf({ name, involvedObject, message, count, firstMs, lastMs }: Remembered): Occurrence {
+  return {
+    name,
+    involvedObject,
+    message,
+    count,
+    firstTimestamp: timestampOf(firstMs),
+    lastTimestamp: timestampOf(lastMs),
+  };
+}

@@ -2,9 +2,11 @@
  * How everything but the API server itself sees the API: leader loops through an in-process side (`src/apiserver/local-client.ts`),
  * the CLI and others over HTTP (`src/client/http-client.ts`). Every failure is an `ApiError`.
  */
-import type { PodCondition } from '../api/generated/types/core-v1.ts';
+
+import type { Event, PodCondition } from '../api/generated/types/core-v1.ts';
 import type { Status } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
+import type { Occurrence } from './occurrence.ts';
 
 export interface ObjectKey {
   /** Absent for cluster-scoped kinds. */
@@ -113,6 +115,10 @@ export interface ApiClient {
   bind(pod: ObjectKey & { readonly uid?: string | undefined }, nodeName: string): Promise<void>;
   /** POST to `/eviction`: deletes the pod. @throws ApiError TooManyRequests: its disruption budget does not let it go now */
   evict(pod: ObjectKey & { readonly uid?: string | undefined }): Promise<void>;
+  /** Within a master: new Events that differ in their occurrences only, for less than as many creates. Each settles by itself. */
+  readonly createEvents?:
+    | ((common: Event, occurrences: readonly Occurrence[]) => Promise<PromiseSettledResult<unknown>[]>)
+    | undefined;
   /** Within a master: gives the pod a condition that says why it goes, and deletes it, in one write. No budget is asked. */
   readonly disrupt?:
     | ((pod: ObjectKey & { readonly uid?: string | undefined }, why: PodCondition) => Promise<void>)

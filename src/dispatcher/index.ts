@@ -2,6 +2,7 @@
  * The master side of agent sessions: assignments out, statuses in, heartbeats. Works the same on every master, leading or not, and sees
  * the cluster only through `ApiClient`s.
  */
+
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import {
   type Server,
@@ -10,9 +11,9 @@ import {
   type ServerUnaryCall,
   status,
 } from '@grpc/grpc-js';
-import type { Pod } from '../api/generated/types/core-v1.ts';
+import type { Node, Pod } from '../api/generated/types/core-v1.ts';
 import type { UserInfo } from '../apiserver/types.ts';
-import type { ApiClient } from '../client/types.ts';
+import type { ApiClient, ObjectKey } from '../client/types.ts';
 import {
   DispatcherService,
   type HeartbeatRequest,
@@ -95,6 +96,10 @@ export interface Dispatcher {
   connectedNodes(): string[];
   /** All pods, as this master has them in memory; shared: never changed by who gets them. */
   pods(): readonly Pod[];
+  /** One of them. */
+  pod(key: ObjectKey): Pod | undefined;
+  /** In the same way. */
+  node(name: string): Node | undefined;
   /** Resolves when {@link pods} has all; false: it has ended before. */
   podsListed(): Promise<boolean>;
   /** Nodes that other nodes do not reach just now, whether this master does or not. */
@@ -207,6 +212,8 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
 
   return {
     pods: () => source.pods(),
+    pod: ({ namespace = '', name }) => source.pod(namespace, name),
+    node: (name) => source.node(name),
     podsListed: () => source.podsListed,
     cutOff: () => suspicions.cutOff,
     addTo(server) {

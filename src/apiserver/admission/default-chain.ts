@@ -2,6 +2,7 @@
 import type { OptionalKinds } from '../../api/registry.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ObjectStore } from '../../store/types.ts';
+import type { HeldObjects } from '../held-objects.ts';
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
 import { claimResize } from './claim-resize.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
@@ -26,6 +27,7 @@ import { validatingWebhooks } from './webhooks/validating.ts';
 
 export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
   readonly store: ObjectStore;
+  readonly held: HeldObjects;
   readonly clock: Clock;
   /** Judge after all built-in ones. */
   readonly others: readonly AdmissionPlugin[];
@@ -50,7 +52,7 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     certificateSigning(authorizer),
     certificateSubjectRestriction,
     defaultIngressClass(store),
-    topologyLabels(store),
+    topologyLabels(store, options.held),
     paramAccess(options),
     ...others,
     ...(options.mutatingAdmissionPolicies ? [mutatingPolicies(options)] : []),

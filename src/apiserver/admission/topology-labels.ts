@@ -1,6 +1,7 @@
 /** Pods get the zone and region of the node that they come to as labels of their own (Kubernetes, "PodTopologyLabels"). */
 import { type KubernetesObject, resources } from '../../api/types.ts';
 import type { KeyValue, Store } from '../../store/types.ts';
+import type { HeldObjects } from '../held-objects.ts';
 import { objectKey } from '../keys.ts';
 import { decodeNeeded, recordOf } from '../object-record.ts';
 import { isAbout } from './scope.ts';
@@ -8,20 +9,12 @@ import type { AdmissionPlugin } from './types.ts';
 
 const copied = ['topology.kubernetes.io/zone', 'topology.kubernetes.io/region'];
 
-export function topologyLabels(store: Pick<Store, 'get'>): AdmissionPlugin {
-  /** By what is stored of a node: many pods come to each. */
-  const known = new WeakMap<Uint8Array, Readonly<Record<string, string>>>();
-
-  function labelsOf(node: KeyValue): Readonly<Record<string, string>> {
-    const { value } = node;
-    let own = known.get(value);
-    if (!own) {
-      const labels = decodeNeeded(recordOf(node), () => true).metadata?.labels ?? {};
-      own = Object.fromEntries(
-        copied.flatMap((label) => (Object.hasOwn(labels, label) ? [[label, labels[label]!]] : [])),
-      );
-      known.set(value, own);
-    }
+export function topologyLabels(store: Pick<Store, 'get'>, held: HeldObjects): AdmissionPlugin {
+  function labelsOf(name: string, item: KeyValue): Readonly<Record<string, string>> {
+    const node = held.at(resources.nodes, { name }, item.modRevision) ?? decodeNeeded(recordOf(item), () => true);
+    const labels = node.metadata?.labels ?? {};
+    const own: Record<string, string> = {};
+    for (const label of copied) if (Object.hasOwn(labels, label)) own[label] = labels[label]!;
     return own;
   }
 
@@ -36,7 +29,7 @@ export function topologyLabels(store: Pick<Store, 'get'>): AdmissionPlugin {
       const nodeName = subresource === undefined ? nodeOfPod(object) : nodeOfBinding(object);
       const node = nodeName && store.get(objectKey(resources.nodes, undefined, nodeName));
       if (!node || !object) return;
-      const own = labelsOf(node);
+      const own = labelsOf(nodeName, node);
       if (Object.keys(own).length === 0) return;
       object.metadata = { ...object.metadata, labels: { ...object.metadata?.labels, ...own } };
     },

@@ -83,7 +83,7 @@ export interface AdmissionPlugin {
   /** Judges the object as it will be stored. */
   readonly validate?: AdmissionStep | undefined;
   /**
-   * True when it has treated this new object as it would any copy of it with another name and uid: then it need not see the others of a
+   * True when it has treated this new object as it would any copy of it with another name and uid (of an Event: with another occurrence): then it need not see the others of a
    * bulk. Absent: it sees each.
    */
   readonly treatsAlike?: ((request: AdmissionRequest) => boolean) | undefined;

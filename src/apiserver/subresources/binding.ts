@@ -2,8 +2,9 @@
 import type { Binding, Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
 import { fieldInvalid, fieldRequired, invalid } from '../../api/meta/field-error.ts';
 import { ApiError } from '../../api/status.ts';
-import { withSpecMember } from '../../api/storage-codec.ts';
+import { withMembers } from '../../api/storage-codec.ts';
 import type { KubernetesObject } from '../../api/types.ts';
+import { assert } from '../../lib/assert.ts';
 import { admissionRequest } from '../admission/request.ts';
 import type { Body, WriteRequestOptions } from '../body.ts';
 import { changeObject } from '../change-object.ts';
@@ -11,7 +12,7 @@ import type { ApiCore } from '../core.ts';
 import { decodeObject } from '../decode-object.ts';
 import { conflict } from '../errors.ts';
 import { timestamp } from '../object-meta.ts';
-import { decodeShared } from '../object-record.ts';
+import { decodeLean } from '../object-record.ts';
 import { authorize, type NamedTarget, resolve } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 
@@ -52,12 +53,17 @@ export async function bindPod(
     name,
     dryRun,
     change(current) {
-      const pod = decodeShared(current) as KubernetesObject & Pod;
+      const pod = decodeLean(current) as KubernetesObject & Pod;
       checkAssignable(pod, binding);
       const object = assigned(pod, nodeName, binding, core.clock.nowMs());
       // Thousands of pods may be bound at once: what does not change is neither read nor written anew.
-      const isPlain = object.metadata === pod.metadata;
-      const bytes = isPlain ? withSpecMember(current.value, 'nodeName', nodeName, object.status!) : undefined;
+      const { annotations, labels } = binding.metadata ?? {};
+      const metadata = {
+        annotations: annotations && object.metadata?.annotations,
+        labels: labels && object.metadata?.labels,
+      };
+      const bytes = withMembers(current.value, metadata, { nodeName }, object.status!);
+      assert(bytes, 'a stored pod has a spec', { name });
       return { type: 'put', object, bytes };
     },
   });

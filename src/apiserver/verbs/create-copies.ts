@@ -7,20 +7,18 @@ import { isReason } from '../../api/status.ts';
 import { encodeForStorage } from '../../api/storage-codec.ts';
 import type { KubernetesObject, TypedObject } from '../../api/types.ts';
 import { createEach } from '../../client/create-each.ts';
-import type { Compare, KeyValue } from '../../store/types.ts';
+import type { KeyValue } from '../../store/types.ts';
 import type { AdmissionRequest } from '../admission/types.ts';
 import type { WriteRequestOptions } from '../body.ts';
 import type { ApiCore } from '../core.ts';
 import { decodeObject } from '../decode-object.ts';
-import { objectKey } from '../keys.ts';
 import { checkFieldManager } from '../managed-fields.ts';
-import { timedTransact } from '../metrics/store-metrics.ts';
 import { metaOf } from '../object-meta.ts';
 import { decodeFresh, noteWritten, type ObjectRecord } from '../object-record.ts';
-import { withStoreErrors } from '../store-errors.ts';
 import { authorize, resolve, type Target } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 import { createObject, insert, nameIt, prepareNew, usableNamespace } from './create.ts';
+import { insertPrepared } from './insert-prepared.ts';
 
 /** Each settles by itself. */
 export async function createCopies(
@@ -101,7 +99,7 @@ function stencilOf(prototype: KubernetesObject): Stencil | undefined {
 }
 
 /** Undefined when something was in the way: its name is taken, or the namespace is another by now. */
-async function insertCopy(
+function insertCopy(
   core: ApiCore,
   context: RequestContext,
   { request, stencil, inside }: Copyable,
@@ -116,14 +114,5 @@ async function insertCopy(
   const [before, between, after] = stencil.parts;
   const value = Buffer.concat([before, Buffer.from(name), between, Buffer.from(uid), after]);
   noteWritten(value, copy);
-  const key = objectKey(definition, namespace, name);
-  const compare: Compare[] = [
-    { key, target: 'version', operator: '=', operand: 0 },
-    { key: inside.key, target: 'createRevision', operator: '=', operand: inside.createRevision },
-  ];
-  const transaction = { compare, success: [{ type: 'put', key, value }] as const };
-  const { succeeded, revision } = await withStoreErrors(() =>
-    timedTransact(core.store, 'create', definition, transaction, { fenceTerm: context.fenceTerm }),
-  );
-  return succeeded ? { value, revision } : undefined;
+  return insertPrepared(core, context, { definition, namespace, name, inside, value });
 }

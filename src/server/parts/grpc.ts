@@ -62,6 +62,8 @@ export async function startGrpc(
     bgp: config.network.bgp && JSON.stringify(config.network.bgp),
     logger: logger.child({ part: 'dispatcher' }),
   });
+  api.held.add('pods', (key) => dispatcher.pod(key));
+  api.held.add('nodes', ({ name }) => dispatcher.node(name));
   const server = createGrpcServer({
     'grpc.max_receive_message_length': maxMessageBytes,
     'grpc.max_send_message_length': maxMessageBytes,

@@ -1,0 +1,70 @@
+/**
+ * Many new Events that one component writes for one reason, such as a `Scheduled` for each pod. The first goes the way of every create. If
+ * admission treats the others alike, they take over what was filled in for it and who owns its fields, and are only validated.
+ */
+import { canonicalJson, KnownJson } from '../../api/canonical-json.ts';
+import type { Event } from '../../api/generated/types/core-v1.ts';
+import { encodeForStorage } from '../../api/storage-codec.ts';
+import { storedValue } from '../../api/stored-value.ts';
+import { type KubernetesObject, resources } from '../../api/types.ts';
+import { eventWith, type Occurrence } from '../../client/occurrence.ts';
+import type { WriteRequestOptions } from '../body.ts';
+import type { ApiCore } from '../core.ts';
+import { decodeObject } from '../decode-object.ts';
+import { checkFieldManager } from '../managed-fields.ts';
+import { authorize, resolve } from '../target.ts';
+import type { RequestContext } from '../types.ts';
+import { validateNew } from '../validate-object.ts';
+import { createObject, insert, prepareNew, usableNamespace } from './create.ts';
+import { insertPrepared } from './insert-prepared.ts';
+
+/** Each settles by itself. */
+export async function createEvents(
+  core: ApiCore,
+  context: RequestContext,
+  common: Event,
+  occurrences: readonly Occurrence[],
+  options: WriteRequestOptions = {},
+): Promise<PromiseSettledResult<unknown>[]> {
+  const namespace = common.metadata?.namespace ?? '';
+  const target = { resource: resources.events, namespace };
+  const createOne = (one: Occurrence) =>
+    createObject(core, context, target, { object: eventWith(common, one) }, options);
+  const first = occurrences.find(hasAllFields);
+  if (!first || occurrences.length === 1 || !namespace || options.dryRun)
+    return Promise.allSettled(occurrences.map(createOne));
+
+  const definition = resolve(core, target, 'create');
+  const prepare = async () => {
+    await authorize(core, context, target, 'create');
+    checkFieldManager('CreateOptions', options.fieldManager);
+    const prototype = decodeObject(core, definition, { object: eventWith(common, first) }, context);
+    const request = await prepareNew(core, context, definition, target, prototype, options);
+    return { prototype, request, inside: await usableNamespace(core, context, definition, namespace, '') };
+  };
+  // Each is then told what is wrong with itself.
+  const prepared = await prepare().catch(() => undefined);
+  if (!prepared) return Promise.allSettled(occurrences.map(createOne));
+  const { prototype, request, inside } = prepared;
+  const pattern = core.admission.treatsAlike(request) ? storedValue(prototype) : undefined;
+  const managedFields =
+    prototype.metadata?.managedFields && new KnownJson(canonicalJson(prototype.metadata.managedFields));
+
+  const create = async (one: Occurrence) => {
+    if (one === first) return insert(core, context, request, prototype);
+    if (!pattern || !hasAllFields(one)) return createOne(one);
+    const { name, ...own } = one;
+    const metadata = { ...pattern.metadata, name, uid: core.newUid(), managedFields: undefined };
+    const event: KubernetesObject = { ...pattern, ...own, metadata };
+    validateNew(definition, event);
+    metadata.managedFields = managedFields as never;
+    const value = encodeForStorage(event);
+    return (await insertPrepared(core, context, { definition, namespace, name, inside, value })) ?? createOne(one);
+  };
+  return Promise.allSettled(occurrences.map(create));
+}
+
+/** What is empty is neither stored nor owned. */
+const hasAllFields = ({ name, message, count, firstTimestamp, lastTimestamp, involvedObject }: Occurrence) =>
+  Boolean(name && message && count && firstTimestamp && lastTimestamp) &&
+  Object.values(involvedObject).every((value) => value !== '');

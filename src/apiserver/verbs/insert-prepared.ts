@@ -1,0 +1,36 @@
+/** The write of one object of a bulk, for which nothing is charged and nothing given out. */
+import type { ResourceDefinition } from '../../api/definition.ts';
+import type { Compare, KeyValue } from '../../store/types.ts';
+import type { ApiCore } from '../core.ts';
+import { objectKey } from '../keys.ts';
+import { timedTransact } from '../metrics/store-metrics.ts';
+import type { ObjectRecord } from '../object-record.ts';
+import { withStoreErrors } from '../store-errors.ts';
+import type { RequestContext } from '../types.ts';
+
+export interface Prepared {
+  readonly definition: ResourceDefinition;
+  readonly namespace: string | undefined;
+  readonly name: string;
+  /** Its namespace, as it was when the object was admitted. */
+  readonly inside: KeyValue;
+  readonly value: Uint8Array;
+}
+
+/** Undefined when something was in the way: its name is taken, or the namespace is another by now. */
+export async function insertPrepared(
+  core: ApiCore,
+  context: RequestContext,
+  { definition, namespace, name, inside, value }: Prepared,
+): Promise<ObjectRecord | undefined> {
+  const key = objectKey(definition, namespace, name);
+  const compare: Compare[] = [
+    { key, target: 'version', operator: '=', operand: 0 },
+    { key: inside.key, target: 'createRevision', operator: '=', operand: inside.createRevision },
+  ];
+  const transaction = { compare, success: [{ type: 'put', key, value }] as const };
+  const { succeeded, revision } = await withStoreErrors(() =>
+    timedTransact(core.store, 'create', definition, transaction, { fenceTerm: context.fenceTerm }),
+  );
+  return succeeded ? { value, revision } : undefined;
+}
