@@ -10,7 +10,7 @@ import { Advice, extenderPlugin, type Said } from './extenders/advice.ts';
 import type { Extenders } from './extenders/extenders.ts';
 import { Followers } from './followers.ts';
 import { Decider } from './framework/decider.ts';
-import { type Diagnosis, explainRefusal, refusingPlugins } from './framework/diagnosis.ts';
+import { type Diagnosis, explainRefusal, needsOtherNodes, refusingPlugins } from './framework/diagnosis.ts';
 import { Framework } from './framework/framework.ts';
 import { KnownRefusals } from './framework/known-refusals.ts';
 import { Nominations } from './framework/nominations.ts';
@@ -49,6 +49,13 @@ export type Question = {
 export type Outcome = Placement | Unplaced | Question;
 
 export const isQuestion = (outcome: Outcome): outcome is Question => 'about' in outcome;
+
+const hopeless = (diagnosis: Diagnosis, message: string): Hopeless => ({
+  message,
+  refusedBy: refusingPlugins(diagnosis),
+  needsOtherNodes: needsOtherNodes(diagnosis),
+  isShared: true,
+});
 
 export interface CoreOptions {
   readonly profiles: readonly Profile[];
@@ -406,7 +413,7 @@ export class SchedulingCore {
     const awaited = victims.length === 0 ? this.#followsTo(pod) : undefined;
     if (awaited) return this.#follow(pod, awaited);
     if (nominatedNode) this.queue.nominate(pod, nominatedNode);
-    else this.queue.park(pod, { message, refusedBy: refusingPlugins(diagnosis), isShared: true });
+    else this.queue.park(pod, hopeless(diagnosis, message));
     for (const victim of victims) this.cluster.setPod({ ...victim, isEnding: true });
     return { pod, message, nominatedNode, victims };
   }

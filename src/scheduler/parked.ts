@@ -13,6 +13,8 @@ export interface Hopeless {
   readonly refusedBy: ReadonlySet<Plugin>;
   /** Identical pods need not be tried. */
   readonly isShared: boolean;
+  /** Each node is too small or of the wrong kind: it does not matter which pods come and go. */
+  readonly needsOtherNodes?: boolean;
 }
 
 interface Group<W> extends Hopeless {
@@ -128,7 +130,8 @@ export class Parked<W extends { readonly pod: PodInfo }> {
   }
 }
 
-function concerns({ refusedBy }: Hopeless, type: ClusterEvent['type']): boolean {
+function concerns({ refusedBy, needsOtherNodes }: Hopeless, type: ClusterEvent['type']): boolean {
+  if (needsOtherNodes && (type === 'pod-gone' || type === 'pod-placed')) return false;
   return refusedBy.size === 0 || [...refusedBy].some(({ curedBy }) => !curedBy || curedBy.includes(type));
 }
 

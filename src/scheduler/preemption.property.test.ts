@@ -130,6 +130,26 @@ test('nor do pods of different workloads that need the same', () => {
   expect(looks()).toBeLessThan(2 * nodes);
 });
 
+test('nor do those that fit nowhere, and each is told why', () => {
+  const nodes = 1_000;
+  const { core, want, looks } = fullCluster(4, nodes / 4);
+  for (let i = 0; i < 10; i++) want(1, { priority: 0 }, `app-${i}`);
+  for (let i = 0; i < 10; i++)
+    expect((core.next() as Unplaced).message).toBe('0/1000 nodes are available: 1000 Insufficient cpu.');
+  expect(looks()).toBe(nodes);
+});
+
+test.each([
+  { cpu: '1', waitsForPods: true },
+  { cpu: '3', waitsForPods: false },
+])('a pod that asks for $cpu of 2 cpus waits for pods to go: $waitsForPods', ({ cpu, waitsForPods }) => {
+  const { core, want } = fullCluster(1, 2);
+  want(1, { priority: 0, containers: [{ name: 'c', resources: { requests: { cpu } } }] });
+  core.next();
+  expect(core.queue.awaits('pod-gone')).toBe(waitsForPods);
+  expect(core.queue.awaits('node-changed')).toBe(true);
+});
+
 test.each([
   { name: 'less', first: {}, second: { containers: [{ name: 'c' }] } },
   { name: 'other nodes', first: { nodeSelector: { [zone]: '1' } }, second: {} },

@@ -1,6 +1,6 @@
 /** Why a pod fits nowhere, in Kubernetes' form: `0/2 nodes are available: 2 Insufficient cpu.` */
 import type { NodeInfo } from '../types.ts';
-import type { Plugin, Refusal } from './plugin.ts';
+import { looksAtOneNode, type Plugin, type Refusal } from './plugin.ts';
 
 /** Nodes that were refused for the same reasons. */
 export interface Refused {
@@ -41,6 +41,11 @@ export class Refusals {
 /** Events that may cure one of them may cure the pod. */
 export function refusingPlugins({ refused, everywhere }: Diagnosis): Set<Plugin> {
   return new Set([...(everywhere ? [everywhere] : []), ...refused].map(({ plugin }) => plugin));
+}
+
+/** No node would take the pod, whichever pods were on it and on others. */
+export function needsOtherNodes({ refused, everywhere }: Diagnosis): boolean {
+  return !everywhere && refused.every(({ plugin, refusal }) => refusal.isFinal && looksAtOneNode(plugin));
 }
 
 export function explainRefusal({ nodeCount, refused, everywhere }: Diagnosis): string {

@@ -15,6 +15,7 @@ const maxFreed = 5_000;
 
 interface Local {
   readonly diagnosis: Diagnosis;
+  readonly changes: number;
   /** So many of the freed nodes have been looked at. */
   seen: number;
 }
@@ -31,12 +32,13 @@ export class KnownRefusals {
   readonly #byShape = new Map<PodShape, Diagnosis>();
   readonly #byNeeds = new Map<string, Local>();
   #freed: NodeInfo[] = [];
+  #changes = 0;
 
   set(pod: PodInfo, diagnosis: Diagnosis, judge: Judge): void {
     if (this.#byShape.size + this.#byNeeds.size >= maxRemembered) this.clear();
     this.#byShape.set(pod.shape, diagnosis);
     if ([...refusingPlugins(diagnosis)].every(looksAtOneNode))
-      this.#byNeeds.set(judge.needsOf(pod), { diagnosis, seen: this.#freed.length });
+      this.#byNeeds.set(judge.needsOf(pod), { diagnosis, changes: this.#changes, seen: this.#freed.length });
   }
 
   /** Undefined: nothing is known. */
@@ -49,7 +51,7 @@ export class KnownRefusals {
     if (!local) return undefined;
     if (judge.areFull(pod, this.#freed.slice(local.seen))) {
       local.seen = this.#freed.length;
-      return { diagnosis: local.diagnosis, isExact: false };
+      return { diagnosis: local.diagnosis, isExact: local.changes === this.#changes };
     }
     this.#byNeeds.delete(needs);
     return undefined;
@@ -74,6 +76,7 @@ export class KnownRefusals {
   }
 
   #changed(): void {
+    this.#changes++;
     if (this.#byShape.size > 0) this.#byShape.clear();
   }
 }
