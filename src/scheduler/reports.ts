@@ -1,5 +1,6 @@
 /** What users learn of a pod that waits or was placed: events, the PodScheduled condition, the nominated node. */
 import type { Pod } from '../api/generated/types/core-v1.ts';
+import { timestampOf } from '../api/meta/timestamp.ts';
 import { ApiError, isReason } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import { EventRecorder } from '../client/events.ts';
@@ -120,7 +121,7 @@ export class Reports {
   }
 
   #now(): string {
-    return new Date(this.#clock.nowMs()).toISOString().replace(/\.\d+Z$/, 'Z');
+    return timestampOf(this.#clock.nowMs());
   }
 }
 

@@ -29,6 +29,9 @@ const busyPaceMs = 100;
 /** For so long after a takeover nothing is gathered: pods have waited for a leader already. */
 const hurryMs = 1_000;
 
+/** Victims are gathered like bindings, but no more than these: pods wait for them to go. */
+const victimsAtOnce = 100;
+
 const written = [
   resources.pods,
   resources.persistentVolumes,
@@ -57,6 +60,12 @@ export async function startScheduler(context: LeaderContext, options: SchedulerO
 const takesTime = ({ metadata, spec }: Pod) =>
   spec?.terminationGracePeriodSeconds !== 0 || (metadata?.finalizers?.length ?? 0) > 0;
 
+interface Preemption {
+  readonly victim: Pod;
+  readonly preemptor: Pod;
+  readonly nodeName: string;
+}
+
 class Scheduler {
   readonly #context: LeaderContext;
   readonly #logger: Logger;
@@ -66,6 +75,8 @@ class Scheduler {
   readonly #binder: Binder;
   readonly #reports: Reports;
   readonly #held: HeldReports;
+  /** Chosen, and not asked to go yet. */
+  readonly #victims: Preemption[] = [];
   /** Victims whose deletion is on its way. */
   #preempting = 0;
   #wake: (() => void) | undefined;
@@ -84,7 +95,7 @@ class Scheduler {
     this.#reports = new Reports(context, options.clock ?? systemClock, logger);
     this.#held = new HeldReports(
       options.clock ?? systemClock,
-      () => core.queue.size.active > 0 || this.#binder.isAtWork || this.#preempting > 0,
+      () => core.queue.size.active > 0 || this.#binder.isAtWork || this.#victims.length + this.#preempting > 0,
     );
     this.#binder = new Binder(core, {
       bound: (placement) => this.#bound(placement),
@@ -98,7 +109,7 @@ class Scheduler {
       nodeOf: (name) => nodes.get(name),
       settled: (outcome) => {
         this.#decided(outcome, performance.now());
-        this.#binder.flush();
+        this.#flush();
       },
       failed: (pod, error) => this.#extenderFailed(pod, error),
     });
@@ -123,6 +134,7 @@ class Scheduler {
       const decided = this.#known.pluginTimes.sample(() => this.#decideNext());
       if (decided && !slices.due) continue;
       this.#bindSoon();
+      if (this.#victims.length >= victimsAtOnce) this.#preemptAll();
       await (decided ? slices.next() : this.#nextWake());
       await this.#binder.room();
       // Who has preempted waits for news of its victims, which would not get a turn beside further decisions.
@@ -142,11 +154,11 @@ class Scheduler {
     return decided;
   }
 
-  /** Pods that came together are bound together: masters, agents and watchers then each hear of them once. */
+  /** Pods that came together are bound together, and their victims go together: masters, agents and watchers then each hear of them once. */
   #bindSoon(): void {
-    if (this.#isGathering || !this.#binder.hasDecided) return;
+    if (this.#isGathering || (!this.#binder.hasDecided && this.#victims.length === 0)) return;
     if (performance.now() < this.#hurriesUntilMs) {
-      this.#binder.flush();
+      this.#flush();
       return;
     }
     this.#isGathering = true;
@@ -157,6 +169,11 @@ class Scheduler {
     if (this.#context.isBusy?.()) await this.#pace.turn();
     await backlogsDone(gatherMs);
     this.#isGathering = false;
+    this.#flush();
+  }
+
+  #flush(): void {
+    this.#preemptAll();
     this.#binder.flush();
   }
 
@@ -182,7 +199,7 @@ class Scheduler {
     // While victims take their time, the next leader has to know for whom they go.
     if (leaving.some(takesTime)) void this.#tell(pod, message, nominatedNode);
     else this.#held.add(pod.key, () => this.#tell(pod, message, nominatedNode));
-    for (const victim of leaving) void this.#preempt(victim, object, nominatedNode);
+    for (const victim of leaving) this.#victims.push({ victim, preemptor: object, nodeName: nominatedNode });
   }
 
   async #tell({ key, uid }: PodInfo, message: string, nominatedNode: string, reason?: string): Promise<void> {
@@ -191,7 +208,11 @@ class Scheduler {
     await this.#reports.unschedulable(object, message, nominatedNode, reason);
   }
 
-  async #preempt(victim: Pod, preemptor: Pod, nodeName: string): Promise<void> {
+  #preemptAll(): void {
+    for (const preemption of this.#victims.splice(0)) void this.#preempt(preemption);
+  }
+
+  async #preempt({ victim, preemptor, nodeName }: Preemption): Promise<void> {
     this.#preempting++;
     const isGone = await this.#reports.preempt(victim, preemptor, nodeName);
     this.#preempting--;

@@ -71,6 +71,11 @@ export class Cluster {
     return this.#nodes.table.columns;
   }
 
+  /** Those of {@link nodes}: a sum over a column need not touch the nodes. */
+  get slots(): Int32Array {
+    return this.#nodes.listSlots;
+  }
+
   /** Some node has a taint. */
   get hasTaints(): boolean {
     return this.#nodes.hasTaints;

@@ -17,6 +17,7 @@ export class Nodes {
   readonly #freeSlots: number[] = [];
   #slots = 0;
   #list: readonly NodeEntry[] | undefined;
+  #listSlots: Int32Array | undefined;
   #hasTaints: boolean | undefined;
   #hasImages = false;
   #version = 1;
@@ -25,6 +26,12 @@ export class Nodes {
   get list(): readonly NodeEntry[] {
     this.#list ??= zoneByZone([...this.#byName.values()].filter((node) => node.exists));
     return this.#list;
+  }
+
+  /** Those of {@link list}. */
+  get listSlots(): Int32Array {
+    this.#listSlots ??= Int32Array.from(this.list, ({ slot }) => slot);
+    return this.#listSlots;
   }
 
   get hasTaints(): boolean {
@@ -93,6 +100,7 @@ export class Nodes {
   #changed(): void {
     this.#version++;
     this.#list = undefined;
+    this.#listSlots = undefined;
     this.#hasTaints = undefined;
     this.#topologies.clear();
   }

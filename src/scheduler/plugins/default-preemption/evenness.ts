@@ -36,11 +36,12 @@ export function mostEvenFirst(pod: PodInfo, cluster: ClusterView): <W extends Wa
   return (ways) => {
     if (ways.length < 2) return ways;
     const effects = ways.map(effectOf);
+    const leading = leadingOf(effects);
     return effects
       .map((effect, index) => ({
         way: ways[index]!,
         zoneSkew: effect.zoneSkew,
-        isOutdone: effects.some((other) => outdoes(other, effect)),
+        isOutdone: leading.some((other) => outdoes(other, effect)),
         lot: lots.uint32(),
       }))
       .sort((a, b) => a.zoneSkew - b.zoneSkew || Number(a.isOutdone) - Number(b.isOutdone) || a.lot - b.lot)
@@ -48,9 +49,18 @@ export function mostEvenFirst(pod: PodInfo, cluster: ClusterView): <W extends Wa
   };
 }
 
+/** Few, of which one outdoes whatever any of them outdoes. */
+function leadingOf(effects: readonly Effect[]): Effect[] {
+  const leading: Effect[] = [];
+  for (const effect of effects) if (!leading.some((other) => isAsGood(other, effect))) leading.push(effect);
+  return leading;
+}
+
+const isAsGood = (a: Effect, b: Effect) =>
+  a.zoneSkew === b.zoneSkew && a.hostSkew <= b.hostSkew && a.imbalance <= b.imbalance;
+
 function outdoes(a: Effect, b: Effect): boolean {
-  if (a.zoneSkew !== b.zoneSkew || a.hostSkew > b.hostSkew || a.imbalance > b.imbalance) return false;
-  return a.hostSkew < b.hostSkew || a.imbalance < b.imbalance;
+  return isAsGood(a, b) && (a.hostSkew < b.hostSkew || a.imbalance < b.imbalance);
 }
 
 function skewsOf(pod: PodInfo, { node, victims }: Way, cluster: ClusterView): Omit<Effect, 'imbalance'> {
@@ -81,15 +91,15 @@ function imbalanceOf(pod: PodInfo, { node, victims }: Way, meanShares: readonly 
 }
 
 /** In the order of `balanced`. */
-function meanSharesOf({ nodes, columns }: ClusterView): number[] {
+function meanSharesOf({ slots, columns }: ClusterView): number[] {
   const { cpuRequested, cpuCapacity, memoryRequested, memoryCapacity } = columns;
   let cpu = 0;
   let memory = 0;
-  for (const { slot } of nodes) {
+  for (const slot of slots) {
     cpu += share(cpuRequested[slot]!, cpuCapacity[slot]!);
     memory += share(memoryRequested[slot]!, memoryCapacity[slot]!);
   }
-  return [cpu / nodes.length, memory / nodes.length];
+  return [cpu / slots.length, memory / slots.length];
 }
 
 const share = (requested: number, allocatable: number) => (allocatable > 0 ? requested / allocatable : 0);
