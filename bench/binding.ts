@@ -5,17 +5,19 @@
  *
  * A third of the pods is plain, a third has affinity, a third spread constraints (`node/scheduler-load.ts`). The cluster begins with them, without a
  * scheduler; then the masters are restarted with one. Counted is from the scheduler's first decision to the last pod that a client sees bound, by the
- * clock, and in processor time of the first master, which other work on the machine does not change much.
+ * clock, and in processor time of the first master, which other work on the machine does not change much. The pods' events follow
+ * once the burst is over: they are counted apart.
  *
  * LOAD `hopeless`: 2,000 pods that fit nowhere wait, too, and are not counted. `preemption`: as well, and each counted pod has to preempt another.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cluster } from '../e2e/support/cluster.ts';
+import { Cluster, waitFor } from '../e2e/support/cluster.ts';
 import { connect } from '../e2e/support/writer.ts';
 import type { Pod } from '../src/api/generated/types/core-v1.ts';
 import { resources } from '../src/api/types.ts';
 import { Informer } from '../src/client/informer.ts';
+import type { ApiClient } from '../src/client/types.ts';
 import { silentLogger } from '../src/lib/logger.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { prepareState } from './node/prepared-state.ts';
@@ -64,6 +66,15 @@ function now(): Moment {
   }
 }
 
+/** When each pod has its `Scheduled` event, for which bindings do not wait. */
+async function allTold(client: ApiClient, signal: AbortSignal): Promise<Moment> {
+  const selection = { resource: resources.events, namespace: 'default', fieldSelector: 'reason=Scheduled' };
+  const informer = new Informer({ client, ...selection, logger: silentLogger });
+  void informer.run(signal);
+  await waitFor('an event of each pod', async () => informer.size >= pods, 60_000);
+  return now();
+}
+
 /** By the masters' logs. A client may be back only later, and then hears of many pods at once. */
 function schedulingBegunMs(): number {
   const logs = Array.from({ length: masters }, (_, index) => join(cluster.dir, `logs/master-${index + 1}.log`));
@@ -102,17 +113,20 @@ try {
   await cluster.must('restart', 'all-masters');
   const last = await allBound.promise;
   clearInterval(sampling);
+  const told = await allTold(client, abort.signal);
   abort.abort();
   client.close();
 
   const begunMs = schedulingBegunMs();
   const first = moments.findLast(({ atMs }) => atMs <= begunMs)!;
   const perSecond = Math.round(pods / ((last.atMs - begunMs) / 1_000));
-  const microsecondsEach = Math.round(((last.processorSeconds - first.processorSeconds) * 1e6) / pods);
+  const microsecondsUntil = (end: Moment) => Math.round(((end.processorSeconds - first.processorSeconds) * 1e6) / pods);
+  const microsecondsEach = microsecondsUntil(last);
+  const events = { laterMs: told.atMs - last.atMs, microsecondsEach: microsecondsUntil(told) };
   const met = perSecond >= barPerSecond;
   console.log(
     `${loadName}: ${perSecond} pods/s bound on ${nodes} nodes with ${there} pods (bar ${barPerSecond}: ${met ? 'met' : 'MISSED'}), ` +
-      `${microsecondsEach} µs of processor time each; ${load()}`,
+      `${microsecondsEach} µs of processor time each; all events ${events.laterMs} ms later, with them ${events.microsecondsEach} µs; ${load()}`,
   );
   save(loadName === 'mixed' ? 'binding' : `binding-${loadName}`, {
     pods,
@@ -122,6 +136,7 @@ try {
     machine: load(),
     perSecond,
     microsecondsEach,
+    events,
   });
   process.exitCode = met ? 0 : 1;
 } finally {

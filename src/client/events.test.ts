@@ -41,6 +41,19 @@ describe('EventRecorder', () => {
     expect(client.all<Event>(resources.events, 'n')).toHaveLength(52);
   });
 
+  it('keeps the events of 10,000 pods until the burst is over, and a warning passes them', async () => {
+    const clock = new ManualClock();
+    const client = new FakeApiClient();
+    const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });
+    for (let i = 0; i < 10_000; i++)
+      recorder.record({ ...pod, metadata: { ...pod.metadata, name: `p${i}` } }, 'Normal', 'Scheduled', 'to a node');
+    recorder.record(pod, 'Warning', 'Failed', 'other');
+    await client.idle();
+    expect(client.all<Event>(resources.events, 'n')).toMatchObject([{ type: 'Warning' }]);
+    await clock.advance(500);
+    await expect.poll(() => client.all(resources.events, 'n').length, { timeout: 20_000 }).toBe(10_001);
+  });
+
   it('lets what others wait for go first', async () => {
     const clock = new ManualClock();
     const client = new FakeApiClient();

@@ -21,13 +21,13 @@ const maxSimilar = 50;
 const similarMs = 10 * 60_000;
 /** Distinct events that are remembered for aggregation; the half that was used least recently goes first. */
 const maxRemembered = 4_096;
-/** Events waiting to be written; more are dropped. */
-const maxPending = 5_000;
+/** Events that are not written yet, of those that wait for a pause and of the others; more are dropped. */
+const maxPending = { delayed: 25_000, prompt: 5_000 };
 const defaultDelayMs = 500;
 /** A normal event is written after this time, however many others there are. */
 const maxDelayMs = 15_000;
-/** Normal events that wait for a pause; more do not wait for it. */
-const maxWaiting = 2_000;
+/** Normal events that wait for a pause, at less than 1 KiB each; more do not wait for it. */
+const maxWaiting = 20_000;
 /** Normal events on their way at the same time. */
 const writtenAtOnce = 32;
 /** Where the client takes many new ones in a call: so many in each, which is a few milliseconds' work, and so many calls. */
@@ -79,7 +79,7 @@ export class EventRecorder {
   readonly #clock: Clock;
   readonly #remembered = new Generations<string, Remembered>(maxRemembered);
   readonly #similar = new Generations<string, Similar>(maxRemembered);
-  #pending = 0;
+  readonly #pending = { delayed: 0, prompt: 0 };
   readonly #ids = new EventIds();
   readonly #lull: Lull;
   /** Those that wait for it. */
@@ -117,15 +117,20 @@ export class EventRecorder {
       entry.dirty = true;
       return;
     }
-    if (this.#pending >= maxPending) {
+    const pace = this.#paceOf(entry);
+    if (this.#pending[pace] >= maxPending[pace]) {
       this.#options.logger.warn({ reason, object: metadata?.name }, 'too many events waiting: dropped one');
       return;
     }
-    this.#pending++;
+    this.#pending[pace]++;
     entry.writing = true;
-    if (this.#options.delayMs === 0 || type !== 'Normal') void this.#write(entry);
+    if (pace === 'prompt') void this.#write(entry);
     else if (this.#waiting.push(entry) >= maxWaiting) this.#release();
     else this.#lull.await();
+  }
+
+  #paceOf({ type }: Remembered): keyof typeof maxPending {
+    return type === 'Normal' && this.#options.delayMs !== 0 ? 'delayed' : 'prompt';
   }
 
   /** A workload of a thousand pods would have a thousand events. */
@@ -213,7 +218,7 @@ export class EventRecorder {
 
   #ended(entry: Remembered): void {
     entry.writing = false;
-    this.#pending--;
+    this.#pending[this.#paceOf(entry)]--;
   }
 
   async #writeOnce(entry: Remembered): Promise<void> {
