@@ -3,7 +3,7 @@
  * may cure it. Then one of them goes ahead, and the next follows only if it has found a place. So a thousand pods that
  * wait for the same cost hardly more than one.
  */
-import type { ClusterEvent, Plugin } from './framework/plugin.ts';
+import { type ClusterEvent, mayBeCured, type Plugin } from './framework/plugin.ts';
 import type { PodInfo } from './types.ts';
 
 /** Why a pod fits nowhere. */
@@ -137,9 +137,6 @@ function concerns({ refusedBy, needsOtherNodes }: Hopeless, type: ClusterEvent['
 
 function mayCure({ refusedBy }: Hopeless, event: ClusterEvent, pod: PodInfo): boolean {
   if (refusedBy.size === 0) return true;
-  for (const plugin of refusedBy) {
-    if (plugin.curedBy && !plugin.curedBy.includes(event.type)) continue;
-    if (!plugin.mayCure || plugin.mayCure(event, pod)) return true;
-  }
+  for (const plugin of refusedBy) if (mayBeCured(plugin, event, pod)) return true;
   return false;
 }

@@ -8,6 +8,7 @@ import { selectedPods } from './cluster/matcher.ts';
 import { defaultProfiles } from './configuration/read.ts';
 import { SchedulingCore, type Unplaced } from './core.ts';
 import { definePlugin } from './framework/plugin.ts';
+import { selectVictims } from './plugins/default-preemption/victims.ts';
 import { PodReader, toNodeFacts } from './pod-info.ts';
 
 const zone = 'topology.kubernetes.io/zone';
@@ -47,7 +48,7 @@ function fullCluster(zones: number, nodesInZone: number) {
   const want = (count: number, spec: Partial<PodSpec> = {}, app = 'high') => {
     for (let i = 0; i < count; i++) core.setWaiting(pod(app, `${app}-${i}`, { priority: 10, ...spec }));
   };
-  return { core, want, looks: () => looks };
+  return { core, want, pod, looks: () => looks };
 }
 
 const rules = [
@@ -107,6 +108,26 @@ test.each(rules)('pods that must be $name get their nodes for one victim each', 
     ),
     { numRuns: 40 },
   );
+});
+
+test.each(rules)('a node that is passed over for a pod that must be $name could not take it', ({ spec }) => {
+  let passedOver = 0;
+  fc.assert(
+    fc.property(fc.uniqueArray(fc.nat(8), { maxLength: 5 }), (withItsKind) => {
+      const { core, want, pod } = fullCluster(3, 3);
+      for (const i of withItsKind) core.setBound(pod('high', `low-${i}-a`, { nodeName: `node-${i}` }));
+      want(1, spec);
+      const waiting = core.waitingPod('default/high-0')!;
+      const { decider } = core.profileOf(waiting);
+      const rescue = decider.rescue(waiting, decider.decide(waiting).diagnosis!);
+      for (const node of core.cluster.nodes) {
+        const isPassedOver = rescue.staysRefused(node);
+        if (isPassedOver) passedOver++;
+        expect(isPassedOver && 'victims' in selectVictims(waiting, node, rescue, []), node.name).toBe(false);
+      }
+    }),
+  );
+  expect(passedOver).toBeGreaterThan(0);
 });
 
 test('identical pods that preempt do not each look at all nodes, though victims go meanwhile', () => {

@@ -8,7 +8,7 @@ import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
 import { type Diagnosis, Refusals, type Refused } from './diagnosis.ts';
 import type { Framework, Prepared } from './framework.ts';
 import type { Nominations } from './nominations.ts';
-import { looksAtOneNode, type Plugin, type Refusal, type Rescue } from './plugin.ts';
+import { looksAtOneNode, mayBeCured, type Plugin, type Refusal, type Rescue } from './plugin.ts';
 import { RunnersUp } from './runners-up.ts';
 import { type Scores, scoreNodes } from './scores.ts';
 import { type Candidates, SharedAnswers } from './shared-answers.ts';
@@ -130,11 +130,16 @@ export class Decider {
   /** For plugins that look for a way out. */
   rescue(pod: PodInfo, { everywhere, refused }: Diagnosis): Rescue {
     const curable = everywhere ? [] : refused.filter(({ refusal }) => !refusal.isFinal);
+    let prepared: Prepared | undefined;
     return {
       cluster: this.#cluster,
       curable: curable.map(({ nodes }) => nodes),
       nominatedNode: this.#cluster.node(this.#nominations.nodeOf(pod.key) ?? ''),
       refusalOf: (one, node) => this.refusalOf(one, node),
+      staysRefused: (node) => {
+        prepared ??= this.#framework.prepare(pod, this.#cluster);
+        return staysRefused(pod, node, prepared);
+      },
     };
   }
 
@@ -217,6 +222,16 @@ function indexOfBest(totals: Float64Array): number {
   let best = 0;
   for (let i = 1; i < totals.length; i++) if (totals[i]! > totals[best]!) best = i;
   return best;
+}
+
+function staysRefused(pod: PodInfo, node: NodeInfo, { plugins, states }: Prepared): boolean {
+  return plugins.some((plugin, index) => {
+    const refusal = looksAtOneNode(plugin) ? undefined : plugin.filter(pod, node, states[index]);
+    if (!refusal || refusal.isFinal) return refusal !== undefined;
+    for (const other of node.pods.values())
+      if (mayBeCured(plugin, { type: 'pod-gone', node, pod: other }, pod)) return false;
+    return true;
+  });
 }
 
 function elsewhere({ onlyNodesBy }: Prepared): Refusal {

@@ -49,6 +49,8 @@ export interface Rescue {
   readonly nominatedNode: NodeInfo | undefined;
   /** Asks all filters about the cluster as it is, for use in `cluster.whatIf`. */
   refusalOf(pod: PodInfo, node: NodeInfo): Refusal | undefined;
+  /** A quick look, outside of `whatIf`: a rule about pods on other nodes refuses this one, and by its `mayCure` no pod that leaves here changes that. */
+  staysRefused(node: NodeInfo): boolean;
 }
 
 /** Room that could be made. */
@@ -127,6 +129,10 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
 
 export const looksAtOneNode = ({ localBy, sharedBy }: Plugin): boolean =>
   localBy !== undefined || sharedBy !== undefined;
+
+/** Whether the event may end the plugin's refusal of the pod. */
+export const mayBeCured = (plugin: Plugin, event: ClusterEvent, pod: PodInfo): boolean =>
+  (plugin.curedBy?.includes(event.type) ?? true) && (plugin.mayCure?.(event, pod) ?? true);
 
 export const maxScore = 100;
 

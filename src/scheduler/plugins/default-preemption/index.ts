@@ -45,12 +45,19 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   function search(pod: PodInfo, nodes: readonly NodeInfo[], rescue: Rescue, reasons: Counts): readonly Candidate[] {
     const enough = Math.max(minCandidateNodesAbsolute, (nodes.length * minCandidateNodesPercentage) / 100);
     const candidates: Candidate[] = [];
-    for (let i = 0; i < nodes.length && candidates.length < enough; i++) {
-      const node = nodes[(turn + i) % nodes.length]!;
+    const passedOver: NodeInfo[] = [];
+    const look = (node: NodeInfo) => {
       const found = node.leastPriority < pod.priority ? selectVictims(pod, node, rescue, budgets()) : noVictims;
       if ('victims' in found) candidates.push(found);
       else for (const reason of found.reasons) count(reasons, reason);
+    };
+    for (let i = 0; i < nodes.length && candidates.length < enough; i++) {
+      const node = nodes[(turn + i) % nodes.length]!;
+      if (rescue.staysRefused(node)) passedOver.push(node);
+      else look(node);
     }
+    // For their reasons.
+    if (candidates.length === 0) passedOver.forEach(look);
     turn += candidates.length;
     const ranked = rank(pod, candidates, rescue);
     const [best, ...others] = ranked.slice(0, servedBy(ranked));
@@ -68,6 +75,10 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
     for (let left = others.length; left > 0; left--) {
       const other = others.pop()!;
       const node = rescue.cluster.node(other.nodeName);
+      if (node && rescue.staysRefused(node)) {
+        others.unshift(other);
+        continue;
+      }
       const found = node && selectVictims(pod, node, rescue, budgets());
       if (found && 'victims' in found && found.violations === 0 && isSameCost(costOf(found), other)) return found;
       // Its zone may have had its share only for now.

@@ -94,7 +94,11 @@ export function podTopologySpread(defaults: readonly DefaultConstraint[] = syste
       }
     },
     curedBy: ['node-changed', 'node-gone', 'pod-placed', 'pod-gone'],
-    mayCure: (event, { shape }) => !('pod' in event) || event.pod.namespace === shape.namespace,
+    mayCure(event, { shape: { namespace, hardSpread } }) {
+      if (!('pod' in event)) return true;
+      if (hardSpread.length === 0) return event.pod.namespace === namespace;
+      return hardSpread.some(({ matcher }) => matcher.matches(event.pod.shape, () => undefined));
+    },
   });
 }
 
