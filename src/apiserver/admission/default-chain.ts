@@ -27,7 +27,7 @@ import { validatingWebhooks } from './webhooks/validating.ts';
 
 export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
   readonly store: ObjectStore;
-  readonly held: HeldObjects;
+  readonly held?: HeldObjects | undefined;
   readonly clock: Clock;
   /** Judge after all built-in ones. */
   readonly others: readonly AdmissionPlugin[];

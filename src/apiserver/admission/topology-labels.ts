@@ -9,9 +9,9 @@ import type { AdmissionPlugin } from './types.ts';
 
 const copied = ['topology.kubernetes.io/zone', 'topology.kubernetes.io/region'];
 
-export function topologyLabels(store: Pick<Store, 'get'>, held: HeldObjects): AdmissionPlugin {
+export function topologyLabels(store: Pick<Store, 'get'>, held?: HeldObjects): AdmissionPlugin {
   function labelsOf(name: string, item: KeyValue): Readonly<Record<string, string>> {
-    const node = held.at(resources.nodes, { name }, item.modRevision) ?? decodeNeeded(recordOf(item), () => true);
+    const node = held?.at(resources.nodes, { name }, item.modRevision) ?? decodeNeeded(recordOf(item), () => true);
     const labels = node.metadata?.labels ?? {};
     const own: Record<string, string> = {};
     for (const label of copied) if (Object.hasOwn(labels, label)) own[label] = labels[label]!;
