@@ -98,7 +98,7 @@ function checkAssignable(pod: Pod, binding: Binding): void {
   }
 }
 
-/** Another object, which shares with `pod` what is the same. Its metadata is that of `pod` unless the binding adds to it. */
+/** Another object, which shares with `pod` what is the same. */
 function assigned(
   pod: KubernetesObject & Pod,
   nodeName: string,
@@ -116,7 +116,7 @@ function assigned(
   };
   return {
     ...pod,
-    metadata: annotations || labels ? metadata : pod.metadata,
+    metadata,
     spec: { ...pod.spec, nodeName } as NonNullable<Pod['spec']>,
     status: { ...status, conditions: [...others, scheduled] },
   } as KubernetesObject & Pod;
