@@ -2,6 +2,7 @@
  * Which items changed after a revision: what an agent that was away has to be told. It remembers names and revisions, not contents,
  * each item once, and a bounded number of them. Invariant: nothing that changed after `completeAfter` is missing.
  */
+import { makeRoom } from '../lib/make-room.ts';
 import type { Item } from './items.ts';
 
 export class TouchedLog {
@@ -18,11 +19,12 @@ export class TouchedLog {
     // Deleted first, so that the map's order is that of the last change.
     this.#revisions.delete(item);
     this.#revisions.set(item, latest);
-    if (this.#revisions.size <= this.#capacity) return;
-    const [oldest, oldestRevision] = this.#revisions.entries().next().value!;
-    this.#revisions.delete(oldest);
-    this.#completeAfter = Math.max(this.#completeAfter, oldestRevision);
+    makeRoom(this.#revisions, this.#capacity, this.#forgets);
   }
+
+  readonly #forgets = (item: Item): void => {
+    this.#completeAfter = Math.max(this.#completeAfter, this.#revisions.get(item)!);
+  };
 
   /** Undefined if too much was forgotten to answer. */
   since(revision: number): Item[] | undefined {

@@ -2,7 +2,9 @@
  * One question in, one answer out: the cluster's names from the index, everything else from the forwarder. Answers about the cluster are made
  * at once; those that are the same for everybody are kept ready to send until the cluster changes.
  */
+
 import packet from 'dns-packet';
+import { makeRoom } from '../lib/make-room.ts';
 import type { NetworkChange } from '../network/view.ts';
 import type { ClusterZone, ZoneAnswer } from './cluster-zone.ts';
 import type { Forwarder } from './forward/forwarder.ts';
@@ -197,8 +199,8 @@ export class Resolver {
   }
 
   #keep(key: string, bytes: Buffer): void {
-    if (this.#ready.size >= maxReadyAnswers) this.#ready.delete(this.#ready.keys().next().value!);
     this.#ready.set(key, bytes);
+    makeRoom(this.#ready, maxReadyAnswers);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Clock } from './clock.ts';
+import { makeRoom } from './make-room.ts';
 
 /** Answers of others, each good for a time; the oldest goes when there are too many. */
 export class ExpiringCache<T> {
@@ -22,7 +23,7 @@ export class ExpiringCache<T> {
   set(key: string, value: T, lifeMs: number): void {
     if (lifeMs <= 0) return;
     this.#entries.delete(key);
-    if (this.#entries.size >= this.#maxEntries) this.#entries.delete(this.#entries.keys().next().value!);
     this.#entries.set(key, { value, endsMs: this.#clock.monotonicMs() + lifeMs });
+    makeRoom(this.#entries, this.#maxEntries);
   }
 }

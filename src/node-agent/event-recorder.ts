@@ -2,8 +2,10 @@
  * Makes Event objects; repeats of one event raise its count instead of making more, and only the 2nd, 4th, 8th ... repeat is sent: a probe that
  * fails for a day must not fill the log of the masters. Pure but for its memory, which is bounded.
  */
+
 import type { KubernetesObject } from '../api/types.ts';
 import { EventIds } from '../lib/event-id.ts';
+import { makeRoom } from '../lib/make-room.ts';
 import type { WantedPod } from './pod/types.ts';
 
 /** Kubernetes' own cache has 4096 entries. */
@@ -69,7 +71,7 @@ export class EventRecorder {
     };
     this.#known.delete(key);
     this.#known.set(key, entry);
-    if (this.#known.size > MAX_REMEMBERED) this.#known.delete(this.#known.keys().next().value!);
+    makeRoom(this.#known, MAX_REMEMBERED);
     if ((entry.count & (entry.count - 1)) !== 0) return;
     this.#send({
       apiVersion: 'v1',

@@ -2,10 +2,12 @@
  * Bound service-account tokens: JSON Web Tokens that are good for a time and an audience, and only as long as the account and the
  * object that they are bound to are there with the uids that they had (Kubernetes, "Managing Service Accounts").
  */
+
 import { randomUUID } from 'node:crypto';
 import { type JWTPayload, jwtVerify, SignJWT } from 'jose';
 import { resources } from '../../api/types.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { makeRoom } from '../../lib/make-room.ts';
 import type { Store } from '../../store/types.ts';
 import { objectKey } from '../keys.ts';
 import { decodeShared, recordOf } from '../object-record.ts';
@@ -170,8 +172,8 @@ export class ServiceAccountTokens {
         },
         { issuer: [issuer, legacyIssuer], clockTolerance: clockToleranceSeconds, currentDate: new Date(clock.nowMs()) },
       );
-      if (this.#verified.size >= maxCached) this.#verified.delete(this.#verified.keys().next().value!);
       this.#verified.set(token, payload);
+      makeRoom(this.#verified, maxCached);
       return payload;
     } catch (error) {
       throw new TokenError((error as Error).message, { cause: error });

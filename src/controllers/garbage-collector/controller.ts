@@ -4,12 +4,14 @@
  * An owner counts as absent only when the API says so (by name, with another uid or none): caches of different resources are not at the same
  * revision. Every write is guarded by uid and resourceVersion.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
+import { makeRoom } from '../../lib/make-room.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { CustomResources } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
@@ -150,7 +152,7 @@ export class GarbageCollector {
 
   #noteAbsent(uid: string): void {
     this.#absent.add(uid);
-    if (this.#absent.size > maxAbsentOwners) this.#absent.delete(this.#absent.values().next().value!);
+    makeRoom(this.#absent, maxAbsentOwners);
   }
 
   async #execute({ resource, object }: GraphNode, action: GarbageAction): Promise<void> {
