@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { backlogsDone, Slices } from './slices.ts';
 
 test('long work lets others have their turn', async () => {
@@ -21,7 +21,31 @@ test('a slice begins anew after each pause', async () => {
   expect(slices.due).toBe(false);
 });
 
+/** It stands still until a test moves it, long before the real one. A new slice has just begun. */
+async function ownTime() {
+  const time = { nowMs: -1_000_000 };
+  vi.spyOn(performance, 'now').mockImplementation(() => time.nowMs);
+  onTestFinished(() => void vi.restoreAllMocks());
+  await new Slices().next();
+  return time;
+}
+
+test('a slice is as long as others have kept the thread, up to a limit', async () => {
+  const time = await ownTime();
+  const sliceAfter = async (othersMs: number) => {
+    const slices = new Slices();
+    const turn = slices.next();
+    time.nowMs += othersMs;
+    await turn;
+    const begunMs = time.nowMs;
+    while (!slices.due) time.nowMs++;
+    return time.nowMs - begunMs;
+  };
+  expect([await sliceAfter(0), await sliceAfter(20), await sliceAfter(1_000)]).toEqual([4, 20, 50]);
+});
+
 test('loops share one slice of each turn, and all of them go on', async () => {
+  const time = await ownTime();
   let turn = 0;
   let isCounting = true;
   const count = () => {
@@ -38,7 +62,7 @@ test('loops share one slice of each turn, and all of them go on', async () => {
       longest = Math.max(longest, turn - before);
       before = turn;
       items.set(turn, (items.get(turn) ?? 0) + 1);
-      for (const endMs = performance.now() + 0.01; performance.now() < endMs; );
+      time.nowMs += 0.01;
     }
     return longest;
   };

@@ -11,18 +11,23 @@
  *
  * All work of this kind in a thread shares one slice per turn: who asks for an answer waits for one slice, however many loops have something
  * long to do. In each turn every loop goes on by one item at least, and each is the first in its turn, who gets the rest of the slice.
+ *
+ * A slice is as long as the loops have waited for it. So they have half of a thread that is overloaded: requests bring them work, and must not starve them.
  */
 
 /** As long as others wait for one slice. */
-const sliceMs = 4;
+const shortestSliceMs = 4;
+const longestSliceMs = 50;
 
 let endMs = 0;
 let waiting: (() => void)[] = [];
+let waitsSinceMs = 0;
 
 function beginSlice(): void {
   const [last, ...others] = waiting;
   waiting = [];
-  endMs = performance.now() + sliceMs;
+  const nowMs = performance.now();
+  endMs = nowMs + Math.min(longestSliceMs, Math.max(shortestSliceMs, nowMs - waitsSinceMs));
   for (const resume of others) resume();
   last!();
 }
@@ -61,6 +66,7 @@ export class Slices {
         backlogs -= backlog;
         resolve();
       };
+      waitsSinceMs = performance.now();
       if (waiting.push(resume) === 1) setImmediate(beginSlice);
     });
   }
