@@ -1,5 +1,5 @@
 /**
- * Counters, gauges and histograms for Prometheus. A child (one set of label values) is looked up by one string and is a plain object after that;
+ * Counters, gauges and histograms for Prometheus. A child (one set of label values) is looked up value by value and is a plain object after that;
  * who is on a hot path keeps it. Label sets beyond {@link maxChildren} share one child, so that nothing grows without bounds.
  */
 
@@ -23,11 +23,18 @@ export interface Metric extends Described {
   collect(emit: EmitSample): void;
 }
 
+/** Where label values lead. */
+interface Branch<Child> {
+  child: Child | undefined;
+  next: Map<string, Branch<Child>> | undefined;
+}
+
 abstract class Family<Child> {
   readonly name: string;
   readonly help: string;
   readonly labels: readonly string[];
-  readonly #children = new Map<string, Child>();
+  readonly #root: Branch<Child> = { child: undefined, next: undefined };
+  readonly #children: [values: readonly string[], child: Child][] = [];
 
   constructor({ name, help, labels = [] }: Described) {
     this.name = name;
@@ -39,24 +46,33 @@ abstract class Family<Child> {
 
   /** Values in the order of the labels. */
   with(...values: readonly string[]): Child {
-    const key = values.join('\u0000');
-    const known = this.#children.get(key);
+    const known = this.#find(values);
     if (known) return known;
-    if (this.#children.size >= maxChildren) {
-      const rest = this.labels.map(() => overflowValue).join('\u0000');
-      return this.#children.get(rest) ?? this.#add(rest);
-    }
-    return this.#add(key);
+    if (this.#children.length < maxChildren) return this.#add(values);
+    const rest = this.labels.map(() => overflowValue);
+    return this.#find(rest) ?? this.#add(rest);
   }
 
-  #add(key: string): Child {
-    const child = this.create();
-    this.#children.set(key, child);
-    return child;
+  #find(values: readonly string[]): Child | undefined {
+    let branch: Branch<Child> | undefined = this.#root;
+    for (let index = 0; branch && index < values.length; index++) branch = branch.next?.get(values[index]!);
+    return branch?.child;
+  }
+
+  #add(values: readonly string[]): Child {
+    let branch = this.#root;
+    for (const value of values) {
+      branch.next ??= new Map();
+      if (!branch.next.has(value)) branch.next.set(value, { child: undefined, next: undefined });
+      branch = branch.next.get(value)!;
+    }
+    branch.child = this.create();
+    this.#children.push([values, branch.child]);
+    return branch.child;
   }
 
   protected *entries(): Generator<[labels: string, child: Child]> {
-    for (const [key, child] of this.#children) yield [labelText(this.labels, key.split('\u0000')), child];
+    for (const [values, child] of this.#children) yield [labelText(this.labels, values), child];
   }
 }
 
