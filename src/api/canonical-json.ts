@@ -2,6 +2,7 @@
  * JSON text that depends on an object's content only, not on how it was built: keys in code-unit order, no white space,
  * `undefined` left out. Equal objects give equal bytes, so that a write that changes nothing can be recognised.
  */
+import { sortFew } from '../lib/sort-few.ts';
 
 /** Names of members as they stand in the text, with quotes and colon: most objects have the same ones. */
 const knownNames = new Map<string, string>();
@@ -43,9 +44,12 @@ export function canonicalJson(value: unknown, leading: readonly string[] = []): 
 /** Most objects come from canonical text, and have them in order. */
 export function sortedKeys(record: object): string[] {
   const keys = Object.keys(record);
-  for (let index = 1; index < keys.length; index++) if (keys[index - 1]! > keys[index]!) return keys.sort();
+  for (let index = 1; index < keys.length; index++)
+    if (keys[index - 1]! > keys[index]!) return sortFew(keys, byCodeUnits);
   return keys;
 }
+
+const byCodeUnits = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0);
 
 function nameOf(key: string): string {
   const known = knownNames.get(key);

@@ -48,6 +48,22 @@ test('decodeHead() gives apiVersion, kind and metadata, whatever texts are in th
   );
 });
 
+test.each(['[', ']', '],', '],"name":"', [], [[1], 'x'], { list: [], name: 'inner' }])(
+  'managedFields that have %j in them end where they do',
+  (odd) => {
+    const managedFields = [{ fieldsV1: { 'f:odd': odd }, manager: 'a' }];
+    const object = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { managedFields, name: 'a' },
+      spec: { list: [], name: 'b' },
+    };
+    const bytes = encodeForStorage(object);
+    expect(decodeManagedFields(bytes)).toEqual(managedFields);
+    expect(decodeWithoutManagedFields(bytes, 7)).toEqual({ ...object, metadata: { name: 'a', resourceVersion: '7' } });
+  },
+);
+
 test('managedFields are read apart from the rest, whatever is in both', () => {
   const member = fc.constantFrom('annotations', 'labels', 'managedFieldz', 'name', 'managedFields\\');
   fc.assert(

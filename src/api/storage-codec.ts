@@ -18,6 +18,7 @@ export type Revision = number | bigint;
 const leadingKeys = ['apiVersion', 'kind', 'metadata'];
 const metadataStart = Buffer.from('"metadata":{');
 const managedFieldsName = Buffer.from('"managedFields"');
+const nameStart = Buffer.from(',"name":"');
 const specStart = Buffer.from(',"spec":{');
 const closing = Buffer.from('}');
 const openingBrace = 0x7b;
@@ -47,7 +48,7 @@ export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after
   const parts = [
     encodeForStorage({ apiVersion, kind, metadata: metadataAfter(stored, before, after) }).subarray(0, -1),
   ];
-  let at = endOfObject(stored, stored.indexOf(metadataStart) + metadataStart.length - 1);
+  let at = endOfMetadata(stored);
   for (const name of names.sort()) {
     if (!isCommon(name)) {
       parts.push(Buffer.from(`,${JSON.stringify(name)}:${canonicalJson(after[name])}`));
@@ -68,15 +69,31 @@ export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after
   return Buffer.concat(parts);
 }
 
-/** For encoding only: managed fields that are the very same stay the text that they are. */
+/** For encoding only: managed fields that are the very same stay the text that they are, all of them or those of one manager. */
 function metadataAfter(
   stored: Buffer,
   before: KubernetesObject,
   { metadata }: KubernetesObject,
 ): KubernetesObject['metadata'] {
-  const isSame = metadata?.managedFields !== undefined && metadata.managedFields === before.metadata?.managedFields;
-  const text = isSame ? managedFieldsText(stored) : undefined;
-  return text === undefined ? metadata : { ...metadata, managedFields: new KnownJson(text) as never };
+  const old = before.metadata?.managedFields;
+  if (!metadata?.managedFields || !old) return metadata;
+  const text = metadata.managedFields === old ? managedFieldsText(stored) : undefined;
+  if (text !== undefined) return { ...metadata, managedFields: new KnownJson(text) as never };
+  const managedFields = metadata.managedFields.map((entry) => {
+    const { fieldsV1 } = entry;
+    const isOld = fieldsV1 instanceof Object && old.some((one) => one.fieldsV1 === fieldsV1);
+    return isOld ? { ...entry, fieldsV1: textOfFields(fieldsV1) as never } : entry;
+  });
+  return { ...metadata, managedFields };
+}
+
+/** Of fields that were read, and so never change. Objects that were made together share them. */
+const fieldTexts = new WeakMap<object, KnownJson>();
+
+function textOfFields(fields: object): KnownJson {
+  const known = fieldTexts.get(fields) ?? new KnownJson(canonicalJson(fields));
+  fieldTexts.set(fields, known);
+  return known;
 }
 
 function managedFieldsText(stored: Buffer): string | undefined {
@@ -130,33 +147,50 @@ export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | u
 function findManagedFields(stored: Buffer): { readonly begin: number; readonly end: number } | undefined {
   let begin = stored.indexOf(metadataStart) + metadataStart.length;
   while (stored[begin] === quote) {
-    const nameEnd = endOfString(stored, begin) + 1;
-    const end = endOfValue(stored, nameEnd + 1);
-    if (stored.compare(managedFieldsName, 0, managedFieldsName.length, begin, nameEnd) === 0) return { begin, end };
+    const end = endOfMember(stored, begin);
+    if (standsAt(stored, begin, managedFieldsName)) return { begin, end };
     begin = end + 1;
   }
   return undefined;
 }
 
+/** `at` is where its name begins; returns what follows its value. */
+function endOfMember(json: Buffer, at: number): number {
+  const begin = endOfString(json, at) + 2;
+  return (standsAt(json, at, managedFieldsName) && endOfFlatList(json, begin)) || endOfValue(json, begin);
+}
+
+/**
+ * Managed fields are half of a small object, and seldom have a bracket in them: a search finds their end sooner than reading does. A bracket before
+ * `,"name":"` is in no string, since quotes in strings are escaped. Undefined: it is no such list.
+ */
+function endOfFlatList(json: Buffer, at: number): number | undefined {
+  if (json[at] !== openingBracket) return undefined;
+  const end = json.indexOf(closingBracket, at) + 1;
+  return end > 0 && standsAt(json, end, nameStart) && json.lastIndexOf(openingBracket, end) === at ? end : undefined;
+}
+
+function standsAt(json: Buffer, at: number, part: Buffer): boolean {
+  for (let index = 0; index < part.length; index++) if (json[at + index] !== part[index]) return false;
+  return true;
+}
+
+function endOfMetadata(stored: Buffer): number {
+  let at = stored.indexOf(metadataStart) + metadataStart.length;
+  while (stored[at] === quote) {
+    at = endOfMember(stored, at);
+    if (stored[at] === comma) at++;
+  }
+  assert(stored[at] === closingBrace, 'stored bytes are no API object');
+  return at + 1;
+}
+
 /** Only its `apiVersion`, `kind` and `metadata` without `managedFields`, with which stored bytes begin: what comes behind them is not looked at. */
 export function decodeHead(bytes: Uint8Array, modRevision: Revision): KubernetesObject {
   const stored = asBuffer(bytes);
-  const end = endOfObject(stored, stored.indexOf(metadataStart) + metadataStart.length - 1);
-  const head = JSON.parse(`${textWithoutManagedFields(stored, end)}}`) as KubernetesObject;
+  const head = JSON.parse(`${textWithoutManagedFields(stored, endOfMetadata(stored))}}`) as KubernetesObject;
   head.metadata!.resourceVersion = String(modRevision);
   return head;
-}
-
-/** `at` is that of its opening brace; returns where the next member may begin. */
-function endOfObject(json: Buffer, at: number): number {
-  let depth = 0;
-  for (let next = at; next < json.length; next++) {
-    const byte = json[next];
-    if (byte === openingBrace) depth++;
-    else if (byte === closingBrace && --depth === 0) return next + 1;
-    else if (byte === quote) next = endOfString(json, next);
-  }
-  assert(false, 'stored bytes are no API object', { head: json.toString('utf8', 0, 80) });
 }
 
 /** `at` is where it begins; returns what follows it. */
@@ -196,8 +230,7 @@ export function withMembers(
   const parts: Uint8Array[] = [];
   const metadataEnd = copyWith(stored, 0, stored.indexOf(metadataStart) + metadataStart.length, metadata, parts);
   const specBegin = metadataEnd + specStart.length;
-  if (stored.compare(specStart, 0, specStart.length, metadataEnd, Math.min(specBegin, stored.length)) !== 0)
-    return undefined;
+  if (!standsAt(stored, metadataEnd, specStart)) return undefined;
   copyWith(stored, metadataEnd, specBegin, spec, parts);
   parts.push(Buffer.from(`,"status":${canonicalJson(status)}}`));
   return Buffer.concat(parts);
@@ -210,19 +243,28 @@ function copyWith(stored: Buffer, from: number, begin: number, members: Members,
   let copied = from;
   let at = begin;
   while (stored[at] === quote) {
-    const nameEnd = endOfString(stored, at);
-    const end = endOfValue(stored, nameEnd + 2);
-    const own = names.length > 0 ? stored.toString('utf8', at + 1, nameEnd) : '';
-    while (names.length > 0 && names[0]! <= own) {
-      const name = names.shift()!;
-      parts.push(stored.subarray(copied, at), Buffer.from(name === own ? textOf(name) : `${textOf(name)},`));
-      copied = name === own ? end : at;
+    const end = endOfMember(stored, at);
+    while (names.length > 0) {
+      const order = compareName(names[0]!, stored, at + 1);
+      if (order > 0) break;
+      const text = textOf(names.shift()!);
+      parts.push(stored.subarray(copied, at), Buffer.from(order === 0 ? text : `${text},`));
+      copied = order === 0 ? end : at;
     }
     at = stored[end] === comma ? end + 1 : end;
   }
   if (names.length === 0) parts.push(stored.subarray(copied, at + 1));
   else parts.push(stored.subarray(copied, at), Buffer.from(`${at > begin ? ',' : ''}${names.map(textOf).join(',')}}`));
   return at + 1;
+}
+
+/** Of a field, with the one whose name begins at `at`: those are ASCII letters. */
+function compareName(name: string, stored: Buffer, at: number): number {
+  for (let index = 0; index < name.length; index++) {
+    const difference = name.charCodeAt(index) - stored[at + index]!;
+    if (difference !== 0) return difference;
+  }
+  return stored[at + name.length] === quote ? 0 : -1;
 }
 
 /** The stored bytes with the resource version in place. */
@@ -240,7 +282,7 @@ export function writeWithResourceVersion(target: Buffer, at: number, bytes: Uint
   const stored = asBuffer(bytes);
   // Quotes inside JSON strings are escaped, so the first occurrence is the member itself.
   const start = stored.indexOf(metadataStart);
-  assert(start > 0, 'stored bytes are no API object', { head: stored.toString('utf8', 0, 80) });
+  assert(start > 0, 'stored bytes are no API object');
   const split = start + metadataStart.length;
   const separator = stored[split] === closingBrace ? '' : ',';
   let end = at + stored.copy(target, at, 0, split);

@@ -9,5 +9,10 @@ export function claimNameOf(podName: string | undefined, volume: Volume): string
 
 /** In the order of the pod's volumes; one that is mounted twice comes twice. */
 export function claimNames({ metadata, spec }: Pick<Pod, 'metadata' | 'spec'>): string[] {
-  return (spec?.volumes ?? []).flatMap((volume) => claimNameOf(metadata?.name, volume) ?? []);
+  const names: string[] = [];
+  for (const volume of spec?.volumes ?? []) {
+    const name = claimNameOf(metadata?.name, volume);
+    if (name !== undefined) names.push(name);
+  }
+  return names;
 }
