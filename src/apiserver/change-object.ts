@@ -14,7 +14,7 @@ import { readable, storedBytes } from './custom-resources/stored-form.ts';
 import { notFound, objectModified } from './errors.ts';
 import { objectKey } from './keys.ts';
 import { timedTransact } from './metrics/store-metrics.ts';
-import { decodeLean, decodeShared, noteLean, noteWritten, type ObjectRecord, recordOf } from './object-record.ts';
+import { decodeLean, decodeShared, heldRecord, noteWritten, type ObjectRecord, recordOf } from './object-record.ts';
 import { linearizableTimeoutMs } from './resource-version.ts';
 import { withStoreErrors } from './store-errors.ts';
 import type { RequestContext } from './types.ts';
@@ -63,9 +63,7 @@ export async function changeObject(
     let value: Uint8Array | undefined;
     let failure: unknown;
     let allocated: TransactionPart | undefined;
-    const record = current && recordOf(current);
-    const held = record && core.held.at(definition, { namespace, name }, record.revision);
-    if (held) noteLean(record, held);
+    const record = current && heldRecord(current, core.held.at(definition, { namespace, name }, current.modRevision));
     try {
       if (!record) throw notFound(definition, name);
       change = await options.change(await readable(definition, record));
@@ -98,10 +96,11 @@ export async function changeObject(
         deleted: change.type === 'delete',
       };
     }
-    if (change.type === 'put') noteWritten(value!, definition.custom ? undefined : storedAfter(record, change.object));
+    if (change.type === 'put')
+      noteWritten(key, value!, definition.custom ? undefined : storedAfter(record, change.object));
     const result = await write(core, context, { definition, key, current, change, value: value!, allocated });
     if (result.succeeded) {
-      const record = { value: shownBytes(definition, change, value!), revision: result.revision };
+      const record = { key, value: shownBytes(definition, change, value!), revision: result.revision };
       return { record, deleted: change.type === 'delete' };
     }
     const [fresh] = result.results;

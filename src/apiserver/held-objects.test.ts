@@ -48,3 +48,26 @@ it.each(['current', 'behind'])('a binding loses nothing when the pod and node th
   expect(Buffer.from(value).toString()).toBe(Buffer.from(encodeForStorage(stored)).toString());
   expect(await client.get(resources.pods, key)).toEqual(stored);
 });
+
+it.each(['current', 'behind'])(
+  'a watch tells the last state of a deleted object, when its caller has one that is %s',
+  async (state) => {
+    const { client } = await createTestApi();
+    const first = await client.create<Pod>(resources.pods, pod('a'));
+    const second = await client.patch<Pod>(resources.pods, key, 'merge', { metadata: { labels: { app: 'web' } } });
+    await client.delete(resources.pods, key);
+    const had = structuredClone(state === 'current' ? second : first);
+    const cached = (asked: string) => (asked === 'default/a' ? had : undefined);
+    const { resourceVersion } = second.metadata!;
+    const watch = client.watch<Pod>(resources.pods, { resourceVersion, cached })[Symbol.asyncIterator]();
+    const { type, object } = (await watch.next()).value;
+    await watch.return?.();
+
+    expect(type).toBe('DELETED');
+    expect(object).toEqual({
+      ...second,
+      metadata: { ...second.metadata, resourceVersion: String(Number(resourceVersion) + 1) },
+    });
+    expect(object.spec === had.spec).toBe(state === 'current');
+  },
+);

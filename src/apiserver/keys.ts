@@ -7,6 +7,7 @@ type Located = Pick<GroupVersionResource, 'group' | 'resource'> & {
 };
 
 const root = '/registry/';
+const beyondAscii = /[\u0080-\uffff]/;
 
 export function resourcePrefix(resource: Located): string {
   const located = resource.stored ?? resource;
@@ -15,7 +16,7 @@ export function resourcePrefix(resource: Located): string {
 
 /** Keys are byte strings: what is not ASCII in a name goes in as UTF-8. */
 function bytesOf(text: string): string {
-  return Buffer.from(text, 'utf8').toString('latin1');
+  return beyondAscii.test(text) ? Buffer.from(text, 'utf8').toString('latin1') : text;
 }
 
 export function objectKey(resource: Located, namespace: string | undefined, name: string): string {

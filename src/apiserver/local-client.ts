@@ -3,9 +3,10 @@
  * Objects that come out of `get`, `list` and `watch` are shared: copy before changing.
  */
 
+import type { ResourceDefinition } from '../api/definition.ts';
 import type { Event, PodCondition } from '../api/generated/types/core-v1.ts';
 import { ApiError } from '../api/status.ts';
-import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
+import { type GroupVersionResource, type KubernetesObject, resources, type TypedObject } from '../api/types.ts';
 import { evictionOf } from '../client/eviction.ts';
 import type { Occurrence } from '../client/occurrence.ts';
 import type {
@@ -21,13 +22,14 @@ import type {
 import { Slices } from '../lib/slices.ts';
 import type { ObjectStore } from '../store/types.ts';
 import type { WriteRequestOptions } from './body.ts';
-import { objectKey } from './keys.ts';
+import { objectKey, resourcePrefix } from './keys.ts';
 import {
   decodeLean,
   decodeNeeded,
   decodePassing,
   decodePassingLean,
   decodeShared,
+  deletedAs,
   type ObjectRecord,
   recordOf,
 } from './object-record.ts';
@@ -231,8 +233,8 @@ function decoded<T extends TypedObject>(record: ObjectRecord): T {
 
 function eventOf<T extends TypedObject>(
   record: WatchRecord,
-  kind: { readonly kind: string; readonly group: string; readonly version: string },
-  { headSuffices, lean }: ListOptions,
+  kind: ResourceDefinition,
+  { headSuffices, lean, cached }: ListOptions,
 ): WatchEvent<T> {
   switch (record.type) {
     case 'BOOKMARK': {
@@ -244,7 +246,10 @@ function eventOf<T extends TypedObject>(
       return { type: 'ERROR', object: record.error.toStatus() };
     default: {
       const decode = lean ? decodeLean : decodeShared;
-      const object = headSuffices ? decodeNeeded(record.record, headSuffices) : decode(record.record);
+      const key = record.type === 'DELETED' ? record.record.key?.slice(resourcePrefix(kind).length) : undefined;
+      const last =
+        key === undefined ? undefined : deletedAs(record.record, cached?.(key) as KubernetesObject | undefined);
+      const object = last ?? (headSuffices ? decodeNeeded(record.record, headSuffices) : decode(record.record));
       return { type: record.type, object: object as TypedObject as T };
     }
   }

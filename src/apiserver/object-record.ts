@@ -1,5 +1,4 @@
 /** One object at one revision, as stored bytes; decoded only when somebody needs the object. */
-import { crc32 } from 'node:zlib';
 import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
 import {
   decodeHead,
@@ -19,6 +18,8 @@ export interface ObjectRecord {
   readonly value: Uint8Array;
   /** metadata.resourceVersion; 0 for what was not written (a dry run). Of a deleted object: the deletion's. */
   readonly revision: number;
+  /** In the store; absent: not said. */
+  readonly key?: string | undefined;
   /** Of an update: there was nothing before. */
   readonly created?: boolean | undefined;
 }
@@ -45,8 +46,8 @@ const decoded = {
 /** With them: who changes an object reads it several times. */
 const whole = new WeakGenerations<Uint8Array, KubernetesObject>(2 * 1024 * 1024);
 
-/** What this process has written lately, by checksum: its writer has other bytes than those who hear of it from the store, and one reading is enough. */
-const written = new Generations<number, Written>(2 * 1024 * 1024);
+/** What this process has written lately, by key: its writer has other bytes than those who hear of it from the store, and one reading is enough. */
+const written = new Generations<string, Written>(2 * 1024 * 1024);
 const writtenShelf = new ByteShelf();
 
 interface Written {
@@ -65,10 +66,22 @@ class StoredRecord implements ObjectRecord {
   readonly revision: number;
   readonly #item: KeyValue;
   #value: Uint8Array | undefined;
+  /** What {@link decodeLean} gives, if somebody has that already. */
+  readonly lean: KubernetesObject | undefined;
 
-  constructor(item: KeyValue, revision: number) {
+  constructor(item: KeyValue, revision: number, lean?: KubernetesObject) {
     this.#item = item;
     this.revision = revision;
+    this.lean = lean;
+  }
+
+  get key(): string {
+    return this.#item.key;
+  }
+
+  /** At which its value was written: that of a deleted object is not its revision. */
+  get writtenRevision(): number {
+    return this.#item.modRevision;
   }
 
   get value(): Uint8Array {
@@ -79,6 +92,11 @@ class StoredRecord implements ObjectRecord {
 
 export function recordOf(item: KeyValue): ObjectRecord {
   return new StoredRecord(item, item.modRevision);
+}
+
+/** `lean`: what {@link decodeLean} would give. */
+export function heldRecord(item: KeyValue, lean: KubernetesObject | undefined): ObjectRecord {
+  return new StoredRecord(item, item.modRevision, lean);
 }
 
 /** `last`: what there was of it until the deletion with this revision. */
@@ -103,7 +121,7 @@ export function decodeShared(record: ObjectRecord): KubernetesObject {
   const { value, revision } = record;
   let object = whole.get(value);
   if (!object) {
-    object = withManagedFields(decodeLean(record), value);
+    object = withManagedFields(decodeLean(record), record);
     whole.set(value, object, value.length);
   }
   return at(object, revision);
@@ -111,10 +129,11 @@ export function decodeShared(record: ObjectRecord): KubernetesObject {
 
 /** The same without `managedFields`, for who only reads. */
 export function decodeLean(record: ObjectRecord): KubernetesObject {
+  if (record instanceof StoredRecord && record.lean) return record.lean;
   const { value, revision } = record;
   let object = decoded.get(value);
   if (!object) {
-    const known = writtenAs(value);
+    const known = writtenAs(record);
     object = known?.lean ?? (known?.object ? withoutManagedFields(known.object) : readLean(record));
     // Its writer knew it before it had a revision.
     object = at(object, revision);
@@ -130,31 +149,33 @@ function readLean({ value, revision }: ObjectRecord): KubernetesObject {
   return object;
 }
 
-function withManagedFields(object: KubernetesObject, value: Uint8Array): KubernetesObject {
-  const managedFields = writtenAs(value)?.object?.metadata?.managedFields ?? decodeManagedFields(value);
+function withManagedFields(object: KubernetesObject, record: ObjectRecord): KubernetesObject {
+  const managedFields = writtenAs(record)?.object?.metadata?.managedFields ?? decodeManagedFields(record.value);
   return managedFields ? { ...object, metadata: { ...object.metadata, managedFields } } : object;
 }
 
 /** `object`: what reading the bytes would give, if that is known already (`storedValue`); from now on it is shared. */
-export function noteWritten(value: Uint8Array, object?: KubernetesObject): void {
-  written.set(crc32(value), { value: writtenShelf.put(value), object }, value.length);
+export function noteWritten(key: string, value: Uint8Array, object?: KubernetesObject): void {
+  written.set(key, { value: writtenShelf.put(value), object }, value.length);
 }
 
-/** `object`: what {@link decodeLean} of the record would give. */
-export function noteLean(record: ObjectRecord, object: KubernetesObject): void {
-  decoded.set(record.value, object);
+/** A deleted object without reading it, if `last`, which has the key, is the state that was deleted. */
+export function deletedAs(record: ObjectRecord, last: KubernetesObject | undefined): KubernetesObject | undefined {
+  const isLast = record instanceof StoredRecord && last?.metadata?.resourceVersion === String(record.writtenRevision);
+  return isLast ? at(last, record.revision) : undefined;
 }
 
-function writtenAs(value: Uint8Array): Written | undefined {
-  const known = written.get(crc32(value));
+function writtenAs({ key, value }: ObjectRecord): Written | undefined {
+  const known = key === undefined ? undefined : written.get(key);
   return known && Buffer.compare(known.value, value) === 0 ? known : undefined;
 }
 
 function at(object: KubernetesObject, revision: number): KubernetesObject {
   const resourceVersion = revision === 0 ? undefined : String(revision);
   if (object.metadata?.resourceVersion === resourceVersion) return object;
+  if (resourceVersion !== undefined) return { ...object, metadata: { ...object.metadata, resourceVersion } };
   const { resourceVersion: _, ...metadata } = object.metadata ?? {};
-  return { ...object, metadata: resourceVersion === undefined ? metadata : { ...metadata, resourceVersion } };
+  return { ...object, metadata };
 }
 
 /** As {@link decodeLean}, but of an object for which `headSuffices` it may be the metadata alone. */
@@ -171,7 +192,7 @@ export function decodeNeeded(
 /** What is not kept yet is not kept now: a reader of a whole collection would only drive out what others need. */
 export function decodePassing(record: ObjectRecord): KubernetesObject {
   const known = decoded.get(record.value);
-  return known ? withManagedFields(at(known, record.revision), record.value) : decodeFresh(record);
+  return known ? withManagedFields(at(known, record.revision), record) : decodeFresh(record);
 }
 
 /** The same without `managedFields`. */

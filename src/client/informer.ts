@@ -111,7 +111,7 @@ export class Informer<T extends TypedObject> {
   /** What is in the cache already is told as adds, at once. */
   addHandler(handler: InformerHandler<T>): void {
     this.#handlers.push(handler);
-    for (const object of this.#cache.list()) this.#guard(() => handler.add?.(object));
+    for (const object of this.#cache.list()) this.#tellOne(handler, 'add', object);
   }
 
   /** Lists anew: then the cache has every write that was acknowledged before, however far the watch is behind. */
@@ -203,7 +203,14 @@ export class Informer<T extends TypedObject> {
   async #watch(signal: AbortSignal): Promise<void> {
     if (signal.aborted) return;
     const { client, bookmarkIntervalMs } = this.#options;
-    const options = { ...this.#selection(), resourceVersion: this.#resourceVersion, bookmarkIntervalMs, signal };
+    const cached = (key: string) => this.#cache.get(key);
+    const options = {
+      ...this.#selection(),
+      resourceVersion: this.#resourceVersion,
+      cached,
+      bookmarkIntervalMs,
+      signal,
+    };
     for await (const event of client.watch<T>(this.resource, options)) {
       if (signal.aborted) return;
       if (event.type === 'ERROR') throw ApiError.fromStatus(event.object);
@@ -239,27 +246,29 @@ export class Informer<T extends TypedObject> {
     const old = this.#cache.put(object);
     if (old && old.metadata?.resourceVersion === object.metadata?.resourceVersion) return;
     if (old && old.metadata?.uid === object.metadata?.uid) {
-      this.#tell((handler) => handler.update?.(object, old));
+      this.#tell('update', object, old);
       return;
     }
     // There was an old one: it was deleted and created again under the same name while we were not looking.
-    if (old) this.#tell((handler) => handler.delete?.(old));
-    this.#tell((handler) => handler.add?.(object));
+    if (old) this.#tell('delete', old);
+    this.#tell('add', object);
   }
 
   #removed(key: string, last?: T): void {
     const old = this.#cache.remove(key);
-    if (old) this.#tell((handler) => handler.delete?.(last ?? old));
+    if (old) this.#tell('delete', last ?? old);
   }
 
-  #tell(call: (handler: InformerHandler<T>) => void): void {
-    for (const handler of this.#handlers) this.#guard(() => call(handler));
+  #tell(what: keyof InformerHandler<T>, object: T, old?: T): void {
+    for (const handler of this.#handlers) this.#tellOne(handler, what, object, old);
   }
 
   /** One consumer's bug must not take the cache away from the others. */
-  #guard(call: () => void): void {
+  #tellOne(handler: InformerHandler<T>, what: keyof InformerHandler<T>, object: T, old?: T): void {
     try {
-      call();
+      if (what === 'update') handler.update?.(object, old!);
+      else if (what === 'add') handler.add?.(object);
+      else handler.delete?.(object);
     } catch (error) {
       this.#options.logger.error({ resource: this.resource.resource, err: error }, 'informer handler failed');
     }

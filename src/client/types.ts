@@ -38,6 +38,8 @@ export interface ListOptions {
   readonly lean?: boolean | undefined;
   /** Within a master: what the caller has already need not be decoded again. */
   readonly known?: KnownObjects | undefined;
+  /** Of a watch within a master: what the caller has under `namespace/name`, so that an object that is deleted need not be decoded again. */
+  readonly cached?: ((key: string) => TypedObject | undefined) | undefined;
   /** Of a watch within a master: how often it says up to where it has told everything; default once a minute. */
   readonly bookmarkIntervalMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;

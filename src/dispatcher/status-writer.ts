@@ -179,9 +179,10 @@ function withoutNulls(value: unknown): unknown {
 
 function parse<T>(update: StatusUpdate): T {
   try {
-    const parsed: unknown = JSON.parse(decoder.decode(update.object));
+    const text = decoder.decode(update.object);
+    const parsed: unknown = JSON.parse(text);
     // The API stores a null as nothing: it must not look like a difference. Events are compared with nothing.
-    const value = update.kind === Kind.EVENT ? parsed : withoutNulls(parsed);
+    const value = update.kind === Kind.EVENT || !text.includes('null') ? parsed : withoutNulls(parsed);
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as T;
   } catch (error) {
     throw new ApiError('BadRequest', `the object of a status update is no JSON: ${String(error)}`);

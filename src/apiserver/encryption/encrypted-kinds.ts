@@ -19,6 +19,8 @@ export class EncryptedKinds {
   asksOthers = false;
   /** By {@link prefixOf}; there are as many as kinds. */
   readonly #chosen = new Map<string, CipherList | undefined>();
+  /** The prefix that was asked for last: writes come in rows of one kind. */
+  #last: string | undefined;
 
   /** Others from now on. */
   use(choose: CiphersOfKind, asksOthers: boolean): void {
@@ -28,8 +30,9 @@ export class EncryptedKinds {
   }
 
   ciphersFor(key: string): CipherList | undefined {
-    const prefix = prefixOf(key);
+    const prefix = this.#last !== undefined && key.startsWith(this.#last) ? this.#last : prefixOf(key);
     if (prefix === undefined) return undefined;
+    this.#last = prefix;
     const known = this.#chosen.get(prefix);
     if (known || this.#chosen.has(prefix)) return known;
     const [, , group, resource] = prefix.split('/');
@@ -40,8 +43,8 @@ export class EncryptedKinds {
 
   /** False: no value of the range is encrypted. */
   mayTouch({ key, end }: KeyRange): boolean {
-    const prefix = prefixOf(key);
     if (end === undefined) return this.ciphersFor(key) !== undefined;
+    const prefix = prefixOf(key);
     if (prefix === undefined) return end === '' || (key < prefixEnd(root) && end > root);
     const isOneKind = end !== '' && end <= prefixEnd(prefix);
     return !isOneKind || this.ciphersFor(key) !== undefined;

@@ -1,6 +1,6 @@
 /**
  * Objects, lists and watch events as bytes. Plain JSON is spliced together from stored bytes; only tables, metadata-only forms and YAML
- * need the objects. What an event looks like in plain JSON is made once and shared by all watchers.
+ * need the objects. Watchers of the same share the bytes of a batch.
  */
 
 import {
@@ -171,21 +171,28 @@ function listOf(
 function* encodeStored(head: string, items: readonly ObjectRecord[]): Generator<Buffer> {
   let chunk = Buffer.allocUnsafe(Math.max(chunkBytes, Buffer.byteLength(head)));
   let used = chunk.write(head);
-  for (const [index, { value, revision }] of items.entries()) {
-    const needed = value.length + maxResourceVersionBytes + 1;
+  for (const [index, record] of items.entries()) {
+    const needed = record.value.length + maxResourceVersionBytes + 1;
     if (used + needed > chunk.length) {
       if (used > 0) yield chunk.subarray(0, used);
       chunk = Buffer.allocUnsafe(Math.max(chunkBytes, needed));
       used = 0;
     }
     if (index > 0) chunk[used++] = comma;
-    if (revision === 0) {
-      chunk.set(value, used);
-      used += value.length;
-    } else used = writeWithResourceVersion(chunk, used, value, revision);
+    used = appendRecord(chunk, used, record);
   }
   if (used > 0) yield chunk.subarray(0, used);
   yield listEnd;
+}
+
+/** Returns where it ends. */
+function append(target: Buffer, at: number, bytes: Uint8Array): number {
+  target.set(bytes, at);
+  return at + bytes.length;
+}
+
+function appendRecord(target: Buffer, at: number, { value, revision }: ObjectRecord): number {
+  return revision === 0 ? append(target, at, value) : writeWithResourceVersion(target, at, value, revision);
 }
 
 /** Items that are made when it is their turn. */
@@ -214,6 +221,7 @@ const eventHeads = {
   BOOKMARK: Buffer.from('{"type":"BOOKMARK","object":'),
   ERROR: Buffer.from('{"type":"ERROR","object":'),
 };
+const maxLineOverhead = eventHeads.MODIFIED.length + maxResourceVersionBytes + eventEnd.length;
 
 /** What an answer within this process may want of a watch, and no client can ask REST for. */
 export interface OwnWatch {
@@ -249,15 +257,28 @@ export class EventEncoder {
   }
 
   #encode(batch: readonly WatchRecord[], nowMs: number): Buffer {
+    if (this.#representation.encoding !== 'protobuf') return this.#lines(batch, nowMs);
     const parts: Uint8Array[] = [];
-    const protobuf = this.#representation.encoding === 'protobuf';
     for (const event of batch) {
-      if (protobuf) {
-        const object = this.#protobuf(event);
-        parts.push(watchFrameHead(event.type, object.length), object);
-      } else parts.push(eventHeads[event.type], this.#object(event, nowMs), eventEnd);
+      const object = this.#protobuf(event);
+      parts.push(watchFrameHead(event.type, object.length), object);
     }
     return Buffer.concat(parts);
+  }
+
+  /** Stored bytes are copied once. */
+  #lines(batch: readonly WatchRecord[], nowMs: number): Buffer {
+    const isPlain = this.#representation.as === 'object';
+    const objects = batch.map((event) =>
+      isPlain && 'record' in event ? event.record : { value: this.#object(event, nowMs), revision: 0 },
+    );
+    const lines = Buffer.allocUnsafe(objects.reduce((sum, { value }) => sum + value.length + maxLineOverhead, 0));
+    let used = 0;
+    for (const [index, record] of objects.entries()) {
+      used = append(lines, used, eventHeads[batch[index]!.type]);
+      used = append(lines, appendRecord(lines, used, record), eventEnd);
+    }
+    return lines.subarray(0, used);
   }
 
   #protobuf(event: WatchRecord): Uint8Array {
@@ -274,7 +295,6 @@ export class EventEncoder {
     if (event.type === 'BOOKMARK')
       return Buffer.from(JSON.stringify(this.#bookmark(event.revision, event.initialEventsEnd)));
     const { as, metaVersion } = this.#representation;
-    if (as === 'object') return sharedJson(event.record);
     const object = decodeShared(event.record);
     if (as === 'PartialObjectMetadata')
       return Buffer.from(JSON.stringify(toPartialObjectMetadata(object, metaVersion)));
@@ -316,38 +336,21 @@ const lastBatches = new Map<
   { readonly batch: readonly WatchRecord[]; readonly schema: string; readonly bytes: Buffer }
 >();
 
-/** What recent events look like in one encoding: made once, whoever watches. */
-class RecentEvents {
-  readonly #known = new WeakGenerations<Uint8Array, { readonly revision: number; readonly bytes: Buffer }>(
-    recentBudgetBytes,
-  );
-  readonly #shelf = new ByteShelf();
-
-  get({ value, revision }: ObjectRecord, encode: (shelf: ByteShelf) => Buffer): Uint8Array {
-    const known = this.#known.get(value);
-    if (known?.revision === revision) return known.bytes;
-    const bytes = encode(this.#shelf);
-    this.#known.set(value, { revision, bytes }, bytes.length);
-    return bytes;
-  }
-}
-
 /** Watchers are told of an event within a few turns of each other. */
 const recentBudgetBytes = 2 * 1024 * 1024;
-const recentJson = new RecentEvents();
-const recentProtobuf = new RecentEvents();
+const recentProtobuf = new WeakGenerations<Uint8Array, { readonly revision: number; readonly bytes: Buffer }>(
+  recentBudgetBytes,
+);
+const protobufShelf = new ByteShelf();
 
-function sharedJson({ value, revision }: ObjectRecord): Uint8Array {
-  if (revision === 0) return value;
-  return recentJson.get({ value, revision }, (shelf) =>
-    shelf.write(value.length + maxResourceVersionBytes, (target) =>
-      writeWithResourceVersion(target, 0, value, revision),
-    ),
-  );
-}
-
+/** Of a recent event it is made once, whoever watches. */
 export function sharedProtobuf(message: string, record: ObjectRecord): Uint8Array {
-  return recentProtobuf.get(record, (shelf) => shelf.put(encodeAs(message, decodeShared(record))));
+  const { value, revision } = record;
+  const known = recentProtobuf.get(value);
+  if (known?.revision === revision) return known.bytes;
+  const bytes = protobufShelf.put(encodeAs(message, decodeShared(record)));
+  recentProtobuf.set(value, { revision, bytes }, bytes.length);
+  return bytes;
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

@@ -14,7 +14,7 @@ import type { ApiCore } from '../core.ts';
 import { decodeObject } from '../decode-object.ts';
 import { checkFieldManager } from '../managed-fields.ts';
 import { metaOf } from '../object-meta.ts';
-import { decodeFresh, noteWritten, type ObjectRecord } from '../object-record.ts';
+import { decodeFresh, type ObjectRecord } from '../object-record.ts';
 import { authorize, resolve, type Target } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 import { createObject, insert, nameIt, prepareNew, usableNamespace } from './create.ts';
@@ -113,6 +113,5 @@ function insertCopy(
   const { name = '', uid } = meta;
   const [before, between, after] = stencil.parts;
   const value = Buffer.concat([before, Buffer.from(name), between, Buffer.from(uid), after]);
-  noteWritten(value, copy);
-  return insertPrepared(core, context, { definition, namespace, name, inside, value });
+  return insertPrepared(core, context, { definition, namespace, name, inside, value, object: copy });
 }

@@ -166,7 +166,8 @@ export async function insert(
         await current();
         continue;
       }
-      const { value, part } = allocated;
+      const { value, part, complete } = allocated;
+      noteWritten(key, value, definition.custom ? undefined : storedValue(complete));
       const success: Operation[] = [{ type: 'put', key, value: converted ?? value }];
       for (const { compare: holds, success: writes } of [charged, part].filter((one) => one !== undefined)) {
         compare.push(...holds);
@@ -182,7 +183,7 @@ export async function insert(
           { fenceTerm: context.fenceTerm },
         ),
       );
-      if (result.succeeded) return { value, revision: result.revision };
+      if (result.succeeded) return { key, value, revision: result.revision };
       const [existing] = result.results;
       if (existing?.type === 'range' && existing.items.length > 0) throw alreadyExists(definition, name);
       if (attempt >= maxRaces)
@@ -195,6 +196,7 @@ export async function insert(
 }
 
 interface Allocated {
+  readonly complete: KubernetesObject;
   readonly value: Uint8Array;
   readonly part: TransactionPart | undefined;
 }
@@ -205,8 +207,7 @@ function allocate(core: ApiCore, definition: ResourceDefinition, object: Kuberne
   const complete = allocator ? structuredClone(object) : object;
   const part = allocator?.plan(complete, undefined);
   const value = encodeForStorage(complete);
-  noteWritten(value, definition.custom ? undefined : storedValue(complete));
-  return { value, part };
+  return { value, part, complete };
 }
 
 /** Other masters were faster every time. */

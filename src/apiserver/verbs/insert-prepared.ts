@@ -1,10 +1,12 @@
 /** The write of one object of a bulk, for which nothing is charged and nothing given out. */
+
 import type { ResourceDefinition } from '../../api/definition.ts';
+import type { KubernetesObject } from '../../api/types.ts';
 import type { Compare, KeyValue } from '../../store/types.ts';
 import type { ApiCore } from '../core.ts';
 import { objectKey } from '../keys.ts';
 import { timedTransact } from '../metrics/store-metrics.ts';
-import type { ObjectRecord } from '../object-record.ts';
+import { noteWritten, type ObjectRecord } from '../object-record.ts';
 import { withStoreErrors } from '../store-errors.ts';
 import type { RequestContext } from '../types.ts';
 
@@ -15,15 +17,18 @@ export interface Prepared {
   /** Its namespace, as it was when the object was admitted. */
   readonly inside: KeyValue;
   readonly value: Uint8Array;
+  /** What reading the value would give, if somebody is likely to. */
+  readonly object?: KubernetesObject | undefined;
 }
 
 /** Undefined when something was in the way: its name is taken, or the namespace is another by now. */
 export async function insertPrepared(
   core: ApiCore,
   context: RequestContext,
-  { definition, namespace, name, inside, value }: Prepared,
+  { definition, namespace, name, inside, value, object }: Prepared,
 ): Promise<ObjectRecord | undefined> {
   const key = objectKey(definition, namespace, name);
+  if (object) noteWritten(key, value, object);
   const compare: Compare[] = [
     { key, target: 'version', operator: '=', operand: 0 },
     { key: inside.key, target: 'createRevision', operator: '=', operand: inside.createRevision },
@@ -32,5 +37,5 @@ export async function insertPrepared(
   const { succeeded, revision } = await withStoreErrors(() =>
     timedTransact(core.store, 'create', definition, transaction, { fenceTerm: context.fenceTerm }),
   );
-  return succeeded ? { value, revision } : undefined;
+  return succeeded ? { key, value, revision } : undefined;
 }
