@@ -1,7 +1,9 @@
 /** Keeps Endpoints and EndpointSlices of every Service with a selector equal to the pods behind it. */
+
 import { canonicalJson } from '../../api/canonical-json.ts';
 import type { Endpoints, Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { sameLabels } from '../../api/meta/same-labels.ts';
 import { type GroupVersionResource, resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -25,7 +27,9 @@ export function endpointsController(context: ControllerContext): Runnable {
   const servicesOf = (pod: Pod) =>
     loop.objects.byNamespace(pod.metadata?.namespace ?? '').filter((service) => isSelected(service, pod));
   const pods = loop.watches<Pod>(resources.pods, ({ object, old }) =>
-    old && !sameLabels(object, old) ? [...servicesOf(old), ...servicesOf(object)] : servicesOf(object),
+    old && !sameLabels(object.metadata?.labels, old.metadata?.labels)
+      ? [...servicesOf(old), ...servicesOf(object)]
+      : servicesOf(object),
   );
   const endpoints = loop.watches<Endpoints>(endpointsResource, ({ object, old, isGone }) =>
     old || isGone ? [keyOf(object)] : [],
@@ -100,10 +104,6 @@ function isSelected(service: Service, pod: Pod): boolean {
   if (!hasSelector(service)) return false;
   const labels = pod.metadata?.labels ?? {};
   return Object.entries(service.spec!.selector!).every(([key, value]) => labels[key] === value);
-}
-
-function sameLabels(a: Pod, b: Pod): boolean {
-  return canonicalJson(a.metadata?.labels ?? {}) === canonicalJson(b.metadata?.labels ?? {});
 }
 
 function ownerOf(service: Service, triggerTime: string | undefined): SliceOwner {

@@ -19,6 +19,8 @@ const indexers = {
 export class ObjectGraph {
   readonly #context: ControllerContext;
   readonly #informers = new Map<DeletableResource, Informer<TypedObject>>();
+  /** Those that have ever had an object with an owner: few of them. */
+  readonly #ofDependents = new Map<DeletableResource, Informer<TypedObject>>();
   readonly #byKind = new Map<string, DeletableResource>();
 
   constructor(context: ControllerContext, resources: readonly DeletableResource[]) {
@@ -30,6 +32,11 @@ export class ObjectGraph {
     const informer = this.#context.informers.of<TypedObject>(resource, indexers);
     this.#informers.set(resource, informer);
     this.#byKind.set(kindKey(resource), resource);
+    const note = ({ metadata }: TypedObject) => {
+      if (metadata?.ownerReferences && this.#informers.get(resource) === informer)
+        this.#ofDependents.set(resource, informer);
+    };
+    informer.addHandler({ add: note, update: note });
     return informer;
   }
 
@@ -37,6 +44,7 @@ export class ObjectGraph {
   remove(resource: DeletableResource): TypedObject[] {
     const known = this.#informers.get(resource)?.list() ?? [];
     this.#informers.delete(resource);
+    this.#ofDependents.delete(resource);
     this.#byKind.delete(kindKey(resource));
     this.#context.informers.drop(resource);
     return known;
@@ -74,10 +82,8 @@ export class ObjectGraph {
 
   dependents(uid: string): GraphNode[] {
     const result: GraphNode[] = [];
-    // Asked for each object that goes, and most kinds have no objects.
-    this.#informers.forEach((informer, resource) => {
-      if (informer.size > 0) for (const object of informer.byIndex('owner', uid)) result.push({ resource, object });
-    });
+    for (const [resource, informer] of this.#ofDependents)
+      for (const object of informer.byIndex('owner', uid)) result.push({ resource, object });
     return result;
   }
 }

@@ -42,8 +42,8 @@ export class PendingWrites<T extends TypedObject> {
     for (const [objectKey, uid] of pending.deletions) {
       const metadata = this.#informer.get(objectKey)?.metadata;
       if (metadata?.uid === uid && !metadata.deletionTimestamp) return false;
+      pending.deletions.delete(objectKey);
     }
-    pending.deletions.clear();
     if (this.#informer.revision < pending.revision) return false;
     this.#pending.delete(key);
     return true;
