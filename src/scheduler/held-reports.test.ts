@@ -8,7 +8,7 @@ function setUp(isPressed: boolean) {
   const held = new HeldReports(clock, () => state.isPressed);
   const add = (key: string, text = key) => held.add(key, async () => void state.told.push(text));
   const pass = async (ms: number) => {
-    for (let left = ms; left > 0; left -= 100) clock.advance(100);
+    for (let left = ms; left > 0; left -= 100) clock.advance(Math.min(left, 100));
     await new Promise(setImmediate);
   };
   return { state, held, add, pass };
@@ -31,6 +31,19 @@ test('afterwards only the last word is told, and none of a pod that was placed',
   state.isPressed = false;
   await pass(200);
   expect(state.told).toEqual(['last']);
+});
+
+test('a short pause between decisions is no lull', async () => {
+  const { state, held, add, pass } = setUp(true);
+  add('a');
+  state.isPressed = false;
+  for (let i = 0; i < 10; i++) {
+    await pass(60);
+    held.drop(`placed-${i}`);
+  }
+  expect(state.told).toEqual([]);
+  await pass(200);
+  expect(state.told).toEqual(['a']);
 });
 
 test('a scheduler that is never done tells all of them in the end, again and again', async () => {

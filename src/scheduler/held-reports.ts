@@ -31,12 +31,14 @@ export class HeldReports {
       void tell();
       return;
     }
-    if (this.#held.size === 0) this.#lull.await();
+    this.#lull.await();
     this.#held.set(key, tell);
   }
 
+  /** The pod was decided anew. Others may follow in a moment, as when their victims have just gone. */
   drop(key: string): void {
     this.#held.delete(key);
+    this.#lull.disturb();
   }
 
   close(): void {
