@@ -19,7 +19,7 @@ import { PluginTimes } from './plugin-times.ts';
 import type { Budget } from './plugins/default-preemption/victims.ts';
 import { KnownDevices } from './plugins/dynamic-resources/known-devices.ts';
 import { KnownVolumes } from './plugins/volume-binding/known-volumes.ts';
-import { isFinished, keepsShape, PodReader, podKey, toNodeFacts } from './pod-info.ts';
+import { isFinished, keepsSpec, PodReader, podKey, toNodeFacts } from './pod-info.ts';
 import { schedulerName } from './pod-shape.ts';
 
 export interface KnownClusterOptions {
@@ -135,8 +135,8 @@ export class KnownCluster {
     if (needsDevices) this.#devices.follow();
     if (isFinished(pod)) this.#podGone(key);
     else if (pod.spec?.nodeName) {
-      const shape = old && this.core.cluster.placed(key)?.shape;
-      this.core.setBound(this.#reader.read(pod, shape && keepsShape(pod, old, shape) ? shape : undefined));
+      const shape = old && (this.core.waitingPod(key) ?? this.core.cluster.placed(key))?.shape;
+      this.core.setBound(this.#reader.read(pod, shape && keepsSpec(pod, old, shape) ? shape : undefined));
       // Another replica's scheduler has bound it.
       if (!this.#leader) this.metrics.gone(key);
     } else if (!isOurs || pod.metadata?.deletionTimestamp) this.#podGone(key);

@@ -1,9 +1,12 @@
 /** From API objects to what the scheduler keeps. */
+
 import type { Node, Pod } from '../api/generated/types/core-v1.ts';
 import { deviceClaimsOf } from '../api/meta/device-claims.ts';
 import { toResources } from '../api/meta/pod-resources.ts';
+import { sameLabels } from '../api/meta/same-labels.ts';
+import { makeRoom } from '../lib/make-room.ts';
 import { toAmounts } from './cluster/amounts.ts';
-import { claimsOf, readShape } from './pod-shape.ts';
+import { claimsOf, readShape, relabelled } from './pod-shape.ts';
 import type { NodeFacts, PodInfo, PodShape } from './types.ts';
 
 /** Shapes that are remembered: one for each workload, or for each pod that is like no other. */
@@ -23,10 +26,10 @@ export class PodReader {
     this.#isAlone = isAlone;
   }
 
-  /** `known`: its shape, where that cannot have changed ({@link keepsShape}). */
-  read(pod: Pod, known?: PodShape): PodInfo {
+  /** `earlier`: of a bound pod, the shape that it had, if {@link keepsSpec} says so. */
+  read(pod: Pod, earlier?: PodShape): PodInfo {
     const { metadata, spec, status } = pod;
-    const shape = known ?? this.#shapeOf(pod);
+    const shape = earlier && !this.#isAlone(earlier) ? this.#shapeAfter(pod, earlier) : this.#shapeOf(pod);
     const gates = spec?.schedulingGates;
     return {
       key: podKey(pod),
@@ -50,32 +53,38 @@ export class PodReader {
     return this.#remembered(ownId, () => ({ ...common, id: ownId }));
   }
 
+  /** A binding adds the labels of its node's zone. */
+  #shapeAfter(pod: Pod, earlier: PodShape): PodShape {
+    const labels = pod.metadata?.labels ?? {};
+    if (sameLabels(labels, earlier.labels)) return earlier;
+    const id = JSON.stringify(labels) + earlier.id.slice(earlier.id.indexOf(afterLabels));
+    return this.#remembered(id, () => relabelled(earlier, pod, id));
+  }
+
   #remembered(id: string, make: () => PodShape): PodShape {
     let shape = this.#shapes.get(id);
     if (!shape) {
       shape = make();
-      if (this.#shapes.size >= maxShapes) this.#shapes.delete(this.#shapes.keys().next().value!);
       this.#shapes.set(id, shape);
+      makeRoom(this.#shapes, maxShapes);
     }
     return shape;
   }
 }
 
 /**
- * From one state of a bound pod to the next, as when its status changes. Its generation counts changes of the spec;
- * older API servers give pods none.
+ * Nothing but its labels can give it another shape than it had, as when it is bound or its status changes. Its generation counts
+ * other changes of the spec; older API servers give pods none.
  */
-export function keepsShape({ metadata, spec }: Pod, old: Pod, shape: PodShape): boolean {
+export function keepsSpec({ metadata, spec }: Pod, old: Pod, shape: PodShape): boolean {
   if (!metadata?.generation || metadata.generation !== old.metadata?.generation) return false;
-  if (!old.spec?.nodeName || spec?.resourceClaims?.length) return false;
-  const labels = metadata.labels ?? {};
-  const names = Object.keys(labels);
   return (
-    metadata.ownerReferences?.find((owner) => owner.controller)?.uid === shape.ownerUid &&
-    names.length === Object.keys(shape.labels).length &&
-    names.every((name) => labels[name] === shape.labels[name])
+    !spec?.resourceClaims?.length && metadata.ownerReferences?.find((owner) => owner.controller)?.uid === shape.ownerUid
   );
 }
+
+/** Ends the labels in the id of a shape; JSON has none. */
+const afterLabels = '\n';
 
 /** All that a shape is made from, as text. */
 function shapeId(pod: Pod): string {
@@ -86,9 +95,8 @@ function shapeId(pod: Pod): string {
     ports?.filter((port) => port.hostPort),
     restartPolicy,
   ];
-  return JSON.stringify([
+  const rest = JSON.stringify([
     metadata?.namespace,
-    metadata?.labels,
     metadata?.ownerReferences?.find((owner) => owner.controller)?.uid,
     spec?.schedulerName,
     spec?.priority,
@@ -104,6 +112,7 @@ function shapeId(pod: Pod): string {
     claimsOf(metadata?.name, spec),
     deviceClaimsOf(pod),
   ]);
+  return JSON.stringify(metadata?.labels ?? {}) + afterLabels + rest;
 }
 
 export function toPodInfo(pod: Pod): PodInfo {

@@ -6,7 +6,7 @@ import { fromLabelSelector, type LabelRequirement, type LabelRequirements } from
 import { claimNameOf } from '../api/meta/pod-claims.ts';
 import { podRequests } from '../api/meta/pod-resources.ts';
 import { toAmounts } from './cluster/amounts.ts';
-import { marksOf, selectedPods } from './cluster/matcher.ts';
+import { marksOf, type PodMatcher, selectedPods } from './cluster/matcher.ts';
 import type { AffinityTerm, ClaimUse, HostPort, Labels, PodShape, SpreadConstraint } from './types.ts';
 
 /** Of pods that name none. */
@@ -71,6 +71,32 @@ export function readShape(pod: Pod, id: string): PodShape {
   };
 }
 
+/** As {@link readShape}, of a pod that had `earlier` with other labels: what does not go by them is shared. */
+export function relabelled(earlier: PodShape, pod: Pod, id: string): PodShape {
+  if (selectsByOwnLabels(pod.spec)) return readShape(pod, id);
+  const labels = pod.metadata?.labels ?? {};
+  const { namespace, ownerUid } = earlier;
+  const anew = (one: SpreadConstraint) => ({ ...one, matchesItself: matchesItself(one.matcher, namespace, labels) });
+  const [hardSpread, softSpread] = [earlier.hardSpread.map(anew), earlier.softSpread.map(anew)];
+  return { ...earlier, id, labels, marks: marksOf(labels, ownerUid), hardSpread, softSpread };
+}
+
+function selectsByOwnLabels(spec: Spec | undefined): boolean {
+  const hasKeys = (one: Pick<PodAffinityTerm, 'matchLabelKeys' | 'mismatchLabelKeys'>) =>
+    one.matchLabelKeys !== undefined || one.mismatchLabelKeys !== undefined;
+  return (
+    spec?.topologySpreadConstraints?.some(hasKeys) ||
+    [spec?.affinity?.podAffinity, spec?.affinity?.podAntiAffinity].some(
+      (terms) =>
+        terms?.requiredDuringSchedulingIgnoredDuringExecution?.some(hasKeys) ||
+        terms?.preferredDuringSchedulingIgnoredDuringExecution?.some(({ podAffinityTerm }) => hasKeys(podAffinityTerm)),
+    )
+  );
+}
+
+const matchesItself = (matcher: PodMatcher, namespace: string, labels: Labels) =>
+  matcher.matches({ namespace, labels, ownerUid: undefined }, () => undefined);
+
 export function claimsOf(podName: string | undefined, spec: Pick<Spec, 'volumes'> | undefined): ClaimUse[] {
   return (spec?.volumes ?? []).flatMap((volume) => {
     const name = claimNameOf(podName, volume);
@@ -96,7 +122,7 @@ function toConstraint(constraint: TopologySpreadConstraint, namespace: string, l
   });
   return {
     matcher,
-    matchesItself: matcher.matches({ namespace, labels, ownerUid: undefined }, () => undefined),
+    matchesItself: matchesItself(matcher, namespace, labels),
     topologyKey: constraint.topologyKey,
     maxSkew: constraint.maxSkew,
     minDomains: constraint.minDomains ?? 1,

@@ -96,7 +96,10 @@ export class Decider {
 
   /** What all filters say of one node, as the cluster is now. */
   refusalOf(pod: PodInfo, node: NodeInfo): Refusal | undefined {
-    const prepared = this.#framework.prepare(pod, this.#cluster);
+    return this.#refusalOf(pod, node, this.#framework.prepare(pod, this.#cluster));
+  }
+
+  #refusalOf(pod: PodInfo, node: NodeInfo, prepared: Prepared): Refusal | undefined {
     const { everywhere, onlyNodes } = prepared;
     if (everywhere) return everywhere.refusal;
     if (onlyNodes && !onlyNodes.has(node.name)) return elsewhere(prepared);
@@ -130,14 +133,17 @@ export class Decider {
   /** For plugins that look for a way out. */
   rescue(pod: PodInfo, { everywhere, refused }: Diagnosis): Rescue {
     const curable = everywhere ? [] : refused.filter(({ refusal }) => !refusal.isFinal);
+    // As in kube-scheduler: who has skipped the pod is not asked again while victims are tried.
+    const { concerned } = this.#framework.prepare(pod, this.#cluster);
+    const prepare = (one: PodInfo) => this.#framework.prepare(one, this.#cluster, one === pod ? concerned : undefined);
     let prepared: Prepared | undefined;
     return {
       cluster: this.#cluster,
       curable: curable.map(({ nodes }) => nodes),
       nominatedNode: this.#cluster.node(this.#nominations.nodeOf(pod.key) ?? ''),
-      refusalOf: (one, node) => this.refusalOf(one, node),
+      refusalOf: (one, node) => this.#refusalOf(one, node, prepare(one)),
       staysRefused: (node) => {
-        prepared ??= this.#framework.prepare(pod, this.#cluster);
+        prepared ??= prepare(pod);
         return staysRefused(pod, node, prepared);
       },
     };

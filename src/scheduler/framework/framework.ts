@@ -20,6 +20,8 @@ const having = <Point extends keyof Plugin>(plugins: readonly Plugin[], point: P
 export interface Prepared {
   readonly plugins: readonly With<'filter'>[];
   readonly states: readonly unknown[];
+  /** Those that were asked and have not skipped it. */
+  readonly concerned: readonly Plugin[];
   /** Names of the only nodes that are possible. */
   readonly onlyNodes: ReadonlySet<string> | undefined;
   /** Who said so. */
@@ -72,18 +74,21 @@ export class Framework {
     return plugin;
   }
 
-  /** PreFilter. */
-  prepare(pod: PodInfo, cluster: ClusterView): Prepared {
+  /** PreFilter. `among`: those that an earlier call found concerned, where the others cannot be. */
+  prepare(pod: PodInfo, cluster: ClusterView, among = this.#prepared): Prepared {
+    const concerned: Plugin[] = [];
     const plugins: With<'filter'>[] = [];
     const states: unknown[] = [];
     let onlyNodes: ReadonlySet<string> | undefined;
     const onlyNodesBy: Plugin[] = [];
-    for (const plugin of this.#prepared) {
+    for (const plugin of among) {
       const found = plugin.preFilter?.(pod, cluster);
       if (found === 'skip') continue;
       if (found && 'refusal' in found) {
-        return { plugins, states, onlyNodes, onlyNodesBy, everywhere: { plugin, refusal: found.refusal } };
+        const everywhere = { plugin, refusal: found.refusal };
+        return { plugins, states, concerned: among, onlyNodes, onlyNodesBy, everywhere };
       }
+      concerned.push(plugin);
       if (found?.onlyNodes) {
         const names = new Set(found.onlyNodes);
         onlyNodes = onlyNodes?.intersection(names) ?? names;
@@ -93,7 +98,7 @@ export class Framework {
       plugins.push(plugin as With<'filter'>);
       states.push(found?.state);
     }
-    return { plugins, states, onlyNodes, onlyNodesBy, everywhere: undefined };
+    return { plugins, states, concerned, onlyNodes, onlyNodesBy, everywhere: undefined };
   }
 
   /** The answer of the filters that are not shared. */

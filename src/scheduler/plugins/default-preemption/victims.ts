@@ -1,5 +1,6 @@
 /** Which pods would have to leave a node, and which node's loss is the least. */
 import { type LabelRequirements, matchesLabels } from '../../../api/meta/label-selector.ts';
+import { sortFew } from '../../../lib/sort-few.ts';
 import type { Refusal, Rescue } from '../../framework/plugin.ts';
 import type { NodeInfo, PodInfo } from '../../types.ts';
 
@@ -22,6 +23,8 @@ export interface Candidate {
   readonly highest: number;
 }
 
+const nobody: ReadonlySet<PodInfo> = new Set();
+
 /**
  * First all pods of lower priority are gone; then as many as possible come back, those first that no budget allows to
  * go, then the most important ones. A refusal: the pod would not fit even so.
@@ -32,22 +35,24 @@ export function selectVictims(
   { cluster, refusalOf }: Rescue,
   budgets: readonly Budget[],
 ): Candidate | Refusal {
-  const lower = [...node.pods.values()].filter(({ priority }) => priority < pod.priority).sort(compareImportance);
+  const lower: PodInfo[] = [];
+  for (const other of node.pods.values()) if (other.priority < pod.priority) lower.push(other);
+  sortFew(lower, compareImportance);
   return cluster.whatIf(node, ({ remove, add }) => {
     for (const other of lower) remove(other);
     const refusal = refusalOf(pod, node);
     if (refusal) return refusal;
-    const guarded = budgets.length > 0 ? guardedPods(lower, budgets) : new Set<PodInfo>();
+    const guarded = budgets.length > 0 ? guardedPods(lower, budgets) : nobody;
     const victims: PodInfo[] = [];
     let violations = 0;
-    for (const other of [...guarded, ...lower.filter((one) => !guarded.has(one))]) {
+    for (const other of guarded.size > 0 ? [...guarded, ...lower.filter((one) => !guarded.has(one))] : lower) {
       add(other);
       if (!refusalOf(pod, node)) continue;
       remove(other);
       victims.push(other);
       if (guarded.has(other)) violations++;
     }
-    victims.sort(compareImportance);
+    if (violations > 0) victims.sort(compareImportance);
     return { node, victims, violations, highest: victims[0]?.priority ?? Number.NEGATIVE_INFINITY };
   });
 }

@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import type { Pod, PodSpec } from '../api/generated/types/core-v1.ts';
+import { keepsSpec, PodReader, toPodInfo } from './pod-info.ts';
+
+const zone = 'topology.kubernetes.io/zone';
+const labelSelector = { matchLabels: { app: 'web' } };
+const spread = { maxSkew: 1, topologyKey: zone, whenUnsatisfiable: 'DoNotSchedule', labelSelector };
+const term = { topologyKey: zone, labelSelector };
+
+function podWith(wishes: Partial<PodSpec>, labels: Record<string, string>, nodeName?: string): Pod {
+  const metadata = { namespace: 'default', name: 'a', uid: 'a', generation: 1, labels };
+  return { metadata, spec: { containers: [{ name: 'c', image: 'app' }], nodeName, ...wishes } };
+}
+
+/** Matchers are told by their ids. */
+const asText = (value: unknown) => JSON.parse(JSON.stringify(value));
+
+it.each<[string, Partial<PodSpec>]>([
+  ['no wishes', {}],
+  ['spread', { topologySpreadConstraints: [spread] }],
+  ['spread by its own labels', { topologySpreadConstraints: [{ ...spread, matchLabelKeys: [zone] }] }],
+  ['affinity', { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } }],
+  [
+    'anti-affinity by its own labels',
+    {
+      affinity: {
+        podAntiAffinity: {
+          preferredDuringSchedulingIgnoredDuringExecution: [
+            { weight: 1, podAffinityTerm: { ...term, mismatchLabelKeys: [zone] } },
+          ],
+        },
+      },
+    },
+  ],
+])('a pod with %s that gets other labels has the shape of one that always had them', (_, wishes) => {
+  const reader = new PodReader();
+  const { shape } = reader.read(podWith(wishes, { app: 'web' }));
+  for (const labels of [{ app: 'web' }, { app: 'web', [zone]: 'one' }, { app: 'other' }]) {
+    const bound = podWith(wishes, labels, 'node');
+    const read = reader.read(bound, shape);
+    expect(asText(read)).toEqual(asText(toPodInfo(bound)));
+    expect(reader.read(bound).shape).toBe(read.shape);
+  }
+});
+
+it('bound pods share a shape, also those that had their own while they waited', () => {
+  const reader = new PodReader(() => true);
+  const { shape } = reader.read(podWith({}, {}));
+  const bound = podWith({}, {}, 'node');
+  expect(reader.read(bound, shape).shape).toBe(reader.read(bound).shape);
+});
+
+it('another generation or owner may mean another shape', () => {
+  const old = podWith({}, {});
+  const { shape } = toPodInfo(old);
+  const owner = { apiVersion: 'v1', kind: 'Job', name: 'job', uid: 'job', controller: true };
+  const changed = (metadata: object) => ({ ...old, metadata: { ...old.metadata, ...metadata } });
+  expect(keepsSpec(podWith({}, { more: 'labels' }, 'node'), old, shape)).toBe(true);
+  expect(keepsSpec(changed({ generation: 2 }), old, shape)).toBe(false);
+  expect(keepsSpec(changed({ ownerReferences: [owner] }), old, shape)).toBe(false);
+  expect(keepsSpec(changed({ generation: undefined }), changed({ generation: undefined }), shape)).toBe(false);
+});
