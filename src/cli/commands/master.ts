@@ -1,6 +1,7 @@
 /** `trimast master --config F`: one control-plane replica, until SIGTERM. */
 import { collectBuffers, countBuffersApart, useSmallPools } from '../../lib/buffer-garbage.ts';
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
+import { letLargeHeapGrow } from '../../lib/heap-growth.ts';
 import { checkMasterConfig } from '../../server/check-config.ts';
 import { disableProblem } from '../../server/disable.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
@@ -19,6 +20,7 @@ export async function master(options: { config: string; disable?: readonly strin
   useSmallPools();
   // A burst of writes leaves tens of MiB behind, and V8 would let them lie until its heap has grown, too.
   collectBuffers(20 * 2 ** 20, 1_000);
+  letLargeHeapGrow();
   tidyUpAfterStart();
   loadLateParts(async () => {
     await import('../../lib/tls/explain-connection.ts');

@@ -1,6 +1,7 @@
 /** Starts a member as a process of its own: detached, in its network namespace, with its output in its log. */
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, renameSync, statSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import type { ClusterPaths } from '../cluster/paths.ts';
 import { isPackage, mainScript } from '../cluster/paths.ts';
 import type { Member } from '../cluster/topology.ts';
@@ -20,11 +21,13 @@ const rotateBytes = 16 * 1024 * 1024;
  * among small ones. The launcher (`./trimast`) does the same for members that somebody else starts.
  */
 const nodeOptions = ['--no-parallel-scavenge', '--max-semi-space-size=4', '--heap-growing-percent=40', '--expose-gc'];
+/** On two cores V8's four helpers push aside the thread that they work for. That thread need not wait for a single one, which may be busy. */
+const helperOptions = availableParallelism() <= 2 ? ['--v8-pool-size=1', '--parallel-scavenge'] : [];
 /**
  * A master does not look for old garbage before its heap is as large as that of a busy one is anyway. A small heap grows by 40 % with every few hundred
- * pods, and a collection takes as long as handling them.
+ * pods, and a collection takes as long as handling them. What a write needs until it is committed should die young, and takes more than 4 MiB under load.
  */
-const masterOptions = [...nodeOptions, '--initial-old-space-size=96'];
+const masterOptions = [...nodeOptions, '--initial-old-space-size=96', '--max-semi-space-size=16', ...helperOptions];
 /** The agent of a worker makes little garbage, and compiled code is a large part of it. */
 export const workerOptions = [
   '--optimize-for-size',
@@ -33,7 +36,7 @@ export const workerOptions = [
   '--expose-gc',
 ];
 /** One process that plays many nodes, for tests of scale: it may take room for speed. */
-const hollowOptions = ['--max-semi-space-size=32'];
+const hollowOptions = ['--max-semi-space-size=32', ...helperOptions];
 export const programEnvironment = {
   MALLOC_ARENA_MAX: '2',
   MALLOC_MMAP_THRESHOLD_: String(64 << 10),
