@@ -86,3 +86,23 @@ test('a thread with a large heap is not stopped for them', () => {
   expect(collections(10_000)).toBeGreaterThan(1);
   expect(collections(1_500_000)).toBe(0);
 });
+
+test('a collection in steps frees what is old, and lets the thread go on meanwhile', () => {
+  const turns = run(`
+    const { collectInSteps } = await import(${module});
+    globalThis.heap = Array.from({ length: 300_000 }, (_, number) => ({ number, list: [number] }));
+    globalThis.old = {};
+    const gone = new WeakRef(old);
+    gc();
+    await new Promise(setImmediate);
+    delete globalThis.old;
+    let turns = 0;
+    let next = setImmediate(function count() {
+      turns++;
+      next = setImmediate(count);
+    });
+    await collectInSteps();
+    clearImmediate(next);
+    process.stdout.write(gone.deref() ? 'kept' : String(turns));`);
+  expect(turns).toBeGreaterThan(1);
+});

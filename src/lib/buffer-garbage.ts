@@ -4,6 +4,7 @@
  * milliseconds each on a busy machine: long enough for its peers to miss a heartbeat. bench/README.md has the figures.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { measureMemory } from 'node:vm';
 
 /** V8 has had the option since. */
 const sinceVersion = 14;
@@ -29,18 +30,34 @@ export function useSmallPools(): void {
 
 /**
  * Has this thread collected in full when `bytes` of buffers have come since the last time, but never more often than `intervalMs` says. For threads through
- * which data passes that others wait for: by the time it is garbage it is old, and V8 looks for old garbage when there is a lot of it. Needs `--expose-gc`.
+ * which data passes that others wait for: by the time it is garbage it is old, and V8 looks for old garbage when there is a lot of it. The default
+ * `collect` stops the thread meanwhile, and needs `--expose-gc`.
  */
-export function collectBuffers(bytes: number, intervalMs: number): void {
-  const collect = globalThis.gc;
+export function collectBuffers(
+  bytes: number,
+  intervalMs: number,
+  collect: (() => unknown) | undefined = globalThis.gc,
+): void {
   if (!collect) return;
   let keptBytes = Infinity;
-  setInterval(() => {
+  let isCollecting = false;
+  setInterval(async () => {
+    if (isCollecting) return;
     const { external_memory: now, used_heap_size: heapBytes } = getHeapStatistics();
     // Other threads free what a collection has found, so what it has left is seen at the next look.
     keptBytes = Math.min(keptBytes, now);
     if (now - keptBytes < bytes || heapBytes > largestHeapBytes) return;
     keptBytes = Infinity;
-    collect();
+    isCollecting = true;
+    await collect();
+    isCollecting = false;
   }, intervalMs).unref();
+}
+
+/**
+ * A full collection beside which the thread goes on: `gc()` stops a master for 50 ms, and for 400 on a machine that is short of processor time. To ask
+ * for a measurement is the only way to begin one.
+ */
+export async function collectInSteps(): Promise<void> {
+  await measureMemory({ execution: 'eager' });
 }

@@ -1,5 +1,5 @@
 /** `trimast master --config F`: one control-plane replica, until SIGTERM. */
-import { collectBuffers, countBuffersApart, useSmallPools } from '../../lib/buffer-garbage.ts';
+import { collectBuffers, collectInSteps, countBuffersApart, useSmallPools } from '../../lib/buffer-garbage.ts';
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { letLargeHeapGrow } from '../../lib/heap-growth.ts';
 import { checkMasterConfig } from '../../server/check-config.ts';
@@ -19,7 +19,7 @@ export async function master(options: { config: string; disable?: readonly strin
   countBuffersApart();
   useSmallPools();
   // A burst of writes leaves tens of MiB behind, and V8 would let them lie until its heap has grown, too.
-  collectBuffers(20 * 2 ** 20, 1_000);
+  collectBuffers(16 * 2 ** 20, 1_000, collectInSteps);
   letLargeHeapGrow();
   tidyUpAfterStart();
   loadLateParts(async () => {

@@ -27,7 +27,7 @@ const helperOptions = availableParallelism() <= 2 ? ['--v8-pool-size=1', '--para
  * A master does not look for old garbage before its heap is as large as that of a busy one is anyway. A small heap grows by 40 % with every few hundred
  * pods, and a collection takes as long as handling them. What a write needs until it is committed should die young, and takes more than 4 MiB under load.
  */
-const masterOptions = [...nodeOptions, '--initial-old-space-size=96', '--max-semi-space-size=16', ...helperOptions];
+const masterOptions = [...nodeOptions, '--initial-old-space-size=96', '--max-semi-space-size=8', ...helperOptions];
 /** The agent of a worker makes little garbage, and compiled code is a large part of it. */
 export const workerOptions = [
   '--optimize-for-size',
