@@ -17,8 +17,6 @@ export interface ObjectFilter {
   readonly name: string | undefined;
   /** Besides that name, nothing is asked for. */
   readonly nameIsAll: boolean;
-  /** It looks at metadata only. */
-  readonly headSuffices: boolean;
   /** It looks at fields of one version of a custom resource: at objects as that version shows them, not as they are stored. */
   readonly shown: boolean;
 }
@@ -36,14 +34,12 @@ export function objectFilter(definition: ResourceDefinition, options: SelectorOp
   const fields = parseFieldSelector(options.fieldSelector ?? '');
   checkFieldSelector(fields, definition);
   const all = labels.length === 0 && fields.length === 0;
-  const headSuffices = fields.every(({ field }) => field.startsWith('metadata.'));
   return {
-    headSuffices,
     matches: all
       ? undefined
       : (object) => matchesLabels(labels, object.metadata?.labels) && matchesFields(fields, definition, object),
     name: requiredName(fields),
     nameIsAll: labels.length === 0 && fields.length <= 1 && fields.every(isName),
-    shown: definition.custom !== undefined && !headSuffices,
+    shown: definition.custom !== undefined && fields.some(({ field }) => !field.startsWith('metadata.')),
   };
 }

@@ -13,7 +13,7 @@ import type { ApiCore } from '../core.ts';
 import { readable, readableAll } from '../custom-resources/stored-form.ts';
 import { collectionRange, objectKey } from '../keys.ts';
 import { objectFilter, type SelectorOptions } from '../object-filter.ts';
-import { decodeLean, decodeNeeded, deletedRecord, type ObjectRecord, recordOf } from '../object-record.ts';
+import { decodeLean, deletedRecord, type ObjectRecord, recordOf } from '../object-record.ts';
 import { awaitFreshness, type Freshness, readFreshness } from '../resource-version.ts';
 import { fromStoreError } from '../store-errors.ts';
 import { authorize, resolve, storageNamespace, type Target } from '../target.ts';
@@ -112,7 +112,7 @@ export async function watchObjects(
             filter.shown
               ? translate(events, undefined, true)
               : matches
-                ? translate(events, (record) => matches(decodeNeeded(record, () => filter.headSuffices)))
+                ? translate(events, matches)
                 : untouched(events),
           ),
         onClose: (error) => queue.end(error),
@@ -239,15 +239,15 @@ function untouched(events: readonly StoreEvent[]): readonly WatchRecord[] {
 /** What the events mean to one who sees only what matches. */
 function translate(
   events: readonly StoreEvent[],
-  matches: ((record: ObjectRecord) => boolean) | undefined,
+  matches: ((object: KubernetesObject) => boolean) | undefined,
   keepPrevious = false,
 ): WatchRecord[] {
   const records: WatchRecord[] = [];
   for (const event of events) {
     const { current, previous } = event;
     const record = recordOf(current);
-    const wasIn = previous !== undefined && (!matches || matches(recordOf(previous)));
-    const isIn = event.type === 'put' && (!matches || matches(record));
+    const wasIn = previous !== undefined && (!matches || matches(decodeLean(recordOf(previous))));
+    const isIn = event.type === 'put' && (!matches || matches(decodeLean(record)));
     const type = wasIn ? 'MODIFIED' : 'ADDED';
     if (isIn && keepPrevious && previous) records.push({ type, record, previous: recordOf(previous) });
     else if (isIn) records.push({ type, record });
