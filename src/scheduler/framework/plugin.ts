@@ -85,7 +85,7 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
   /** QueueSort: negative if `a` comes first. Only one plugin has it. */
   compare?(a: PodInfo, b: PodInfo): number;
 
-  /** PreFilter: works out once what `filter` needs for all nodes. */
+  /** PreFilter: works out once what `filter` needs for all nodes. Who skips a pod is not asked again while victims are tried for it. */
   preFilter?(pod: PodInfo, cluster: ClusterView): PreFiltered<State>;
   /** Filter: why the pod cannot run there. */
   filter?(pod: PodInfo, node: NodeInfo, state: State): Refusal | undefined;
