@@ -15,8 +15,9 @@
  * A slice is as long as the loops have waited for it. So they have half of a thread that is overloaded: requests bring them work, and must not starve them.
  */
 
-/** As long as others wait for one slice. */
+/** As long as others wait for one slice, unless they keep the thread for longer themselves. */
 const shortestSliceMs = 4;
+/** However long they keep it. */
 const longestSliceMs = 50;
 
 let endMs = 0;
