@@ -290,8 +290,9 @@ export class Member implements LaneOwner {
 
   /** The store's state machine, with the checkers looking at everything that goes in and comes out. */
   #watched({ stateMachine, store }: CreatedStore): StateMachine<ApplyResult> {
-    const { consensus, model } = this.world;
+    const { consensus, model, scenario } = this.world;
     return {
+      ...(scenario.framed && { bytesOf: () => 1 << 20 }),
       apply: (entry) => {
         consensus.applied(this.id, this.appliedIndex, entry);
         const result = stateMachine.apply(entry);

@@ -26,6 +26,24 @@ test('three members elect a leader and a proposal on a follower is applied on al
   for (const { machine } of cluster.members.values()) expect(machine.items).toEqual(['a', 'b']);
 });
 
+test('compressed commands are applied in portions, in order, and count for snapshots as what they stand for', async () => {
+  cluster = await TestCluster.create(3, { snapshotEveryBytes: 20 << 20 });
+  await cluster.startAll();
+  const { node, machine } = cluster.members.get(await cluster.leader())!;
+  const lengths = [0];
+  const sent = Array.from({ length: 30 }, (_, number) => `*${number}`);
+  const all = machine.until((items) => lengths.push(items.length) > 0 && items.length === sent.length);
+  const results = await Promise.all(sent.map((text) => node.propose(command(text))));
+  await all;
+  expect(results).toEqual(sent.map((_, position) => position + 1));
+  expect(Math.max(...lengths.slice(1).map((length, position) => length - lengths[position]!))).toBe(2);
+  expect(machine.snapshots).toBe(1);
+  for (const member of cluster.members.values()) {
+    await member.node.readBarrier();
+    expect(member.machine.items).toEqual(sent);
+  }
+});
+
 test('a read barrier on any member shows what was acknowledged elsewhere', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();

@@ -8,8 +8,8 @@ import type { Worker } from 'node:worker_threads';
 import type { Logger } from '../lib/logger.ts';
 import { decodeConfiguration, emptyConfiguration, peerOf } from './core/configuration.ts';
 import { changeOutcome, encodeChange, leaves } from './core/membership.ts';
-import type { Configuration, EntryKind, ProposedEntry, SnapshotMeta } from './core/types.ts';
-import { decodePack, encodePack } from './entry-codec.ts';
+import type { Configuration, Entry, EntryKind, ProposedEntry, SnapshotMeta } from './core/types.ts';
+import { decodePack, encodedBytes, encodePack } from './entry-codec.ts';
 import { readSnapshot, SnapshotWriter, snapshotPath } from './snapshot-file.ts';
 import { SnapshotSchedule } from './snapshot-schedule.ts';
 import type { FromWorker, ToWorker } from './thread-messages.ts';
@@ -37,6 +37,8 @@ const maxWaitingReads = 65_536;
  */
 const toldEveryBatches = 16;
 const toldEveryBytes = 1 << 20;
+/** Of commands that are applied in one turn of the event loop. The Raft thread tells less at a time, unless they are compressed. */
+const portionBytes = 2 << 20;
 const noCommand = new Uint8Array(0);
 const nothing = () => undefined;
 const sweepIntervalMs = 100;
@@ -85,6 +87,8 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   #removed = false;
   #appliedIndex = 0;
   #appliedTerm = 0;
+  /** What the Raft thread has said since it told entries of which some are still to be applied. */
+  #behindPortions: FromWorker[] | undefined;
   /** Applied since the Raft thread was told. */
   #untoldBatches = 0;
   #untoldBytes = 0;
@@ -127,13 +131,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
         process.exit(1);
       });
     this.#sweeper = setInterval(() => this.#sweep(), sweepIntervalMs);
-    worker.on('message', (message: FromWorker) => {
-      try {
-        this.#receive(message);
-      } catch (error) {
-        this.#fatal(error as Error);
-      }
-    });
+    worker.on('message', (message: FromWorker) => this.#orFatal(() => this.#receive(message)));
     worker.on('error', (error: Error) => this.#fatal(error));
     worker.on('exit', (code) => {
       if (!this.#stopped) this.#fatal(new Error(`the Raft thread ended with code ${code}`));
@@ -340,7 +338,19 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
 
   // --- from the Raft thread ---
 
+  #orFatal(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#fatal(error as Error);
+    }
+  }
+
   #receive(message: FromWorker): void {
+    if (this.#behindPortions && message.type !== 'ping') {
+      this.#behindPortions.push(message);
+      return;
+    }
     switch (message.type) {
       case 'opened':
         this.#startTarget = message.commitIndex;
@@ -352,7 +362,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
         this.#checkStarted();
         break;
       case 'committed':
-        this.#apply(message.pack);
+        this.#apply(decodePack(new Uint8Array(message.pack)));
         break;
       case 'restore':
         this.#restore(message.snapshot);
@@ -395,27 +405,43 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     }
   }
 
-  #apply(pack: ArrayBuffer): void {
+  #apply(entries: readonly Entry[]): void {
     if (this.#stopped) return;
-    const entries = decodePack(new Uint8Array(pack));
     const settled: { sequence: number; result: Result }[] = [];
     let configuration = this.#configuration;
-    for (const { index, term, kind, command, origin, sequence } of entries) {
+    let count = 0;
+    let bytes = 0;
+    while (count < entries.length && bytes < portionBytes) {
+      const entry = entries[count++]!;
+      const { index, term, kind, command, origin, sequence } = entry;
+      const plainBytes = kind === 'command' ? this.#stateMachine.bytesOf?.(command) : undefined;
+      bytes += Math.max(encodedBytes(entry), plainBytes ?? 0);
       if (kind === 'configuration') configuration = decodeConfiguration(command);
       const result = this.#stateMachine.apply({ index, term, command: kind === 'command' ? command : noCommand });
       if (origin === this.#origin) settled.push({ sequence, result });
       this.#appliedIndex = index;
       this.#appliedTerm = term;
     }
-    this.#snapshotSchedule.applied(entries.length, pack.byteLength);
+    if (count < entries.length) this.#applyNextTurn(entries.slice(count));
+    this.#snapshotSchedule.applied(count, bytes);
     this.#stateMachine.applied(this.#appliedIndex);
     for (const { sequence, result } of settled) this.#settle(sequence)?.resolve(result);
     if (configuration !== this.#configuration) this.#adoptConfiguration(configuration);
-    this.#tellApplied(pack.byteLength);
+    this.#tellApplied(bytes);
     this.#resolveReads();
     this.#updateLeadership();
     this.#checkStarted();
     this.#maybeSnapshot();
+  }
+
+  #applyNextTurn(entries: readonly Entry[]): void {
+    const behind: FromWorker[] = [];
+    this.#behindPortions = behind;
+    setImmediate(() => {
+      this.#behindPortions = undefined;
+      this.#orFatal(() => this.#apply(entries));
+      for (const message of behind) this.#orFatal(() => this.#receive(message));
+    });
   }
 
   /** Each word to the other thread wakes it, so only some progress is worth one. */

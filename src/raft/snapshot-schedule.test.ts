@@ -17,7 +17,7 @@ test('a snapshot is due after so many entries or bytes since the last one began'
 
 test('a large state waits for more, but not for ever', () => {
   const schedule = new SnapshotSchedule(limits);
-  schedule.measured(2_000);
+  schedule.measured(1_000);
   schedule.applied(19, 1_999);
   expect(schedule.due).toBe(false);
   schedule.applied(1, 1);

@@ -1,9 +1,10 @@
 /**
  * When a member takes the next snapshot of its state: after so many entries or bytes. A snapshot writes the whole state, whatever has changed,
- * so a state that is large compared with the log before it waits for more of it, up to four times as much: that bounds both what is written for
+ * so a large state waits until the log is twice as large, but for four times the limits at most: that bounds both what is written for
  * each write of a client and what a start has to read. Pure.
  */
 const maxFactor = 4;
+const logToState = 2;
 
 export interface SnapshotLimits {
   readonly everyEntries: number;
@@ -27,7 +28,7 @@ export class SnapshotSchedule {
 
   get due(): boolean {
     const { everyEntries, everyBytes } = this.#limits;
-    const factor = Math.min(maxFactor, Math.max(1, this.#stateBytes / everyBytes));
+    const factor = Math.min(maxFactor, Math.max(1, (this.#stateBytes * logToState) / everyBytes));
     return this.#entries >= everyEntries * factor || this.#bytes >= everyBytes * factor;
   }
 

@@ -21,6 +21,11 @@ export class ListMachine implements StateMachine<number> {
     return this.items.length;
   }
 
+  /** As if those that begin with a star were compressed. */
+  bytesOf(command: Uint8Array): number {
+    return command[0] === 0x2a ? 1 << 20 : command.length;
+  }
+
   applied(): void {
     for (const watcher of this.#watchers) watcher();
   }

@@ -21,6 +21,8 @@ export interface CommittedEntry {
 export interface StateMachine<Result> {
   /** Pure and deterministic: every replica computes the same from the same entries. Called in log order. Throwing ends the process. */
   apply(entry: CommittedEntry): Result;
+  /** Of a command that is compressed: how many it stands for. By those snapshots are due, and a backlog is applied in portions. Default: its own. */
+  bytesOf?(command: Uint8Array): number;
   /** Called once after each batch of `apply` calls; the place to wake watchers. */
   applied(lastIndex: number): void;
   /**
@@ -184,8 +186,8 @@ export interface RaftNodeOptions {
   /** Lowest and highest random election timeout; default [150, 300]. */
   readonly electionTimeoutMs?: readonly [number, number];
   /**
-   * A snapshot is taken after this many applied entries or bytes since the last; defaults 10,000 and 64 MiB, and up to four times as much when the
-   * state is that much larger than the bytes.
+   * A snapshot is taken after this many applied entries or bytes since the last; defaults 10,000 and 64 MiB, and up to four times as much until the
+   * bytes are twice those of the state.
    */
   readonly snapshotEveryEntries?: number;
   readonly snapshotEveryBytes?: number;
