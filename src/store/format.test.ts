@@ -1,4 +1,4 @@
-/** What earlier releases wrote must be readable for ever: `testdata/format-N.json` is never changed, only added to. */
+/** What earlier releases wrote must be readable for ever: `testdata/` is never changed, only added to. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { createMemoryStore } from './testing/memory-proposer.ts';
@@ -13,11 +13,11 @@ interface Fixture {
   readonly leases?: Record<string, number>;
 }
 
-const fixture = (format: number): Fixture =>
-  JSON.parse(readFileSync(new URL(`./testdata/format-${format}.json`, import.meta.url), 'utf8')) as Fixture;
+const fixture = (name: string): Fixture =>
+  JSON.parse(readFileSync(new URL(`./testdata/${name}.json`, import.meta.url), 'utf8')) as Fixture;
 
-it.each([1, 2, 3])('log and snapshot of format %i are read', async (format) => {
-  const { log, snapshot, revision, compactedRevision, hash, keys, leases = {} } = fixture(format);
+it.each(['format-1', 'format-2', 'format-3', 'compressed-batch'])('log and snapshot of %s are read', async (name) => {
+  const { log, snapshot, revision, compactedRevision, hash, keys, leases = {} } = fixture(name);
   const fromLog = createMemoryStore();
   for (const { index, term, command } of log)
     expect(fromLog.stateMachine.apply({ index, term, command: Buffer.from(command, 'hex') }).type).not.toBe('error');

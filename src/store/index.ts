@@ -24,6 +24,8 @@ export interface StoreOptions {
   readonly values?: ValueMemoryOptions | undefined;
   /** Of commands: the newest format that all members know. Default: all that this program knows. */
   readonly knownFormat?: (() => number) | undefined;
+  /** All members know compressed batches of commands. Default: not. */
+  readonly mayCompress?: (() => boolean) | undefined;
   /** 64 random bits. */
   readonly randomId?: (() => bigint) | undefined;
 }
@@ -44,6 +46,7 @@ export function createStore(options: StoreOptions = {}): CreatedStore {
     clock: options.clock,
     quota: options.quota ?? defaultQuota(),
     knownFormat: options.knownFormat ?? (() => newestFormat),
+    mayCompress: options.mayCompress,
     randomId: options.randomId ?? (() => randomBytes(8).readBigUInt64BE()),
   });
   return {

@@ -42,6 +42,8 @@ export interface ReplicatedStoreOptions {
   readonly quota: Quota;
   /** Of commands: the newest that all members know. */
   readonly knownFormat: () => number;
+  /** All members know compressed batches. Default: not. */
+  readonly mayCompress?: (() => boolean) | undefined;
   /** 64 random bits, for the ids of leases. */
   readonly randomId: () => bigint;
 }
@@ -55,6 +57,7 @@ export class ReplicatedStore implements Store {
   readonly #quota: Quota;
   readonly #randomId: () => bigint;
   readonly #knownFormat: () => number;
+  readonly #mayCompress: (() => boolean) | undefined;
   readonly #keepAlives: KeepAliveBatcher;
   #proposer: Proposer<ApplyResult> | undefined;
   #batcher: WriteBatcher | undefined;
@@ -65,6 +68,7 @@ export class ReplicatedStore implements Store {
     this.#quota = options.quota;
     this.#randomId = options.randomId;
     this.#knownFormat = options.knownFormat;
+    this.#mayCompress = options.mayCompress;
     this.#keepAlives = new KeepAliveBatcher(async (ids, writeOptions) => {
       const { ttlSeconds } = await this.#propose('lease-keep-alive', { ids }, writeOptions);
       return ttlSeconds;
@@ -73,7 +77,7 @@ export class ReplicatedStore implements Store {
 
   attach(proposer: Proposer<ApplyResult>): void {
     this.#proposer = proposer;
-    this.#batcher = new WriteBatcher(proposer);
+    this.#batcher = new WriteBatcher(proposer, this.#mayCompress);
   }
 
   // --- reads of this replica's memory ---

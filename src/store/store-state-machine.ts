@@ -2,7 +2,7 @@
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { CommittedEntry, StateMachine } from '../raft/types.ts';
 import { type ApplyResult, applyCommand, type Observer } from './apply.ts';
-import { isBatch, splitBatch } from './batch.ts';
+import { isBatch, plainLength, splitBatch } from './batch.ts';
 import { decodeCommand } from './command-codec.ts';
 import { LeaseClock } from './lease-clock.ts';
 import { maxHashMarks } from './limits.ts';
@@ -55,6 +55,10 @@ export class StoreStateMachine implements StateMachine<ApplyResult> {
     if (entry.command.length === 0) return { type: 'none' };
     if (!isBatch(entry.command)) return this.#apply(entry, entry.command);
     return { type: 'batch', results: splitBatch(entry.command).map((command) => this.#apply(entry, command)) };
+  }
+
+  bytesOf(command: Uint8Array): number {
+    return plainLength(command);
   }
 
   #apply(entry: CommittedEntry, command: Uint8Array): ApplyResult {

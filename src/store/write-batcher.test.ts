@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { encodeBatch, isBatch, splitBatch } from './batch.ts';
+import { compressBatch, encodeBatch, isBatch, plainLength, splitBatch } from './batch.ts';
 import { createMemoryStore } from './testing/memory-proposer.ts';
 import type { Transaction, TransactionResult } from './types.ts';
 
@@ -15,6 +16,55 @@ test('a batch holds its commands in order', () => {
   expect([isBatch(batch), isBatch(commands[0]!)]).toEqual([true, false]);
   expect(splitBatch(batch).map((command) => Buffer.from(command))).toEqual(commands);
   expect(() => splitBatch(batch.subarray(0, batch.length - 1))).toThrow('malformed');
+});
+
+test('a compressed batch holds the same, and says how much it stands for', () => {
+  const commands = [Buffer.from([1, 2, 3]), Buffer.alloc(200_000, 1)];
+  const batch = encodeBatch(commands);
+  const compressed = compressBatch(batch);
+  expect(compressed.length).toBeLessThan(1_000);
+  expect(isBatch(compressed)).toBe(true);
+  expect(splitBatch(compressed).map((command) => Buffer.from(command))).toEqual(commands);
+  expect([compressed, batch, commands[0]!].map(plainLength)).toEqual([batch.length, batch.length, 3]);
+});
+
+test('a compressed batch that is not what it says is refused', () => {
+  const compressed = Buffer.from(compressBatch(encodeBatch([Buffer.alloc(40, 1), Buffer.alloc(40, 2)])));
+  const saying = (...length: number[]) => Buffer.concat([Buffer.from([0x81, ...length]), compressed.subarray(2)]);
+  expect(splitBatch(saying(83))).toHaveLength(2);
+  const wrong = [
+    saying(82),
+    saying(84),
+    saying(0),
+    saying(0xff, 0xff, 0xff, 0x7f),
+    compressed.subarray(0, -3),
+    compressBatch(compressed),
+  ];
+  for (const bytes of wrong) expect(() => splitBatch(bytes)).toThrow('malformed');
+});
+
+test('large batches are compressed once all members know that, and not tried for a while where it does not help', async () => {
+  let isKnown = false;
+  const { store, proposer } = createMemoryStore({ mayCompress: () => isKnown });
+  const isCompressed = async (value: (key: string) => string) => {
+    await Promise.all([...'abcdefgh'].map((key) => store.transact(put(key, value(key)))));
+    const { command } = proposer.log.at(-1)!;
+    return plainLength(command) > command.length;
+  };
+  const alike = (key: string) => key.repeat(2_000);
+  expect(await isCompressed(alike)).toBe(false);
+  isKnown = true;
+  expect(await isCompressed((key) => key.repeat(100))).toBe(false);
+  expect(await isCompressed(alike)).toBe(true);
+  expect(await isCompressed(() => randomBytes(2_000).toString('base64'))).toBe(false);
+  const afterwards = [];
+  for (let count = 0; count < 10; count++) afterwards.push(await isCompressed(alike));
+  expect(afterwards.indexOf(true)).toBe(8);
+
+  const other = createMemoryStore();
+  for (const entry of proposer.log) other.stateMachine.apply(entry);
+  expect(other.store.stateHash().hash).toBe(store.stateHash().hash);
+  expect(Buffer.from(other.store.get('h')!.value).toString()).toBe(alike('h'));
 });
 
 test('writes of one turn share an entry, and each has its own revision and result', async () => {

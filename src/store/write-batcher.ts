@@ -4,22 +4,30 @@
  */
 import type { Proposer } from '../raft/types.ts';
 import type { ApplyResult } from './apply.ts';
-import { encodeBatch } from './batch.ts';
+import { compressBatch, encodeBatch } from './batch.ts';
 import { maxBatchBytes, maxBatchCommands } from './limits.ts';
+
+/** Less is not worth the 0.1 ms that it takes to begin. */
+const minCompressedBytes = 8 << 10;
+/** After a batch that did not shrink to half, as encrypted values do not, so many go as they are. */
+const untriedBatches = 8;
 
 /** Called once: with the result, or with the reason why there is none. */
 export type Settle = (error: unknown, result: ApplyResult | undefined) => void;
 
 export class WriteBatcher {
   readonly #proposer: Pick<Proposer<ApplyResult>, 'propose'>;
+  readonly #mayCompress: () => boolean;
+  #untried = 0;
   #commands: Uint8Array[] = [];
   #settles: Settle[] = [];
   #bytes = 0;
   /** Entries that are proposed and not settled. */
   #inFlight = 0;
 
-  constructor(proposer: Pick<Proposer<ApplyResult>, 'propose'>) {
+  constructor(proposer: Pick<Proposer<ApplyResult>, 'propose'>, mayCompress: () => boolean = () => false) {
     this.#proposer = proposer;
+    this.#mayCompress = mayCompress;
   }
 
   add(command: Uint8Array, settle: Settle): void {
@@ -37,6 +45,18 @@ export class WriteBatcher {
     if (this.#commands.length > 0) this.#flush();
   };
 
+  #smallest(batch: Uint8Array): Uint8Array {
+    if (batch.length < minCompressedBytes || !this.#mayCompress()) return batch;
+    if (this.#untried > 0) {
+      this.#untried--;
+      return batch;
+    }
+    const compressed = compressBatch(batch);
+    if (compressed.length <= batch.length / 2) return compressed;
+    this.#untried = untriedBatches;
+    return batch;
+  }
+
   #flush(): void {
     const commands = this.#commands;
     const settles = this.#settles;
@@ -45,7 +65,7 @@ export class WriteBatcher {
     this.#bytes = 0;
     this.#inFlight++;
     const single = commands.length === 1;
-    this.#proposer.propose(single ? commands[0]! : encodeBatch(commands)).then(
+    this.#proposer.propose(single ? commands[0]! : this.#smallest(encodeBatch(commands))).then(
       (applied) => {
         this.#inFlight--;
         if (applied.type === 'batch')

@@ -11,6 +11,8 @@ export const levels = {
   encryptedValues: 1,
   /** Commands and snapshots of the store of format 3: keys over 4 KiB, and deletions that outlast compaction. */
   storeFormat3: 2,
+  /** Batches of the store's commands may be compressed. */
+  compressedBatches: 3,
 } as const;
 
 /** The highest that this program knows. */

@@ -54,13 +54,14 @@ export async function startConsensus(
   options: ConsensusOptions,
 ): Promise<Consensus | undefined> {
   // Once reached it stays, and every write asks.
-  let knowsFormat3 = false;
-  const knownFormat = () => {
-    knowsFormat3 ||= new ClusterLevel(store).current >= levels.storeFormat3;
-    return knowsFormat3 ? 3 : 2;
+  let reached = 0;
+  const hasReached = (level: number) => {
+    if (reached < level) reached = new ClusterLevel(store).current;
+    return reached >= level;
   };
   const { store, stateMachine, attach, startLeaseKeeper } = createStore({
-    knownFormat,
+    knownFormat: () => (hasReached(levels.storeFormat3) ? 3 : 2),
+    mayCompress: () => hasReached(levels.compressedBatches),
     values: {
       dir: config.dataDir,
       maxBytes: valueMemoryBytes,
