@@ -21,8 +21,14 @@ const rotateBytes = 16 * 1024 * 1024;
  * among small ones. The launcher (`./trimast`) does the same for members that somebody else starts.
  */
 const nodeOptions = ['--no-parallel-scavenge', '--max-semi-space-size=4', '--heap-growing-percent=40', '--expose-gc'];
-/** On two cores V8's four helpers push aside the thread that they work for. That thread need not wait for a single one, which may be busy. */
-const helperOptions = availableParallelism() <= 2 ? ['--v8-pool-size=1', '--parallel-scavenge'] : [];
+/**
+ * On two cores V8's four helpers push aside the thread that they work for. That thread need not wait for a single one, which may be busy. The
+ * optimizing compiler costs more there than it saves, but for the hottest functions.
+ */
+const helperOptions =
+  availableParallelism() <= 2
+    ? ['--v8-pool-size=1', '--parallel-scavenge', '--invocation-count-for-turbofan=16000']
+    : [];
 /**
  * A master does not look for old garbage before its heap is as large as that of a busy one is anyway. A small heap grows by 40 % with every few hundred
  * pods, and a collection takes as long as handling them. What a write needs until it is committed should die young, and takes more than 4 MiB under load.
