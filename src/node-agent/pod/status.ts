@@ -178,7 +178,6 @@ function withTransition(condition: PodCondition, previous: PodStatus | undefined
   const before = previous?.conditions?.find(({ type }) => type === condition.type);
   const unchanged = before?.status === condition.status;
   return {
-    lastProbeTime: null as unknown as undefined,
     ...condition,
     lastTransitionTime: unchanged && before.lastTransitionTime ? before.lastTransitionTime : rfc3339(input.nowMs),
     ...(input.pod.metadata.generation !== undefined && { observedGeneration: input.pod.metadata.generation }),
