@@ -51,7 +51,10 @@ export class NodeEntry implements NodeInfo {
   }
 
   get leastPriority(): number {
-    this.#leastPriority ??= this.pods.values().reduce((least, { priority }) => Math.min(least, priority), Infinity);
+    if (this.#leastPriority === undefined) {
+      this.#leastPriority = Infinity;
+      for (const { priority } of this.pods.values()) this.#leastPriority = Math.min(this.#leastPriority, priority);
+    }
     return this.#leastPriority;
   }
 
