@@ -51,6 +51,10 @@ export class Outbox {
     return this.#pending.size === 0 && this.#later.size === 0 && !this.#underWay;
   }
 
+  get hasLater(): boolean {
+    return this.#later.size > 0;
+  }
+
   get underWay(): Batch | undefined {
     return this.#underWay;
   }

@@ -258,6 +258,23 @@ describe('Session', () => {
     await master.until(told);
   });
 
+  it('does not tell of a start that is over soon, also after a pause in which there was nothing to tell', async () => {
+    const clock = new ManualClock();
+    const running = start(clock);
+    const master = await home();
+    for (const podIP of ['10.0.0.1', '10.0.0.2']) {
+      running.sendPodStatus(testPod(), { phase: 'Pending' });
+      await new Promise((resolve) => setImmediate(resolve));
+      running.sendPodStatus(testPod(), { phase: 'Running', podIP });
+      await new Promise<void>((resolve) => running.sendNodeStatus({}, resolve));
+      clock.advance(600);
+    }
+    expect(master.updates.filter(({ name }) => name === 'web').map(({ object }) => object)).toEqual([
+      { phase: 'Running', podIP: '10.0.0.1' },
+      { phase: 'Running', podIP: '10.0.0.2' },
+    ]);
+  });
+
   it('returns to its first choice once that is back', async () => {
     const fast = 20;
     const monotonicMs = () => systemClock.monotonicMs() * fast;

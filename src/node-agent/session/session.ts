@@ -312,6 +312,8 @@ export class Session {
   }
 
   #flush(): void {
+    // What waited may have been replaced meanwhile. What comes next has to wait its own time.
+    this.#isRestDue &&= this.#outbox.hasLater;
     if (!this.#isWelcome || !this.#stream) return;
     const batch = this.#outbox.next(this.#isRestDue);
     if (!batch) return;
