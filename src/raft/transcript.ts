@@ -24,6 +24,7 @@
  * snapshot ID KEPT         takes one of what it applied and keeps so many entries behind it
  * transferred ID TO ok|failed   the transfer of a snapshot has ended
  * unreachable ID TO        the stream to a peer broke
+ * gone ID PEER             its process seems to have ended
  * met ID PEER              a process of PEER has called, and said what it is certain of
  * removed ID INDEX         a peer says: you are in no configuration since INDEX
  * log ID | status ID | members ID | timeouts ID    print

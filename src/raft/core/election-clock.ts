@@ -68,6 +68,11 @@ export class ElectionClock {
     this.#hurriedTo = Math.min(this.#hurriedTo, this.#elapsed + ticks);
   }
 
+  /** Takes back {@link hurry}. */
+  relax(): void {
+    this.#hurriedTo = Number.POSITIVE_INFINITY;
+  }
+
   get expired(): boolean {
     const [low, high] = this.range;
     return this.#elapsed >= Math.min(this.#hurriedTo, low + Math.floor(this.#fraction * (high - low + 1)));

@@ -105,6 +105,8 @@ export class Raft {
   #leaderTerm = 0;
   /** The last leader, as long as its process seems to have ended and there is no other; 0: not so. */
   #gone = 0;
+  /** Those whose process was seen to be gone at some time: what runs there now is younger than this one. */
+  readonly #younger = new Set<number>();
   /** Others have gone on without this member. */
   #removed = false;
   /** The last append that was accepted. */
@@ -194,14 +196,18 @@ export class Raft {
   /**
    * The process of `id` has ended, as far as this member can see: its streams are closed, and nobody listens where it did. That may be
    * wrong or out of date, so it only ends the waiting for that leader: the voters stand for election right away, one after the other
-   * so that they do not split the votes, and whoever still hears the leader refuses them as ever. Who was started a moment ago comes last.
+   * so that they do not split the votes, and whoever still hears the leader refuses them as ever. Who was started a moment ago comes last,
+   * unless all others were started later still.
    */
   reportGone(id: number): void {
     this.#introduction.meet(id);
+    this.#younger.add(id);
     if (this.leaderId !== id || this.role !== 'follower') return;
     this.leaderId = 0;
     this.#gone = id;
-    this.#standInTurn(this.#ticks < this.#limits.warmAfterTicks);
+    const isWarm = this.#ticks >= this.#limits.warmAfterTicks;
+    if (!isWarm && this.#isOldest()) this.#clock.hurry(0);
+    else this.#standInTurn(!isWarm);
   }
 
   /** What this member can say for certain to one that begins. */
@@ -218,11 +224,17 @@ export class Raft {
     if (certainty && certainty.leaderTerm > this.term) this.#becomeFollower(certainty.leaderTerm, 0);
   }
 
+  #votersLeft(): number[] {
+    return allMembers(this.configuration).filter((one) => one !== this.#gone && isVoter(this.configuration, one));
+  }
+
+  #isOldest(): boolean {
+    return this.#votersLeft().every((one) => one === this.id || this.#younger.has(one));
+  }
+
   /** `last`: after everybody else has had a turn. */
   #standInTurn(last: boolean): void {
-    const others = allMembers(this.configuration).filter(
-      (one) => one !== this.#gone && isVoter(this.configuration, one),
-    );
+    const others = this.#votersLeft();
     const place = others.toSorted((a, b) => a - b).indexOf(this.id);
     const turn = last ? others.length + place : place;
     if (place >= 0) this.#clock.hurry(turn * (candidacyTicks + 2 * this.#roundTrips.told));
@@ -485,6 +497,8 @@ export class Raft {
       this.vote = from;
       this.#clock.restart();
     }
+    // Its vote may take a while to reach its disk: to stand meanwhile would split the votes.
+    if (granted && preVote) this.#clock.relax();
     this.#sendAfterWrite({
       type: preVote ? 'pre-vote-response' : 'vote-response',
       to: from,
