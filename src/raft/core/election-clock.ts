@@ -68,9 +68,9 @@ export class ElectionClock {
     this.#hurriedTo = Math.min(this.#hurriedTo, this.#elapsed + ticks);
   }
 
-  /** Takes back {@link hurry}. */
+  /** If it was hurried, it begins anew instead. */
   relax(): void {
-    this.#hurriedTo = Number.POSITIVE_INFINITY;
+    if (this.#hurriedTo !== Number.POSITIVE_INFINITY) this.restart();
   }
 
   get expired(): boolean {

@@ -466,7 +466,9 @@ export class Raft {
     for (const to of allMembers(this.configuration)) {
       if (to === this.id || !isVoter(this.configuration, to)) continue;
       const [index, logTerm] = [this.log.lastIndex(), this.log.lastTerm()];
-      this.#sendAfterWrite({ type: kind, to, index, logTerm, ...fields });
+      // A pre-vote promises nothing. Were it held up by a slow disk, the next one's turn would come meanwhile.
+      if (kind === 'pre-vote') this.#send({ type: kind, to, index, logTerm, ...fields });
+      else this.#sendAfterWrite({ type: kind, to, index, logTerm, ...fields });
     }
     // A pre-vote for oneself promises nothing; a vote for oneself counts in advance(), when it is on disk.
     if (kind === 'pre-vote') this.#countVote(this.id, true);
