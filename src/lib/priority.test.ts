@@ -1,10 +1,12 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
+import { ManualClock } from './clock.ts';
+import { hurryThread } from './priority.ts';
 
 test('only the thread that asks for it becomes urgent', async () => {
   const source = `
@@ -21,6 +23,18 @@ test('only the thread that asks for it becomes urgent', async () => {
   const nice = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[16]);
   await worker.terminate();
   expect(nice).toBe(urgent ? -10 : before);
+  expect(getPriority()).toBe(before);
+});
+
+const mayHurry = spawnSync('nice', ['-n', '-1', 'true']).stderr.length === 0;
+
+test('a thread that was hurried, also twice, is as before when the time is over', () => {
+  const clock = new ManualClock();
+  const before = getPriority();
+  hurryThread(1_000, clock);
+  hurryThread(2_000, clock);
+  expect(getPriority()).toBe(mayHurry ? Math.min(before, -5) : before);
+  clock.advance(2_000);
   expect(getPriority()).toBe(before);
 });
 

@@ -3,8 +3,9 @@
  * little at a time, and late answers of which cost much: a heartbeat that comes late is an election.
  */
 import { readlinkSync, writeFileSync } from 'node:fs';
-import { setPriority } from 'node:os';
+import { getPriority, setPriority } from 'node:os';
 import { basename } from 'node:path';
+import { type Clock, systemClock } from './clock.ts';
 
 /** See nice(1); 0 is what everybody has, -20 the most. */
 const urgentNice = -10;
@@ -12,11 +13,29 @@ const urgentNice = -10;
 /** Puts the calling thread before others. False: the system has no such thing, or does not allow it (it takes root or CAP_SYS_NICE). */
 export function makeThreadUrgent(): boolean {
   try {
-    // Calls of this kind that do not go through a pool are made by the thread itself.
-    setPriority(Number(basename(readlinkSync('/proc/thread-self'))), urgentNice);
+    setPriority(threadId(), urgentNice);
     return true;
   } catch {
     return false;
+  }
+}
+
+/** Calls of this kind that do not go through a pool are made by the thread itself. */
+const threadId = () => Number(basename(readlinkSync('/proc/thread-self')));
+
+/** Three times what others get, and a third of what urgent threads do. */
+const hurriedNice = -5;
+
+/** For so long the calling thread comes before others, V8's helpers among them, but not before urgent ones. Where that is not allowed nothing happens. */
+export function hurryThread(forMs: number, clock: Clock = systemClock): void {
+  try {
+    const id = threadId();
+    const usual = getPriority(id);
+    if (usual <= hurriedNice) return;
+    setPriority(id, hurriedNice);
+    clock.setTimer(forMs, () => setPriority(id, usual));
+  } catch {
+    // As for urgent threads.
   }
 }
 
