@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Pod } from '../src/api/generated/types/core-v1.ts';
 import { Prng } from '../src/lib/prng.ts';
 import { Cluster, waitFor } from './support/cluster.ts';
+import { pathsBelow } from './support/files.ts';
 
 const agentKills = Number(process.env.TRIMAST_AGENT_KILLS ?? 5);
 const runtimeKills = Number(process.env.TRIMAST_RUNTIME_KILLS ?? 2);
@@ -82,7 +83,7 @@ const lines = (command: string, args: string[]) => execFileSync(command, args, {
 /** What the node holds for pods. */
 function held() {
   const own = `${cluster.dir}/`;
-  const cgroups = readdirSync(join('/sys/fs/cgroup/cpu', cgroupName), { recursive: true, encoding: 'utf8' });
+  const cgroups = pathsBelow(join('/sys/fs/cgroup/cpu', cgroupName));
   return {
     shims: lines('ps', ['-eo', 'args']).filter((line) => line.includes('containerd-shim') && line.includes(own)).length,
     podMounts: readFileSync('/proc/self/mountinfo', 'utf8')
@@ -90,9 +91,8 @@ function held() {
       .filter((line) => line.includes(join(cluster.dir, 'data/worker-1/pods'))).length,
     podFolders: readdirSync(join(cluster.dir, 'data/worker-1/pods')).length,
     podCgroups: cgroups.filter((path) => /\/pod[0-9a-f-]+$/.test(path)).length,
-    addresses: readdirSync(join(cluster.dir, 'data/worker-1/ipam'), { recursive: true, encoding: 'utf8' }).filter(
-      (path) => /\d+\.\d+\.\d+\.\d+$/.test(path),
-    ).length,
+    addresses: pathsBelow(join(cluster.dir, 'data/worker-1/ipam')).filter((path) => /\d+\.\d+\.\d+\.\d+$/.test(path))
+      .length,
   };
 }
 

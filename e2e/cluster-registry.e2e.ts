@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startOwnEngine } from './chaos/support/docker-engine.ts';
 import { Cluster, type ClusterStatus, waitFor } from './support/cluster.ts';
+import { pathsBelow } from './support/files.ts';
 import { makeArchive } from './support/program-image.ts';
 
 const run = promisify(execFile);
@@ -22,11 +23,6 @@ let docker: Awaited<ReturnType<typeof startOwnEngine>> | undefined;
 
 const skopeo = async (...args: string[]) => (await run('skopeo', args)).stdout;
 const login = () => `${registry.username}:${registry.password}`;
-
-function busyboxArchive(): string {
-  const images = readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' });
-  return join(cluster.dir, images.find((name) => /busybox[^/]*\.tar$/.test(name))!);
-}
 
 const pod = (name: string, image: string, node?: string) =>
   JSON.stringify({
@@ -53,9 +49,7 @@ const registryOf = (worker: string, part: string) => join(cluster.dir, 'data', w
 
 /** Of all blobs on the disks of this node. */
 function blobsOf(worker: string): string[] {
-  return readdirSync(registryOf(worker, 'blobs'), { recursive: true, encoding: 'utf8' }).filter((name) =>
-    /[0-9a-f]{64}$/.test(name),
-  );
+  return pathsBelow(registryOf(worker, 'blobs')).filter((name) => /[0-9a-f]{64}$/.test(name));
 }
 
 beforeAll(async () => {
@@ -75,7 +69,7 @@ afterAll(async () => {
 test('what skopeo has pushed runs as a pod of that namespace, without a pull secret, and in no other', async () => {
   const image = `${host}/team/busybox:1`;
   const to = ['--insecure-policy', '--dest-cert-dir', folder, '--dest-creds', login()];
-  await skopeo('copy', ...to, `oci-archive:${busyboxArchive()}`, `docker://${image}`);
+  await skopeo('copy', ...to, `oci-archive:${cluster.busyboxArchive}`, `docker://${image}`);
   await cluster.kubectl('apply -f -', pod('first', image));
   await hasEnded('first');
   expect(await cluster.kubectl('logs -n team first')).toBe('pulled\n');
@@ -103,7 +97,7 @@ test('docker pushes and pulls', async () => {
 
 test('image push takes a folder in the OCI layout, and what a node has', async () => {
   const layout = join(folder, 'layout');
-  await skopeo('copy', '--insecure-policy', `oci-archive:${busyboxArchive()}`, `oci:${layout}:1`);
+  await skopeo('copy', '--insecure-policy', `oci-archive:${cluster.busyboxArchive}`, `oci:${layout}:1`);
   await cluster.must('image', 'push', layout, 'team/pushed:1');
   await cluster.must('image', 'push', '--node', 'worker-2', 'trimast.local/busybox', 'taken:1', '-n', 'team');
   for (const [name, image] of [

@@ -52,10 +52,8 @@ const hostile = [
 
 /** Loads busybox as an image whose processes run as `user`. */
 async function loadImage(tag: string, user: string): Promise<void> {
-  const names = readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' });
-  const busybox = join(cluster.dir, names.find((name) => /busybox[^/]*\.tar$/.test(name))!);
   const unpacked = join(folder, tag);
-  execFileSync('skopeo', ['copy', '--insecure-policy', `oci-archive:${busybox}`, `dir:${unpacked}`]);
+  execFileSync('skopeo', ['copy', '--insecure-policy', `oci-archive:${cluster.busyboxArchive}`, `dir:${unpacked}`]);
   const manifest = JSON.parse(readFileSync(join(unpacked, 'manifest.json'), 'utf8'));
   const config = JSON.parse(readFileSync(join(unpacked, manifest.config.digest.split(':')[1]), 'utf8'));
   const changed = JSON.stringify({ ...config, config: { ...config.config, User: user } });

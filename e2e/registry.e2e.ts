@@ -1,6 +1,6 @@
 /** Images pulled from a real registry, and archives loaded by hand. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -13,15 +13,6 @@ let address: string;
 let privateAddress: string;
 /** Of robot:sesame, as the registry wants it. */
 const passwords = 'robot:$2b$04$QeWFgqf5x.XRHDaiO1Byz.F2pU2csCvopYSqowuF0Pp4gBWInbl.6';
-
-/** The archive of busybox that `up` has built. */
-function busyboxArchive(): string {
-  const images = readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' }).filter((name) =>
-    /busybox[^/]*\.tar$/.test(name),
-  );
-  expect(images.length, 'up keeps the archive in the cluster folder').toBeGreaterThan(0);
-  return join(cluster.dir, images[0]!);
-}
 
 const pod = (name: string, image: string, more: object = {}) =>
   JSON.stringify({
@@ -64,7 +55,7 @@ async function startRegistry(at: string, more = ''): Promise<void> {
 
 function copyBusybox(to: string, ...more: string[]): void {
   const options = ['--dest-tls-verify=false', '--insecure-policy', ...more];
-  execFileSync('skopeo', ['copy', ...options, `oci-archive:${busyboxArchive()}`, `docker://${to}`]);
+  execFileSync('skopeo', ['copy', ...options, `oci-archive:${cluster.busyboxArchive}`, `docker://${to}`]);
 }
 
 /** The node's own login, for what lies below `node/`. */
@@ -163,7 +154,7 @@ test('image load puts an archive onto every worker', async () => {
   execFileSync('skopeo', [
     'copy',
     '--insecure-policy',
-    `oci-archive:${busyboxArchive()}`,
+    `oci-archive:${cluster.busyboxArchive}`,
     `docker-archive:${archive}:example.test/loaded:1`,
   ]);
   await cluster.must('image', 'load', archive);

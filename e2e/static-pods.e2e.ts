@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from './support/cluster.ts';
+import { pathsBelow } from './support/files.ts';
 
 const cluster = new Cluster();
 const name = 'web-worker-1';
@@ -27,7 +28,7 @@ ${more}`,
 /** What containers of static pods have written, as it lies on the node. */
 const logs = () => {
   const root = join(cluster.dir, 'data/worker-1/pod-logs');
-  const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.log'));
+  const files = pathsBelow(root).filter((file) => file.endsWith('.log'));
   return files.map((file) => readFileSync(join(root, file), 'utf8'));
 };
 const pods = async () => (await cluster.json<{ items: Pod[] }>('get pods -l app=web')).items;

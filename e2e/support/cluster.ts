@@ -87,6 +87,11 @@ export class Cluster {
     return waitFor('a leader', async () => (await this.status()).members.find((member) => member.leader));
   }
 
+  /** The archive that `up` has built. */
+  get busyboxArchive(): string {
+    return join(this.dir, 'images', 'busybox.tar');
+  }
+
   get kubeconfig(): string {
     return join(this.dir, 'kubeconfig');
   }
