@@ -295,6 +295,7 @@ export class State {
       return count === all;
     });
     for (const gone of emptied) this.#keys.delete(gone);
+    if (nextKey === undefined) this.#memory.emptySparse();
     return nextKey;
   }
 

@@ -43,6 +43,7 @@ it.each([
             memory.release(one.version);
             one.held = false;
           }
+          if (pick % 7 === 0) memory.emptySparse();
           // So that slabs get to the file while others are filled, read and emptied.
           if (options && pick % 16 === 0) await new Promise((resolve) => setImmediate(resolve));
         }
@@ -51,6 +52,7 @@ it.each([
         for (const { version, length, fill } of held)
           expect(Buffer.compare(version.value, Buffer.alloc(length, fill))).toBe(0);
         for (const one of held) if (one.held) memory.release(one.version);
+        memory.emptySparse();
         expect(memory.allocatedBytes).toBeLessThanOrEqual(128 * 1024);
       },
     ),
@@ -70,9 +72,31 @@ it('what is held takes little more than its bytes, whatever was released around 
       memory.release(gone);
     }
   }
+  memory.emptySparse();
   const bytes = versions.length * 500;
   expect(memory.allocatedBytes).toBeLessThan(bytes / 0.6 + 128 * 1024);
   expect(versions.every((version) => version.value.length === 500)).toBe(true);
+});
+
+describe('a compaction that takes from all slabs in turn', () => {
+  /** Every tenth value stays. Returns how many of the others were moved, and what was taken before the end. */
+  const compact = (count: number) => {
+    const memory = new ValueMemory(onDisk({ maxBytes: 2 ** 30 }));
+    const versions = Array.from({ length: count }, (_, number) => versionOf(memory, Buffer.alloc(200, number)));
+    const firstSlabs = versions.map(({ slab }) => slab);
+    for (let turn = 1; turn < 10; turn++) for (let at = turn; at < count; at += 10) memory.release(versions[at]!);
+    const beforeEnd = memory.allocatedBytes;
+    memory.emptySparse();
+    const movedInVain = versions.filter(({ held, slab }, at) => !held && slab !== firstSlabs[at]).length;
+    expect(versions.every(({ value }, number) => Buffer.alloc(200, number).equals(value))).toBe(true);
+    expect(memory.allocatedBytes).toBeLessThan((count * 200) / 5);
+    return { movedInVain, beforeEnd };
+  };
+
+  it('moves nothing that it is about to release', () => expect(compact(4_000).movedInVain).toBe(0));
+
+  it('leaves little for its end, however large it is', () =>
+    expect(compact(80_000).beforeEnd).toBeLessThan((80_000 * 200) / 4));
 });
 
 it('a value is the same array at every access until it is moved', () => {

@@ -5,7 +5,7 @@
  *
  *   slab = value* ; each with its CRC-32 before it (made when it goes to the file), beginning and ending at a whole word
  *
- * A version's bytes may move: once too little of a full slab is used, what still is moves to the newest slab. A version that was
+ * A version's bytes may move: where too little of a full slab is used after a compaction, what still is moves to the newest slab. A version that was
  * released keeps its old slab readable for whoever still holds the version; the garbage collector frees slabs that nobody refers to. Invariant:
  * `live` of a slab is the sum of the places of its held versions: their lengths with head, rounded up to whole words.
  */
@@ -23,6 +23,8 @@ const maxSlabVersions = 4_096;
 const minLivePart = 0.7;
 /** The same for one in the file, where room is cheap and moving is not. */
 const minLivePartOnDisk = 0.4;
+/** Sparse ones that wait for the end of a compaction; to empty so many takes some 10 ms. */
+const maxSparseSlabs = 384;
 /** Of values that were read from the file and are kept for who asks again. */
 const maxViewBytes = 512 * 1024;
 /** About what a small one takes beside its bytes. */
@@ -80,6 +82,8 @@ export class ValueMemory {
   /** Full ones in memory, oldest first, and perhaps some that were emptied since. */
   readonly #full: Slab[] = [];
   #isWriting = false;
+  /** To be emptied, in the order in which they have become sparse. */
+  readonly #sparse = new Set<Slab>();
   /** Of slabs that went to the file. */
   readonly #spare: SlabMemory[] = [];
 
@@ -107,8 +111,25 @@ export class ValueMemory {
     if (length === 0) return;
     slab.live -= placeOf(length);
     if (slab === this.#newest) return;
-    if (slab.live === 0) this.#allocatedBytes -= slab.size;
-    else if (isSparse(slab)) this.#empty(slab);
+    if (slab.live === 0) {
+      this.#allocatedBytes -= slab.size;
+      this.#sparse.delete(slab);
+    } else if (isSparse(slab)) {
+      this.#sparse.add(slab);
+      if (this.#sparse.size > maxSparseSlabs) this.emptySparse(maxSparseSlabs);
+    }
+  }
+
+  /**
+   * For the end of a compaction. It goes by key, so it takes from all slabs in turn: most of what is left in one that has just become sparse is released
+   * a moment later, and would be moved for nothing.
+   */
+  emptySparse(keptCount = 0): void {
+    for (const slab of this.#sparse) {
+      if (this.#sparse.size <= keptCount) return;
+      this.#sparse.delete(slab);
+      this.#empty(slab);
+    }
   }
 
   #put(version: Version, value: Uint8Array): void {
