@@ -64,6 +64,26 @@ test('buffers that are old when they are garbage are collected in time', () => {
   expect(waitingMiB(`(await import(${module})).collectBuffers(8 * 2 ** 20, 1);`)).toBeLessThan(30);
 });
 
+test('what a burst leaves right after a collection is collected, too', () => {
+  const collections = run(`
+    const { collectBuffers } = await import(${module});
+    const pause = () => new Promise((resolve) => setTimeout(resolve, 300));
+    const burst = () => (globalThis.held = Array.from({ length: 10 }, () => new Uint8Array(2 ** 22)));
+    let collections = 0;
+    collectBuffers(8 * 2 ** 20, 1, () => {
+      globalThis.held = undefined;
+      gc();
+      gc();
+      if (++collections === 1) burst();
+    });
+    await pause();
+    burst();
+    await pause();
+    await pause();
+    process.stdout.write(String(collections));`);
+  expect(collections).toBe(2);
+});
+
 test('a thread with a large heap is not stopped for them', () => {
   const collections = (items: number) =>
     run(`

@@ -9,7 +9,7 @@ import { measureMemory } from 'node:vm';
 /** V8 has had the option since. */
 const sinceVersion = 14;
 /** A collection stops the thread for about a millisecond per MiB. V8 looks through a larger heap in small steps, and later. */
-const largestHeapBytes = 96 * 2 ** 20;
+const largestHeapBytes = 112 * 2 ** 20;
 
 /**
  * Buffers have a limit of their own, in all threads of this process, and threads that start from now on have room for what passes through them before
@@ -29,7 +29,7 @@ export function useSmallPools(): void {
 }
 
 /**
- * Has this thread collected in full when `bytes` of buffers have come since the last time, but never more often than `intervalMs` says. For threads through
+ * Has this thread collected in full when `bytes` of buffers have come since the last time, at most at every other look (`intervalMs`). For threads through
  * which data passes that others wait for: by the time it is garbage it is old, and V8 looks for old garbage when there is a lot of it. The default
  * `collect` stops the thread meanwhile, and needs `--expose-gc`.
  */
@@ -41,13 +41,17 @@ export function collectBuffers(
   if (!collect) return;
   let keptBytes = Infinity;
   let isCollecting = false;
+  let hasJustCollected = false;
   setInterval(async () => {
     if (isCollecting) return;
     const { external_memory: now, used_heap_size: heapBytes } = getHeapStatistics();
     // Other threads free what a collection has found, so what it has left is seen at the next look.
     keptBytes = Math.min(keptBytes, now);
-    if (now - keptBytes < bytes || heapBytes > largestHeapBytes) return;
-    keptBytes = Infinity;
+    const isDue = !hasJustCollected && now - keptBytes >= bytes && heapBytes <= largestHeapBytes;
+    hasJustCollected = isDue;
+    if (!isDue) return;
+    // But a burst may come before that look, and its garbage must not count as kept: what is kept may grow only bit by bit.
+    keptBytes += (now - keptBytes) / 4;
     isCollecting = true;
     await collect();
     isCollecting = false;

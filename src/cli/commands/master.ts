@@ -19,7 +19,7 @@ export async function master(options: { config: string; disable?: readonly strin
   countBuffersApart();
   useSmallPools();
   // A burst of writes leaves tens of MiB behind, and V8 would let them lie until its heap has grown, too.
-  collectBuffers(16 * 2 ** 20, 1_000, collectInSteps);
+  collectBuffers(12 * 2 ** 20, 1_000, collectInSteps);
   letLargeHeapGrow();
   tidyUpAfterStart();
   loadLateParts(async () => {
