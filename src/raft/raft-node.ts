@@ -11,9 +11,9 @@ import { changeOutcome, encodeChange, leaves } from './core/membership.ts';
 import type { Configuration, Entry, EntryKind, ProposedEntry, SnapshotMeta } from './core/types.ts';
 import { decodePack, encodedBytes, encodePack } from './entry-codec.ts';
 import { readSnapshot, SnapshotWriter, snapshotPath } from './snapshot-file.ts';
+import { SnapshotPace } from './snapshot-pace.ts';
 import { SnapshotSchedule } from './snapshot-schedule.ts';
 import type { FromWorker, ToWorker } from './thread-messages.ts';
-import { TokenBucket } from './token-bucket.ts';
 import {
   type CallOptions,
   defaultProposalTimeoutMs,
@@ -45,8 +45,6 @@ const sweepIntervalMs = 100;
 const transferRepeatMs = 200;
 const forgetRepeatMs = 2_000;
 const stopTimeoutMs = 3_000;
-/** A snapshot up to this size is written at once. */
-const unpacedSnapshotBytes = 8 << 20;
 /** The Raft thread judges deadlines; when it is silent itself, this thread does so after this much more. */
 const silentThreadGraceMs = 1_000;
 
@@ -94,6 +92,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   #untoldBytes = 0;
   #told = { term: 0, leaderId: 0 };
   #leadership: Leadership = { term: 0, leaderId: undefined, isLeader: false };
+  #leaderChangedMs = Number.NEGATIVE_INFINITY;
   readonly #snapshotSchedule: SnapshotSchedule;
   #snapshot: Promise<void> | undefined;
   #forgetting = Promise.resolve();
@@ -556,6 +555,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     const next: Leadership = { term, leaderId: leaderId === 0 ? undefined : leaderId, isLeader };
     const { term: oldTerm, leaderId: oldLeaderId, isLeader: wasLeader } = this.#leadership;
     if (oldTerm === term && oldLeaderId === next.leaderId && wasLeader === isLeader) return;
+    if (oldLeaderId !== next.leaderId) this.#leaderChangedMs = performance.now();
     this.#leadership = next;
     for (const listener of this.#listeners) listener(next);
   }
@@ -596,12 +596,11 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   ): Promise<void> {
     const { dataDir, snapshotBytesPerSecond = defaultSnapshotBytesPerSecond } = this.#options;
     const writer = await SnapshotWriter.create(dataDir, snapshot, 'own');
-    const bucket = new TokenBucket(unpacedSnapshotBytes, performance.now());
+    const pace = new SnapshotPace(snapshotBytesPerSecond, performance.now());
     try {
       for await (const chunk of this.#measured(chunks)) {
         await writer.write(chunk);
-        const pauseMs = bucket.take(chunk.length, snapshotBytesPerSecond, performance.now());
-        // Nobody waits for it: writes of clients go first, on this thread and on the disk.
+        const pauseMs = pace.wrote(chunk.length, performance.now(), this.#leaderChangedMs);
         if (pauseMs >= 1) await new Promise((resolve) => setTimeout(resolve, pauseMs));
       }
     } catch (error) {
