@@ -232,6 +232,12 @@ export class Raft {
     return this.#votersLeft().every((one) => one === this.id || this.#younger.has(one));
   }
 
+  /** It waits for its turn to follow a leader that is gone, and nobody wins without its vote. */
+  #isNeededBySuccessor(): boolean {
+    if (this.#gone === 0 || this.leaderId !== 0 || this.role !== 'follower') return false;
+    return quorumVote(this.configuration, (id) => id !== this.#gone && id !== this.id) === 'lost';
+  }
+
   /** `last`: after everybody else has had a turn. */
   #standInTurn(last: boolean): void {
     const others = this.#votersLeft();
@@ -493,14 +499,16 @@ export class Raft {
     const preVote = type === 'pre-vote';
     const free =
       this.vote === from || (this.vote === 0 && this.leaderId === 0) || (preVote && received.term > this.term);
-    const granted =
-      free && this.log.isUpToDate(received.index, received.logTerm) && this.#introduction.admits(received);
+    const isUpToDate = this.log.isUpToDate(received.index, received.logTerm);
+    const granted = free && isUpToDate && this.#introduction.admits(received);
     if (granted && !preVote) {
       this.vote = from;
       this.#clock.restart();
     }
     // Its vote may take a while to reach its disk: to stand meanwhile would split the votes.
     if (granted && preVote) this.#clock.relax();
+    // Its turn is over with this refusal.
+    if (preVote && !isUpToDate && this.#isNeededBySuccessor()) this.#clock.hurry(0);
     this.#sendAfterWrite({
       type: preVote ? 'pre-vote-response' : 'vote-response',
       to: from,
