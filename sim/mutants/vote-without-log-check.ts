@@ -4,6 +4,6 @@ export default mutant(
   'vote-without-log-check',
   'OpenRaft #1220: a candidate counted as voted for before anybody had compared logs.',
   'raft/core/raft.ts',
-  'free && this.log.isUpToDate(received.index, received.logTerm) && this',
+  'free && isUpToDate && this',
   'free && this',
 );
