@@ -1,15 +1,18 @@
 /**
  * Where values lie for which there is no room in memory: a file without a name, which ends with the process. It holds nothing that the log and the
- * snapshots do not hold too, so it is never synced, and a start begins with an empty one.
+ * snapshots do not hold too, so nobody waits for a sync, and a start begins with an empty one.
  *
  *   file  = place* ; all of one size, each with what one slab of value-memory.ts held: values, each with its CRC-32 before it
  */
-import { openSync, readSync, statfsSync, unlinkSync, writev } from 'node:fs';
+import { fdatasync, openSync, readSync, statfsSync, unlinkSync, writev } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 
 /** In front of a value. */
 export const valueHeadBytes = 4;
+
+/** What is left to the system goes to disk in one piece some time, and the log's syncs wait behind it. */
+const syncStepBytes = 2 << 20;
 
 /** A part of the file. It is free for others once nobody refers to this object any more. */
 export interface Place {
@@ -37,6 +40,8 @@ export class ValueFile {
   readonly #free: number[] = [];
   readonly #unused = new FinalizationRegistry<number>((start) => this.#free.push(start));
   #refuses = false;
+  #unsyncedBytes = 0;
+  #isSyncing = false;
 
   constructor(options: ValueFileOptions, placeBytes: number) {
     this.#options = options;
@@ -72,10 +77,23 @@ export class ValueFile {
       this.#refuses = true;
       return undefined;
     }
+    this.#unsyncedBytes += starts.length * this.#placeBytes;
+    this.#syncSoon();
     return starts.map((start) => {
       const place = { start };
       this.#unused.register(place, start);
       return place;
+    });
+  }
+
+  /** One at a time. What a failure has lost is noticed by its checksum. */
+  #syncSoon(): void {
+    if (this.#isSyncing || this.#unsyncedBytes < syncStepBytes) return;
+    this.#isSyncing = true;
+    this.#unsyncedBytes = 0;
+    fdatasync(this.#descriptor!, () => {
+      this.#isSyncing = false;
+      this.#syncSoon();
     });
   }
 
