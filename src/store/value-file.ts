@@ -86,7 +86,7 @@ export class ValueFile {
     });
   }
 
-  /** One at a time. What a failure has lost is noticed by its checksum. */
+  /** One at a time, and unlike with a snapshot no write waits: its slabs would pile up in memory. What a failure has lost is noticed by its checksum. */
   #syncSoon(): void {
     if (this.#isSyncing || this.#unsyncedBytes < syncStepBytes) return;
     this.#isSyncing = true;

@@ -23,7 +23,7 @@ const maxSlabVersions = 4_096;
 const minLivePart = 0.7;
 /** The same for one in the file, where room is cheap and moving is not. */
 const minLivePartOnDisk = 0.4;
-/** Sparse ones that wait for the end of a compaction; to empty so many takes some 10 ms. */
+/** Sparse ones that wait for the end of a compaction: that bounds the work of its last step. */
 const maxSparseSlabs = 384;
 /** Of values that were read from the file and are kept for who asks again. */
 const maxViewBytes = 512 * 1024;
