@@ -162,6 +162,15 @@ export function readSync(
   return file.content.copy(target, offset, position, position + length);
 }
 
+export function fdatasync(file: SimulatedFile, done: (error: Error | null) => void): void {
+  const { disk, lane } = mounted();
+  const { content } = file;
+  lane.at(disk.delayMs, () => {
+    file.synced = content;
+    done(null);
+  });
+}
+
 export function writev(
   file: SimulatedFile,
   parts: readonly Uint8Array[],
