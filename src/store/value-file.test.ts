@@ -1,17 +1,24 @@
 import { fdatasync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ValueFile } from './value-file.ts';
 
 vi.mock('node:fs', async (original) => ({ ...(await original<object>()), fdatasync: vi.fn() }));
 
-test('it goes to disk bit by bit, with one sync at a time for which no write waits', async () => {
+beforeEach(() => void vi.mocked(fdatasync).mockClear());
+
+const part = Buffer.alloc(1 << 20);
+const unexpected = (error: Error) => expect.unreachable(String(error));
+
+function newFile(onDamaged: (error: Error) => void = unexpected) {
   const dir = mkdtempSync(join(tmpdir(), 'values-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const unexpected = (error: Error) => expect.unreachable(String(error));
-  const part = Buffer.alloc(1 << 20);
-  const file = new ValueFile({ dir, onDamaged: unexpected, onRefused: unexpected }, part.length);
+  return new ValueFile({ dir, onDamaged, onRefused: unexpected }, part.length);
+}
+
+test('it goes to disk bit by bit, with one sync at a time for which no write waits', async () => {
+  const file = newFile();
   const syncs = vi.mocked(fdatasync).mock.calls;
   await file.write(file.take(1), [part]);
   expect(syncs).toHaveLength(0);
@@ -21,4 +28,14 @@ test('it goes to disk bit by bit, with one sync at a time for which no write wai
   expect(syncs).toHaveLength(2);
   syncs[1]![1](null);
   expect(syncs).toHaveLength(2);
+});
+
+test('a sync that fails is damage, for the disk may hold the earlier values of a place', async () => {
+  const onDamaged = vi.fn();
+  const file = newFile(onDamaged);
+  await file.write(file.take(2), [part, part]);
+  vi.mocked(fdatasync).mock.calls[0]![1](new Error('EIO: i/o error, fdatasync'));
+  expect(onDamaged.mock.calls.map(([error]) => error.message)).toEqual([
+    'values did not reach the disk: EIO: i/o error, fdatasync; the disk may be failing',
+  ]);
 });

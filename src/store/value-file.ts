@@ -24,7 +24,7 @@ export interface ValueFileOptions {
   readonly dir: string;
   /** The file does not grow while less is free: what is left of the disk belongs to the log. Default: 0. */
   readonly keptFreeBytes?: number;
-  /** A value cannot be read or is not what was written. The replica must not go on with the state that it has. */
+  /** A value did not reach the disk, cannot be read or is not what was written. The replica must not go on with the state that it has. */
   onDamaged(error: Error): void;
   /** No room, most likely. What was to be written stays in memory; called once until a write succeeds again. */
   onRefused(error: Error): void;
@@ -86,14 +86,16 @@ export class ValueFile {
     });
   }
 
-  /** One at a time, and unlike with a snapshot no write waits: its slabs would pile up in memory. What a failure has lost is noticed by its checksum. */
+  /** One at a time, and unlike with a snapshot no write waits: its slabs would pile up in memory. */
   #syncSoon(): void {
     if (this.#isSyncing || this.#unsyncedBytes < syncStepBytes) return;
     this.#isSyncing = true;
     this.#unsyncedBytes = 0;
-    fdatasync(this.#descriptor!, () => {
+    fdatasync(this.#descriptor!, (error) => {
       this.#isSyncing = false;
-      this.#syncSoon();
+      // No checksum would tell: the disk may hold the earlier values of a place, each with its own.
+      if (error) this.#report(`values did not reach the disk: ${error.message}`, error);
+      else this.#syncSoon();
     });
   }
 
@@ -125,9 +127,13 @@ export class ValueFile {
   }
 
   #fail(message: string, cause?: unknown): never {
+    throw this.#report(message, cause);
+  }
+
+  #report(message: string, cause: unknown): Error {
     const error = new Error(`${message}; the disk may be failing`, { cause });
     this.#options.onDamaged(error);
-    throw error;
+    return error;
   }
 }
 
