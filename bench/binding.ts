@@ -4,21 +4,24 @@
  *   ./trimast bench binding [PODS] [NODES] [PODS-THERE] [MASTERS] [LOAD]     default 6000, 5000, 10000, 1 and mixed
  *
  * A third of the pods is plain, a third has affinity, a third spread constraints (`node/scheduler-load.ts`). The cluster begins with them, without a
- * scheduler; then the masters are restarted with one. Counted is from the scheduler's first decision to the last pod that a client sees bound, by the
- * clock, and in processor time of the first master, which other work on the machine does not change much. The pods' events follow
+ * scheduler; then one master is restarted with one, and gets the lead. Counted is from the scheduler's first decision to the last pod that a client sees bound, by the
+ * clock, and in processor time of that master, which other work on the machine does not change much. The pods' events follow
  * once the burst is over: they are counted apart.
  *
  * LOAD `hopeless`: 2,000 pods that fit nowhere wait, too, and are not counted. `preemption`: as well, and each counted pod has to preempt another.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cluster, waitFor } from '../e2e/support/cluster.ts';
+import { Cluster, type Member, waitFor } from '../e2e/support/cluster.ts';
 import { connect } from '../e2e/support/writer.ts';
 import type { Pod } from '../src/api/generated/types/core-v1.ts';
 import { resources } from '../src/api/types.ts';
 import { Informer } from '../src/client/informer.ts';
 import type { ApiClient } from '../src/client/types.ts';
+import { Maintenance } from '../src/gen/etcd/etcdserverpb/rpc_pb.ts';
+import { clientCredentials, GrpcClient } from '../src/lib/grpc.ts';
 import { silentLogger } from '../src/lib/logger.ts';
+import { PkiDirectory } from '../src/pki/pki-directory.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { prepareState } from './node/prepared-state.ts';
 import { save } from './node/results.ts';
@@ -51,14 +54,14 @@ function disable(parts: readonly string[]): void {
 
 interface Moment {
   readonly atMs: number;
-  /** That the first master has used; NaN while it does not run. */
+  /** That the scheduling master has used; NaN while it does not run. */
   readonly processorSeconds: number;
 }
 
-function now(): Moment {
+function now(master: Member): Moment {
   const atMs = Date.now();
   try {
-    const { pid } = JSON.parse(readFileSync(join(cluster.dir, 'run/master-1.pid'), 'utf8')) as { pid: number };
+    const { pid } = JSON.parse(readFileSync(join(cluster.dir, `run/${master.name}.pid`), 'utf8')) as { pid: number };
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
     return { atMs, processorSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond };
   } catch {
@@ -67,12 +70,26 @@ function now(): Moment {
 }
 
 /** When each pod has its `Scheduled` event, for which bindings do not wait. */
-async function allTold(client: ApiClient, signal: AbortSignal): Promise<Moment> {
+async function allTold(client: ApiClient, signal: AbortSignal): Promise<void> {
   const selection = { resource: resources.events, namespace: 'default', fieldSelector: 'reason=Scheduled' };
   const informer = new Informer({ client, ...selection, logger: silentLogger });
   void informer.run(signal);
   await waitFor('an event of each pod', async () => informer.size >= pods, 60_000);
-  return now();
+}
+
+/** Not by restarting the others: their starts would be counted. */
+async function giveLead(master: Member): Promise<void> {
+  const credentials = clientCredentials(new PkiDirectory(join(cluster.dir, 'pki')).files('etcd-client'));
+  const [from, to] = [await cluster.leader(), master].map(
+    ({ address, ports }) => new GrpcClient(Maintenance, `${address}:${ports.etcd}`, credentials),
+  );
+  try {
+    const { header } = await to!.unary(Maintenance.method.status, {});
+    await from!.unary(Maintenance.method.moveLeader, { targetID: header!.memberId });
+  } finally {
+    from!.close();
+    to!.close();
+  }
 }
 
 /** By the masters' logs. A client may be back only later, and then hears of many pods at once. */
@@ -94,6 +111,8 @@ try {
   await cluster.must('backup', 'restore', join(cluster.dir, backup), '--masters', String(masters), '--workers', '0');
   disable(['scheduler', ...disabled]);
   await cluster.up();
+  const all = (await cluster.status()).members.filter(({ kind }) => kind === 'master');
+  const master = all.find(({ leader }) => !leader) ?? all[0]!;
   const client = connect(cluster.kubeconfig);
   const bound = new Set<string>();
   const allBound = Promise.withResolvers<Moment>();
@@ -101,7 +120,7 @@ try {
   const informer = new Informer<Pod>({ client, resource: resources.pods, namespace: 'default', logger: silentLogger });
   const seen = ({ metadata, spec }: Pod) => {
     if (spec?.nodeName && metadata?.name?.startsWith('new-')) bound.add(metadata.name);
-    if (bound.size === pods) allBound.resolve(now());
+    if (bound.size === pods) allBound.resolve(now(master));
   };
   informer.addHandler({ update: seen });
   void informer.run(abort.signal);
@@ -109,11 +128,13 @@ try {
   disable(disabled);
   const load = machineLoad();
   const moments: Moment[] = [];
-  const sampling = setInterval(() => moments.push(now()), sampleMs).unref();
-  await cluster.must('restart', 'all-masters');
+  const sampling = setInterval(() => moments.push(now(master)), sampleMs).unref();
+  await cluster.must('restart', master.name);
+  if (masters > 1) await giveLead(master);
   const last = await allBound.promise;
   clearInterval(sampling);
-  const told = await allTold(client, abort.signal);
+  await allTold(client, abort.signal);
+  const told = now(master);
   abort.abort();
   client.close();
 
