@@ -1,19 +1,19 @@
 /**
- * Stands in for `src/raft/log-writer.ts`: jobs are encoded and performed as by the real writer thread (log-writer-thread.ts), in the time
- * that the simulated disk takes, and the power can fail between any two of their steps. Journal and RocksDB are one disk here: what that disk
- * has is always all that both have together.
+ * Stands in for `src/raft/log-writer.ts`. Jobs pass through both ends of the real mailbox (log-mailbox.ts), with
+ * wake-ups that come late or without a reason. They are performed in the order of the real writer thread, in the time
+ * that the simulated disk takes, and the power can fail between any two steps. Journal and RocksDB are one disk here.
  */
-import { decodeJob, encodeJob, jobBytes, jobCodes, type LogJob } from '../../src/raft/log-job.ts';
+import { Prng } from '../../src/lib/prng.ts';
+import { decodeJob, jobCodes, type LogJob } from '../../src/raft/log-job.ts';
+import { allocateMailbox, MailboxReceiver, MailboxSender, shareJob } from '../../src/raft/log-mailbox.ts';
 import type { LogContent, LogWriterOptions } from '../../src/raft/log-writer.ts';
+import { SimulatedFutex } from '../runtime/futex.ts';
 import type { Lane } from '../runtime/lane.ts';
 import type { Disk, KeyOperation, SimulatedFile } from './disk.ts';
 import { mounted } from './mounted.ts';
 
-interface Queued {
-  readonly job: LogJob;
-  readonly done: (number: number) => void;
-  readonly sinceMs: number;
-}
+/** Small, so that some jobs do not fit. */
+const mailboxBytes = 4 << 10;
 
 export function recoverJournal(_path: string, epoch: number): { epoch: number; jobs: number } {
   return { epoch, jobs: 0 };
@@ -47,9 +47,8 @@ interface Performed {
   readonly raise: Buffer | undefined;
 }
 
-function performed(job: LogJob): Performed {
-  const bytes = Buffer.allocUnsafe(jobBytes(job));
-  encodeJob(bytes, job);
+function performed(job: Uint8Array): Performed {
+  const bytes = Buffer.from(job);
   const operations: KeyOperation[] = [];
   let lower: Buffer | undefined;
   let raise: Buffer | undefined;
@@ -63,25 +62,29 @@ function performed(job: LogJob): Performed {
 }
 
 export class LogWriter {
-  /** The number of every job. */
-  readonly settled = 0;
   readonly isLoaded = true;
   readonly #disk: Disk;
   readonly #lane: Lane;
   readonly #tailPath: string;
+  readonly #sender: MailboxSender;
+  readonly #receiver: MailboxReceiver;
   #tail: SimulatedFile | undefined;
-  #running: Queued | undefined;
-  readonly #queue: Queued[] = [];
-  #closed = false;
-  #onIdle = () => {};
+  #isBusy = false;
+  #onStop = () => {};
   #marks = 0;
-  #jobs = 0;
 
   constructor({ tailPath }: LogWriterOptions) {
     const { disk, lane } = mounted();
     this.#disk = disk;
     this.#lane = lane;
     this.#tailPath = tailPath;
+    const memory = allocateMailbox(mailboxBytes);
+    const large: SharedArrayBuffer[] = [];
+    const prng = new Prng(Math.floor(lane.realMs()) + lane.owner.id);
+    const futex = new SimulatedFutex(lane, prng, (isAwaited) => this.#poll(isAwaited && disk.delayMs === 0));
+    const onError = (error: Error) => lane.owner.failed(lane, error);
+    this.#sender = new MailboxSender(memory, { futex: futex.ofLane, sendLarge: (job) => large.push(job), onError });
+    this.#receiver = new MailboxReceiver(memory, futex.ofWriter, () => large.shift()!);
   }
 
   open(): void {}
@@ -89,33 +92,39 @@ export class LogWriter {
   async discard(): Promise<void> {}
 
   submit(job: LogJob, done: (number: number) => void): void {
-    if (this.#closed) return;
-    const queued = { job, done, sinceMs: this.#lane.monotonicMs() };
-    if (this.#running) this.#queue.push(queued);
-    else this.#start(queued, this.#disk.delayMs === 0 && ++this.#jobs % 2 === 0);
+    this.#sender.submit(job, done);
+  }
+
+  get settled(): number {
+    return this.#sender.settled;
   }
 
   pendingSinceMs(): number | undefined {
-    return this.#running?.sinceMs;
+    return this.#sender.pendingSinceMs();
   }
 
   async close(next?: LogContent): Promise<boolean> {
-    this.#closed = true;
+    this.#sender.close(() => {});
     if (!next) return true;
-    if (this.#running)
-      await new Promise<void>((resolve) => {
-        this.#onIdle = resolve;
-      });
-    nextLogs.set(this.#disk, performed(next.job).operations);
+    await new Promise<void>((resolve) => {
+      this.#onStop = resolve;
+    });
+    nextLogs.set(this.#disk, performed(new Uint8Array(shareJob(next.job))).operations);
     await new Promise<void>((resolve) => this.#lane.device(this.#disk.delayMs, resolve));
     return true;
   }
 
-  /** `isAwaited`: it is done when this returns, as the real one waits for a quick disk; no crash comes between. */
-  #start(queued: Queued, isAwaited = false): void {
-    this.#running = queued;
-    const { operations, lower, raise } = performed(queued.job);
-    const { sync } = queued.job;
+  #poll(isAwaited: boolean): void {
+    const job = this.#isBusy ? undefined : this.#receiver.poll();
+    if (job === 'stop') this.#onStop();
+    else if (job) this.#start(job, isAwaited);
+  }
+
+  /** `isAwaited`: the job is done when this returns, while the Raft thread blocks; no crash comes between. */
+  #start(job: Buffer, isAwaited: boolean): void {
+    this.#isBusy = true;
+    const { operations, lower, raise } = performed(job);
+    const sync = job[0] === 1;
     const write = () => {
       const number = this.#disk.put(operations);
       const written = () => {
@@ -144,11 +153,9 @@ export class LogWriter {
   }
 
   #finish(): void {
-    const { done } = this.#running!;
-    const next = this.#queue.shift();
-    this.#running = undefined;
-    if (next) this.#start(next);
-    done(0);
-    if (!this.#running) this.#onIdle();
+    this.#isBusy = false;
+    this.#receiver.settle();
+    this.#receiver.answer();
+    this.#poll(false);
   }
 }

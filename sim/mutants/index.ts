@@ -1,8 +1,10 @@
 /** All mutants. A new one is a file of its own, named here. */
+
 import acknowledgeBeforeWrite from './acknowledge-before-write.ts';
 import answerOfAnotherProcess from './answer-of-another-process.ts';
 import appendWithoutPreviousCheck from './append-without-previous-check.ts';
 import applyWhileRestoring from './apply-while-restoring.ts';
+import blockingWaitCountsAsDone from './blocking-wait-counts-as-done.ts';
 import changeWithoutJoint from './change-without-joint.ts';
 import checksumNotVerified from './checksum-not-verified.ts';
 import commitAtSmallerHalf from './commit-at-smaller-half.ts';
@@ -63,6 +65,7 @@ import voteNotStored from './vote-not-stored.ts';
 import voteNotSynced from './vote-not-synced.ts';
 import voteWithoutLogCheck from './vote-without-log-check.ts';
 import votesOfHalf from './votes-of-half.ts';
+import wakeUpCountsAsDone from './wake-up-counts-as-done.ts';
 import watchHearsTwice from './watch-hears-twice.ts';
 import watchMissesASnapshot from './watch-misses-a-snapshot.ts';
 import watchOverCompaction from './watch-over-compaction.ts';
@@ -136,4 +139,6 @@ export const mutants: readonly Mutant[] = [
   voteLostWithTheOldLog,
   epochBeginsUnheard,
   setBackDiskVotes,
+  wakeUpCountsAsDone,
+  blockingWaitCountsAsDone,
 ];

@@ -7,10 +7,10 @@ import { RocksLevel } from '@nxtedition/rocksdb';
 import { makeThreadUrgent } from '../lib/priority.ts';
 import { decodeJob, jobCodes } from './log-job.ts';
 import { LogJournal } from './log-journal.ts';
+import { MailboxReceiver } from './log-mailbox.ts';
 import { reasonOf, remedies, StorageError } from './log-storage.ts';
 import {
   addJob,
-  control,
   encodeEpoch,
   epochKey,
   type LogWriterData,
@@ -19,12 +19,11 @@ import {
   writerProtocol,
 } from './log-writer.ts';
 
-const { protocol, dir, tailPath, journalPath, shared, controlWords, port } = workerData as LogWriterData;
+const { protocol, dir, tailPath, journalPath, port, ...memory } = workerData as LogWriterData;
 if (protocol !== writerProtocol) throw new Error('the writer of the log is of another version than this member');
-const words = new Int32Array(controlWords);
-const mailbox = Buffer.from(shared);
+const mailbox = new MailboxReceiver(memory, Atomics, () => receiveMessageOnPort(port)!.message as SharedArrayBuffer);
 parentPort!.postMessage('loaded');
-Atomics.wait(words, control.opened, 0);
+mailbox.waitUntilOpened();
 const { handle, epoch } = receiveMessageOnPort(port)!.message as OpenLog;
 const db = new RocksLevel(handle, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
 await db.open();
@@ -36,7 +35,7 @@ makeThreadUrgent();
 flushCompileCache();
 
 /** Returns the tail mark to write next; a copy, as the job's memory is the Raft thread's again when it has the answer. */
-function perform(job: Buffer, number: number): Buffer | undefined {
+function perform(job: Buffer): Buffer | undefined {
   let raise: Buffer | undefined;
   for (const { code, value } of decodeJob(job)) {
     if (code === jobCodes.raise) raise = Buffer.from(value);
@@ -45,27 +44,20 @@ function perform(job: Buffer, number: number): Buffer | undefined {
       fdatasyncSync(tail);
     }
   }
-  if (!journal.append(job)) checkpoint(number, job);
+  if (!journal.append(job)) checkpoint(job);
   else if (job[0] === 1) journal.sync();
   return raise;
 }
 
 /** Everything up to this job goes into RocksDB. */
-function checkpoint(number: number, job?: Buffer): void {
+function checkpoint(job?: Buffer): void {
   for (const earlier of journal.readBack()) addJob(batch, earlier);
   if (job) addJob(batch, job);
   batch._put(epochKey, encodeEpoch(journal.epoch + 1));
   batch._writeSync({ sync: true });
   batch.clear();
   journal.restart();
-  Atomics.store(words, control.settled, number);
-}
-
-function receive(bytes: number): Buffer {
-  if (bytes <= mailbox.length) return mailbox.subarray(0, bytes);
-  // Too large for the mailbox: it came in memory of its own.
-  const message = receiveMessageOnPort(port)!.message as SharedArrayBuffer;
-  return Buffer.from(message);
+  mailbox.settle();
 }
 
 /** After a failed sync nobody knows what is on disk: the only safe answer is to end and read it again. */
@@ -95,24 +87,18 @@ async function writeNext({ dir: folder, job, mark }: NextLog): Promise<void> {
   writeFileSync(join(folder, basename(tailPath)), mark, { flush: true });
 }
 
-let seen = 0;
 for (;;) {
-  Atomics.wait(words, control.asked, seen);
-  const asked = Atomics.load(words, control.asked);
-  if (asked === seen) continue;
-  seen = asked;
-  const bytes = Atomics.load(words, control.bytes);
-  if (bytes === 0) break;
+  const job = mailbox.take();
+  if (job === 'stop') break;
   orEnd(() => {
-    const raise = perform(receive(bytes), asked);
-    Atomics.store(words, control.answered, asked);
-    Atomics.notify(words, control.answered);
+    const raise = perform(job);
+    mailbox.answer();
     // Nobody waits for it: it is not synced either, and may be behind.
     if (raise) writeSync(tail, raise, 0, raise.length, 0);
   });
 }
 orEnd(() => {
-  if (!journal.isEmpty) checkpoint(seen);
+  if (!journal.isEmpty) checkpoint();
   fdatasyncSync(tail);
 });
 closeSync(tail);

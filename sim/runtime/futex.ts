@@ -1,0 +1,44 @@
+/**
+ * Sleeping and waking between a lane and its log writer, as a busy kernel does it: a notification may be late enough to
+ * end the next wait instead, and a wait may end without any.
+ */
+import type { Prng } from '../../src/lib/prng.ts';
+import type { Futex } from '../../src/raft/log-mailbox.ts';
+import type { Lane } from './lane.ts';
+
+const lateChance = 0.1;
+const spuriousChance = 0.05;
+const maxLateMs = 2;
+
+export class SimulatedFutex {
+  readonly ofLane: Futex;
+  readonly ofWriter: Futex;
+  #wakeLane: ((result: string) => void) | undefined;
+
+  /** `runWriter` gives the writer a turn; with `true` while the lane blocks. */
+  constructor(lane: Lane, prng: Prng, runWriter: (isAwaited: boolean) => void) {
+    const lateMs = () => (prng.chance(lateChance) ? prng.float() * maxLateMs : 0);
+    const wakeLane = (afterMs: number) => lane.at(afterMs, () => this.#wakeLane?.('ok'));
+    const wakeWriter = (afterMs: number) => lane.device(afterMs, () => runWriter(false));
+    this.ofLane = {
+      wait: (words, index, value) => {
+        if (prng.chance(spuriousChance)) return 'ok';
+        runWriter(prng.chance(0.5));
+        return words[index] === (value | 0) ? 'timed-out' : 'ok';
+      },
+      waitAsync: (words, index, value) => {
+        if (words[index] !== (value | 0)) return { value: 'not-equal' };
+        if (prng.chance(spuriousChance)) wakeLane(prng.float() * maxLateMs);
+        const woken = new Promise<string>((resolve) => {
+          this.#wakeLane = resolve;
+        });
+        return { value: woken };
+      },
+      notify: () => {
+        wakeWriter(lateMs());
+        if (prng.chance(spuriousChance)) wakeWriter(prng.float() * maxLateMs);
+      },
+    };
+    this.ofWriter = { ...this.ofLane, notify: () => wakeLane(lateMs()) };
+  }
+}
