@@ -1,6 +1,6 @@
 /**
  * One simulated member: a disk and, while it runs, a process of two threads. Both run production code: the API thread has the store and
- * `ThreadedRaftNode`, the Raft thread what raft-thread.ts says.
+ * `ThreadedRaftNode`, the Raft thread what raft-host.ts says.
  */
 import type { Logger } from '../../src/lib/logger.ts';
 import { storageErrorReason } from '../../src/raft/log-storage.ts';
@@ -17,7 +17,7 @@ import { Lane, type LaneOwner, type SkewedClock } from '../runtime/lane.ts';
 import type { World } from '../world.ts';
 import { Newcomer } from './newcomer.ts';
 import { Port } from './port.ts';
-import { RaftThread } from './raft-thread.ts';
+import { RaftHost } from './raft-host.ts';
 
 export const clusterId = 'simulated';
 export const dataDir = '/data';
@@ -36,7 +36,7 @@ const logger = {
 export interface Life {
   readonly raft: Lane;
   readonly api: Lane;
-  readonly thread: RaftThread;
+  readonly thread: RaftHost;
   readonly node: ThreadedRaftNode<ApplyResult>;
   readonly store: Store;
   readonly machine: StateMachine<ApplyResult>;
@@ -178,7 +178,21 @@ export class Member implements LaneOwner {
     const origin = world.nextOrigin();
     this.appliedIndex = 0;
     this.restoredRevision = 0;
-    const thread = new RaftThread(this, port, origin);
+    const thread = new RaftHost(this, port);
+    const options = {
+      clusterId,
+      memberId: this.id,
+      members: this.founders,
+      join: this.joins,
+      dataDir,
+      listen: { host: '', port: 0 },
+      tls: { caFile: '', certFile: '', keyFile: '', peerOrganization: '' },
+      snapshotEveryEntries: world.scenario.snapshotEveryEntries,
+      keptEntries: world.scenario.keptEntries,
+      autopilotStableMs: scenario.autopilotStableMs,
+      onFatal: (error: Error) => this.failed(api, error),
+    };
+
     api.enter(() => {
       const created = createStore({
         quota: { bytes: 1 << 30, heapBytes: 1 << 30 },
@@ -186,18 +200,6 @@ export class Member implements LaneOwner {
         randomId: () => BigInt(world.prng.uint32()) + 1n,
       });
       const machine = this.#watched(created);
-      const options = {
-        clusterId,
-        memberId: this.id,
-        members: this.founders,
-        join: this.joins,
-        dataDir,
-        listen: { host: '', port: 0 },
-        tls: { caFile: '', certFile: '', keyFile: '', peerOrganization: '' },
-        snapshotEveryEntries: world.scenario.snapshotEveryEntries,
-        keptEntries: world.scenario.keptEntries,
-        onFatal: (error: Error) => this.failed(api, error),
-      };
       const node = new ThreadedRaftNode(port.forApi, origin, options, machine, logger);
       created.attach(node);
       // As src/server does: who leads ends leases.
@@ -217,7 +219,7 @@ export class Member implements LaneOwner {
       );
     });
     raft.enter(() => {
-      thread.start().catch((error: unknown) => this.failed(raft, error));
+      thread.start({ ...options, origin }).catch((error: unknown) => this.failed(raft, error));
     });
   }
 
@@ -256,7 +258,7 @@ export class Member implements LaneOwner {
   }
 
   /** Runs where the Raft thread of the present life is; not at all while there is none. */
-  onRaftLane(run: (thread: RaftThread) => void): void {
+  onRaftLane(run: (thread: RaftHost) => void): void {
     const { life } = this;
     life?.raft.enter(() => run(life.thread));
   }

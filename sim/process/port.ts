@@ -3,10 +3,11 @@
  * `forApi` is what the API thread takes for its Worker.
  */
 import type { Worker } from 'node:worker_threads';
+import type { ApiPort } from '../../src/raft/raft-thread.ts';
 import type { FromWorker, ToWorker } from '../../src/raft/thread-messages.ts';
 import type { Lane } from '../runtime/lane.ts';
 
-export class Port {
+export class Port implements ApiPort {
   readonly #raft: Lane;
   readonly #api: Lane;
   readonly #delayMs: () => number;
@@ -14,7 +15,9 @@ export class Port {
   #toRaftMs = 0;
   #onApiMessage: (message: FromWorker) => void = () => undefined;
   #onApiError: (error: Error) => void = () => undefined;
-  onRaftMessage: (message: ToWorker) => void = () => undefined;
+  #onRaftMessage: ((message: ToWorker) => void) | undefined;
+  /** Sees what the Raft thread says, when it says it. */
+  onPosted: (message: FromWorker) => void = () => undefined;
 
   constructor(raft: Lane, api: Lane, delayMs: () => number) {
     this.#raft = raft;
@@ -22,7 +25,16 @@ export class Port {
     this.#delayMs = delayMs;
   }
 
-  post(message: FromWorker): void {
+  on(_event: 'message', listener: (message: ToWorker) => void): void {
+    this.#onRaftMessage = listener;
+  }
+
+  off(): void {
+    this.#onRaftMessage = undefined;
+  }
+
+  postMessage(message: FromWorker): void {
+    this.onPosted(message);
     const nowMs = this.#raft.realMs();
     this.#toApiMs = Math.max(nowMs + this.#delayMs(), this.#toApiMs);
     this.#api.at(this.#toApiMs - nowMs, () => this.#onApiMessage(message));
@@ -40,7 +52,7 @@ export class Port {
     const postMessage = (message: ToWorker) => {
       const nowMs = this.#api.realMs();
       this.#toRaftMs = Math.max(nowMs + this.#delayMs(), this.#toRaftMs);
-      this.#raft.at(this.#toRaftMs - nowMs, () => this.onRaftMessage(message));
+      this.#raft.at(this.#toRaftMs - nowMs, () => this.#onRaftMessage?.(message));
     };
     return {
       on: listen,

@@ -70,6 +70,13 @@ const simulated = {
     });
     return immediate;
   },
+  // An exception belongs to the simulated process, not to the simulator's thread.
+  queueMicrotask: (callback: () => void) => {
+    const owner = lane();
+    Promise.resolve()
+      .then(callback)
+      .catch((error: unknown) => owner.owner.failed(owner, error));
+  },
   clearTimeout: clear,
   clearInterval: clear,
   clearImmediate: clear,

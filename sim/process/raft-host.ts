@@ -1,184 +1,74 @@
-/**
- * The Raft thread of a simulated member: what `src/raft/worker.ts` does, with the simulated network in place of gRPC. The node loop, the log,
- * the snapshot files and the messages' wire form are the production's.
- */
+/** Hosts the real Raft thread (`src/raft/raft-thread.ts`) on a simulated disk, with the simulated network in place of gRPC. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { RaftMessageSchema } from '../../src/gen/trimast/raft/v1/raft_pb.ts';
-import { Prng } from '../../src/lib/prng.ts';
 import { judgeCaller } from '../../src/raft/caller.ts';
-import { emptyConfiguration, initialConfiguration } from '../../src/raft/core/configuration.ts';
-import type { Configuration, Message } from '../../src/raft/core/types.ts';
+import type { Message } from '../../src/raft/core/types.ts';
 import { decodePack, encodePack } from '../../src/raft/entry-codec.ts';
-import { type Application, type Forward, NodeLoop, type PeerSet, type Transport } from '../../src/raft/node.ts';
-import { RocksLogStorage } from '../../src/raft/rocks-log-storage.ts';
-import { Silence } from '../../src/raft/silence.ts';
+import type { Forward, NodeLoop, PeerSet } from '../../src/raft/node.ts';
 import {
-  readSnapshot,
-  removeOtherSnapshots,
-  removeUnknownSnapshots,
-  SnapshotWriter,
-  snapshotPath,
-} from '../../src/raft/snapshot-file.ts';
-import type { ToWorker } from '../../src/raft/thread-messages.ts';
-import { decodeBatch, encodeBatch } from '../../src/raft/transport/batch-codec.ts';
+  RaftThread,
+  restoreApplication,
+  type ThreadTransport,
+  type TransportEvents,
+} from '../../src/raft/raft-thread.ts';
+import { RocksLogStorage } from '../../src/raft/rocks-log-storage.ts';
+import { readSnapshot, SnapshotWriter, snapshotPath } from '../../src/raft/snapshot-file.ts';
+import type { WorkerData } from '../../src/raft/thread-messages.ts';
+import { decodeBatch, encodeBatch, type Received } from '../../src/raft/transport/batch-codec.ts';
 import { messageFromWire, messageToWire } from '../../src/raft/transport/message-codec.ts';
 import type { RaftPeer } from '../../src/raft/types.ts';
 import { clusterId, dataDir, type Member } from './member.ts';
 import type { Port } from './port.ts';
 
-const tickMs = 20;
-const maxCatchUpTicks = 3;
-const pingIntervalMs = 250;
-const apiStallMs = 2_000;
-const introductionMs = 1_000;
-
-export class RaftThread {
+export class RaftHost {
   readonly #member: Member;
   readonly #port: Port;
-  readonly #origin: number;
   loop: NodeLoop | undefined;
-  #silence = new Silence(pingIntervalMs, 0);
+  #events: TransportEvents | undefined;
   #transfers = 0;
   #known: PeerSet = { peers: [], configurationIndex: 0 };
   /** Who called, with our configuration index at that time: a real member judges streams so. */
-  readonly #callers = new WeakMap<RaftThread, number>();
+  readonly #callers = new WeakMap<RaftHost, number>();
   /** As it was when this process started. */
   readonly #self: RaftPeer;
 
-  constructor(member: Member, port: Port, origin: number) {
+  constructor(member: Member, port: Port) {
     this.#member = member;
     this.#port = port;
-    this.#origin = origin;
     this.#self = member.peer;
   }
 
-  async start(): Promise<void> {
+  async start(options: WorkerData): Promise<void> {
     const { id, world } = this.#member;
     const port = this.#port;
     const storage = await RocksLogStorage.open(`${dataDir}/log`, { clusterId, memberId: id });
     world.consensus.durable(id).observe(storage, (term, vote) => world.consensus.voted(id, term, vote));
     world.consensus.started(id);
-    await removeUnknownSnapshots(dataDir, storage.snapshot());
-    const commitIndex = Math.max(storage.hardState().commit, storage.snapshot().index);
-    const initial = this.#member.joins ? emptyConfiguration : initialConfiguration(this.#member.founders);
-    const configuration = storage.snapshot().configuration ?? initial;
-    port.post({ type: 'opened', snapshot: storage.snapshot(), commitIndex, configuration });
-    port.onRaftMessage = (message) => {
-      if (message.type === 'restored') this.#run(storage, initial);
+    port.onPosted = (message) => {
+      if (message.type === 'failed') world.proposalsFailed(options.origin, message.failures);
     };
-  }
-
-  #run(storage: RocksLogStorage, initial: Configuration): void {
-    const { id, world, lane } = this.#member.raftSide;
-    const { scenario } = world;
-    const cleanUp = () => this.#inBackground(removeOtherSnapshots(dataDir, storage.snapshot()));
-    const loop = new NodeLoop({
-      memberId: id,
-      configuration: initial,
-      autopilotStableMs: scenario.autopilotStableMs,
-      tickMs,
-      heartbeatIntervalMs: 50,
-      electionTimeoutMs: [150, 300],
-      introductionMs: world.losses.setsBack ? introductionMs : 0,
-      keptEntries: scenario.keptEntries,
-      limits: scenario.limits,
-      origin: this.#origin,
-      prng: new Prng(this.#origin % 2 ** 32),
+    await restoreApplication(port, options, storage);
+    const { lane } = this.#member.raftSide;
+    const thread = new RaftThread(options, {
+      port,
       storage,
-      transport: this.#transport(),
-      application: this.#application(),
-      nowMs: () => lane.monotonicMs(),
-      schedule: (callback) => lane.soon(callback),
-      later: (callback, delayMs) => setTimeout(callback, delayMs),
-      onSnapshotsUnused: cleanUp,
+      createTransport: (events) => {
+        this.#events = events;
+        return this.#transport();
+      },
+      fail: (error) => this.#member.failed(lane, error),
+      tuning: { limits: world.scenario.limits, ...(!world.losses.setsBack && { introductionMs: 0 }) },
     });
+    const { loop } = thread;
     this.loop = loop;
-    this.#port.onRaftMessage = (message) => this.#receive(message);
-    let lastTickMs = performance.now();
-    setInterval(() => {
-      const dueTicks = Math.floor((performance.now() - lastTickMs) / tickMs + 1e-6);
-      lastTickMs += dueTicks * tickMs;
-      for (let count = 0; count < Math.min(dueTicks, maxCatchUpTicks); count++) loop.tick();
-    }, tickMs);
-    this.#silence = new Silence(pingIntervalMs, performance.now());
-    setInterval(() => this.#ping(loop), pingIntervalMs);
-    this.#port.post({ type: 'listening' });
+    thread.start();
     if (world.losses.setsBack) for (const { id: other } of world.members) if (other !== id) this.#introduce(other);
     world.note(() => `member ${id} runs (term ${loop.core.term}, log to ${storage.lastIndex()}, lane ${lane.name})`);
   }
 
-  #ping(loop: NodeLoop): void {
-    this.#port.post({ type: 'ping' });
-    loop.checkProgress(this.#silence.asked(performance.now()), apiStallMs);
+  #receive(from: number, received: Partial<Received>): void {
+    this.#events?.onReceived(from, { messages: [], forwards: [], refusals: [], ...received });
   }
-
-  /** From a peer. */
-  receive(messages: readonly Message[]): void {
-    this.loop?.receive(messages);
-  }
-
-  // --- the border to the API thread ---
-
-  #receive(message: ToWorker): void {
-    const loop = this.loop!;
-    switch (message.type) {
-      case 'propose': {
-        const nowMs = performance.now();
-        const proposed = decodePack(new Uint8Array(message.pack));
-        loop.propose(
-          proposed.map((one, position) => ({ proposed: one, deadlineMs: nowMs + message.timeoutsMs[position]! })),
-        );
-        break;
-      }
-      case 'read':
-        loop.read({ requestId: message.requestId, deadlineMs: performance.now() + message.timeoutMs });
-        break;
-      case 'applied':
-        loop.applied(message.index);
-        break;
-      case 'restored':
-        loop.restored(message.index);
-        break;
-      case 'snapshot-taken':
-        loop.snapshotTaken(message.snapshot);
-        break;
-      case 'forget':
-        loop.forget(message.index, (ok) => this.#port.post({ type: 'forgotten', requestId: message.requestId, ok }));
-        break;
-      case 'transfer':
-        this.#port.post({
-          type: 'transfer-begun',
-          requestId: message.requestId,
-          begun: loop.transferLeadership(message.target),
-        });
-        break;
-      case 'pong':
-        this.#silence.answered();
-        break;
-      default:
-        break;
-    }
-  }
-
-  #application(): Application {
-    const port = this.#port;
-    return {
-      committed: (entries) => port.post({ type: 'committed', pack: encodePack(entries).buffer }),
-      restore: (snapshot) => port.post({ type: 'restore', snapshot }),
-      proposalsFailed: (failures) => {
-        this.#member.world.proposalsFailed(this.#origin, failures);
-        port.post({ type: 'failed', failures });
-      },
-      readsReady: (reads, index) =>
-        port.post({ type: 'reads-ready', requestIds: reads.map((read) => read.requestId), index }),
-      readsFailed: (reads, message) =>
-        port.post({ type: 'reads-failed', requestIds: reads.map((read) => read.requestId), message }),
-      leadership: (term, leaderId) => port.post({ type: 'leadership', term, leaderId }),
-      removed: () => port.post({ type: 'removed' }),
-    };
-  }
-
-  // --- the network ---
 
   /** A new process opens a stream to each peer that runs; both say what they are certain of. */
   #introduce(other: number): void {
@@ -200,10 +90,10 @@ export class RaftThread {
     });
   }
 
-  #transport(): Transport {
+  #transport(): ThreadTransport {
     const { world, id } = this.#member;
     const { network, consensus, nemesis, scenario } = world;
-    const toPeer = (to: number, once: boolean, arrive: (peer: RaftThread) => void) => {
+    const toPeer = (to: number, once: boolean, arrive: (peer: RaftHost) => void) => {
       const { configurationIndex } = this.#known;
       const disk = world.member(to)?.listening;
       network.deliver(id, to, once, () => {
@@ -216,6 +106,8 @@ export class RaftThread {
       });
     };
     return {
+      receivedBytes: 0,
+      strangers: () => [],
       setPeers: (set) => {
         this.#known = set;
       },
@@ -228,7 +120,7 @@ export class RaftThread {
         const parts = scenario.network.reorders ? messages.map((message) => [message]) : [messages];
         for (const part of parts) {
           const framed = scenario.framed ? batchOverTheWire(part, id, to) : part;
-          toPeer(to, false, (peer) => peer.receive(framed));
+          toPeer(to, false, (peer) => peer.#receive(id, { messages: framed }));
         }
       },
       forward: (to, forward) => {
@@ -236,11 +128,11 @@ export class RaftThread {
         const sent: Forward = scenario.framed
           ? { ...forward, proposals: decodePack(encodePack(forward.proposals)) }
           : forward;
-        toPeer(to, true, (peer) => peer.loop?.receiveForward(id, sent));
+        toPeer(to, true, (peer) => peer.#receive(id, { forwards: [sent] }));
         return true;
       },
       refuse: (to, refusal) => {
-        const tell = () => toPeer(to, true, (peer) => peer.loop?.receiveRefusal(refusal));
+        const tell = () => toPeer(to, true, (peer) => peer.#receive(id, { refusals: [refusal] }));
         tell();
         nemesis.refusing(world.member(to)!, tell);
       },
@@ -250,7 +142,7 @@ export class RaftThread {
   }
 
   /** What the listener of a real member does with a caller. */
-  #hears(caller: RaftThread, configurationIndex: number): boolean {
+  #hears(caller: RaftHost, configurationIndex: number): boolean {
     const { world, id } = this.#member;
     const known = this.#known;
     if (!this.loop) return false;
