@@ -21,6 +21,7 @@ export default defineConfig({
         test: {
           name: 'e2e',
           include: ['e2e/**/*.e2e.ts'],
+          exclude: process.env.TRIMAST_FULL === '1' ? [] : ['**/*.full.e2e.ts'],
           setupFiles: ['e2e/support/setup.ts'],
           testTimeout: 300_000,
           hookTimeout: 300_000,

@@ -11,7 +11,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { startEtcd } from '../e2e/etcd/start-etcd.ts';
+import { startEtcd } from '../e2e/compat/etcd/start-etcd.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
 import { masterCertificate } from '../src/pki/identities.ts';
 import { PkiDirectory } from '../src/pki/pki-directory.ts';

@@ -37,6 +37,7 @@ interface Report {
 const failureLines = 6;
 
 function main(args: readonly string[]): number {
+  if (args.includes('--full')) process.env.TRIMAST_FULL = '1';
   const onlyUnit = args.includes('--unit');
   const onlyE2e = args.includes('--e2e');
   const filter = args.filter((arg) => !arg.startsWith('--'));

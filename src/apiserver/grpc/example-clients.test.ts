@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { type Destination, Road } from '../../../e2e/clients/testing/road.ts';
+import { type Destination, Road } from '../../../e2e/compat/clients/testing/road.ts';
 import {
   nodeClient,
   type Prepared,
@@ -11,7 +11,7 @@ import {
   prepareJava,
   preparePython,
   RunningClient,
-} from '../../../e2e/clients/testing/typed.ts';
+} from '../../../e2e/compat/clients/testing/typed.ts';
 import type { Deployment } from '../../api/generated/types/apps-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { HttpResponse, StreamingProxy } from '../streaming-types.ts';

@@ -1,4 +1,4 @@
-/** Volumes of iSCSI targets on a machine that is made of files. e2e/kernel has them with a real kernel. */
+/** Volumes of iSCSI targets on a machine that is made of files. e2e/node/kernel has them with a real kernel. */
 import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

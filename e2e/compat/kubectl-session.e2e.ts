@@ -1,0 +1,42 @@
+/**
+ * More than five hundred kubectl commands, compared with what a real kube-apiserver answers: one that TRIMAST_REFERENCE_KUBECONFIG names, or as
+ * recorded. The recorded answers are of one version of kubectl; with others only a real server can be compared (kubectl-session/README.md).
+ */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Cluster, findKubectls } from '../support/cluster.ts';
+import { compareList } from './kubectl-session/compare.ts';
+
+const folder = join(import.meta.dirname, 'kubectl-session');
+const lists = readdirSync(join(folder, 'commands')).map((name) => name.replace(/\.txt$/, ''));
+const reference = process.env.TRIMAST_REFERENCE_KUBECONFIG;
+const kubectls = [...(await findKubectls())].map(([minor, binary]) => ({ version: `1.${minor}`, binary }));
+const comparable = kubectls.filter(({ version }) => reference || existsSync(join(folder, 'recorded', version)));
+const chosen = comparable.at(-1);
+const why = chosen ? '' : ' (skipped: no kubectl of a recorded version on PATH or in TRIMAST_KUBECTL)';
+const cluster = new Cluster();
+
+beforeAll(async () => {
+  if (chosen) await cluster.up('--masters', '1', '--workers', '0', '--hollow', '3');
+});
+afterAll(async () => {
+  if (chosen) await cluster.destroy();
+});
+
+test.skipIf(!chosen).each(lists)(`kubectl ${chosen?.version ?? ''} prints the same: %s${why}`, async (list) => {
+  const { binary, version } = chosen!;
+  const { differences } = await compareList({
+    list,
+    kubectl: binary,
+    version,
+    ours: cluster.kubeconfig,
+    theirs: reference,
+  });
+  const told = differences.map(({ step, ours, theirs }) => ({
+    command: `${step.where} ${step.command}`,
+    ours,
+    theirs,
+  }));
+  expect(told).toEqual([]);
+});

@@ -1,0 +1,100 @@
+/** Masters on machines of their own: dead ones are replaced, from a workstation and from another master, and all take host names while the cluster serves. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { waitFor } from '../support/cluster.ts';
+import type { MachineSet } from '../support/machines/machine-set.ts';
+import { installMasters, joinLine, launcher, makeMachines } from '../support/machines/masters.ts';
+import { succeeded } from '../support/machines/run.ts';
+
+const work = mkdtempSync(join(tmpdir(), 'trimast-dead-'));
+const kubeconfig = join(work, 'kubeconfig');
+let machines: MachineSet;
+
+const trimast = (machine: string, ...args: string[]) => machines.get(machine).must(launcher, ...args);
+/** From a machine that is no part of the cluster and has only a kubeconfig. */
+const workstation = async (...args: string[]) => {
+  const command = [launcher, ...args, '--kubeconfig', kubeconfig];
+  return succeeded(command, await machines.client(...command));
+};
+/** Whichever of these masters answers takes the object, as behind a load balancer. */
+const write = async (name: string, masters: readonly string[]) => {
+  const file = join(work, 'object.json');
+  writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } }));
+  for (const master of masters) {
+    const own = join(work, `kubeconfig-${master}`);
+    writeFileSync(
+      own,
+      readFileSync(kubeconfig, 'utf8').replace(/https:[^:]+:/, `https://${machines.get(master).address}:`),
+    );
+    if ((await machines.client(launcher, 'apply', '-f', file, '--kubeconfig', own)).code === 0) return true;
+  }
+  return false;
+};
+
+interface Listed {
+  readonly name: string;
+  readonly role: string;
+  readonly raft: string;
+}
+
+type Run = (...args: string[]) => Promise<string>;
+const members = async (run: Run = workstation): Promise<Listed[]> =>
+  JSON.parse(await run('member', 'list', '-o', 'json')).members;
+const voters = async (run?: Run) =>
+  (await members(run))
+    .filter(({ role }) => role !== 'learner')
+    .map(({ name }) => name)
+    .sort();
+
+beforeAll(async () => {
+  machines = await makeMachines(work, ['m4']);
+  await installMasters(machines);
+  writeFileSync(kubeconfig, await machines.get('m1').readFile('/etc/trimast/kubeconfig'), { mode: 0o600 });
+});
+afterAll(async () => {
+  await machines?.remove();
+  rmSync(work, { recursive: true, force: true });
+});
+
+test('dead masters are replaced: by another machine, from a workstation; and by the same one made anew, from another master', async () => {
+  await machines.get('m3').burn();
+  await trimast('m4', ...joinLine(await workstation('member', 'replace', 'm3', '--by', 'm4')));
+  expect(await voters()).toEqual(['m1', 'm2', 'm4']);
+
+  await machines.get('m2').burn();
+  await machines.get('m2').powerOn();
+  await trimast('m2', ...joinLine(await trimast('m4', 'member', 'replace', 'm2')));
+  expect(await voters()).toEqual(['m1', 'm2', 'm4']);
+});
+
+test('all masters go by host names, one after the other, and the cluster serves all the time', async () => {
+  const names = ['m1', 'm2', 'm4'];
+  let written = 0;
+  let ended = false;
+  const writing = (async () => {
+    for (; !ended; written++) await waitFor(`write ${written}`, () => write(`while-moving-${written}`, names));
+  })();
+  for (const name of names) {
+    const machine = machines.get(name);
+    // The workstation does not know the names.
+    const elsewhere: Run = (...args) => trimast(names.find((one) => one !== name)!, ...args);
+    const config = JSON.parse(await machine.readFile('/etc/trimast/master.json'));
+    const text = JSON.stringify(config.members).replaceAll(`"${machine.address}:`, `"${name}:`);
+    await machine.writeFile('/etc/trimast/master.json', JSON.stringify({ ...config, members: JSON.parse(text) }));
+    await machine.powerOff();
+    await machine.powerOn();
+    await machine.daemon('trimast', launcher, 'run');
+    await waitFor(
+      `${name} to be known by its name`,
+      async () => (await members(elsewhere)).some((member) => member.name === name && member.raft === `${name}:6445`),
+      120_000,
+    );
+    await waitFor(`${name} to serve`, async () => (await trimast(name, 'get', 'configmaps')).includes('kube-root-ca'));
+  }
+  ended = true;
+  await writing;
+  expect(written).toBeGreaterThan(names.length);
+  expect(await voters((...args) => trimast('m1', ...args))).toEqual(names);
+});

@@ -1,0 +1,88 @@
+/** Two of three masters come back with blank disks, and somebody has allowed the third one to go on alone: everything is back without a hand. */
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { PodList } from '../../src/api/generated/types/core-v1.ts';
+import { Cluster, waitFor } from '../support/cluster.ts';
+
+const cluster = new Cluster();
+const data = (master: string) => join(cluster.dir, 'data', master);
+const saved = join(cluster.dir, 'old-disk');
+const backMs = 120_000;
+
+const deployment = `
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: steady }
+spec:
+  replicas: 2
+  selector: { matchLabels: { app: steady } }
+  template:
+    metadata: { labels: { app: steady } }
+    spec:
+      terminationGracePeriodSeconds: 1
+      containers: [{ name: main, image: trimast.local/busybox, command: [sleep, infinity] }]
+`;
+
+/** Of the pods, with how often each was started. */
+async function containers(): Promise<string[]> {
+  const { items } = await cluster.json<PodList>('get pods');
+  return items
+    .flatMap(({ status }) => status?.containerStatuses ?? [])
+    .map(({ containerID, restartCount }) => `${containerID} ${restartCount}`)
+    .sort();
+}
+
+/** Everything that clients see, but for its revisions. */
+async function names(): Promise<string> {
+  const kinds = 'configmaps,secrets,deployments,replicasets,pods,services,nodes,serviceaccounts,clusterroles';
+  return cluster.kubectl(`get ${kinds} --all-namespaces -o name`);
+}
+
+async function allVote(): Promise<boolean> {
+  const { members } = JSON.parse(await cluster.must('member', 'list', '-o', 'json'));
+  return members.length === 3 && members.every(({ role }: { role: string }) => role === 'leader' || role === 'voter');
+}
+
+beforeAll(async () => {
+  await cluster.up('--workers', '1', '--recover-after', '3s');
+  await cluster.kubectl('create configmap kept');
+  await cluster.kubectl('apply -f -', deployment);
+  await cluster.kubectl('rollout status deployment steady --timeout=60s');
+});
+afterAll(async () => {
+  rmSync(saved, { recursive: true, force: true });
+  await cluster.destroy();
+});
+
+test('two of three disks are gone: no object and no container is lost, and three masters vote again', async () => {
+  const before = { names: await names(), containers: await containers() };
+  expect(before.containers).toHaveLength(2);
+  await cluster.must('kill', 'all-masters');
+  cpSync(data('master-2'), saved, { recursive: true });
+  for (const master of ['master-1', 'master-2']) rmSync(data(master), { recursive: true });
+  await Promise.all(['master-1', 'master-2'].map((master) => cluster.must('start', master)));
+  await cluster.must('start', 'master-3');
+
+  await waitFor('three masters to vote', allVote, backMs);
+  expect({ names: await names(), containers: await containers() }).toEqual(before);
+  await cluster.kubectl('create configmap after');
+  expect(await containers()).toEqual(before.containers);
+});
+
+test('an old disk that turns up is refused; the next loss of two is mended as well, and so is the next start of all', async () => {
+  await cluster.must('kill', 'master-2');
+  rmSync(data('master-2'), { recursive: true });
+  cpSync(saved, data('master-2'), { recursive: true });
+  const refused = await cluster.trimast('start', 'master-2');
+  expect(refused.stderr).toContain('is of epoch 1, but the cluster was recovered or restored since');
+
+  await cluster.must('kill', 'all-masters');
+  for (const master of ['master-2', 'master-3']) rmSync(data(master), { recursive: true });
+  await cluster.up();
+  await waitFor('three masters to vote', allVote, backMs);
+  expect(await names()).toContain('configmap/after\n');
+  await cluster.must('down');
+  await cluster.up();
+  expect(await names()).toContain('configmap/after\n');
+});

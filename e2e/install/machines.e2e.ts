@@ -1,0 +1,139 @@
+/** Five machines, five commands: three masters and two workers that were empty before, and pods that use the cluster from within. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { waitFor } from '../support/cluster.ts';
+import { MachineSet } from '../support/machines/machine-set.ts';
+import { buildProgram, makeWorkerRoot, trimastCommand } from '../support/machines/masters.ts';
+
+const repository = resolve(import.meta.dirname, '../..');
+const folder = mkdtempSync(join(tmpdir(), 'trimast-machines-'));
+let machines: MachineSet;
+
+beforeAll(async () => {
+  await buildProgram();
+  const root = join(folder, 'root');
+  await makeWorkerRoot(root);
+  machines = await MachineSet.create(join(folder, 'set'), {
+    names: ['m1', 'm2', 'm3', 'w1', 'w2'],
+    root,
+    hostFolders: [repository],
+  });
+});
+afterAll(async () => {
+  await machines?.remove();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const run = (machine: string, ...args: string[]) => machines.get(machine).must(...trimastCommand, ...args);
+const refusal = async (machine: string, ...args: string[]) =>
+  (await machines.get(machine).run(...trimastCommand, ...args)).stderr;
+
+/** The line that `init` printed for that role, as somebody pastes it. */
+function pasted(output: string, role: string): string[] {
+  const [, line] = new RegExp(`trimast (join \\S+ --token ${role}\\.\\S+)`).exec(output) ?? [];
+  return line!.split(' ');
+}
+
+const nodes = async (machine: string) =>
+  JSON.parse(await run(machine, 'get', 'nodes', '-o', 'json')).items.map(
+    ({ metadata }: { metadata: { name: string } }) => metadata.name,
+  );
+
+/** `web` answers on one worker. `client`, on the other, asks it by name, and then the API, whose certificate it checks. */
+function manifest(): string {
+  const container = { name: 'main', image: 'trimast.local/busybox:latest', imagePullPolicy: 'IfNotPresent' };
+  const ask = `
+    const { KUBERNETES_SERVICE_HOST: host, CA: ca, TOKEN: token } = process.env;
+    const headers = { authorization: 'Bearer ' + token };
+    require('https').get({ host, path: '/api/v1/namespaces/default/pods/web', ca, headers, agent: false }, (response) => {
+      console.log('API:', response.statusCode);
+      response.resume();
+    });`;
+  const client = `
+    until timeout 2 wget -q -O - http://web; do sleep 0.2; done
+    cd /var/run/secrets/kubernetes.io/serviceaccount
+    CA="$(cat ca.crt)" TOKEN="$(cat token)" exec chroot /host "$0" -e "$1"`;
+  const pod = (name: string, nodeName: string, spec: object) => ({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, labels: { app: name } },
+    spec: { nodeName, restartPolicy: 'Never', ...spec },
+  });
+  const serve = 'mkdir /tmp/www && echo hello >/tmp/www/index.html && exec httpd -f -p 8080 -h /tmp/www';
+  const volumeMounts = [{ name: 'host', mountPath: '/host' }];
+  const items = [
+    {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'web' },
+      spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] },
+    },
+    pod('web', 'w1', { containers: [{ ...container, command: ['sh', '-c', serve] }] }),
+    pod('client', 'w2', {
+      volumes: [{ name: 'host', hostPath: { path: '/' } }],
+      containers: [{ ...container, volumeMounts, command: ['sh', '-c', client, process.execPath, ask] }],
+    }),
+  ];
+  return JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+}
+
+test('init, two masters and two workers join, and pods find names, the API and each other', async () => {
+  const output = await run('m1', 'init');
+  const [asMaster, asWorker] = [pasted(output, 'master'), pasted(output, 'worker')];
+  // At the same time, as machines that a tool has started.
+  await Promise.all([
+    ...['m2', 'm3'].map((name) => run(name, ...asMaster)),
+    ...['w1', 'w2'].map((name) => run(name, ...asWorker)),
+  ]);
+  expect((await nodes('m3')).sort()).toEqual(['w1', 'w2']);
+
+  await machines.get('m1').writeFile('/root/pods.json', manifest());
+  await run('m1', 'apply', '-f', '/root/pods.json');
+  const log = await waitFor(
+    'the client to be done',
+    async () => {
+      const { stdout } = await machines.get('m2').run(...trimastCommand, 'logs', 'client');
+      return stdout.includes('API:') && stdout;
+    },
+    60_000,
+  );
+  // Before that, perhaps, that the Service is not there yet. A pod without rights is known by its token, and refused.
+  expect(log.trim().split('\n').slice(-2)).toEqual(['hello', 'API: 403']);
+  // A worker can only leave when its pods have ended or somebody makes them again.
+  await waitFor('the client to have ended', async () => {
+    const { status } = JSON.parse(await run('m1', 'get', 'pod', 'client', '-o', 'json'));
+    return status.phase === 'Succeeded';
+  });
+});
+
+test('mistakes are named, and the cluster stays as it is', async () => {
+  const line = (await run('m1', 'token', 'create')).trim().split(' ').slice(1);
+  expect(await refusal('w1', ...line)).toContain('a worker already');
+  expect(await refusal('m2', 'init')).toContain('a master already');
+  expect(await refusal('m2', 'reset')).toContain('"trimast leave" first');
+  expect(await refusal('w1', 'leave')).toContain('default/web');
+  expect(await refusal('w1', 'member', 'remove', 'm3')).toContain('run the command on a master, or give --kubeconfig');
+});
+
+test('a worker leaves, is emptied, and comes back under its name; so does a master that was lost', async () => {
+  await run('w2', 'leave');
+  expect(await nodes('m1')).toEqual(['w1']);
+  await run('w2', 'reset');
+  const left = await machines
+    .get('w2')
+    .must(
+      'sh',
+      '-c',
+      'ls /etc/trimast /var/lib/trimast /run/trimast 2>/dev/null; nft list tables; ip route show proto 84; grep -c /run/trimast /proc/self/mountinfo || true',
+    );
+  expect(left.trim()).toBe('0');
+  await machines.get('m3').burn();
+  await machines.get('m3').powerOn();
+  const [worker, master] = await Promise.all(
+    ['--worker', '--master'].map(async (role) => (await run('m1', 'token', 'create', role)).trim().split(' ').slice(1)),
+  );
+  await Promise.all([run('w2', ...worker!), run('m3', ...master!)]);
+  expect((await nodes('m3')).sort()).toEqual(['w1', 'w2']);
+});

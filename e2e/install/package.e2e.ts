@@ -1,0 +1,98 @@
+/** What `./trimast package` makes, in empty Debian systems that reach no registry and no mirror. */
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { makeHostRoot } from '../support/machines/host-root.ts';
+import { MachineSet } from '../support/machines/machine-set.ts';
+import { must } from '../support/machines/run.ts';
+
+const launcher = resolve(import.meta.dirname, '../../trimast');
+const work = mkdtempSync(join(tmpdir(), 'trimast-package-e2e-'));
+const out = join(work, 'out');
+let machines: MachineSet;
+const file = (pattern: RegExp) => join(out, readdirSync(out).find((name) => pattern.test(name))!);
+
+/** DEB FOLDER NEW_DEB: the same program as version 1.1. */
+const nextVersion = `
+  dpkg-deb -R "$1" "$2"
+  sed -i 's/^Version: .*/Version: 1.1/' "$2/DEBIAN/control"
+  sed -i 's/"version":"1.0"/"version":"1.1"/' "$2/usr/lib/trimast/dist/package.json"
+  dpkg-deb -Zzstd -z1 -b "$2" "$3"`;
+
+/** A master reads such requests by a part of the program that it has not needed before. */
+const signingRequest = `
+apiVersion: certificates.k8s.io/v1
+kind: CertificateSigningRequest
+metadata: { name: late }
+spec:
+  signerName: kubernetes.io/kube-apiserver-client
+  usages: [client auth]
+  request: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlIaU1JR0lBZ0VBTUNZeEdEQVdCZ05WQkFvTUQzUnlhVzFoYzNRNmJXRnpkR1Z5Y3pFS01BZ0dBMVVFQXd3QgplREJaTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSEEwSUFCSFpsTVNmdGVJM2xDbXpXamEzNGZLd3JYdnVNCmwwaEpYUnRTTTArcHZvR0I1eTh2RStvT0x5OGRDRWtDMDJaNmZIZTltTU9aTll4aklLazR4cjQycHF1Z0FEQUsKQmdncWhrak9QUVFEQWdOSkFEQkdBaUVBN2ZWV2gvK2lGVFVCQkJxeHFCTFRVdy9HZmYwOTNNc0RMcHVnOXUxdgpmaHNDSVFEVHBhUXU2WTRUMGJieFh4NlZreStCRHFKdHZZcWlpR2lLUUN0T0h3aUpkQT09Ci0tLS0tRU5EIENFUlRJRklDQVRFIFJFUVVFU1QtLS0tLQo=
+`;
+
+beforeAll(async () => {
+  const root = join(work, 'debian');
+  mkdirSync(root);
+  // What the package depends on, and what a Debian machine has anyway.
+  await makeHostRoot(root, ['libatomic1', 'libstdc++6', 'iproute2', 'apt', 'systemd', 'systemd-sysv', 'dbus']);
+  await must(launcher, ['package', '--quick', '--version', '1.0', '--out', out]);
+  await must('sh', ['-ec', nextVersion, 'sh', file(/\.deb$/), join(work, 'next'), join(out, 'next.deb')]);
+  machines = await MachineSet.create(join(work, 'machines'), {
+    names: ['deb', 'tar'],
+    root,
+    hostFolders: [out],
+    init: '/sbin/init',
+  });
+});
+
+afterAll(async () => {
+  await machines?.remove();
+  rmSync(work, { recursive: true, force: true });
+});
+
+test('the Debian package brings a master and is upgraded below it; removal keeps its data, purging does not', async () => {
+  const machine = machines.get('deb');
+  const apt = (...args: string[]) => machine.must('apt-get', '-qy', '--no-install-recommends', ...args);
+  const master = () => machine.must('systemctl', 'show', '--property=ActiveState,MainPID', 'trimast-master');
+  await machine.run('systemctl', 'is-system-running', '--wait');
+  await apt('install', file(/_1\.0_/));
+  expect(await machine.must('trimast', 'version')).toMatch(/^trimast \d/);
+  expect(await machine.must('sh', '-c', 'cat /proc/[0-9]*/comm')).not.toContain('node');
+  await machine.must('trimast', 'init');
+  expect(await machine.must('trimast', 'get', 'namespaces')).toContain('kube-system');
+
+  const running = await master();
+  expect(running).toContain('ActiveState=active');
+  expect(await apt('install', join(out, 'next.deb'))).toContain('what runs goes on as it is');
+  expect(await machine.must('trimast', 'version')).toContain('trimast 1.1');
+  // Whatever an upgrade leaves of the version before: the master needs nothing of it.
+  await machine.must('mv', '/usr/lib/trimast', '/root/trimast');
+  await machine.writeFile('/root/request.yaml', signingRequest);
+  expect(await machine.must('/root/trimast/trimast', 'apply', '-f', '/root/request.yaml')).toContain('late created');
+  await machine.must('mv', '/root/trimast', '/usr/lib/trimast');
+  expect(await master()).toBe(running);
+
+  expect(await apt('remove', 'trimast')).toContain('ending trimast-master');
+  expect(await master()).toContain('ActiveState=inactive');
+  expect(await machine.must('ls', '/usr/lib')).not.toContain('trimast');
+  expect(await machine.must('ls', '/var/lib/trimast/master')).toContain('log');
+  expect(await machine.must('ls', '/etc/trimast')).toContain('master.json');
+
+  await apt('install', join(out, 'next.deb'));
+  expect(await master()).toContain('ActiveState=active');
+
+  await apt('purge', 'trimast');
+  expect(await machine.must('ls', '/etc', '/var/lib', '/var/log', '/var/cache')).not.toContain('trimast');
+});
+
+test('the archive runs from any folder', async () => {
+  const machine = machines.get('tar');
+  await machine.must(
+    'sh',
+    '-c',
+    `mkdir -p '/srv/a b' && tar -C '/srv/a b' --strip-components=1 -xzf ${file(/\.tar\.gz$/)}`,
+  );
+  expect(await machine.must('/srv/a b/trimast', 'version')).toMatch(/^trimast \d/);
+  expect(await machine.must('/srv/a b/trimast', 'pki', 'init', '--pki', '/tmp/pki')).toContain('ca.crt');
+});

@@ -1,0 +1,97 @@
+/** `trimast upgrade` on machines of their own: another package is installed on each, then one command. */
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { waitFor } from '../support/cluster.ts';
+import { makeHostRoot } from '../support/machines/host-root.ts';
+import { MachineSet } from '../support/machines/machine-set.ts';
+import { must } from '../support/machines/run.ts';
+
+const launcher = resolve(import.meta.dirname, '../../trimast');
+const work = mkdtempSync(join(tmpdir(), 'trimast-upgrade-machines-'));
+const out = join(work, 'out');
+/** What the package depends on and recommends. */
+const packages = [
+  ...['containerd', 'runc', 'containernetworking-plugins', 'nftables', 'iproute2', 'mount', 'conntrack', 'catatonit'],
+  ...['busybox-static', 'libatomic1', 'libstdc++6'],
+];
+const masterConfig = '/etc/trimast/master.json';
+let machines: MachineSet;
+
+/** DEB FOLDER NEW_DEB: the same program as version 1.1. */
+const nextVersion = `
+  dpkg-deb -R "$1" "$2"
+  sed -i 's/^Version: .*/Version: 1.1/' "$2/DEBIAN/control"
+  sed -i 's/"version":"1.0"/"version":"1.1"/' "$2/usr/lib/trimast/dist/package.json"
+  dpkg-deb -Zzstd -z1 -b "$2" "$3"`;
+
+beforeAll(async () => {
+  const root = join(work, 'debian');
+  mkdirSync(root);
+  await makeHostRoot(root, packages);
+  await must(launcher, ['package', '--quick', '--version', '1.0', '--out', out]);
+  const first = join(out, readdirSync(out).find((name) => name.endsWith('.deb'))!);
+  await must('sh', ['-ec', nextVersion, 'sh', first, join(work, 'next'), join(out, 'next.deb')]);
+  machines = await MachineSet.create(join(work, 'machines'), {
+    names: ['m1', 'm2', 'm3', 'w1'],
+    root,
+    hostFolders: [out],
+  });
+  await install(first);
+});
+
+afterAll(async () => {
+  await machines?.remove();
+  rmSync(work, { recursive: true, force: true });
+});
+
+const run = (machine: string, ...args: string[]) => machines.get(machine).must('trimast', ...args);
+const install = (file: string) =>
+  Promise.all(machines.machines.map((machine) => machine.must('dpkg', '--force-unsafe-io', '-i', file)));
+
+test('one machine after the other, up to the one that does not come back; once that is mended, the others', async () => {
+  const output = await run('m1', 'init');
+  const join = (machine: string, role: string) =>
+    run(machine, ...new RegExp(`trimast (join \\S+ --token ${role}\\.\\S+)`).exec(output)![1]!.split(' '));
+  await Promise.all([join('m2', 'master'), join('m3', 'master'), join('w1', 'worker')]);
+  await install(`${out}/next.deb`);
+
+  const { members } = JSON.parse(await run('m1', 'status', '-o', 'json')) as {
+    members: { name: string; kind: string; leader?: boolean }[];
+  };
+  const masters = members.filter(({ kind }) => kind === 'master');
+  const leader = masters.find((master) => master.leader)!.name;
+  const [broken, other] = masters.filter((master) => !master.leader).map(({ name }) => name);
+  // Slips of the administrator's, which nobody notices as long as the master runs. One that no version could read is found before anything ends.
+  await machines.get(broken!).must('sed', '-i', '$d', masterConfig);
+  const refused = await machines.get(leader).run('trimast', 'upgrade');
+  expect(refused.stderr).toMatch(new RegExp(`${broken} goes on as it is: .*${masterConfig}.*a bracket is not closed`));
+  await machines.get(broken!).must('sh', '-c', `echo } >>${masterConfig} && sed -i s/dataDir/dateDir/ ${masterConfig}`);
+  const stopped = await machines.get(leader).run('trimast', 'upgrade', '--timeout', '10s');
+  expect(stopped.stderr).toMatch(
+    new RegExp(`stopped after ${broken} was told to begin again: .*${broken}.* does not answer`),
+  );
+  expect(stopped.stderr).toContain('/var/log/trimast/master.log');
+  expect(stopped.stdout).not.toContain('1.1');
+
+  await machines.get(broken!).must('sed', '-i', 's/dateDir/dataDir/', masterConfig);
+  // Another may lead meanwhile, and comes last.
+  const lines = (await run(leader, 'upgrade')).trim().split('\n');
+  const steps = lines.map((line) => line.replace(/^ *[\d.]+ s +/, '')).filter((line) => !line.includes('waiting'));
+  expect(new Set(steps)).toEqual(
+    new Set([
+      `${broken} runs what is installed there already (1.1)`,
+      `${other} runs 1.1, before 1.0`,
+      `${leader} runs 1.1, before 1.0`,
+      'w1 runs 1.1, before 1.0',
+      'Every member runs what is installed.',
+    ]),
+  );
+  // The program that was replaced has no file any more. What watches over the others follows by itself.
+  for (const machine of machines.machines)
+    await waitFor(`nothing of the old version on ${machine.name}`, async () => {
+      const { stdout } = await machine.run('sh', '-c', 'readlink /proc/[0-9]*/exe');
+      return stdout.includes('/usr/lib/trimast/node/bin/node\n') && !stdout.includes('(deleted)');
+    });
+}, 600_000);

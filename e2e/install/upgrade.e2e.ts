@@ -1,0 +1,136 @@
+/**
+ * A cluster that the released version (commit faf274d) made, with pods and under load, becomes one of this version with one command. That version's
+ * sources come from the repository's history; in a clone without it there is nothing to upgrade from.
+ */
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { ConfigMap, Pod } from '../../src/api/generated/types/core-v1.ts';
+import { resources } from '../../src/api/types.ts';
+import { RetryingWriter } from '../chaos/support/retrying-writer.ts';
+import { Cluster, waitFor } from '../support/cluster.ts';
+import { longestGapMs, tellGaps } from '../support/gaps.ts';
+import { connect } from '../support/writer.ts';
+
+const released = 'faf274d';
+const repository = resolve(import.meta.dirname, '../..');
+/** The launcher notes there that packages are installed. */
+const kept = '.cache/trimast';
+const settleWrites = 50;
+const secretText = 'open sesame';
+const encodedSecret = Buffer.from(secretText).toString('base64');
+const hasReleased = succeeds('git', ['-C', repository, 'cat-file', '-e', `${released}^{commit}`]);
+
+const cluster = new Cluster();
+const old = mkdtempSync(join(tmpdir(), 'trimast-released-'));
+/** Does not hold up this process, which writes meanwhile. */
+const runOld = (...args: string[]) =>
+  promisify(execFile)(join(old, 'trimast'), ['--dir', cluster.dir, ...args], { maxBuffer: 2 ** 26 });
+
+beforeAll(async () => {
+  if (!hasReleased) return;
+  const archive = execFileSync('git', ['-C', repository, 'archive', released], { maxBuffer: 2 ** 28 });
+  execFileSync('tar', ['x', '-C', old], { input: archive });
+  // The same packages, but not what each version has made of its sources and keeps among them.
+  const from = join(repository, 'node_modules');
+  const to = join(old, 'node_modules');
+  mkdirSync(join(to, kept), { recursive: true });
+  for (const name of readdirSync(from)) if (name !== '.cache') symlinkSync(join(from, name), join(to, name));
+  cpSync(join(from, kept, 'node'), join(to, kept, 'node'));
+  await runOld('up');
+});
+afterAll(async () => {
+  if (hasReleased) await cluster.destroy();
+  rmSync(old, { recursive: true, force: true });
+});
+
+test.skipIf(!hasReleased)(
+  'upgrade under load, back half way, and on: nothing is lost, no container restarts',
+  async () => {
+    const client = connect(cluster.kubeconfig);
+    await cluster.kubectl('apply -f -', secretAndPods);
+    await cluster.kubectl('rollout status deployment/serving --timeout=90s');
+    expect(hasPlainText()).toBe(true);
+    const containers = await runningContainers();
+    const writer = new RetryingWriter(cluster.kubeconfig, 'default', 'upgrade', 100);
+    try {
+      const { acknowledged, acknowledgedAtMs } = writer.history;
+      await waitFor('the first writes', async () => acknowledged.length > settleWrites);
+      const follower = (await cluster.status()).members.find(({ kind, leader }) => kind === 'master' && !leader)!;
+      // One master of this version among two released ones, and back.
+      await cluster.must('restart', follower.name);
+      const mixed = acknowledged.length;
+      await waitFor('writes with two versions', async () => acknowledged.length > mixed + settleWrites);
+      await runOld('restart', follower.name);
+      await cluster.must('upgrade');
+      const mark = acknowledged.length;
+      await waitFor('writes after the upgrade', async () => acknowledged.length > mark + settleWrites);
+      const history = await writer.stop();
+      const gapMs = Math.round(longestGapMs(acknowledgedAtMs));
+      console.log(`upgrade: ${acknowledged.length} writes, ${history.retries} retries, longest gap ${gapMs} ms`);
+      tellGaps(history, join(cluster.dir, 'logs'));
+      expect(history.failures).toEqual([]);
+      // Whoever led had a successor before it ended.
+      for (const { name } of (await cluster.status()).members.filter(({ kind }) => kind === 'master'))
+        expect(readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8')).not.toContain('was not taken over');
+      const { items } = await client.list<ConfigMap>(resources.configMaps, { namespace: 'default' });
+      const present = new Set(items.map((item) => item.metadata?.name));
+      expect(acknowledged.filter((name) => !present.has(name))).toEqual([]);
+      expect(await runningContainers()).toEqual(containers);
+      expect(await cluster.kubectl('get secret kept -o jsonpath={.data.word}')).toBe(encodedSecret);
+      await waitFor('what was stored in plain text is encrypted', async () => {
+        const { kinds } = JSON.parse(await cluster.must('encryption', 'status', '-o', 'json'));
+        return kinds[0]?.objects > 0 && kinds[0].toDo === 0 && !kinds[0].forms['no encryption'];
+      });
+      await waitFor('no master has its plain text on disk', async () => !hasPlainText(), 60_000);
+    } finally {
+      await writer.stop();
+      client.close();
+    }
+  },
+  400_000,
+);
+
+function hasPlainText(): boolean {
+  const cwd = join(cluster.dir, 'data');
+  const masters = readdirSync(cwd).filter((name) => name.startsWith('master-'));
+  return spawnSync('grep', ['-rqaF', '-e', secretText, '-e', encodedSecret, ...masters], { cwd }).status === 0;
+}
+
+async function runningContainers(): Promise<string[]> {
+  const { items } = await cluster.json<{ items: Pod[] }>('get pods -l app=serving');
+  return items.flatMap(({ status }) => (status?.containerStatuses ?? []).map(({ containerID }) => containerID!)).sort();
+}
+
+const secretAndPods = `
+apiVersion: v1
+kind: Secret
+metadata: {name: kept}
+stringData: {word: ${secretText}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: serving}
+spec:
+  replicas: 4
+  selector: {matchLabels: {app: serving}}
+  template:
+    metadata: {labels: {app: serving}}
+    spec:
+      containers:
+        - name: web
+          image: trimast.local/busybox
+          command: [httpd, -f, -p, '8080']
+`;
+
+function succeeds(program: string, args: readonly string[]): boolean {
+  try {
+    execFileSync(program, args, { stdio: 'ignore' });
+    return true;
+  } catch {
+    return false;
+  }
+}

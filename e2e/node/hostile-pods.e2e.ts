@@ -1,0 +1,142 @@
+/** Pods that mean harm, or behave as if: the node goes on unharmed, and each pod says what is wrong. All at once on one worker. */
+
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
+import { Cluster, waitFor } from '../support/cluster.ts';
+
+const cluster = new Cluster();
+const folder = mkdtempSync(join(tmpdir(), 'trimast-hostile-'));
+const variables = 10_000;
+const limitMs = 120_000;
+
+/** A shell script in a pod of its own. */
+const pod = (name: string, script: string, container: object = {}, spec: object = {}) => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name },
+  spec: {
+    terminationGracePeriodSeconds: 0,
+    restartPolicy: 'Never',
+    containers: [{ name: 'main', image: 'trimast.local/busybox', command: ['sh', '-c', script], ...container }],
+    ...spec,
+  },
+});
+const little = { resources: { limits: { cpu: '200m', memory: '100Mi' } } };
+const mount = (mountPath: string, more: object = {}) => ({ volumeMounts: [{ name: 'v', mountPath, ...more }] });
+const hostile = [
+  pod('escape', 'cat /v/shadow', mount('/v', { subPath: 'link' }), {
+    volumes: [{ name: 'v', emptyDir: {} }],
+    initContainers: [
+      { name: 'plant', image: 'trimast.local/busybox', command: ['ln', '-s', '/etc', '/v/link'], ...mount('/v') },
+    ],
+  }),
+  pod('flood', `exec yes ${'x'.repeat(1000)}`, little),
+  pod('bomb', '(while true; do sleep infinity & done) 2>/dev/null; exec sleep infinity', little),
+  // (Without a byte on the disk, which others need.)
+  pod('verbose', `truncate -s ${2 ** 30} /dev/termination-log`),
+  pod('crowded', 'env | grep -c ^MANY_', {
+    env: Array.from({ length: variables }, (_, i) => ({ name: `MANY_${i}`, value: `value ${i}` })),
+  }),
+  pod('full', 'head -c 9000000 /dev/zero > /v/x || echo refused', mount('/v'), {
+    volumes: [{ name: 'v', emptyDir: { medium: 'Memory', sizeLimit: '1Mi' } }],
+  }),
+  pod('nobody', 'id', { image: 'example.test/user:unknown' }),
+  pod('perhaps-root', 'id', { image: 'example.test/user:unknown', securityContext: { runAsNonRoot: true } }),
+  pod('number', 'id -u', { image: 'example.test/user:number' }),
+];
+
+/** Loads busybox as an image whose processes run as `user`. */
+async function loadImage(tag: string, user: string): Promise<void> {
+  const unpacked = join(folder, tag);
+  execFileSync('skopeo', ['copy', '--insecure-policy', `oci-archive:${cluster.busyboxArchive}`, `dir:${unpacked}`]);
+  const manifest = JSON.parse(readFileSync(join(unpacked, 'manifest.json'), 'utf8'));
+  const config = JSON.parse(readFileSync(join(unpacked, manifest.config.digest.split(':')[1]), 'utf8'));
+  const changed = JSON.stringify({ ...config, config: { ...config.config, User: user } });
+  const digest = createHash('sha256').update(changed).digest('hex');
+  writeFileSync(join(unpacked, digest), changed);
+  Object.assign(manifest.config, { digest: `sha256:${digest}`, size: changed.length });
+  writeFileSync(join(unpacked, 'manifest.json'), JSON.stringify(manifest));
+  const archive = join(folder, `${tag}.tar`);
+  const target = `docker-archive:${archive}:example.test/user:${tag}`;
+  execFileSync('skopeo', ['copy', '--insecure-policy', `dir:${unpacked}`, target]);
+  await cluster.must('image', 'load', archive);
+}
+
+const get = (name: string) => cluster.json<Pod>(`get pod ${name}`);
+const events = (name: string) => cluster.kubectl(`get events --field-selector involvedObject.name=${name}`);
+const ended = (name: string) =>
+  waitFor(`${name} to end`, async () => (await get(name)).status?.containerStatuses?.[0]?.state?.terminated, limitMs);
+const waits = (name: string) =>
+  waitFor(
+    `${name} to be refused`,
+    async () => {
+      const waiting = (await get(name)).status?.containerStatuses?.[0]?.state?.waiting;
+      return /Error$/.test(waiting?.reason ?? '') && waiting;
+    },
+    limitMs,
+  );
+
+beforeAll(async () => {
+  const settings = { podPidsLimit: 100, housekeeping: { containerLogMaxBytes: 1_000_000, containerLogMaxFiles: 3 } };
+  writeFileSync(join(folder, 'agent.json'), JSON.stringify(settings));
+  await cluster.up('--masters', '1', '--workers', '1', '--agent-config', join(folder, 'agent.json'));
+  await loadImage('unknown', 'stranger');
+  await loadImage('number', '12345');
+  // (`apply` would write all of it into an annotation once more, which is too long for one.)
+  await cluster.kubectl('create -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: hostile }));
+});
+
+afterAll(async () => {
+  await cluster.destroy();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test('a link in a volume leads a subPath nowhere', async () => {
+  expect((await waits('escape')).message).toContain('leads out of the volume');
+  await waitFor('the reason', async () => (await events('escape')).includes('leads out of the volume'), limitMs);
+});
+
+test('a termination message of 1 GiB is cut, an environment of 10,000 variables is given', async () => {
+  expect(await ended('verbose')).toMatchObject({ exitCode: 0, message: '\0'.repeat(4096) });
+  expect(await ended('crowded')).toMatchObject({ exitCode: 0 });
+  expect(await cluster.kubectl('logs crowded')).toBe(`${variables}\n`);
+});
+
+test('a volume takes no more than its limit', async () => {
+  expect(await ended('full')).toMatchObject({ exitCode: 0 });
+  expect(await cluster.kubectl('logs full')).toContain('refused');
+});
+
+test('a user that the image does not have is an error that says so, one without a name is taken as it is', async () => {
+  expect((await waits('nobody')).message).toMatch(/user/);
+  expect((await waits('perhaps-root')).message).toContain('non-numeric user (stranger)');
+  await ended('number');
+  expect(await cluster.kubectl('logs number')).toBe('12345\n');
+});
+
+test('a fork bomb ends at the limit of its pod, which says so', async () => {
+  await waitFor('the event', async () => (await events('bomb')).includes('of the 100 that a pod may have'), limitMs);
+});
+
+test('a flood of output is kept within files, and can be read', async () => {
+  const { uid } = (await get('flood')).metadata!;
+  const logs = join(cluster.dir, `data/worker-1/pod-logs/default_flood_${uid}/main`);
+  const rotated = () => readdirSync(logs).filter((name) => name.startsWith('0.log.') && !name.endsWith('.tmp'));
+  const oldest = await waitFor('a second file', async () => rotated()[0], limitMs);
+  await waitFor('it to go', async () => !rotated().includes(oldest), limitMs);
+  expect(rotated().length).toBeLessThanOrEqual(3);
+  expect(await cluster.kubectl('logs flood --tail=1')).toMatch(/^x+\n?$/);
+});
+
+test('the node is well, and others start', async () => {
+  const node = await cluster.json<Node>('get node worker-1');
+  const conditions = node.status!.conditions!.map(({ type, status }) => `${type}=${status}`);
+  expect(conditions.sort()).toEqual(['DiskPressure=False', 'MemoryPressure=False', 'PIDPressure=False', 'Ready=True']);
+  await cluster.kubectl('create -f -', JSON.stringify(pod('innocent', 'echo hello')));
+  await ended('innocent');
+});

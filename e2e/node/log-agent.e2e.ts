@@ -1,0 +1,184 @@
+/**
+ * Containers write numbered lines while their logs are rotated all the time, and agent, containerd and receiver are killed: every number arrives. The pods are
+ * deleted as soon as they have written the last one.
+ *
+ * A longer run, of 10 pods with 100,000 lines a second in all, and 20 kills of each:
+ *   TRIMAST_LOG_PODS=10 TRIMAST_LOG_RATE=100000 TRIMAST_LOG_SECONDS=600 TRIMAST_LOG_KILLS=20 ./trimast test --e2e log-agent
+ * Two losses are containerd's own, and no log on disk ever has those lines. Killed while it copies, it loses up to 4 KiB that it has read: pods rest for
+ * that moment. And containerd 1.6 loses what a container has written that ends while it is dead: pods write their last line when all kills are over.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { networkInterfaces, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Pod } from '../../src/api/generated/types/core-v1.ts';
+import { ForwardReceiver } from '../../src/log-agent/receivers/forward.ts';
+import { Cluster, waitFor } from '../support/cluster.ts';
+
+const setting = (name: string, usual: number) => Number(process.env[`TRIMAST_LOG_${name}`] ?? usual);
+const seconds = setting('SECONDS', 10);
+const kills = setting('KILLS', 1);
+const podNames = Array.from({ length: setting('PODS', 3) }, (_, index) => `pod-${index}`);
+const roundsPerSecond = 2;
+const rounds = seconds * roundsPerSecond;
+const linesPerRound = Math.ceil(setting('RATE', 10_200) / podNames.length / roundsPerSecond);
+const lastLine = rounds * linesPerRound;
+const linesPerPod = lastLine + 1;
+const sharedKey = 'of the receiver';
+const limitMs = 180_000 + seconds * 2_000;
+
+const cluster = new Cluster();
+const logger = { info() {}, warn() {}, error() {}, debug() {} } as never;
+/** By pod: how often each number has come. */
+const counts = new Map(podNames.map((name) => [name, new Uint16Array(linesPerPod)]));
+/** Of different lines: to count them anew whenever somebody asks would keep the receiver from its work. */
+let arrived = 0;
+let receiver: ForwardReceiver;
+let port = 0;
+/** Pods see it, too. While it has a file `rest` they write nothing, and say in one of their name how many rounds are over. */
+const signs = mkdtempSync(join(tmpdir(), 'trimast-signs-'));
+
+const rest = (name: string) => `while [ -e /signs/rest ]; do echo $r >/signs/${name}; sleep 0.1; done`;
+
+const pod = (name: string) => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name, labels: { app: 'numbers' } },
+  spec: {
+    restartPolicy: 'Never',
+    terminationGracePeriodSeconds: 0,
+    containers: [
+      {
+        name: 'main',
+        image: 'trimast.local/busybox',
+        command: [
+          'sh',
+          '-c',
+          `r=0; while [ $r -lt ${rounds} ]; do seq $((r * ${linesPerRound})) $((r * ${linesPerRound} + ${linesPerRound - 1})); r=$((r + 1)); sleep 0.5; ${rest(name)}; done; until [ -e /end ]; do ${rest(name)}; sleep 0.1; done; echo ${lastLine}`,
+        ],
+        volumeMounts: [{ name: 'signs', mountPath: '/signs' }],
+      },
+    ],
+    volumes: [{ name: 'signs', hostPath: { path: signs } }],
+  },
+});
+
+const pipeline = (address: string) => ({
+  apiVersion: 'logs.trimast.io/v1',
+  kind: 'LogPipeline',
+  metadata: { name: 'numbers', namespace: 'kube-system' },
+  spec: {
+    pods: { selector: { matchLabels: { app: 'numbers' } } },
+    output: {
+      type: 'forward',
+      servers: [`${address}:${port}`],
+      sharedKey: { secretKeyRef: { name: 'receiver', key: 'key' } },
+    },
+  },
+});
+
+const apply = (...items: object[]) =>
+  cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+const member = async (name: string) => (await cluster.status()).members.find((one) => one.name === name)!;
+
+async function listen(): Promise<void> {
+  receiver = new ForwardReceiver({
+    node: 'test',
+    host: '0.0.0.0',
+    port,
+    sharedKey,
+    logger,
+    async take(records) {
+      for (const { source, text } of records) {
+        const of = counts.get(source.pod ?? '');
+        if (of && of[Number(text)]!++ === 0) arrived++;
+      }
+    },
+  });
+  port = await receiver.listen();
+}
+
+/** This machine, as workers see it. */
+async function ownAddress(): Promise<string> {
+  const network = (address: string) => address.slice(0, address.lastIndexOf('.'));
+  const { address: worker } = await member('worker-1');
+  const own = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
+  return own.find(({ address }) => network(address) === network(worker))!.address;
+}
+
+async function kill(name: string): Promise<void> {
+  process.kill((await member(name)).pid!, 'SIGKILL');
+}
+
+/** Resolves when containerd has nothing in its hands: all that was written has come. */
+async function restPods(): Promise<void> {
+  writeFileSync(join(signs, 'rest'), '');
+  for (const name of podNames) {
+    const sign = join(signs, name);
+    rmSync(sign, { force: true });
+    // It may be empty for a moment.
+    const over = await waitFor(`${name} to rest`, async () => Number(readFileSync(sign, 'utf8')) || undefined, limitMs);
+    await waitFor(`the lines of ${name}`, async () => counts.get(name)![over * linesPerRound - 1]! > 0, limitMs);
+  }
+}
+
+beforeAll(async () => {
+  const settings = join(cluster.dir, 'agent.json');
+  writeFileSync(settings, JSON.stringify({ housekeeping: { containerLogMaxBytes: 50_000, containerLogMaxFiles: 2 } }));
+  await cluster.up('--masters', '1', '--workers', '1', '--agent-config', settings);
+  await listen();
+});
+
+afterAll(async () => {
+  await receiver?.close();
+  await cluster.destroy();
+  rmSync(signs, { recursive: true });
+});
+
+test(
+  `${podNames.length * linesPerPod} numbered lines arrive, through rotations and kills`,
+  async () => {
+    await apply({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'receiver', namespace: 'kube-system' },
+      stringData: { key: sharedKey },
+    });
+    await apply(pipeline(await ownAddress()), ...podNames.map(pod));
+    await waitFor('the first lines', async () => arrived > 0, limitMs);
+    for (let killed = 0; killed < kills; killed++) {
+      await kill('worker-1');
+      await cluster.must('start', 'worker-1');
+      await restPods();
+      await receiver.close();
+      await kill('worker-1-containerd');
+      rmSync(join(signs, 'rest'));
+      await cluster.must('start', 'worker-1-containerd');
+      await listen();
+      if (killed < kills - 1) await sleep((seconds * 1_000) / kills);
+    }
+    for (const name of podNames)
+      await waitFor(`${name} to end`, () => cluster.kubectl(`exec ${name} -- touch /end`), limitMs);
+    await waitFor(
+      'the pods to be over',
+      async () => {
+        const { items } = await cluster.json<{ items: Pod[] }>('get pods');
+        return items.every(({ status }) => status?.phase === 'Succeeded');
+      },
+      limitMs,
+    );
+    await cluster.kubectl('delete pods --all --wait=false');
+    await waitFor('all lines', async () => arrived === podNames.length * linesPerPod, limitMs).catch(() => undefined);
+    // By pod: the first one.
+    const missing = [...counts].map(([name, of]) => [name, of.indexOf(0)]);
+    expect(missing).toEqual(podNames.map((name) => [name, -1]));
+    await waitFor('the pipeline to say that it delivers', async () => {
+      const { status } = await cluster.json<{ status?: { message?: string } }>(
+        'get -n kube-system logpipeline numbers',
+      );
+      return status?.message === 'Delivers.';
+    });
+  },
+  limitMs * 2,
+);

@@ -1,0 +1,95 @@
+/** DaemonSets, StatefulSets, Jobs and CronJobs do their work, and stock kubectl rolls them out, back and again. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Cluster } from '../support/cluster.ts';
+
+const cluster = new Cluster();
+const kubectl = (args: string, input?: string) => cluster.kubectl(args, input);
+
+beforeAll(() => cluster.up('--masters', '1', '--workers', '2'));
+afterAll(() => cluster.destroy());
+
+const workload = (kind: string, name: string, spec: object) =>
+  JSON.stringify({
+    apiVersion: 'apps/v1',
+    kind,
+    metadata: { name },
+    spec: {
+      selector: { matchLabels: { app: name } },
+      template: {
+        metadata: { labels: { app: name } },
+        spec: {
+          terminationGracePeriodSeconds: 0,
+          containers: [{ name: 'main', image: 'trimast.local/busybox', command: ['sleep', 'infinity'] }],
+        },
+      },
+      ...spec,
+    },
+  });
+
+test.each([
+  ['DaemonSet', 'ds/agent', workload('DaemonSet', 'agent', {})],
+  ['StatefulSet', 'sts/db', workload('StatefulSet', 'db', { replicas: 2, serviceName: 'db' })],
+])('a %s rolls out, is updated, undone and restarted', async (_, name, manifest) => {
+  const app = name.split('/')[1];
+  const settings = () => kubectl(`get pods -l app=${app} -o jsonpath={.items[*].spec.containers[*].env[*].value}`);
+  await kubectl('apply -f -', manifest);
+  await kubectl(`rollout status ${name} --timeout=120s`);
+  await kubectl(`set env ${name} A=x`);
+  await kubectl(`rollout status ${name} --timeout=120s`);
+  expect(await settings()).toBe('x x');
+  expect(await kubectl(`rollout history ${name}`)).toMatch(/\n1 .*\n2 /);
+  await kubectl(`rollout undo ${name}`);
+  await kubectl(`rollout status ${name} --timeout=120s`);
+  expect(await settings()).toBe('');
+  await kubectl(`rollout restart ${name}`);
+  await kubectl(`rollout status ${name} --timeout=120s`);
+  expect(await kubectl(`rollout history ${name}`)).toMatch(/\n2 .*\n3 .*\n4 /);
+});
+
+test('DaemonSet pods stay where a node is drained, all others move', async () => {
+  const node = (await kubectl('get pod db-0 -o jsonpath={.spec.nodeName}')).trim();
+  await kubectl(`drain ${node} --ignore-daemonsets --delete-emptydir-data --timeout=120s`);
+  expect(await kubectl(`get pods --field-selector spec.nodeName=${node} -o name`)).toMatch(/^pod\/agent-\w+\s*$/);
+  await kubectl('rollout status sts/db --timeout=120s');
+  await kubectl(`uncordon ${node}`);
+});
+
+test('Jobs made by kubectl run to their end, and each index has its turn', async () => {
+  await kubectl('create job once --image=trimast.local/busybox -- true');
+  await kubectl('wait --for=condition=Complete job/once --timeout=120s');
+  const container = {
+    name: 'main',
+    image: 'trimast.local/busybox',
+    command: ['sh', '-c', 'echo $JOB_COMPLETION_INDEX'],
+  };
+  const spec = { completionMode: 'Indexed', completions: 3, parallelism: 2, ttlSecondsAfterFinished: 600 };
+  const template = { spec: { restartPolicy: 'Never', containers: [container] } };
+  const job = { apiVersion: 'batch/v1', kind: 'Job', metadata: { name: 'each' }, spec: { ...spec, template } };
+  await kubectl('apply -f -', JSON.stringify(job));
+  await kubectl('wait --for=condition=Complete job/each --timeout=120s');
+  const logs = await kubectl('logs -l batch.kubernetes.io/job-name=each');
+  expect(logs.trim().split('\n').sort()).toEqual(['0', '1', '2']);
+  await kubectl('delete job each once --timeout=60s');
+});
+
+test('a CronJob makes a Job each minute, and one by hand', async () => {
+  const args = ['create', 'cronjob', 'tick', '--image=trimast.local/busybox', '--schedule=* * * * *', '--', 'true'];
+  expect(await cluster.tryKubectl(args)).toMatchObject({ code: 0 });
+  await kubectl('create job now --from=cronjob/tick');
+  await kubectl('wait --for=condition=Complete job/now --timeout=60s');
+  await kubectl('wait --for=jsonpath={.status.lastSuccessfulTime} cronjob/tick --timeout=120s');
+  await kubectl('delete cronjob tick --timeout=60s');
+});
+
+test('an autoscaler adds pods while they are busy', async () => {
+  const deployment = JSON.parse(workload('Deployment', 'busy', { replicas: 1 }));
+  Object.assign(deployment.spec.template.spec.containers[0], {
+    command: ['sh', '-c', 'while :; do :; done'],
+    resources: { requests: { cpu: '10m' }, limits: { cpu: '50m' } },
+  });
+  await kubectl('apply -f -', JSON.stringify(deployment));
+  await kubectl('autoscale deployment busy --min=1 --max=3 --cpu-percent=50');
+  await kubectl('wait --for=jsonpath={.spec.replicas}=3 deploy/busy --timeout=180s');
+  expect(await kubectl('get hpa busy')).toMatch(/cpu: \d+%\/50%\s+1\s+3/);
+  await kubectl('delete hpa,deployment busy');
+});
