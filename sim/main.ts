@@ -1,5 +1,5 @@
 /**
- * The simulator's command line; see docs/simulator.md. Exit code 1: a seed failed, a mutant survived, or the run proves nothing.
+ * The simulator's command line; see docs/internals/simulator.md. Exit code 1: a seed failed, a mutant survived, or the run proves nothing.
  */
 import { parseArgs } from 'node:util';
 import { mutants } from './mutants/index.ts';

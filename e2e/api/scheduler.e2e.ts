@@ -130,8 +130,8 @@ spec:
   expect([...counts.values()].map((pods) => pods.length)).toEqual([10, 10, 10]);
 });
 
-test('the pod of docs/devices.md gets the device that it asks for, and the next one gets it after it', async () => {
-  const page = readFileSync(new URL('../../docs/devices.md', import.meta.url), 'utf8');
+test('the pod of docs/use/devices.md gets the device that it asks for, and the next one gets it after it', async () => {
+  const page = readFileSync(new URL('../../docs/use/devices.md', import.meta.url), 'utf8');
   const example = /```yaml\n(.*?)```/s.exec(page)![1]!;
   const { items } = await cluster.json<{ items: Node[] }>('get nodes');
   const names = items.map(({ metadata }) => metadata!.name!);

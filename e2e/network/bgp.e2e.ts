@@ -23,7 +23,7 @@ let router = '';
 const own = { ipv4: '', ipv6: '' };
 let daemon: ReturnType<typeof spawn> | undefined;
 
-/** As docs/services.md has it. */
+/** As docs/use/services.md has it. */
 const birdConfig = (address: string, nodes: string) => `
 router id ${address};
 protocol device {}

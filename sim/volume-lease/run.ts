@@ -1,6 +1,6 @@
 /**
  * One seed: nodes and masters on simulated time, and everything that may befall them. In the end all are well but the node that has the volume, and another
- * one has to have it soon. docs/simulator.md
+ * one has to have it soon. docs/internals/simulator.md
  */
 import { Prng } from '../../src/lib/prng.ts';
 import { recordOf } from '../../src/volume-lease/record.ts';

@@ -1,4 +1,4 @@
-/** The fields of `apiServer` in master.json, for checks and docs/configuration.md. What can be done with them: docs/api-server.md. */
+/** The fields of `apiServer` in master.json, for checks and docs/reference/configuration.md. What can be done with them: docs/reference/api-server.md. */
 import { type FieldsOf, largest, type Value } from '../lib/config/fields.ts';
 import type { AuditConfig } from './audit/index.ts';
 import type { LogFileConfig } from './audit/log-file.ts';

@@ -83,7 +83,10 @@ function addClusterCommands(program: Command): void {
     .option('--certificate-minutes <n>', 'life of certificates (default 525600, a year; new clusters)', wholeNumber)
     .option('--apiserver-config <file>', 'auditing, OIDC, webhooks: "apiServer" of the masters, as JSON (new clusters)')
     .option('--agent-config <file>', 'evictions, logs, images, registries of the workers, as JSON (new clusters)')
-    .option('--cloud-provider <address>', 'unix:PATH or HOST:PORT of a provider (docs/clouds.md; new clusters)')
+    .option(
+      '--cloud-provider <address>',
+      'unix:PATH or HOST:PORT of a provider (docs/integrate/clouds.md; new clusters)',
+    )
     .option(
       '--virtual-address <address>',
       'an address that the leading master has, or auto; kubectl then uses it (new clusters)',

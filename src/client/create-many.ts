@@ -1,5 +1,5 @@
 /**
- * Creates on one stream (docs/grpc.md, `CreateMany...`): the server does them for much less than a request for each costs. Every object is answered in its
+ * Creates on one stream (docs/integrate/grpc.md, `CreateMany...`): the server does them for much less than a request for each costs. Every object is answered in its
  * order, so it is always known which ones nobody knows of.
  */
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';

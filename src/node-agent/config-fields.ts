@@ -1,4 +1,4 @@
-/** The fields of agent.json, for checks and docs/configuration.md. */
+/** The fields of agent.json, for checks and docs/reference/configuration.md. */
 import { clientTlsFields } from '../lib/config/common-fields.ts';
 import { type FieldsOf, largest, type Value } from '../lib/config/fields.ts';
 import type { AgentConfig, AgentSettings, ImageSettings, LogReceiverSettings, RegistrySettings } from './config.ts';
@@ -123,12 +123,12 @@ export const agentSettingFields = {
   registry: {
     type: 'object',
     fields: registry,
-    meaning: "What this node keeps for the cluster's image registry ([registry.md](registry.md)).",
+    meaning: "What this node keeps for the cluster's image registry ([registry.md](../use/registry.md)).",
   },
   logReceiver: {
     type: 'object',
     fields: logReceiver,
-    meaning: "Takes events of others' agents by Fluentd's forward protocol ([logs.md](logs.md)). Absent: off.",
+    meaning: "Takes events of others' agents by Fluentd's forward protocol ([logs.md](../use/logs.md)). Absent: off.",
   },
   images: { type: 'object', fields: images, meaning: "Pulling, under kubelet's names." },
   overlay: {
@@ -142,7 +142,7 @@ export const agentSettingFields = {
     type: 'text',
     values: ['external'],
     meaning:
-      "The machine is of a cloud: no pod comes before its provider has said what it is ([clouds.md](clouds.md)). As kubelet's flag of this name.",
+      "The machine is of a cloud: no pod comes before its provider has said what it is ([clouds.md](../integrate/clouds.md)). As kubelet's flag of this name.",
   },
   disks: {
     type: 'list',
@@ -184,7 +184,7 @@ const runtime = {
     only: containerd,
     default: 'other nodes are not asked for images',
     meaning:
-      'How registries are reached: `HOST/hosts.toml`. The agent adds the other nodes and writes that to `registries` in `dataDir`, which is to be the `config_path` of containerd ([images.md](images.md)).',
+      'How registries are reached: `HOST/hosts.toml`. The agent adds the other nodes and writes that to `registries` in `dataDir`, which is to be the `config_path` of containerd ([images.md](../use/images.md)).',
   },
   nodes: { ...count, required: true, only: hollow, meaning: 'Nodes that this process plays.' },
   certDir: {

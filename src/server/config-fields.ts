@@ -1,4 +1,4 @@
-/** The fields of master.json, for checks and docs/configuration.md. */
+/** The fields of master.json, for checks and docs/reference/configuration.md. */
 import { apiServerFields } from '../apiserver/config-fields.ts';
 import type { S3Options } from '../backup/index.ts';
 import { clientTlsFields } from '../lib/config/common-fields.ts';
@@ -68,7 +68,7 @@ const network = {
     type: 'object',
     fields: bgp,
     meaning:
-      "The pools are not on the nodes' link: nodes announce them to routers ([services.md](services.md#routers-bgp)).",
+      "The pools are not on the nodes' link: nodes announce them to routers ([services.md](../use/services.md#routers-bgp)).",
   },
   virtualAddress: {
     type: 'text',
@@ -125,7 +125,7 @@ export const cloudFields = {
     ...positive,
     default: '600000',
     meaning:
-      'A machine of a [node group](clouds.md#node-groups) may go when its node has been little used for so long.',
+      'A machine of a [node group](../integrate/clouds.md#node-groups) may go when its node has been little used for so long.',
   },
 } satisfies FieldsOf<CloudConfig>;
 
@@ -150,7 +150,7 @@ export const masterFields = {
     ...positive,
     default: 'never: somebody has to run `trimast recover`',
     meaning:
-      'When all other masters have answered for this long and have lost their data, this one goes on alone with what it has: [what that risks](operations.md#by-itself).',
+      'When all other masters have answered for this long and have lost their data, this one goes on alone with what it has: [what that risks](../operate/disaster-recovery.md#by-itself).',
   },
   identityKeyFile: {
     type: 'path',
@@ -188,7 +188,8 @@ export const masterFields = {
   cloud: {
     type: 'object',
     fields: cloudFields,
-    meaning: 'The provider of the cloud that the machines are of: [clouds.md](clouds.md). Absent: there is none.',
+    meaning:
+      'The provider of the cloud that the machines are of: [clouds.md](../integrate/clouds.md). Absent: there is none.',
   },
   nodeLifecycle: {
     type: 'object',
@@ -224,7 +225,8 @@ export const masterFields = {
     type: 'path',
     exists: true,
     default: "kube-scheduler's defaults",
-    meaning: 'Profiles, plugins and their weights, as KubeSchedulerConfiguration: [scheduler.md](scheduler.md).',
+    meaning:
+      'Profiles, plugins and their weights, as KubeSchedulerConfiguration: [scheduler.md](../use/scheduling.md).',
   },
   disable: {
     ...texts,

@@ -1,4 +1,4 @@
-/** docs/configuration.md has a table for each file, made from the fields that the programs check. `vitest -u` writes it anew. */
+/** docs/reference/configuration.md has a table for each file, made from the fields that the programs check. `vitest -u` writes it anew. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { agentFields } from '../node-agent/config-fields.ts';
 import { masterFields } from './config-fields.ts';
 
 const root = join(import.meta.dirname, '../..');
-const page = join(root, 'docs/configuration.md');
+const page = join(root, 'docs/reference/configuration.md');
 const files = { 'master.json': masterFields, 'agent.json': agentFields, 'lb.json': loadBalancerFields };
 
 test('the page has every field of every file', async () => {

@@ -11,5 +11,5 @@ export function nativePartProblem(
   // In our own packages, of npm, built on this machine.
   const places = ['rocksdb.node', join('prebuilds', machine), 'build/Release'];
   if (places.some((place) => existsSync(join(folder, place)))) return undefined;
-  return `masters do not run on ${machine}: there is no RocksDB for it. Workers do; docs/machines.md says more`;
+  return `masters do not run on ${machine}: there is no RocksDB for it. Workers do; docs/start/ha-cluster.md says more`;
 }

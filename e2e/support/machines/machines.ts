@@ -16,7 +16,7 @@ const usage = `usage: machines.ts [--dir FOLDER] COMMAND
   off|on|burn|unplug|plug-in MACHINE...|all
   status
   cloud --join 'trimast join ADDRESS --token T' [--max 5] [--cpus N] [--memory MIB]
-                             stays, and gives a cluster machines as it needs them (docs/clouds.md)
+                             stays, and gives a cluster machines as it needs them (docs/integrate/clouds.md)
   down                       all of it is removed`;
 const repository = resolve(import.meta.dirname, '../../..');
 

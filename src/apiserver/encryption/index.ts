@@ -1,6 +1,6 @@
 /**
  * Encryption at rest: which kinds, with which keys, and the leader's work on what was stored before. Secrets are encrypted with data keys of the
- * cluster's own unless a configuration says otherwise (docs/encryption.md).
+ * cluster's own unless a configuration says otherwise (docs/security/encryption.md).
  */
 import { unwatchFile, watchFile } from 'node:fs';
 import type { LeaderContext } from '../../client/types.ts';

@@ -1,4 +1,4 @@
-/** The example clients of docs/grpc.md as users run them, while their connections break. Pods and the Deployment's status are played here. */
+/** The example clients of docs/integrate/grpc.md as users run them, while their connections break. Pods and the Deployment's status are played here. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -81,7 +81,7 @@ export async function authorityTakeBack(options: ClusterOptions): Promise<void> 
 export async function authoritySkip(names: readonly string[], options: ClusterOptions): Promise<void> {
   await order(options, { action: 'skip', names });
   process.stdout.write(
-    `Nobody waits for ${names.join(', ')} any more. It comes back with a token: see docs/certificates.md\n`,
+    `Nobody waits for ${names.join(', ')} any more. It comes back with a token: see docs/security/certificates.md\n`,
   );
 }
 

@@ -10,7 +10,7 @@ const addressHelp = [
 ] as const;
 const agentConfigHelp = [
   '--agent-config <file>',
-  'evictions, logs, images, cloud of the worker, as JSON (docs/configuration.md)',
+  'evictions, logs, images, cloud of the worker, as JSON (docs/reference/configuration.md)',
 ] as const;
 const foregroundHelp = [
   '--foreground',
@@ -26,7 +26,10 @@ export function addMachineCommands(program: Command): void {
     .option(...addressHelp)
     .option('--worker', 'run pods here, too')
     .option(...agentConfigHelp)
-    .option('--cloud-config <file>', 'the provider of the cloud that the machines are of, as JSON (docs/clouds.md)')
+    .option(
+      '--cloud-config <file>',
+      'the provider of the cloud that the machines are of, as JSON (docs/integrate/clouds.md)',
+    )
     .option('--pod-cidr <range>', 'addresses of pods (default 10.128.0.0/16, or a free range)')
     .option('--service-cidr <range>', 'addresses of Services (default 10.96.0.0/16, or a free range)')
     .option('--cluster-domain <domain>', 'DNS domain of the cluster (default cluster.local)')

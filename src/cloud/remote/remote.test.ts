@@ -1,4 +1,4 @@
-/** The provider of docs/clouds.md, as it stands there: a program of its own, asked over its socket. */
+/** The provider of docs/integrate/clouds.md, as it stands there: a program of its own, asked over its socket. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -21,7 +21,7 @@ let cloud: RemoteCloud;
 let provider: CloudProvider;
 
 beforeAll(async () => {
-  const page = readFileSync(join(root, 'docs/clouds.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/integrate/clouds.md'), 'utf8');
   const code = /```js\n(.*?)```/s.exec(page)![1]!;
   expect(code.split('\n').length).toBeLessThan(60);
   const require = createRequire(join(root, 'node_modules/@grpc/grpc-js/package.json'));

@@ -3,7 +3,7 @@
  *
  * A controller says which objects it is for, what they own and what else concerns them; then it gives `runs` a function that brings
  * one object closer to what it asks for. That function is called again after every change and after every failure, so it may stop
- * anywhere. docs/controllers.md has an example.
+ * anywhere. docs/internals/controllers.md has an example.
  */
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import type { EventRecorder } from '../../client/events.ts';

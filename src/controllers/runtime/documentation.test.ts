@@ -1,4 +1,4 @@
-/** The controller of docs/controllers.md, as it stands there. */
+/** The controller of docs/internals/controllers.md, as it stands there. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ const folder = mkdtempSync(join(tmpdir(), 'trimast-documentation-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 it('runs, and has less than 60 lines', async () => {
-  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/controllers.md'), 'utf8');
+  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/internals/controllers.md'), 'utf8');
   const code = /```ts\n(.*?)```/s.exec(page)![1]!;
   expect(code.split('\n').length).toBeLessThan(60);
   const file = join(folder, 'controller.mjs');

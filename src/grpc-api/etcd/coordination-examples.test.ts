@@ -1,4 +1,4 @@
-/** The examples of docs/coordination.md: locks, elections and queues, with several programs at a time. */
+/** The examples of docs/integrate/coordination.md: locks, elections and queues, with several programs at a time. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';

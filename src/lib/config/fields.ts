@@ -1,5 +1,5 @@
 /**
- * What a configuration file may have, as data: from it come the checks at a start and the tables of docs/configuration.md.
+ * What a configuration file may have, as data: from it come the checks at a start and the tables of docs/reference/configuration.md.
  * {@link FieldsOf} makes the compiler compare it with the interface that the program uses.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Images of this node's containerd for other nodes, and theirs for it (docs/images.md): what one node has, all have. Everything goes by digest, over the
+ * Images of this node's containerd for other nodes, and theirs for it (docs/use/images.md): what one node has, all have. Everything goes by digest, over the
  * members' own TLS; masters say who has what.
  */
 import type { Logger } from '../../lib/logger.ts';

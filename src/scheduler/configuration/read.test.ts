@@ -35,8 +35,8 @@ test('profiles have names, weights, arguments of their own', () => {
   expect([choice(spreading), choice(packing)]).toEqual(['b', 'a']);
 });
 
-test('the configuration of docs/scheduler.md is one, and fills nodes up', () => {
-  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/scheduler.md'), 'utf8');
+test('the configuration of docs/use/scheduling.md is one, and fills nodes up', () => {
+  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/use/scheduling.md'), 'utf8');
   const unknown: string[] = [];
   const make = readConfiguration(/```yaml\n(apiVersion.*?)```/s.exec(page)![1]!, 'page', (message) =>
     unknown.push(message),

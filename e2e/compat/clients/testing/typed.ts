@@ -1,4 +1,4 @@
-/** The example clients of typed gRPC, made ready to run as docs/grpc.md says; or why not. */
+/** The example clients of typed gRPC, made ready to run as docs/integrate/grpc.md says; or why not. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { cpSync, globSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';

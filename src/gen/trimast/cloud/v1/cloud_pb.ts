@@ -2,7 +2,7 @@
 // @generated from file trimast/cloud/v1/cloud.proto (package trimast.cloud.v1, syntax proto3)
 /* eslint-disable */
 
-// What a cloud does for a cluster. You write this service, in any language; the leading master calls it (docs/clouds.md).
+// What a cloud does for a cluster. You write this service, in any language; the leading master calls it (docs/integrate/clouds.md).
 //
 // For all calls:
 //
