@@ -39,7 +39,7 @@ export class ClusterTarget implements ChaosTarget {
     this.#members = new Map(members.map((member) => [member.name, member]));
     this.masters = members.map((member) => member.name);
     this.#statuses = new MasterStatusClient(cluster, paths);
-    this.#links = new Links(cluster, members, () => buildTool('relay', this.#toolDir));
+    this.#links = new Links(members, this.#toolDir);
     for (const master of this.masters) if (runningProcess(paths.runDir, master)) this.#shouldRun.add(master);
   }
 
