@@ -1,4 +1,4 @@
-/** The image registry over real stores and real nodes' servers. What clients see is judged by e2e/node/cluster-registry.e2e.ts, too. */
+/** The image registry over real stores and real nodes' servers. What clients see is judged by e2e/node/cluster-registry.full.e2e.ts, too. */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';

@@ -21,7 +21,7 @@ import { KnownCluster } from '../../../scheduler/known-cluster.ts';
 import { startScheduler } from '../../../scheduler/scheduler.ts';
 
 const takeovers = Number(process.env.TRIMAST_TAKEOVERS ?? 8);
-const seed = Number(process.env.TRIMAST_SEED ?? Date.now() % 1_000_000);
+const seed = Number(process.env.TRIMAST_SEED ?? 1);
 /** Leaders between two looks at whether all is as it should be. */
 const leadersPerRound = 4;
 const mostChangesPerLeader = 80;

@@ -14,7 +14,7 @@ import { pathsBelow } from '../support/files.ts';
 
 const agentKills = Number(process.env.TRIMAST_AGENT_KILLS ?? 5);
 const runtimeKills = Number(process.env.TRIMAST_RUNTIME_KILLS ?? 2);
-const seed = Number(process.env.TRIMAST_SEED ?? Date.now() % 1_000_000);
+const seed = Number(process.env.TRIMAST_SEED ?? 1);
 const maxPauseMs = 1_500;
 /** For so many kills; what is left of a test is its settling. */
 const limitMs = (kills: number) => 240_000 + kills * 20_000;

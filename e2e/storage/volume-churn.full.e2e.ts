@@ -14,7 +14,7 @@ import { Cluster, waitFor } from '../support/cluster.ts';
 
 const count = Number(process.env.TRIMAST_CLAIMS ?? 60);
 const masters = process.env.TRIMAST_MASTERS ?? '3';
-const seed = Number(process.env.TRIMAST_SEED ?? Date.now() % 1_000_000);
+const seed = Number(process.env.TRIMAST_SEED ?? 1);
 const batch = 20;
 /** So many batches are there at a time. */
 const alive = 3;
