@@ -2,6 +2,7 @@
  * The simulator's command line; see docs/internals/simulator.md. Exit code 1: a seed failed, a mutant survived, or the run proves nothing.
  */
 import { parseArgs } from 'node:util';
+import { runGrid } from './grid.ts';
 import { mutants } from './mutants/index.ts';
 import { hunt, huntAll, maxMutantSeeds, runSeeds } from './runner.ts';
 import type { RunResult } from './world.ts';
@@ -9,6 +10,7 @@ import type { RunResult } from './world.ts';
 const usage = `usage: trimast sim [--seeds N] [--first S] [--fail-fast]   run N seeds (default 100) from S (default 1) on
        trimast sim --replay S [--lines N]             run one seed and tell its story (the last N lines, default 60)
        trimast sim --mutants [NAME...]                hunt known mistakes, each in a copy of the product that has only it
+       trimast sim --grid [--seeds N]                 failover and ten steady minutes for each disk and link latency
        trimast sim --canary [--seeds N]               run with all checks removed: must be reported as invalid`;
 const options = {
   seeds: { type: 'string' },
@@ -18,6 +20,7 @@ const options = {
   'fail-fast': { type: 'boolean' },
   mutants: { type: 'boolean' },
   'max-seeds': { type: 'string' },
+  grid: { type: 'boolean' },
   canary: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const;
@@ -152,6 +155,7 @@ async function main(): Promise<number> {
     return replay(wholeNumber('replay', values.replay, 0), wholeNumber('lines', values.lines, 60));
   const first = wholeNumber('first', values.first, 1);
   const count = wholeNumber('seeds', values.seeds, 100);
+  if (values.grid) return (await runGrid(count, 600_000, console.log)).length === 0 ? 0 : 1;
   return runMany(first, count, values['fail-fast'] ?? false, values.canary ?? false);
 }
 

@@ -27,6 +27,10 @@ export class Network {
   readonly #events: EventQueue;
   readonly #prng: Prng;
   faults: NetworkFaults;
+  /** Added to every delivery. */
+  latencyMs = 0;
+  /** The member whose large packets are lost, as behind an MTU black hole; 0: none. */
+  blackHole = 0;
   readonly #cut = new Set<number>();
   /** Arrival time of the last delivery of a link, where order is kept. */
   readonly #lastArrivalMs = new Map<number, number>();
@@ -50,6 +54,10 @@ export class Network {
     return this.#cut.size > 0 && this.#cut.has(linkOf(from, to));
   }
 
+  losesBulk(from: number, to: number): boolean {
+    return this.blackHole === from || this.blackHole === to;
+  }
+
   healLinks(): void {
     this.#cut.clear();
   }
@@ -57,6 +65,8 @@ export class Network {
   calm(): void {
     this.healLinks();
     this.faults = calmNetwork;
+    this.latencyMs = 0;
+    this.blackHole = 0;
   }
 
   /** `reliable`: for what rides on a stream of its own; it may be lost with the link, but comes at most once. */
@@ -73,7 +83,7 @@ export class Network {
   #delayMs(from: number, to: number): number {
     const { slowProbability, slowDelayMs, maxDelayMs, reorders } = this.faults;
     const slow = slowProbability > 0 && this.#prng.chance(slowProbability);
-    const delayMs = this.#prng.integer(1, slow ? slowDelayMs : maxDelayMs);
+    const delayMs = this.latencyMs + this.#prng.integer(1, slow ? slowDelayMs : maxDelayMs);
     if (reorders) return delayMs;
     const link = linkOf(from, to);
     const arrivalMs = Math.max(this.#events.nowMs + delayMs, this.#lastArrivalMs.get(link) ?? 0);

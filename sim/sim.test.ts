@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { runGrid } from './grid.ts';
 import { mutants } from './mutants/index.ts';
 import { hunt, runSeeds } from './runner.ts';
 import { applyPatches } from './runtime/hooks.ts';
@@ -27,6 +28,10 @@ test('seeds 1 to 200 and those that found something keep every invariant, make p
   expect(sum('watched')).toBeGreaterThan(1_350);
   expect(sum('reads')).toBeGreaterThan(340);
 }, 240_000);
+
+test('writes resume in time after a killed or frozen leader, for every disk and link latency', async () => {
+  expect(await runGrid(3, 10_000, () => {})).toEqual([]);
+});
 
 test('a seed gives the same run every time, told or not', async () => {
   const [one] = await run([7]);

@@ -18,6 +18,7 @@ import { LeaseBook, LeaseHolder } from './clients/lease-holder.ts';
 import { Prober } from './clients/prober.ts';
 import { Watcher } from './clients/watcher.ts';
 import { EventQueue } from './event-queue.ts';
+import { drawLasting, type Lasting, LastingRun, lastingScenario } from './lasting.ts';
 import { drawLosses, Loser, type Losses, noLosses } from './losses.ts';
 import { Nemesis } from './nemesis.ts';
 import { Network } from './network.ts';
@@ -31,6 +32,7 @@ const lossesMs = 1_200;
 const livenessMs = 12_000;
 /** Twenty times what the busiest runs need. */
 const maxEvents = 400_000;
+const steadyEventsPerMs = 10;
 /** States that the search for a linear order may visit; a history beyond it is counted, not judged. */
 const maxLinearizabilityStates = 4_000;
 
@@ -39,6 +41,8 @@ export interface RunOptions {
   readonly trace?: boolean;
   /** Look at nothing: for the canary, which proves that the checks are what finds mistakes. */
   readonly blind?: boolean;
+  /** In place of what the seed draws. */
+  readonly lasting?: Lasting;
 }
 
 export interface RunResult {
@@ -53,6 +57,8 @@ export interface RunResult {
   readonly watched: number;
   readonly crashes: number;
   readonly undecided: number;
+  /** Of a run with lasting faults: from the strike until writes resumed. */
+  readonly outageMs: number | undefined;
   readonly story: readonly string[];
 }
 
@@ -97,14 +103,17 @@ export class World implements Judge {
   refusedWrites = 0;
   reads = 0;
   #undecided = 0;
+  readonly #lasting: Lasting | undefined;
+  #outageMs: number | undefined;
 
-  constructor(seed: number, { trace = false, blind = false }: RunOptions = {}) {
+  constructor(seed: number, { trace = false, blind = false, lasting = drawLasting(seed) }: RunOptions = {}) {
     this.seed = seed;
     this.prng = new Prng(seed);
     this.#blind = blind;
     this.#story = trace ? [] : undefined;
-    const drawn = drawScenario(this.prng);
-    const losses = drawn.replicas >= 3 ? drawLosses(seed) : noLosses;
+    this.#lasting = lasting;
+    const drawn = lasting ? lastingScenario(drawScenario(this.prng), lasting) : drawScenario(this.prng);
+    const losses = drawn.replicas >= 3 && !lasting ? drawLosses(seed) : noLosses;
     const scenario = losses.setsBack ? { ...drawn, nemeses: quietNemeses } : drawn;
     this.scenario = scenario;
     this.network = new Network(this.events, this.prng, scenario.network);
@@ -266,6 +275,7 @@ export class World implements Judge {
       watched: this.#watchers.reduce((sum, watcher) => sum + watcher.seen, 0),
       crashes: this.nemesis.crashes,
       undecided: this.#undecided,
+      outageMs: this.#outageMs,
       story: this.#story ?? [],
     };
   }
@@ -281,10 +291,11 @@ export class World implements Judge {
     new Loser(this).begin();
     if (this.losses.recovers) for (const member of this.members) lookForEpochs(this, member);
     this.#compactNowAndThen();
+    if (this.#lasting) this.#outageMs = new LastingRun(this, this.#lasting).run();
     // Coming back from an empty disk takes its time.
-    this.#runFor(scenario.faultsMs + (this.losses === noLosses ? 0 : lossesMs));
+    else this.runFor(scenario.faultsMs + (this.losses === noLosses ? 0 : lossesMs));
     this.#heal();
-    this.#runFor(settleMs);
+    this.runFor(settleMs);
     for (const client of this.#clients) client.active = false;
     // Who knows of another epoch takes part in this one no more.
     if (this.members.every(({ epoch }) => epoch.epoch === 1) && !this.#begun) {
@@ -294,12 +305,13 @@ export class World implements Judge {
     this.#linearizable();
   }
 
-  #runFor(durationMs: number, until?: () => boolean): boolean {
+  /** False: `until` did not come true in time. */
+  runFor(durationMs: number, until?: () => boolean): boolean {
     const endMs = this.events.nowMs + durationMs;
     while (this.events.step(endMs)) {
       if (this.#failure !== undefined) return true;
-      if (this.events.count > maxEvents)
-        this.violation('progress', `${maxEvents} events, and it is not over: somebody turns in a circle`);
+      if (this.events.count > maxEvents + steadyEventsPerMs * (this.#lasting?.steadyMs ?? 0))
+        this.violation('progress', `${this.events.count} events, and it is not over: somebody turns in a circle`);
       if (until?.()) return true;
     }
     return until === undefined;
@@ -400,7 +412,7 @@ export class World implements Judge {
         ({ appliedIndex, life }) =>
           appliedIndex === this.consensus.committedIndex && life?.thread.loop?.core.log.committed === appliedIndex,
       );
-    if (!this.#runFor(livenessMs, agreed))
+    if (!this.runFor(livenessMs, agreed))
       this.violation(
         'liveness',
         `${livenessMs} ms after everything was healed, writes through members ${[...waiting].map(({ id }) => id)} have not succeeded; ` +
@@ -415,7 +427,7 @@ export class World implements Judge {
       if (now === before) break;
       before = now;
       for (const watcher of this.#watchers) watcher.moveTo(alive);
-      this.#runFor(60);
+      this.runFor(60);
     }
     if (this.#failure === undefined) for (const watcher of this.#watchers) watcher.checkComplete();
   }

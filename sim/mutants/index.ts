@@ -15,6 +15,7 @@ import configurationCountsWhenCommitted from './configuration-counts-when-commit
 import configurationNotRolledBack from './configuration-not-rolled-back.ts';
 import copyTakesThePlace from './copy-takes-the-place.ts';
 import cutOneTooMany from './cut-one-too-many.ts';
+import electionIgnoresDisk from './election-ignores-disk.ts';
 import emptyClusterBegins from './empty-cluster-begins.ts';
 import entriesNotSynced from './entries-not-synced.ts';
 import epochBeginsUnheard from './epoch-begins-unheard.ts';
@@ -27,6 +28,7 @@ import jointLeftEarly from './joint-left-early.ts';
 import jointVoteByNewOnly from './joint-vote-by-new-only.ts';
 import keyStaysWithItsOldLease from './key-stays-with-its-old-lease.ts';
 import leaderCountsUnwrittenOwn from './leader-counts-unwritten-own.ts';
+import leaderStaysWithoutCommits from './leader-stays-without-commits.ts';
 import learnerCounts from './learner-counts.ts';
 import leaseOutlivesItsKeys from './lease-outlives-its-keys.ts';
 import leaseTimeHalved from './lease-time-halved.ts';
@@ -36,6 +38,7 @@ import markNotLowered from './mark-not-lowered.ts';
 import misdirectedWriteBelieved from './misdirected-write-believed.ts';
 import type { Mutant } from './mutant.ts';
 import ownVoteBeforeDisk from './own-vote-before-disk.ts';
+import preCandidatesCompete from './pre-candidates-compete.ts';
 import readBeforeApply from './read-before-apply.ts';
 import readBeforeOwnCommit from './read-before-own-commit.ts';
 import readByLease from './read-by-lease.ts';
@@ -47,6 +50,7 @@ import replacedPacksStay from './replaced-packs-stay.ts';
 import reproposeTooEarly from './repropose-too-early.ts';
 import sentCountsAsAcknowledged from './sent-counts-as-acknowledged.ts';
 import setBackDiskVotes from './set-back-disk-votes.ts';
+import slowDisksRotateLeaders from './slow-disks-rotate-leaders.ts';
 import snapshotHidesOutcome from './snapshot-hides-outcome.ts';
 import snapshotIndexBehindState from './snapshot-index-behind-state.ts';
 import snapshotNameNotSynced from './snapshot-name-not-synced.ts';
@@ -55,6 +59,8 @@ import snapshotOverNewerLog from './snapshot-over-newer-log.ts';
 import snapshotTermOfToday from './snapshot-term-of-today.ts';
 import snapshotWithUncommittedConfiguration from './snapshot-with-uncommitted-configuration.ts';
 import staleAppendTruncates from './stale-append-truncates.ts';
+import stalledFollowerIsReady from './stalled-follower-is-ready.ts';
+import stalledLeaderCampaigns from './stalled-leader-campaigns.ts';
 import twoChangesAtOnce from './two-changes-at-once.ts';
 import unknownCalledRefused from './unknown-called-refused.ts';
 import voteBeforeDisk from './vote-before-disk.ts';
@@ -141,4 +147,10 @@ export const mutants: readonly Mutant[] = [
   setBackDiskVotes,
   wakeUpCountsAsDone,
   blockingWaitCountsAsDone,
+  leaderStaysWithoutCommits,
+  stalledLeaderCampaigns,
+  slowDisksRotateLeaders,
+  stalledFollowerIsReady,
+  preCandidatesCompete,
+  electionIgnoresDisk,
 ];

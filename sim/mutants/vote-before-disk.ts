@@ -2,10 +2,8 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'vote-before-disk',
-  'A vote leaves before it is on disk.',
+  'A vote must be on disk before it is sent.',
   'raft/core/raft.ts',
-  `    this.#sendAfterWrite({
-      type: preVote ?`,
-  `    this.#send({
-      type: preVote ?`,
+  'if (preVote && this.#isTermDurable()) this.#send(response);',
+  'if (true) this.#send(response);',
 );

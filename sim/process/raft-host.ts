@@ -107,6 +107,7 @@ export class RaftHost {
     };
     return {
       receivedBytes: 0,
+      links: () => [...this.#known.peers],
       strangers: () => [],
       setPeers: (set) => {
         this.#known = set;
@@ -117,14 +118,16 @@ export class RaftHost {
           nemesis.sent(this.#member, message);
         }
         // What travels together arrives together, unless the network tears it apart.
-        const parts = scenario.network.reorders ? messages.map((message) => [message]) : [messages];
+        const passing = network.losesBulk(id, to) ? messages.filter(({ type }) => type !== 'append') : messages;
+        if (passing.length === 0) return;
+        const parts = scenario.network.reorders ? passing.map((message) => [message]) : [passing];
         for (const part of parts) {
           const framed = scenario.framed ? batchOverTheWire(part, id, to) : part;
           toPeer(to, false, (peer) => peer.#receive(id, { messages: framed }));
         }
       },
       forward: (to, forward) => {
-        if (network.isCut(id, to)) return false;
+        if (network.isCut(id, to) || network.losesBulk(id, to)) return false;
         const sent: Forward = scenario.framed
           ? { ...forward, proposals: decodePack(encodePack(forward.proposals)) }
           : forward;
@@ -170,6 +173,7 @@ export class RaftHost {
     };
     // Whatever becomes of it, the transfer ends.
     raftSide.lane.at(world.prng.integer(300, 1_500), () => end(false));
+    if (world.network.losesBulk(id, to)) return;
     const { listening } = world.member(to)!;
     const send = async () => {
       const meta = message.snapshot!;

@@ -18,6 +18,7 @@ import { type ChangeResult, Raft } from './core/raft.ts';
 import type { Ready, ReadyWrite } from './core/ready.ts';
 import type { Configuration, Entry, Message, ProposedEntry, SnapshotMeta } from './core/types.ts';
 import { HandOver, type StallReason } from './hand-over.ts';
+import type { Measurements } from './health.ts';
 import { type LogStorage, StorageError } from './log-storage.ts';
 import { PeerBook } from './peer-book.ts';
 import { type PendingProposal, type ProposalFailure, ProposalTracker } from './proposal-tracker.ts';
@@ -44,6 +45,11 @@ const defaultAutopilotStableMs = 1_000;
 const maxKeptFactor = 10;
 /** A write that takes longer, or longer than two election timeouts, is a disk that stands still. */
 const minDiskStallMs = 1_000;
+/** Where all disks are slow, a write has stalled only when it takes this many times as long as is usual. */
+const diskStallFactor = 4;
+/** See {@link RaftLimits.stallTicks} and {@link RaftLimits.maxDiskTicks}. */
+const replicationStallMs = 2_000;
+const maxDiskMs = 5_000;
 
 export interface Forward {
   readonly term: number;
@@ -178,6 +184,8 @@ export class NodeLoop {
       introductionTicks: Math.ceil((options.introductionMs ?? 0) / tickMs),
       lazyCommit: options.later !== undefined,
       warmAfterTicks: Math.ceil(warmAfterMs / tickMs),
+      stallTicks: Math.ceil(replicationStallMs / tickMs),
+      maxDiskTicks: Math.ceil(maxDiskMs / tickMs),
       ...options.limits,
     });
     this.#appliedIndex = storage.snapshot().index;
@@ -276,12 +284,15 @@ export class NodeLoop {
       applicationSilentMs > applicationLimitMs ? 'application' : diskSilentMs > diskLimitMs ? 'disk' : undefined;
     // A member alone has nobody to give it to.
     const alone = core.configuration.incoming.length === 1;
-    core.mayCampaign = stalled === undefined || alone;
+    const isUsual = (diskTicks: number) =>
+      stalled === 'disk' && diskSilentMs <= diskStallFactor * diskTicks * this.#options.tickMs;
+    core.mayCampaign = stalled === undefined || alone || isUsual(core.disk.typical);
     const leads = core.role === 'leader';
     this.#handOver.observe(leads ? core.term : undefined, nowMs);
     if (stalled && !alone && leads && !core.transferring && this.#handOver.may(stalled, nowMs)) {
       const successor = core.successor();
-      if (successor !== 0 && this.transferLeadership(successor)) this.#handOver.begun(stalled, nowMs);
+      const peer = core.peers().find(({ id }) => id === successor);
+      if (peer && !isUsual(peer.diskTicks) && this.transferLeadership(successor)) this.#handOver.begun(stalled, nowMs);
     }
     return stalled;
   }
@@ -362,6 +373,25 @@ export class NodeLoop {
       ...(core.configuration.outgoing.length > 0 && { formerVoters: core.configuration.outgoing }),
       learners: core.configuration.learners,
       peers: core.peers().map(({ id, matchIndex, active }) => ({ id, matchIndex, active })),
+    };
+  }
+
+  measurements(): Measurements {
+    const { core } = this;
+    const { tickMs } = this.#options;
+    const active = core.peers().filter((peer) => peer.active);
+    return {
+      leaderId: core.leaderId,
+      isLeader: core.role === 'leader',
+      isStalled: core.isStalled,
+      diskMs: core.disk.typical * tickMs,
+      pendingWriteMs: core.disk.pending * tickMs,
+      followers: active.map(({ id, roundTripTicks, diskTicks, isStalled, state }) => ({
+        id,
+        roundTripMs: roundTripTicks * tickMs,
+        diskMs: diskTicks * tickMs,
+        isStalled: isStalled && state !== 'snapshot',
+      })),
     };
   }
 

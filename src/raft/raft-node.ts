@@ -21,6 +21,7 @@ import {
   type Leadership,
   type MembershipChange,
   ProposalError,
+  type RaftHealth,
   type RaftMember,
   type RaftNode,
   type RaftNodeOptions,
@@ -41,6 +42,9 @@ const toldEveryBytes = 1 << 20;
 const portionBytes = 2 << 20;
 const noCommand = new Uint8Array(0);
 const nothing = () => undefined;
+/** Synced writes in a row that a proposal may have to wait for when the leader changes. */
+const writesPerFailover = 6;
+const maxDefaultTimeoutMs = 30_000;
 const sweepIntervalMs = 100;
 const transferRepeatMs = 200;
 const forgetRepeatMs = 2_000;
@@ -83,6 +87,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   /** The applied one. */
   #configuration: Configuration = emptyConfiguration;
   #removed = false;
+  #health: RaftHealth = { warnings: [], diskMs: 0 };
   #appliedIndex = 0;
   #appliedTerm = 0;
   /** What the Raft thread has said since it told entries of which some are still to be applied. */
@@ -150,7 +155,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       reject(refusal);
       return promise;
     }
-    const timeoutMs = options.timeoutMs ?? defaultProposalTimeoutMs;
+    const timeoutMs = options.timeoutMs ?? this.#defaultTimeoutMs;
     const sequence = ++this.#sequence;
     const forget = options.signal ? this.#abortable(sequence, options.signal) : nothing;
     const deadlineMs = performance.now() + timeoutMs + silentThreadGraceMs;
@@ -179,7 +184,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     else if (options.signal?.aborted) reject(new ProposalError('refused', 'the caller gave up'));
     else if (this.#readCount >= maxWaitingReads) reject(new ProposalError('overloaded', 'too many reads wait'));
     else {
-      const timeoutMs = options.timeoutMs ?? defaultProposalTimeoutMs;
+      const timeoutMs = options.timeoutMs ?? this.#defaultTimeoutMs;
       const open = this.#openReadBatch(timeoutMs);
       const abort = () => {
         if (open.waiters.delete(waiter)) this.#readCount--;
@@ -213,6 +218,14 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     return { ...answer.status, appliedIndex: this.#appliedIndex, isLeader: this.#leadership.isLeader };
   }
 
+  health(): RaftHealth {
+    return this.#health;
+  }
+
+  get #defaultTimeoutMs(): number {
+    return Math.min(defaultProposalTimeoutMs + writesPerFailover * this.#health.diskMs, maxDefaultTimeoutMs);
+  }
+
   async transferLeadership(memberId?: number, options: CallOptions = {}): Promise<void> {
     const before = this.#leadership.leaderId;
     const reached = ({ leaderId }: Leadership) =>
@@ -223,7 +236,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       throw new ProposalError('refused', `member ${memberId} is not a voter; voters are ${incoming.join(', ')}`);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const done = this.onLeadership((leadership) => reached(leadership) && resolve());
-    const timeoutMs = options.timeoutMs ?? defaultProposalTimeoutMs;
+    const timeoutMs = options.timeoutMs ?? this.#defaultTimeoutMs;
     let begun = false;
     // The target may be a moment behind, or the leader may change: ask until it is there.
     const ask = async () => {
@@ -265,7 +278,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   }
 
   async changeMembership(change: MembershipChange, options: CallOptions = {}): Promise<readonly RaftMember[]> {
-    const { timeoutMs = defaultProposalTimeoutMs } = options;
+    const { timeoutMs = this.#defaultTimeoutMs } = options;
     const untilMs = performance.now() + timeoutMs;
     // It settles when the first entry of the change is applied; from there on every leader sees it through.
     await this.#propose('change', encodeChange(change), options);
@@ -399,6 +412,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
         this.#logger[message.level](message.fields, message.message);
         break;
       case 'ping':
+        this.#health = message.health ?? this.#health;
         this.#post({ type: 'pong' });
         break;
     }

@@ -9,6 +9,7 @@ import { CommittedOutbox } from './committed-outbox.ts';
 import { emptyConfiguration, initialConfiguration } from './core/configuration.ts';
 import type { Configuration, Entry } from './core/types.ts';
 import { decodePack, encodePack } from './entry-codec.ts';
+import { assessHealth, type LinkState } from './health.ts';
 import { type LogStorage, StorageError } from './log-storage.ts';
 import { type Application, NodeLoop, type NodeLoopOptions, type Transport } from './node.ts';
 import { Silence } from './silence.ts';
@@ -44,6 +45,7 @@ export type TransportEvents = Required<
 
 export interface ThreadTransport extends Transport {
   readonly receivedBytes: number;
+  links(): LinkState[];
   strangers(): Stranger[];
 }
 
@@ -144,13 +146,13 @@ export class RaftThread<Network extends ThreadTransport> {
     if (loop.core.role === role) return;
     // How late this thread was says whose fault it is.
     const fields = { term, lateMs: (dueTicks - 1) * tickMs };
-    if (role === 'leader') this.#log.warn(fields, 'no majority has answered for too long: no longer the leader');
+    if (role === 'leader') this.#log.warn(fields, 'stepped down: no quorum responds to heartbeats and stores entries');
     else if (role === 'follower')
       this.#log.info({ ...fields, leaderId }, 'the leader is silent: standing for election');
   }
 
   #ping(): void {
-    this.#port.postMessage({ type: 'ping' });
+    this.#port.postMessage({ type: 'ping', health: assessHealth(this.loop.measurements(), this.transport.links()) });
     const { core } = this.loop;
     const { transferring } = core;
     const stalled = this.loop.checkProgress(this.#silence.asked(performance.now()), apiStallMs);

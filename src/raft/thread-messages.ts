@@ -1,7 +1,7 @@
 /** What the API thread and the Raft thread say to each other. Packs are entry-codec packs whose buffers are transferred, not copied. */
 import type { Configuration, SnapshotMeta } from './core/types.ts';
 import type { ProposalFailure } from './proposal-tracker.ts';
-import type { RaftNodeOptions, RaftStatus } from './types.ts';
+import type { RaftHealth, RaftNodeOptions, RaftStatus } from './types.ts';
 
 /** The part of a logger that both threads have; lines of the Raft thread are written by the API thread's logger. */
 export interface Log {
@@ -51,4 +51,4 @@ export type FromWorker =
   | { readonly type: 'transfer-begun'; readonly requestId: number; readonly begun: boolean }
   | { readonly type: 'status'; readonly requestId: number; readonly status: Omit<RaftStatus, 'isLeader'> }
   | { readonly type: 'log'; readonly level: keyof Log; readonly fields: object; readonly message: string }
-  | { readonly type: 'ping' };
+  | { readonly type: 'ping'; readonly health?: RaftHealth };

@@ -57,7 +57,7 @@ export class ProposalError extends Error {
 
 export interface CallOptions {
   signal?: AbortSignal | undefined;
-  /** Default {@link defaultProposalTimeoutMs}. */
+  /** Default {@link defaultProposalTimeoutMs}, plus a few synced writes where the disk is slow. */
   timeoutMs?: number | undefined;
 }
 
@@ -92,6 +92,16 @@ export interface RaftStatus extends Leadership {
   readonly receivedBytes?: number;
   /** Who speaks in the name of a member and was refused here lately. */
   readonly strangers?: readonly Stranger[];
+}
+
+/** What a member has measured of its disk and its links; at most a quarter of a second old. */
+export interface RaftHealth {
+  /** Why this member cannot serve writes although it knows a leader. */
+  readonly problem?: string | undefined;
+  /** Slow disks and bad links, in sentences for operators. */
+  readonly warnings: readonly string[];
+  /** What a synced write typically takes, in steps of 10 ms. */
+  readonly diskMs: number;
 }
 
 /** Somebody with the id of a member that is another machine, or has another disk. */
@@ -133,6 +143,7 @@ export interface RaftMember extends Peer {
 /** A running member. */
 export interface RaftNode<Result> extends Proposer<Result> {
   status(): Promise<RaftStatus>;
+  health(): RaftHealth;
   /** Hands leadership to `memberId`, or to the most advanced voter. */
   transferLeadership(memberId?: number, options?: CallOptions): Promise<void>;
   /** Of the applied configuration; of both sides of a joint one. */

@@ -213,6 +213,14 @@ export const masterFields = {
     meaning:
       'A port by which others notice at once that this process has ended. Name one if there is a firewall between masters.',
   },
+  electionTimeoutMs: {
+    type: 'number',
+    min: 100,
+    max: 10_000,
+    default: '150',
+    meaning:
+      'A follower starts an election after one to two times this long without a heartbeat. It grows automatically on slow links and disks. Raise it where VMs pause, and use the same value on all masters.',
+  },
   scrubPauseMs: { ...positive, default: '600000', meaning: 'Between two searches for damage in the own data.' },
   backup: { type: 'object', fields: backup, meaning: 'Backups that the leading master makes. Absent: none.' },
   apiServer: { type: 'object', fields: apiServerFields, meaning: 'See [api-server.md](api-server.md).' },

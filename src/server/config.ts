@@ -80,6 +80,8 @@ export interface MasterConfig {
   readonly lifelinePort?: number;
   /** Between two rounds in which a master reads its own log, snapshot and state again, in search of damage; default 10 minutes. */
   readonly scrubPauseMs?: number;
+  /** The shortest election timeout; the longest is twice that. Default 150. */
+  readonly electionTimeoutMs?: number;
   /** The leader makes backups by itself. */
   readonly backup?: BackupConfig;
   /** Of the API server: auditing, and who else tells who somebody is and what they may do. */

@@ -30,6 +30,8 @@ export interface MasterStatus {
   readonly voters: readonly number[];
   /** What is wrong with this one. */
   readonly problem?: string;
+  /** Its slow disk and its bad links. */
+  readonly warnings?: readonly string[];
   /** What is known to be wrong with replicas, by member id. */
   readonly problems: Readonly<Record<string, string>>;
   readonly peers: readonly { readonly id: number; readonly matchIndex: number; readonly active: boolean }[];

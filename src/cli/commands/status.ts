@@ -32,6 +32,8 @@ export interface MemberStatus {
   readonly stateHash?: string;
   /** What is wrong with a master's state, in its own words or those of another. */
   readonly problem?: string;
+  /** A master's slow disk and bad links. */
+  readonly warnings?: readonly string[];
 }
 
 export interface EtcdAccess {
@@ -97,6 +99,7 @@ function memberStatus(
       leader: master.name === leader?.name,
       role: master.role,
       term: master.term,
+      ...(master.warnings?.length && { warnings: master.warnings }),
       appliedIndex: master.appliedIndex,
       appliedRevision: master.revision,
       ...(master.stateHash !== undefined && { stateHash: master.stateHash }),
@@ -136,7 +139,9 @@ export function renderStatus(result: ClusterStatus): string {
     String(member.appliedRevision ?? '-'),
   ]);
   const header = ['NAME', 'KIND', 'STATE', ...(pids ? ['PID'] : []), 'ADDRESS', 'PORTS', 'ROLE', 'TERM', 'REVISION'];
-  const problems = result.members.flatMap(({ name, problem }) => (problem ? [`${name}: ${problem}\n`] : []));
+  const problems = result.members.flatMap(({ name, problem, warnings = [] }) =>
+    [problem, ...warnings].flatMap((text) => (text ? [`${name}: ${text}\n`] : [])),
+  );
   return `${renderTable([header, ...rows])}${problems.join('')}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
 }
 

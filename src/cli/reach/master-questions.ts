@@ -20,6 +20,8 @@ export interface MasterStatus {
   readonly voters?: readonly number[];
   /** Why it does not serve. */
   readonly problem?: string;
+  /** Its slow disk and its bad links. */
+  readonly warnings?: readonly string[];
   /** What it knows to be wrong with others, by member id. */
   readonly problems?: Readonly<Record<string, string>>;
   /** Where all masters are. Masters of an earlier version do not say it. */

@@ -58,6 +58,7 @@ export function describeMaster(
     ...(status && {
       leader: status.name === leader?.name,
       role: status.role,
+      ...(status.warnings?.length && { warnings: status.warnings }),
       term: status.term,
       appliedIndex: status.appliedIndex,
       appliedRevision: status.revision,

@@ -2,6 +2,9 @@
  * When a member has waited long enough for a leader. Its timeout is drawn anew for every term between the shortest and the longest. Both grow
  * where the configured ones would end leaderships for nothing: with the measured round trips (round-trips.ts), and with the longest silence of
  * late after which a leader spoke again, as on a machine that has more to do than it can.
+ *
+ * Heartbeats do not touch the disk, so a slow disk does not delay the detection of a dead leader. Votes do: a member
+ * that takes part in an election postpones its timeout.
  */
 import { adaptedElectionTicks, roundTripsPerElection } from './round-trips.ts';
 
@@ -19,6 +22,8 @@ export class ElectionClock {
   #hurriedTo = Number.POSITIVE_INFINITY;
   /** Where between shortest and longest this term's timeout lies, from 0 to 1. */
   #fraction = 0;
+  /** Added to the timeout. */
+  #postponed = 0;
   #age = 0;
   /** In the present period and in the one before. */
   #longestSilence = 0;
@@ -60,12 +65,19 @@ export class ElectionClock {
   /** A new leader spoke, a vote was given, or a try begins. */
   restart(): void {
     this.#elapsed = 0;
+    this.#postponed = 0;
     this.#hurriedTo = Number.POSITIVE_INFINITY;
   }
 
   /** It is over in so many ticks at the latest, unless it begins anew before. */
   hurry(ticks: number): void {
     this.#hurriedTo = Math.min(this.#hurriedTo, this.#elapsed + ticks);
+  }
+
+  /** Expires one timeout plus `ticks` from now. Unlike a restart, this does not make a silent leader {@link fresh}. */
+  postpone(ticks: number): void {
+    this.#postponed = this.#elapsed + ticks;
+    this.#hurriedTo = Number.POSITIVE_INFINITY;
   }
 
   /** If it was hurried, it begins anew instead. */
@@ -75,7 +87,8 @@ export class ElectionClock {
 
   get expired(): boolean {
     const [low, high] = this.range;
-    return this.#elapsed >= Math.min(this.#hurriedTo, low + Math.floor(this.#fraction * (high - low + 1)));
+    const timeout = low + Math.floor(this.#fraction * (high - low + 1));
+    return this.#elapsed >= Math.min(this.#hurriedTo, this.#postponed + timeout);
   }
 
   /** Less than the shortest timeout has passed: a leader that was heard still counts (dissertation, 9.6). */

@@ -25,6 +25,10 @@ export interface RaftLimits {
    * before it. Default 0.
    */
   readonly warmAfterTicks: number;
+  /** Replication has stalled after this long without progress, plus what disks and links explain. Default 200. */
+  readonly stallTicks: number;
+  /** Timeouts allow for synced writes of up to this duration. Default 500. */
+  readonly maxDiskTicks: number;
 }
 
 export interface LeaderHost {
@@ -36,6 +40,8 @@ export interface LeaderHost {
   now(): number;
   /** Shortest and longest election timeout at present. */
   electionTicks(): readonly [number, number];
+  /** What a synced write of this member is expected to take. */
+  diskTicks(): number;
   /** From 0 to below 1. */
   random(): number;
   /** In the leader's term. */

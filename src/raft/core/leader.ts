@@ -35,6 +35,9 @@ export class Leader {
   /** They wait for this leader's first commit. */
   #pendingReads: ReadRequest[] = [];
   #heartbeatElapsed = 0;
+  /** What a quorum had on disk at the last tick, and for how long entries have waited for that to grow. */
+  #storedIndex = 0;
+  #waitingTicks = 0;
   #transferee = 0;
   #transferElapsed = 0;
   /** The committed configuration is without this member. */
@@ -76,9 +79,46 @@ export class Leader {
   /** False: no majority answered for an election timeout (dissertation, 6.2), so somebody else may lead. */
   tick(): boolean {
     if (!this.#hasQuorum()) return false;
-    if (this.transferring && ++this.#transferElapsed >= this.#host.electionTicks()[1]) this.#transferee = 0;
+    this.replicator.tick();
+    this.#watchCommits();
+    if (this.transferring) {
+      const limit = this.replicator.roundTicks(this.replicator.get(this.#transferee)?.diskTicks ?? 0);
+      if (++this.#transferElapsed >= limit) this.#transferee = 0;
+    }
     if (++this.#heartbeatElapsed >= this.#heartbeatTicks) this.#broadcastHeartbeat();
     return true;
+  }
+
+  #watchCommits(): void {
+    const { log } = this.#host;
+    if (log.committed === log.lastIndex()) {
+      this.#waitingTicks = 0;
+      return;
+    }
+    const stored = quorumIndex(this.#configuration, (id) => this.replicator.match(id));
+    const isOnItsWay = (id: number) =>
+      this.replicator.match(id) > stored || this.replicator.get(id)?.state === 'snapshot';
+    if (stored > this.#storedIndex) this.#waitingTicks = 0;
+    // A snapshot may take minutes, and the transport ends a transfer that makes no progress.
+    else if (quorumVote(this.#configuration, isOnItsWay) !== 'won') this.#waitingTicks++;
+    this.#storedIndex = stored;
+  }
+
+  /**
+   * Entries have waited for a quorum `factor` times as long as disks and links explain. Heartbeats do not show this:
+   * they are small, have their own connection and touch no disk.
+   */
+  isStalled(factor = 1): boolean {
+    const { stallTicks } = this.#host.limits;
+    return this.#waitingTicks > stallTicks && this.#waitingTicks > factor * (stallTicks + this.slowestRoundTicks());
+  }
+
+  /** A healthy round of replication on the slowest disk of all members that respond. */
+  slowestRoundTicks(): number {
+    const active = this.replicator.others.filter(([id]) => this.replicator.isActive(id));
+    return this.replicator.roundTicks(
+      Math.max(this.#host.diskTicks(), ...active.map(([, { diskTicks }]) => diskTicks)),
+    );
   }
 
   // --- proposals ---
@@ -171,8 +211,12 @@ export class Leader {
   /** For how many ticks the member has kept up with what is written; undefined: it does not. */
   caughtUpTicks(id: number): number | undefined {
     if (id === this.#host.id) return Number.POSITIVE_INFINITY;
-    const limit = this.#host.electionTicks()[1];
-    return this.replicator.get(id)?.caughtUpTicks(this.#host.log.lastIndex(), this.#host.now(), limit);
+    const progress = this.replicator.get(id);
+    return progress?.caughtUpTicks(
+      this.#host.log.lastIndex(),
+      this.#host.now(),
+      this.replicator.catchUpTicks(progress),
+    );
   }
 
   #appendConfiguration(configuration: Configuration, origin: number, sequence: number): Appended {

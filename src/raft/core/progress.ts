@@ -27,6 +27,10 @@ export class Progress {
   probeSent = false;
   /** False: it says that its application or disk makes no progress. */
   mayLead = true;
+  /** What it expects a synced write to take. */
+  diskTicks = 0;
+  /** For how long it has lacked entries without acknowledging any. */
+  waitingTicks = 0;
   /** Transfers of snapshots that failed in a row, and the tick before which none is begun. */
   failedSnapshots = 0;
   nextSnapshotTick = 0;
@@ -117,6 +121,7 @@ export class Progress {
   maybeUpdate(index: number): boolean {
     this.next = Math.max(this.next, index + 1);
     if (index <= this.match) return false;
+    this.waitingTicks = 0;
     this.match = index;
     this.probeSent = false;
     return true;

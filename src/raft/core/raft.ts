@@ -14,12 +14,13 @@ import type { Prng } from '../../lib/prng.ts';
 import { planAutopilot } from './autopilot.ts';
 import { memberOf } from './configuration.ts';
 import { checkAppend, checkCommit } from './contradiction.ts';
+import { DiskLatency } from './disk-latency.ts';
 import { ElectionClock } from './election-clock.ts';
 import { type Certainty, Introduction } from './introduction.ts';
 import { type ChangeResult, Leader, type ProposeResult } from './leader.ts';
 import type { LeaderHost, RaftLimits } from './leader-host.ts';
 import { type LogReader, RaftLog } from './log.ts';
-import { allMembers, isVoter, quorumVote } from './quorum.ts';
+import { allMembers, isVoter, quorumVote, type VoteResult } from './quorum.ts';
 import type { ReadState, Ready, ReadyWrite } from './ready.ts';
 import { RoundTrips } from './round-trips.ts';
 import {
@@ -60,6 +61,9 @@ const candidacyTicks = 3;
 /** So many ticks a commit index that moved waits for entries that bring it to disk along. */
 const commitWriteTicks = 10;
 
+/** Waiting times double after each failure in a row, up to this many times. */
+const maxDoublings = 4;
+
 const defaultLimits: RaftLimits = {
   maxMessageBytes: 1 << 20,
   maxInflightMessages: 64,
@@ -69,6 +73,8 @@ const defaultLimits: RaftLimits = {
   maxPendingReads: 4096,
   lazyCommit: false,
   warmAfterTicks: 0,
+  stallTicks: 200,
+  maxDiskTicks: 500,
 };
 
 export interface PeerProgress {
@@ -78,11 +84,15 @@ export interface PeerProgress {
   readonly active: boolean;
   readonly state: string;
   readonly caughtUp: boolean;
+  readonly isStalled: boolean;
+  readonly diskTicks: number;
+  readonly roundTripTicks: number;
 }
 
 export class Raft {
   readonly id: number;
   readonly log: RaftLog;
+  readonly disk: DiskLatency = new DiskLatency();
   role: Role = 'follower';
   term: number;
   vote: number;
@@ -96,7 +106,18 @@ export class Raft {
   readonly #options: RaftOptions;
   readonly #limits: RaftLimits;
   readonly #roundTrips = new RoundTrips();
+  readonly #preVotes = new Map<number, boolean>();
+  /** Of this term. They outlast the candidacy's timeout: a vote from a slow disk is late, but valid. */
   readonly #votes = new Map<number, boolean>();
+  /** Candidates that were given time to win. Each gets it once, or one that hears no responses would block all others. */
+  readonly #yieldedTo = new Set<number>();
+  /** Elections that this member voted in since it last knew a leader. */
+  #elections = 0;
+  /** Terms in a row in which this member stepped down because it could not commit. */
+  #stalledTerms = 0;
+  #abstainsUntilTick = 0;
+  /** The last heartbeat said that replication to this member has stalled. */
+  #isReportedStalled = false;
   #leader: Leader | undefined;
   #ticks = 0;
   readonly #clock: ElectionClock;
@@ -141,9 +162,22 @@ export class Raft {
     if (this.#ticks % commitWriteTicks === 0) this.#commitDue = this.log.committed !== this.#durable.commit;
     this.#clock.tick(this.#roundTrip());
     this.#introduction.tick();
-    if (this.#leader) {
-      if (!this.#leader.tick()) this.#becomeFollower(this.term, 0);
-    } else if (this.#clock.expired && this.#promotable()) this.#campaign('pre-vote', false);
+    this.disk.tick();
+    if (this.#leader) this.#tickLeader(this.#leader);
+    else if (this.leaderId === 0 && this.#isWritingVote()) this.#awaitElection();
+    else if (this.#clock.expired && this.#promotable()) this.#campaign('pre-vote', false);
+  }
+
+  #tickLeader(leader: Leader): void {
+    if (leader.committedInTerm) this.#stalledTerms = 0;
+    if (!leader.tick()) this.#becomeFollower(this.term, 0);
+    // The limit grows, so that a large entry does cross a very slow link in the end.
+    else if (leader.isStalled(2 ** this.#stalledTerms) && this.#hasOtherVoters()) {
+      this.#stalledTerms = Math.min(this.#stalledTerms + 1, maxDoublings);
+      // Its log is the longest, so it would win again.
+      this.#abstainsUntilTick = this.#ticks + 2 * (this.#clock.range[1] + leader.slowestRoundTicks());
+      this.#becomeFollower(this.term, 0);
+    }
   }
 
   /** Only a leader takes proposals; a follower's node forwards them. */
@@ -224,6 +258,10 @@ export class Raft {
     if (certainty && certainty.leaderTerm > this.term) this.#becomeFollower(certainty.leaderTerm, 0);
   }
 
+  #hasOtherVoters(): boolean {
+    return quorumVote(this.configuration, (id) => id === this.id) !== 'won';
+  }
+
   #votersLeft(): number[] {
     return allMembers(this.configuration).filter((one) => one !== this.#gone && isVoter(this.configuration, one));
   }
@@ -296,6 +334,7 @@ export class Raft {
     const written = this.#writing;
     assert(written, 'advance without a write');
     this.#writing = undefined;
+    if (written.mustSync) this.disk.end();
     if (written.hardState) this.#durable = written.hardState;
     if (written.snapshot) this.log.unstable.stableSnapshotTo(written.snapshot.index);
     const last = written.entries.at(-1);
@@ -317,6 +356,11 @@ export class Raft {
 
   get removed(): boolean {
     return this.#removed || (this.configuration.members.length > 0 && !memberOf(this.configuration, this.id));
+  }
+
+  /** A leader does not commit, or a follower is told by its leader that it does not acknowledge. */
+  get isStalled(): boolean {
+    return this.#leader?.isStalled() ?? this.#isReportedStalled;
   }
 
   get transferring(): boolean {
@@ -357,11 +401,14 @@ export class Raft {
   peers(): PeerProgress[] {
     const leader = this.#leader;
     if (!leader) return [];
-    return [...leader.replicator.others].map(([id, { match, state }]) => ({
+    return [...leader.replicator.others].map(([id, progress]) => ({
       id,
-      matchIndex: match,
+      matchIndex: progress.match,
       active: leader.replicator.isActive(id),
-      state,
+      state: progress.state,
+      isStalled: leader.replicator.isStalled(progress),
+      diskTicks: progress.diskTicks,
+      roundTripTicks: this.#roundTrips.of(id) ?? 0,
       caughtUp: leader.caughtUpTicks(id) !== undefined,
     }));
   }
@@ -373,11 +420,14 @@ export class Raft {
       assert(term > this.term, 'a term went back', { from: this.term, to: term });
       this.term = term;
       this.vote = 0;
+      this.#votes.clear();
+      this.#yieldedTo.clear();
     }
     this.leaderId = 0;
     this.#leader = undefined;
     this.#clock.redraw(this.#options.prng.float());
-    this.#votes.clear();
+    this.#preVotes.clear();
+    this.#isReportedStalled = false;
   }
 
   #becomeFollower(term: number, leaderId: number): void {
@@ -389,9 +439,17 @@ export class Raft {
   #becomeLeader(): void {
     this.#reset(this.term);
     this.role = 'leader';
-    this.#leaderTerm = this.term;
+    this.#endElection();
     this.leaderId = this.id;
     this.#leader = new Leader(this.#leaderHost(), this.term, this.#options.heartbeatTicks);
+  }
+
+  /** This term has a leader. */
+  #endElection(): void {
+    this.#leaderTerm = this.term;
+    this.#elections = 0;
+    if (this.#votes.size > 0) this.#votes.clear();
+    if (this.#yieldedTo.size > 0) this.#yieldedTo.clear();
   }
 
   #leaderHost(): LeaderHost {
@@ -402,6 +460,7 @@ export class Raft {
       roundTrips: this.#roundTrips,
       now: () => this.#ticks,
       electionTicks: () => this.#clock.range,
+      diskTicks: () => this.disk.expected,
       random: () => this.#options.prng.float(),
       send: (fields) => this.#send(fields),
       answerRead: (to, context, index) => {
@@ -433,6 +492,7 @@ export class Raft {
     const own = { term: this.term + 1, index: this.log.lastIndex(), logTerm: this.log.lastTerm() };
     return (
       this.mayCampaign &&
+      this.#ticks >= this.#abstainsUntilTick &&
       !this.#removed &&
       this.#mayBeNeeded() &&
       !this.log.unstable.snapshot &&
@@ -467,6 +527,8 @@ export class Raft {
       this.#reset(this.term + 1);
       this.role = 'candidate';
       this.vote = this.id;
+      this.#elections++;
+      this.#awaitElection();
     }
     const fields = { term: this.role === 'candidate' ? this.term : this.term + 1, force, context: this.#ticks };
     for (const to of allMembers(this.configuration)) {
@@ -477,19 +539,64 @@ export class Raft {
       else this.#sendAfterWrite({ type: kind, to, index, logTerm, ...fields });
     }
     // A pre-vote for oneself promises nothing; a vote for oneself counts in advance(), when it is on disk.
-    if (kind === 'pre-vote') this.#countVote(this.id, true);
+    if (kind === 'pre-vote') this.#countPreVote(this.id, true);
+  }
+
+  #isWritingVote(): boolean {
+    return this.vote !== 0 && !this.#isTermDurable();
+  }
+
+  #isTermDurable(): boolean {
+    return this.#durable.term === this.term && this.#durable.vote === this.vote;
+  }
+
+  /** What another member needs to store a vote, if its disk is like this one: the write in progress, then the vote. */
+  #voteTicks(): number {
+    return 2 * Math.min(this.disk.expected, this.#limits.maxDiskTicks);
+  }
+
+  /** Gives the election in progress time for its writes, and twice the timeout of the last one if that failed. */
+  #awaitElection(): void {
+    const failed = Math.min(Math.max(0, this.#elections - 1), maxDoublings);
+    this.#clock.postpone(this.#voteTicks() + (2 ** failed - 1) * this.#options.electionTicks[0]);
+  }
+
+  #countPreVote(from: number, granted: boolean): void {
+    const result = this.#tally(this.#preVotes, from, granted);
+    if (result === 'won') this.#campaign('vote', false);
+    else if (result === 'lost') this.#concede();
   }
 
   #countVote(from: number, granted: boolean): void {
-    if (!this.#votes.has(from)) this.#votes.set(from, granted);
-    // Who is gone gives none, so two that stand at the same time know at once that neither has won, and take turns.
-    const result = quorumVote(this.configuration, (id) => (id === this.#gone ? false : this.#votes.get(id)));
-    if (result === 'pending') return;
-    if (result === 'lost') {
+    const result = this.#tally(this.#votes, from, granted);
+    if (result === 'won') this.#becomeLeader();
+    else if (result === 'lost' && this.role === 'candidate') this.#concede();
+  }
+
+  #tally(votes: Map<number, boolean>, from: number, granted: boolean): VoteResult {
+    if (!votes.has(from)) votes.set(from, granted);
+    // A member that is gone gives no vote, so two simultaneous candidates know at once that neither has won.
+    return quorumVote(this.configuration, (id) => (id === this.#gone ? false : votes.get(id)));
+  }
+
+  #concede(): void {
+    this.#becomeFollower(this.term, 0);
+    if (this.#gone !== 0) this.#standInTurn(true);
+  }
+
+  /**
+   * After granting a pre-vote this member does not compete: a split vote costs two synced writes and a timeout. Of two
+   * pre-candidates with equal logs, the lower id goes on.
+   */
+  #yieldTo({ from, index, logTerm }: Message): void {
+    this.#clock.relax();
+    if (this.#leader || this.#yieldedTo.has(from)) return;
+    if (this.role === 'pre-candidate') {
+      if (from > this.id && index === this.log.lastIndex() && logTerm === this.log.lastTerm()) return;
       this.#becomeFollower(this.term, 0);
-      if (this.#gone !== 0) this.#standInTurn(true);
-    } else if (this.role === 'pre-candidate') this.#campaign('vote', false);
-    else this.#becomeLeader();
+    }
+    this.#yieldedTo.add(from);
+    this.#awaitElection();
   }
 
   #stepVoteRequest(received: Message): void {
@@ -502,20 +609,24 @@ export class Raft {
     const isUpToDate = this.log.isUpToDate(received.index, received.logTerm);
     const granted = free && isUpToDate && this.#introduction.admits(received);
     if (granted && !preVote) {
+      if (this.vote === 0) this.#elections++;
       this.vote = from;
       this.#clock.restart();
+      if (this.leaderId === 0) this.#awaitElection();
     }
-    // Its vote may take a while to reach its disk: to stand meanwhile would split the votes.
-    if (granted && preVote) this.#clock.relax();
+    if (granted && preVote) this.#yieldTo(received);
     // Its turn is over with this refusal.
     if (preVote && !isUpToDate && this.#isNeededBySuccessor()) this.#clock.hurry(0);
-    this.#sendAfterWrite({
+    const response = {
       type: preVote ? 'pre-vote-response' : 'vote-response',
       to: from,
       term: granted ? received.term : this.term,
       reject: !granted,
       context,
-    });
+    } as const;
+    // A pre-vote promises nothing and need not wait for entries. But it must not overtake a vote that is being written.
+    if (preVote && this.#isTermDurable()) this.#send(response);
+    else this.#sendAfterWrite(response);
   }
 
   // --- messages, by term ---
@@ -558,10 +669,13 @@ export class Raft {
         this.#stepVoteRequest(received);
         break;
       case 'vote-response':
+        if (this.role === 'candidate' || (this.role === 'pre-candidate' && this.#votes.has(this.id)))
+          this.#countVote(from, !reject);
+        break;
       case 'pre-vote-response':
         if (this.role === 'follower' || this.role === 'leader') break;
         this.#roundTrips.record(from, this.#ticks - context);
-        if (this.role === (type === 'vote-response' ? 'candidate' : 'pre-candidate')) this.#countVote(from, !reject);
+        if (this.role === 'pre-candidate') this.#countPreVote(from, !reject);
         break;
       case 'timeout-now':
         if (this.role !== 'leader' && this.#promotable()) this.#campaign('vote', true);
@@ -589,7 +703,7 @@ export class Raft {
     if (this.leaderId === received.from) this.#clock.heard();
     else this.#clock.restart();
     this.leaderId = received.from;
-    this.#leaderTerm = this.term;
+    this.#endElection();
     this.#removed = false;
     if (received.type === 'append') this.#handleAppend(received);
     else if (received.type === 'snapshot') this.#handleSnapshot(received);
@@ -623,6 +737,7 @@ export class Raft {
   #handleHeartbeat(received: Message): void {
     checkCommit(this.log, received);
     this.log.commitTo(received.commit);
+    this.#isReportedStalled = received.reject;
     this.#roundTrips.follow(received.rejectHint);
     const { from: to, context, index } = received;
     const answer = {
@@ -632,6 +747,7 @@ export class Raft {
       context,
       index,
       reject: !this.mayCampaign,
+      rejectHint: this.disk.expected,
     } as const;
     // It says only that this member is in this term, so a slow disk need not delay it once the term is there.
     if (this.#durable.term === this.term) this.#send(answer);
@@ -682,6 +798,7 @@ export class Raft {
       messages: this.#afterWrite,
     };
     this.#afterWrite = [];
+    if (this.#writing.mustSync) this.disk.begin();
     return this.#writing;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * What the core wants done. The contract, in this order:
  *
- * 1. `messages` may leave at once; nothing in them depends on what is not on disk yet (a leader's appends and heartbeats, requests for pre-votes).
+ * 1. `messages` may leave at once; nothing in them depends on what is not on disk yet (a leader's appends and heartbeats, pre-votes and their responses).
  * 2. `write`: put `snapshot`, `entries` and `hardState` on disk in ONE atomic batch, synced when `mustSync`. Entries replace
  *    whatever the disk has from the first one's index on. A snapshot replaces the whole log.
  * 3. Only when the batch is on disk: send `write.messages`, and call `advance()`. Until then `ready()` gives no further `write`,

@@ -42,6 +42,26 @@ export class Replicator {
     return progress !== undefined && this.#host.now() - progress.heardTick <= this.#host.electionTicks()[1];
   }
 
+  tick(): void {
+    const last = this.#host.log.lastIndex();
+    for (const [, progress] of this.others)
+      progress.waitingTicks = progress.match < last ? progress.waitingTicks + 1 : 0;
+  }
+
+  /** How long a healthy round of replication may take: an entry waits for the write in progress, then for its own. */
+  roundTicks(diskTicks: number): number {
+    return this.#host.electionTicks()[1] + 3 * Math.min(diskTicks, this.#host.limits.maxDiskTicks);
+  }
+
+  /** A follower counts as caught up within this time. A slow disk is excused only if the leader's is as slow. */
+  catchUpTicks({ diskTicks }: Progress): number {
+    return this.roundTicks(Math.min(diskTicks, this.#host.diskTicks()));
+  }
+
+  isStalled({ waitingTicks, diskTicks }: Progress): boolean {
+    return waitingTicks > this.#host.limits.stallTicks + this.roundTicks(diskTicks);
+  }
+
   addMissing(configuration: Configuration): void {
     const { maxInflightMessages, maxInflightBytes } = this.#host.limits;
     for (const id of allMembers(configuration))
@@ -70,20 +90,32 @@ export class Replicator {
       const rejectHint = Math.max(roundTripTicks, roundTrips.of(to) ?? 0);
       const commit = Math.min(progress.match, log.committed);
       const logTerm = log.term(commit) ?? 0;
-      this.#host.send({ type: 'heartbeat', to, term: this.#term, commit, logTerm, context, index: now, rejectHint });
+      const reject = this.isStalled(progress);
+      this.#host.send({
+        type: 'heartbeat',
+        to,
+        term: this.#term,
+        commit,
+        logTerm,
+        context,
+        index: now,
+        reject,
+        rejectHint,
+      });
       // Should it be lost, the next one tells it.
       if (this.#host.limits.lazyCommit) progress.sentCommit = Math.max(progress.sentCommit, commit);
     }
   }
 
-  handleHeartbeatResponse({ from, index: sentTick }: Message, progress: Progress): void {
+  handleHeartbeatResponse({ from, index: sentTick, rejectHint }: Message, progress: Progress): void {
+    progress.diskTicks = rejectHint;
     this.#host.roundTrips.record(from, this.#host.now() - sentTick);
     progress.probeSent = false;
     if (progress.state === 'replicate' && progress.inflights.full()) progress.inflights.freeFirst();
     // Also finds out that the last append was lost: an append that does not fit is refused.
     if (progress.match < this.#host.log.lastIndex() || progress.state === 'probe')
       this.sendAppend(from, progress, true);
-    else progress.noteRound(progress.match, this.#host.now(), this.#host.electionTicks()[1]);
+    else progress.noteRound(progress.match, this.#host.now(), this.catchUpTicks(progress));
   }
 
   handleAppendRefusal({ from, index, rejectHint, logTerm }: Message, progress: Progress): void {
@@ -102,7 +134,7 @@ export class Replicator {
     else if (!moved) return false;
     else if (progress.state === 'replicate') progress.inflights.freeTo(index);
     else if (progress.state === 'snapshot' && progress.match + 1 >= log.firstIndex()) progress.becomeReplicate();
-    progress.noteRound(log.lastIndex(), this.#host.now(), this.#host.electionTicks()[1]);
+    progress.noteRound(log.lastIndex(), this.#host.now(), this.catchUpTicks(progress));
     this.wanted = true;
     return moved;
   }

@@ -121,9 +121,10 @@ export interface Message {
   readonly logTerm: number;
   readonly commit: number;
   readonly entries: readonly Entry[];
-  /** Of an answer: no. Heartbeat response: the member makes no progress and does not want to lead. */
+  /** Of an answer: no. Heartbeat response: the member makes no progress and does not want to lead. Heartbeat: replication to the receiver has stalled. */
   readonly reject: boolean;
-  /** Refused append response: the highest index at which the logs may still agree. Heartbeat: the round trip to count with, in ticks. */
+  /** Refused append response: the highest index at which the logs may still agree. Heartbeat: the round trip to count with, in ticks.
+   * Its response: what a synced write is expected to take, in ticks; 0 from versions that do not measure it. */
   readonly rejectHint: number;
   /**
    * Heartbeats: round of the read-index protocol; read-index: the asker's own number; transfer-leader: the target (0 = any); votes,

@@ -8,6 +8,7 @@ import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
 import { type Caller, judgeCaller } from '../caller.ts';
 import type { Certainty } from '../core/introduction.ts';
 import type { Message, SnapshotMeta } from '../core/types.ts';
+import type { LinkState } from '../health.ts';
 import { storageErrorReason } from '../log-storage.ts';
 import type { Forward, ForwardRefusal, PeerSet, Transport } from '../node.ts';
 import { snapshotPath, verifySnapshot } from '../snapshot-file.ts';
@@ -173,6 +174,10 @@ export class GrpcTransport implements Transport {
   /** Of snapshots, from anybody. */
   get receivedBytes(): number {
     return this.#server.receivedBytes;
+  }
+
+  links(): LinkState[] {
+    return this.#known.peers.map(({ id, name, address }) => ({ id, name, address, down: this.#links.get(id)?.down }));
   }
 
   /** Who called lately in the name of a member that is not there, or has another disk. */

@@ -11,6 +11,7 @@ import { ClientStream, type ClientTls } from '../../lib/lean-grpc/index.ts';
 import { withoutTime } from '../../lib/tls/certificate-problem.ts';
 import type { Certainty } from '../core/introduction.ts';
 import type { Message } from '../core/types.ts';
+import type { LinkState } from '../health.ts';
 import type { Forward, ForwardRefusal } from '../node.ts';
 import type { Log } from '../thread-messages.ts';
 import type { RaftPeer } from '../types.ts';
@@ -75,6 +76,7 @@ export class PeerLane {
   #loggedDown = '';
   #refused = false;
   #openedMs = 0;
+  #closedMs = performance.now();
 
   constructor(options: PeerLaneOptions) {
     this.#options = options;
@@ -94,6 +96,11 @@ export class PeerLane {
   /** The stream is not open, and the last attempt found nobody listening. */
   get refused(): boolean {
     return this.#refused;
+  }
+
+  get down(): LinkState['down'] {
+    if (this.#open) return undefined;
+    return { forMs: performance.now() - this.#closedMs, reason: this.#loggedDown || 'no answer' };
   }
 
   /** By itself at the end of the turn. */
@@ -238,7 +245,9 @@ export class PeerLane {
     this.#queuedBytes = 0;
     stream?.close();
     for (const { forwards } of dropped) for (const forward of forwards) this.#options.onDropped(forward);
-    if (wasOpen) this.#options.onLost();
+    if (!wasOpen) return;
+    this.#closedMs = performance.now();
+    this.#options.onLost();
   }
 
   #retry(): void {

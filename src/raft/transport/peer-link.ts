@@ -8,6 +8,7 @@ import { LifelineWatch } from '../../lib/lifeline.ts';
 import type { Certainty } from '../core/introduction.ts';
 import type { Message } from '../core/types.ts';
 import { encodedBytes } from '../entry-codec.ts';
+import type { LinkState } from '../health.ts';
 import type { Forward, ForwardRefusal } from '../node.ts';
 import type { Log } from '../thread-messages.ts';
 import type { RaftPeer } from '../types.ts';
@@ -78,6 +79,10 @@ export class PeerLink {
 
   refuse(refusal: ForwardRefusal): void {
     this.#urgent.send({ refusal }, messageBytes);
+  }
+
+  get down(): LinkState['down'] {
+    return this.#bulk.down ?? this.#urgent.down;
   }
 
   /** More entries wait than the peer takes. */

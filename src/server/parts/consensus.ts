@@ -84,6 +84,10 @@ export async function startConsensus(
       join: options.join,
       ...(lifeline && { lifeline: { port: lifeline.port, descriptor: lifeline.descriptor } }),
       ...(config.scrubPauseMs !== undefined && { scrubPauseMs: config.scrubPauseMs }),
+      // Heartbeats keep their interval, so masters with different values do not depose each other during a rollout.
+      ...(config.electionTimeoutMs !== undefined && {
+        electionTimeoutMs: [config.electionTimeoutMs, 2 * config.electionTimeoutMs],
+      }),
       onFatal: (error) => {
         if (storageErrorReason(error) === 'replaced') options.onReplaced(error.message);
         if (isCorrupt(error)) options.onBroken(error.message);

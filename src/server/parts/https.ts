@@ -110,7 +110,7 @@ export async function startHttps(
   const known: Https['known'] = { pods: () => [] };
   const leaders = new LeadershipHistory(raft, systemClock);
   const debugStatus = async () => {
-    const problem = progress.problem() ?? leaderless();
+    const problem = progress.problem() ?? leaderless() ?? raft.health().problem;
     const status = await masterStatus(self.name, raft, store, hashWatch.problems, problem, schedulerConfiguration);
     const proposedEpoch = nextEpoch?.proposed();
     return {
@@ -118,6 +118,7 @@ export async function startHttps(
       epoch: config.epoch ?? 1,
       ...(proposedEpoch !== undefined && { proposedEpoch }),
       machine: await machineUse(config.dataDir),
+      warnings: raft.health().warnings,
       stateBytes: store.usage().bytes,
       leaders: leaders.read(),
       ...(backups.status && { backups: backups.status }),
@@ -170,7 +171,8 @@ export async function startHttps(
         store.get(objectKey(rbacResources.clusterRoles, undefined, 'cluster-admin'))
           ? undefined
           : 'the default roles are not there yet',
-      raft: () => (raft.leadership().leaderId === undefined ? (leaderless() ?? 'no leader is known') : undefined),
+      raft: () =>
+        raft.leadership().leaderId === undefined ? (leaderless() ?? 'no leader is known') : raft.health().problem,
       progress: () => progress.problem(),
       shutdown: () => (ending.aborted ? 'this master is shutting down' : undefined),
     },

@@ -1,0 +1,180 @@
+/**
+ * Liveness while faults last. Disks and links are slow from the first start on. The cluster must elect a leader, keep
+ * it, and resume writes within a deadline after one more fault strikes, with nothing healed.
+ */
+import { Prng } from '../src/lib/prng.ts';
+import { call } from './clients/connection.ts';
+import { calmNetwork } from './network.ts';
+import type { Member } from './process/member.ts';
+import { quietNemeses, type Scenario } from './scenario.ts';
+import type { World } from './world.ts';
+
+export const fsyncsMs: readonly number[] = [1, 50, 250, 1_000];
+export const roundTripsMs: readonly number[] = [0, 40, 150];
+
+/** What happens to the leader. `deaf` and `mute` cut its links in one direction; `black-hole` loses its large packets. */
+const strikes = ['kill', 'freeze', 'deaf', 'mute', 'black-hole', 'transfer'] as const;
+
+export interface Lasting {
+  readonly replicas: number;
+  readonly fsyncMs: number;
+  readonly roundTripMs: number;
+  readonly strike: (typeof strikes)[number];
+  /** For this long before the strike there must be no election. */
+  readonly steadyMs: number;
+  /** `mixed`: some are fast. `sudden`: all are fast until the strike, so no member has measured them. */
+  readonly disks: 'equal' | 'mixed' | 'sudden';
+}
+
+const everySeeds = 10;
+/** Time in which a leader notices that it cannot commit, beyond what disks and links take. */
+const stallMs = 2_500;
+
+export function drawLasting(seed: number): Lasting | undefined {
+  if (seed % everySeeds !== 0) return undefined;
+  const prng = new Prng(seed ^ 0x1a57);
+  return {
+    replicas: prng.pick([1, 3, 3, 3, 3, 5]),
+    fsyncMs: prng.pick(fsyncsMs),
+    roundTripMs: prng.pick(roundTripsMs),
+    strike: prng.pick(strikes),
+    steadyMs: prng.pick([500, 4_000]),
+    disks: prng.pick(['equal', 'equal', 'mixed', 'sudden']),
+  };
+}
+
+/** The longest time without a write that is promised after the leader is killed or frozen. */
+export function failoverLimitMs({ fsyncMs, roundTripMs }: Pick<Lasting, 'fsyncMs' | 'roundTripMs'>): number {
+  return 1_000 + 10 * (fsyncMs + roundTripMs);
+}
+
+/** Production settings, and no other faults. */
+export function lastingScenario(drawn: Scenario, { replicas }: Lasting): Scenario {
+  return {
+    ...drawn,
+    replicas,
+    network: { ...calmNetwork, maxDelayMs: 1 },
+    nemeses: quietNemeses,
+    limits: { maxMessageBytes: 1 << 20, maxInflightMessages: 64 },
+    snapshotEveryEntries: 1_000,
+    keptEntries: 500,
+    valuesOnDisk: false,
+    clients: 0,
+    leaseHolders: 0,
+    clockSkew: 1,
+    diskDelayMs: 1,
+    borderDelayMs: 0,
+  };
+}
+
+export class LastingRun {
+  readonly #world: World;
+  readonly #lasting: Lasting;
+  /** By member: when the newest acknowledged write through it was sent. */
+  readonly #sentMs = new Map<Member, number>();
+  #writes = 0;
+
+  constructor(world: World, lasting: Lasting) {
+    this.#world = world;
+    this.#lasting = lasting;
+  }
+
+  /** Returns the time from the strike until a write that was sent after it succeeded through every other member. */
+  run(): number | undefined {
+    const world = this.#world;
+    const { roundTripMs, strike, disks, replicas } = this.#lasting;
+    const limitMs = failoverLimitMs(this.#lasting);
+    world.note(() => `lasting faults: ${JSON.stringify(this.#lasting)}`);
+    world.network.latencyMs = Math.max(0, roundTripMs / 2 - 1);
+    if (disks !== 'sudden') this.#slowDisks();
+    for (const member of world.members) this.#keepWriting(member);
+    this.#expectWrites(world.members, 2 * limitMs, 'the first start');
+    this.#expectSteady();
+    const leader = world.members.find(({ life }) => life?.thread.loop?.core.role === 'leader');
+    if (!leader || replicas === 1) return undefined;
+    if (disks === 'sudden') this.#slowDisks();
+    const others = world.members.filter((member) => member !== leader);
+    this.#strike(leader, others, limitMs);
+    const isPromised = disks === 'equal' && (strike === 'kill' || strike === 'freeze');
+    const allowedMs = isPromised ? limitMs : 2 * limitMs + (strike === 'black-hole' ? stallMs : 0);
+    const outageMs = this.#expectWrites(others, allowedMs, `"${strike}" of leader ${leader.id}`);
+    if (strike === 'freeze') world.runFor(2 * limitMs - outageMs);
+    if (strike === 'black-hole' && !world.runFor(allowedMs, () => leader.life?.node.health().problem !== undefined))
+      world.violation('readiness', `member ${leader.id} gets no entries, but reports no problem`);
+    return outageMs;
+  }
+
+  #slowDisks(): void {
+    const { members, prng } = this.#world;
+    const { fsyncMs, disks } = this.#lasting;
+    for (const { disk } of members) disk.delayMs = disks === 'mixed' && prng.chance(0.5) ? 1 : fsyncMs;
+  }
+
+  #strike(leader: Member, others: readonly Member[], limitMs: number): void {
+    const { network, events, prng } = this.#world;
+    this.#world.note(() => `NEMESIS: "${this.#lasting.strike}" of leader ${leader.id}`);
+    switch (this.#lasting.strike) {
+      case 'kill':
+        leader.crash();
+        for (const other of others)
+          events.at(network.latencyMs + prng.integer(2, 10), () =>
+            other.onRaftLane(({ loop }) => loop?.peerGone(leader.id)),
+          );
+        break;
+      case 'freeze':
+        leader.pause(2 * limitMs);
+        break;
+      case 'deaf':
+        for (const { id } of others) network.cut(id, leader.id);
+        break;
+      case 'mute':
+        for (const { id } of others) network.cut(leader.id, id);
+        break;
+      case 'black-hole':
+        network.blackHole = leader.id;
+        break;
+      case 'transfer':
+        leader.onRaftLane(({ loop }) => loop?.transferLeadership(0));
+        break;
+    }
+  }
+
+  #expectSteady(): void {
+    const world = this.#world;
+    const { elections } = world.consensus;
+    const hasProblem = ({ life }: Member) => life?.node.health().problem !== undefined;
+    if (world.runFor(this.#lasting.steadyMs + world.prng.integer(0, 1_000), () => world.members.some(hasProblem)))
+      world.violation('readiness', 'a member that is merely slow reports a problem');
+    // A leader may hand over to a member with a faster disk.
+    if (world.consensus.elections !== elections && this.#lasting.disks !== 'mixed')
+      world.violation('stable leader', 'there was an election although nothing failed');
+  }
+
+  #expectWrites(members: readonly Member[], limitMs: number, after: string): number {
+    const world = this.#world;
+    const startMs = world.events.nowMs;
+    if (!world.runFor(limitMs, () => members.every((member) => (this.#sentMs.get(member) ?? -1) >= startMs)))
+      world.violation('liveness', `writes have not resumed ${limitMs} ms after ${after}`);
+    return world.events.nowMs - startMs;
+  }
+
+  /** Writes do not wait for each other, so slow disks are always busy. */
+  #keepWriting(member: Member): void {
+    const world = this.#world;
+    if (!world.faults) return;
+    const sentMs = world.events.nowMs;
+    const success = [{ type: 'put', key: 'k2', value: Buffer.from(`lasting.${++this.#writes}`) } as const];
+    call(
+      world,
+      member,
+      30_000,
+      ({ store }) => store.transact({ compare: [], success }),
+      (answer) => {
+        if (answer.type !== 'answer') return;
+        world.acknowledged(answer.value.revision);
+        this.#sentMs.set(member, Math.max(sentMs, this.#sentMs.get(member) ?? 0));
+      },
+    );
+    world.events.at(world.prng.integer(50, 250 + this.#lasting.fsyncMs), () => this.#keepWriting(member));
+  }
+}

@@ -1,0 +1,9 @@
+import { mutant } from './mutant.ts';
+
+export default mutant(
+  'leader-stays-without-commits',
+  'Heartbeats may pass where entries do not.',
+  'raft/core/raft.ts',
+  'leader.isStalled(2 ** this.#stalledTerms)',
+  'false',
+);
