@@ -1,10 +1,12 @@
 /** `trimast agent`: puts the parts of a node together by its configuration. */
+
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '../lib/clock.ts';
 import { closeFolder, closeTree } from '../lib/closed-folder.ts';
 import { checkDialledIdentity, type TlsFiles } from '../lib/grpc.ts';
 import type { Logger } from '../lib/logger.ts';
+import { missingAddressProblem } from '../lib/own-address.ts';
 import { ReloadingCertificates } from '../lib/reloading-certificates.ts';
 import { reloadingClientCredentials } from '../lib/reloading-credentials.ts';
 import { policyPod } from '../network/policies/index.ts';
@@ -60,6 +62,8 @@ export interface Agent {
  * @throws Error when a file or port of the configuration cannot be used
  */
 export async function startAgent(config: AgentConfig, logger: Logger, restart?: () => void): Promise<Agent> {
+  const addressProblem = missingAddressProblem(config.address);
+  if (addressProblem !== undefined) logger.error(addressProblem);
   closeData(config.dataDir, logger);
   const masters = new MasterList(config.masters, dataPaths(config.dataDir).masters, logger);
   const start = config.runtime.kind === 'containerd' ? startReal : startHollow;
@@ -231,6 +235,7 @@ async function startReal(
     hasAppArmor: (await readFile('/sys/module/apparmor/parameters/enabled', 'utf8').catch(() => '')).startsWith('Y'),
     configuration: kubeletConfiguration(config, podPidsLimit),
     certFile: config.tls.certFile,
+    addressProblem: () => missingAddressProblem(config.address),
     cgroups,
     services: () => (networking.view.complete ? networking.view.services.values() : undefined),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls ?? [],

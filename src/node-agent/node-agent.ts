@@ -99,6 +99,8 @@ export interface NodeAgentOptions {
   readonly dataDir?: string;
   /** Of this node, for its metrics. */
   readonly certFile?: string;
+  /** Why the node cannot be reached at its address; it is not Ready meanwhile. */
+  readonly addressProblem?: () => string | undefined;
   /** What `/configz` shows. */
   readonly configuration?: object;
   /** What `/metrics` tells of the network. */
@@ -572,12 +574,13 @@ class RunningNode implements NodeAgent {
         this.#runtimeVersion = `${name}://${version}`;
       }
       const ok = status.ready && status.networkReady;
+      const message = this.#options.addressProblem?.() ?? (ok ? undefined : status.message);
       return {
         ...pressures,
         images,
         handlers: this.#runtimeHandlers,
         hasGroupsPolicy: this.#hasGroupsPolicy,
-        notReady: ok ? undefined : { reason: 'KubeletNotReady', message: status.message },
+        notReady: message === undefined ? undefined : { reason: 'KubeletNotReady', message },
       };
     } catch (error) {
       const message = `container runtime is not answering: ${error instanceof Error ? error.message : String(error)}`;

@@ -44,6 +44,16 @@ export class EntryCorruptError extends Error {
   override readonly name = 'EntryCorruptError';
 }
 
+/** The checksum is valid, but the format is unknown. */
+export class EntryFormatError extends Error {
+  override readonly name = 'EntryFormatError';
+}
+
+/** What a failure to decode a stored pack says about the log. */
+export function packErrorReason(error: unknown): 'format' | 'corrupt' {
+  return error instanceof EntryFormatError ? 'format' : 'corrupt';
+}
+
 export function entryChecksum({ command, origin, sequence }: Pick<Entry, 'command' | 'origin' | 'sequence'>): number {
   return crc32(command, (origin ^ sequence) >>> 0);
 }
@@ -95,18 +105,19 @@ export function encodePack(entries: readonly PackedEntry[]): Buffer<ArrayBuffer>
   return target;
 }
 
-/** @throws EntryCorruptError naming which entry of the pack. */
+/** @throws EntryCorruptError naming which entry of the pack, or EntryFormatError. */
 export function decodePack(bytes: Uint8Array): Entry[] {
   if (bytes.length < packHeaderBytes) throw new EntryCorruptError('the pack is cut short');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const version = bytes[4]!;
-  if (version !== formatVersion)
-    throw new EntryCorruptError(`the pack has format version ${version}, known is ${formatVersion}`);
   const count = view.getUint32(8, true);
   const headersEnd = packHeaderBytes + count * entryHeaderBytes;
   if (headersEnd > bytes.length) throw new EntryCorruptError('the headers of the pack are cut short');
   if (crc32(bytes.subarray(4, headersEnd)) !== view.getUint32(0, true))
     throw new EntryCorruptError('the headers of the pack fail their checksum');
+  if (bytes[4] !== formatVersion)
+    throw new EntryFormatError(
+      `the pack has format version ${bytes[4]}, not ${formatVersion}: a newer version wrote it`,
+    );
   const entries = new Array<Entry>(count);
   let end = headersEnd;
   for (let position = 0; position < count; position++) {
@@ -133,7 +144,7 @@ export function decodePack(bytes: Uint8Array): Entry[] {
 
 function kindOf(code: number): EntryKind {
   const kind = kinds[code];
-  if (kind === undefined) throw new EntryCorruptError(`unknown kind ${code}: written by a newer version?`);
+  if (kind === undefined) throw new EntryFormatError(`unknown entry kind ${code}: a newer version wrote it`);
   return kind;
 }
 

@@ -9,7 +9,7 @@ import { RocksLevel } from '@nxtedition/rocksdb';
 import { decodeConfiguration } from './core/configuration.ts';
 import type { Configuration, Entry, SnapshotMeta } from './core/types.ts';
 import { finishRenewal } from './log-renewal.ts';
-import type { MemberIdentity } from './log-storage.ts';
+import { type MemberIdentity, type StorageErrorReason, storageErrorReason } from './log-storage.ts';
 import { RocksLogStorage } from './rocks-log-storage.ts';
 import { readSnapshot, SnapshotWriter, snapshotPath } from './snapshot-file.ts';
 import type { StateMachine } from './types.ts';
@@ -23,6 +23,8 @@ export interface FolderReport {
   readonly state: 'missing' | 'ok' | 'damaged';
   /** What is wrong with a damaged one. */
   readonly problem?: string;
+  /** Of that problem, where it is known. Only `corrupt` is proof of damage. */
+  readonly problemReason?: StorageErrorReason | undefined;
   readonly identity?: MemberIdentity;
   readonly term: number;
   /** What this member knew to be committed; more may be. */
@@ -59,13 +61,17 @@ export async function inspectFolder(dataDir: string): Promise<FolderReport> {
         if (snapshot.index > 0) for await (const _ of readSnapshot(snapshotPath(dataDir, snapshot), snapshot));
         for (const _ of entriesFrom(log, Math.max(snapshot.index + 1, log.firstIndex())));
       } catch (error) {
-        return { ...report, state: 'damaged', problem: (error as Error).message };
+        return { ...report, ...failed(error) };
       }
       return { ...report, state: 'ok' };
     });
   } catch (error) {
-    return { dataDir, state: 'damaged', problem: (error as Error).message, ...(identity && { identity }), ...nothing };
+    return { dataDir, ...failed(error), ...(identity && { identity }), ...nothing };
   }
+}
+
+function failed(error: unknown): Pick<FolderReport, 'state' | 'problem' | 'problemReason'> {
+  return { state: 'damaged', problem: (error as Error).message, problemReason: storageErrorReason(error) };
 }
 
 export interface Replayed {

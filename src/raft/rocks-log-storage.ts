@@ -29,7 +29,7 @@ import { RocksLevel } from '@nxtedition/rocksdb';
 import { assert } from '../lib/assert.ts';
 import { entryBytes, limitBytes } from './core/log.ts';
 import type { Entry, HardState, SnapshotMeta } from './core/types.ts';
-import { decodeEntryV1, decodePack, encodedBytes, encodePack } from './entry-codec.ts';
+import { decodeEntryV1, decodePack, encodedBytes, encodePack, packErrorReason } from './entry-codec.ts';
 import type { JobOperation, LogJob } from './log-job.ts';
 import {
   type LogStorage,
@@ -508,9 +508,13 @@ export class RocksLogStorage implements LogStorage {
       if (wrong < 0 && entries.length > 0) return entries;
       throw new Error(wrong < 0 ? 'the pack is empty' : `found index ${entries[wrong]!.index} in place ${wrong}`);
     } catch (error) {
-      throw this.#error('corrupt', `entries from ${first} on cannot be read: ${(error as Error).message}`, {
-        cause: error,
-      });
+      throw this.#error(
+        packErrorReason(error),
+        `entries from ${first} on cannot be read: ${(error as Error).message}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 

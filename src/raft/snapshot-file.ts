@@ -138,6 +138,18 @@ async function readExactly(file: FileHandle, length: number, path: string): Prom
   return target;
 }
 
+/** Every version keeps the header's checksum in the same place, which tells a newer format from damage. */
+function checkHeader(header: Buffer, meta: SnapshotMeta, path: string): void {
+  if (header.equals(encodeHeader(meta))) return;
+  const format = header.subarray(0, magic.length);
+  if (format.equals(magic) || crc32(header.subarray(0, 20)) !== header.readUInt32LE(20))
+    throw damaged(`snapshot "${path}" has a damaged header`);
+  throw new StorageError(
+    'format',
+    `snapshot "${path}" has format ${format}, this program knows ${magic}. ${remedies.format}`,
+  );
+}
+
 /** The chunks in order, each verified before it is given. @throws StorageError when the file is damaged. */
 export async function* readSnapshot(path: string, meta: SnapshotMeta): AsyncGenerator<Buffer> {
   const file = await open(path, 'r').catch((cause: Error) => {
@@ -145,7 +157,7 @@ export async function* readSnapshot(path: string, meta: SnapshotMeta): AsyncGene
   });
   try {
     const header = await readExactly(file, headerBytes, path);
-    if (!header.equals(encodeHeader(meta))) throw damaged(`snapshot "${path}" has a damaged header`);
+    checkHeader(header, meta, path);
     for (let chunks = 0; ; chunks++) {
       const head = await readExactly(file, 8, path);
       const [length, check] = [head.readUInt32LE(0), head.readUInt32LE(4)];

@@ -1,23 +1,30 @@
 /**
- * `trimast master`: one replica of the control plane as a process, until SIGTERM. When its data turns out to be damaged or to differ from the
- * others', it starts itself again with a note in its data folder, gives up what it has, and is rebuilt from a healthy master.
+ * `trimast master`: one replica of the control plane as a process, until SIGTERM.
+ *
+ * A master sets its data aside and is rebuilt from the others only on proof of damage (`isCorrupt`, or a state hash that
+ * a majority of voters contradicts), or after the cluster has replaced its disk or its epoch. Unreachable, behind and
+ * an unknown format are none of these.
  */
+
 import { closeFolder, closeTree } from '../lib/closed-folder.ts';
 import { createLogger, type Logger, lastWords } from '../lib/logger.ts';
 import { giveWay } from '../lib/priority.ts';
 import { beginAnew } from '../lib/program.ts';
 import { CopyError } from './cluster/copy-verdicts.ts';
 import { readEpoch, writeEpoch } from './cluster/epoch-file.ts';
-import { addressesToAsk } from './cluster/member-directory.ts';
+import { addressesToAsk, configured } from './cluster/member-directory.ts';
 import type { MasterConfig } from './config.ts';
 import { listeningAt } from './listening.ts';
 import { type Master, startMaster } from './master.ts';
 import { beginNextEpoch, decideNextEpoch } from './offline/next-epoch.ts';
+import { watchOwnAddress } from './repair/address-watch.ts';
 import {
   discardContent,
   endRebuild,
   hasLog,
   holdsNothing,
+  newDiskMark,
+  pruneSetAside,
   type Rebuild,
   readDisk,
   readRebuild,
@@ -68,6 +75,7 @@ export async function runMaster(config: MasterConfig, checkNextStart: () => void
 
   let master: Master | undefined;
   try {
+    watchOwnAddress(config, logger);
     closeData(config, logger);
     master = await start(config, checkNextStart, logger, stop.signal);
   } catch (error) {
@@ -157,22 +165,31 @@ async function start(
       return { role: 'rebuilding', reason: reasonNow, since, ...withoutData() };
     });
   }
-  if (rebuild?.phase === 'join') {
-    const tell = (reason: string) => {
-      refusal = reason;
+  const askToRejoin = async ({ reason, disk: mark = disk.mark }: Rebuild): Promise<boolean> => {
+    const tell = (why: string) => {
+      refusal = why;
     };
-    const epochs = followEpoch(config, logger, beginAgain);
     try {
-      if (!(await rejoin(config, rebuild.reason, logger, signal, tell, disk.mark))) return undefined;
-      const news = await epochs.look();
-      if (news) beginAgain(news);
-      epochs.stop();
+      return await rejoin(config, reason, logger, signal, tell, mark);
     } catch (error) {
       if (error instanceof CopyError) standAsideAsCopy(config, error.message, logger);
       throw error;
+    } finally {
+      refusal = undefined;
     }
-    refusal = undefined;
-    rebuild = { ...rebuild, phase: 'fill' };
+  };
+  if (rebuild?.phase === 'outdated') {
+    if (!(await askToRejoin(rebuild))) return undefined;
+    writeRebuild(config.dataDir, { ...rebuild, phase: 'discard' });
+    beginAnew();
+  }
+  if (rebuild && (rebuild.phase === 'join' || rebuild.address !== self.raftAddress)) {
+    const epochs = rebuild.phase === 'join' ? followEpoch(config, logger, beginAgain) : undefined;
+    if (!(await askToRejoin(rebuild))) return undefined;
+    const news = await epochs?.look();
+    if (news) beginAgain(news);
+    epochs?.stop();
+    rebuild = { ...rebuild, phase: 'fill', address: self.raftAddress };
     writeRebuild(config.dataDir, rebuild);
   }
   // Whoever takes in the whole state must not slow down who serves, where they share a machine.
@@ -188,6 +205,7 @@ async function start(
       await standIn?.close();
       standIn = undefined;
       if (!rebuild) return;
+      pruneSetAside(config.dataDir);
       endRebuild(config.dataDir);
       logger.info(
         { reason: rebuild.reason, since: rebuild.since },
@@ -201,6 +219,18 @@ async function start(
     },
     onCopy: (reason) => standAsideAsCopy(config, reason, logger),
     onReplaced: (reason) => restartToRebuild(config, reason, logger),
+    onOutdated(reason) {
+      const since = new Date().toISOString();
+      writeRebuild(config.dataDir, {
+        phase: 'outdated',
+        reason,
+        since,
+        address: self.raftAddress,
+        disk: newDiskMark(),
+      });
+      lastWords(logger).warn({ reason }, 'this master asks to be rebuilt, and keeps its data until a quorum agrees');
+      beginAnew();
+    },
     onNextEpoch(epoch) {
       decideNextEpoch(config, epoch);
       lastWords(logger).warn({ epoch }, 'all other masters have lost their data: this one begins again, alone');
@@ -243,10 +273,16 @@ function beginRebuild(config: MasterConfig, logger: Logger): Rebuild | undefined
   if (!rebuild && (config.join || config.found === false) && !hasLog(dataDir)) {
     rebuild = beginJoin(dataDir);
   }
+  if (rebuild?.phase === 'outdated' && rebuild.address !== configured(config, config.memberId)?.raftAddress) {
+    // Back at its former address, the data may count again.
+    endRebuild(dataDir);
+    return undefined;
+  }
   if (rebuild?.phase === 'discard') {
-    const aside = discardContent(dataDir, new Date());
+    const aside = discardContent(dataDir, new Date(rebuild.since), rebuild.reason);
+    if (rebuild.disk !== undefined) writeDisk(dataDir, { mark: rebuild.disk });
     logger.warn({ reason: rebuild.reason, aside }, 'the data cannot be trusted: moved aside');
-    rebuild = { ...rebuild, phase: 'join' };
+    rebuild = { phase: 'join', reason: rebuild.reason, since: rebuild.since };
     writeRebuild(dataDir, rebuild);
   }
   return rebuild;

@@ -32,6 +32,8 @@ export interface StartOptions extends ConsensusOptions {
   beforeServing(): Promise<void>;
   /** Another machine is this member: this one is a copy of it and must not go on. */
   onCopy(reason: string): void;
+  /** It has moved, and its log may lack entries that it acknowledged: it must be admitted as a new member. */
+  onOutdated(reason: string): void;
   /** An administrator wants it to begin again. Returns at once. @throws Error that names why it would not start */
   onRestart(): void;
   /** All others have lost their data: this master is to go on alone, in that epoch. */
@@ -68,7 +70,8 @@ export async function startMaster(
   const members = followMembers(context, consensus, certificates, {
     onBroken: options.onBroken,
     onCopy: options.onCopy,
-    onOutdated: options.onReplaced,
+    onOutdated: options.onOutdated,
+    onStateLost: options.onStateLost,
     onNextEpoch: options.onNextEpoch,
     onEpochBegun: options.onEpochBegun,
     onRebuilding: (name, reason) =>

@@ -70,7 +70,7 @@ export class MasterResolver {
 }
 
 /** The kernel chooses the address by its routes; nothing is sent. Without anybody else it is the first one of the family. */
-async function addressOfRoute(towards: string | undefined, ipv6: boolean): Promise<string | undefined> {
+export async function addressOfRoute(towards: string | undefined, ipv6: boolean): Promise<string | undefined> {
   if (towards === undefined) {
     const family = ipv6 ? 'IPv6' : 'IPv4';
     const all = Object.values(networkInterfaces()).flatMap((infos = []) => infos);

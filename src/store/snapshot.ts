@@ -134,7 +134,10 @@ export async function readSnapshot(chunks: AsyncIterable<Uint8Array>, values?: V
   const format = magic[magicStart.length]!;
   if (magic.toString('latin1', 0, magicStart.length) !== magicStart) damaged('it does not begin as a snapshot');
   if (format < 1 || format > newestFormat)
-    damaged(`it has format ${format}, this program knows up to ${newestFormat}: use a newer one`);
+    throw new StoreError(
+      'invalid',
+      `the snapshot has format ${format}, this program knows up to ${newestFormat}. The data is intact: start the version that wrote it, or a newer one`,
+    );
   const header = await input.read(3 * 6);
   state.loadRevisions(header.readUIntBE(0, 6), header.readUIntBE(6, 6), format > 2);
   const count = header.readUIntBE(12, 6);
@@ -168,8 +171,15 @@ async function loadRecord(state: State, input: BlockReader, format: number): Pro
   state.load(new Version(key, createRevision!, modRevision!, versionNumber!, lease), body.subarray(keyLength));
 }
 
+/** The bytes are not what was written. An unknown format under a valid checksum is a plain StoreError. */
+export class DamagedSnapshotError extends StoreError {
+  constructor(why: string) {
+    super('invalid', `the snapshot cannot be used: ${why}`);
+  }
+}
+
 function damaged(why: string): never {
-  throw new StoreError('invalid', `the snapshot cannot be used: ${why}`);
+  throw new DamagedSnapshotError(why);
 }
 
 /** Puts blocks together from chunks, checks them, and hands out their content in pieces of any size. */

@@ -167,6 +167,8 @@ export class GrpcTransport implements Transport {
   #verifyOwn(snapshot: SnapshotMeta): void {
     const { dataDir, onCorrupt } = this.#options;
     verifySnapshot(snapshotPath(dataDir, snapshot), snapshot).catch((error: Error) => {
+      // A newer snapshot may have replaced the file during the transfer.
+      if ((error.cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT') return;
       if (storageErrorReason(error) === 'corrupt') onCorrupt(error);
     });
   }

@@ -71,3 +71,14 @@ test('who was never entered is refused with what to do', async () => {
   );
   expect(changes).toEqual([]);
 });
+
+test('a member that moves while it is rebuilt is admitted at its new address', async () => {
+  const member = { id: 2, name: 'master-2', address: 'old:3', disk: 'd2' };
+  const { membership, registry, changes } = setUp({ ...member, learner: true });
+  for (let time = 0; time < 2; time++) await membership.rejoin(2, 'empty', 'd2', record(2));
+  expect(changes).toEqual([
+    { type: 'remove', id: 2, lost: { address: 'm2:3' } },
+    { type: 'add-learner', member: { ...member, address: 'm2:3' }, promote: true },
+  ]);
+  expect(registry.get(2)?.apiAddress).toBe('m2:1');
+});

@@ -39,6 +39,14 @@ export function createMembership(
   const add = async (record: MemberRecord): Promise<void> => {
     await raft.changeMembership({ type: 'add-learner', member: peer(record), promote: true }, options);
   };
+  /** The request does not say where the member's log ends, so it starts as a learner again. */
+  const readmit = async (record: MemberRecord, disk: string): Promise<void> => {
+    checkRecord(record);
+    await raft.changeMembership({ type: 'remove', id: record.id, lost: { address: record.raftAddress } }, options);
+    logger.info({ member: record.name, to: record.raftAddress }, 'a member has moved while it was rebuilt');
+    await enter(record);
+    await raft.changeMembership({ type: 'add-learner', member: { ...peer(record), disk }, promote: true }, options);
+  };
 
   return {
     async change({ change }) {
@@ -93,8 +101,11 @@ export function createMembership(
       // Entered by its address only (etcd's interface), perhaps under another id than the one in its configuration.
       const entered = now && raft.members().find(({ name, address }) => name === '' && address === now.raftAddress);
       const member = find(id) ?? entered;
-      // It asks once more: the answer was lost.
-      if (member?.disk !== undefined && member.disk === disk) return;
+      if (member?.disk !== undefined && member.disk === disk) {
+        // Either the answer was lost, or the member has moved since it was admitted.
+        if (now && now.raftAddress !== member.address) await readmit(now, disk);
+        return;
+      }
       if (member?.learner && !known && !now) return;
       const record = now ?? known;
       if (!record || !(member ?? known))

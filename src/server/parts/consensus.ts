@@ -1,5 +1,7 @@
 /** Store and Raft: the state of this replica, and how it is agreed upon. Everything else lies on top. */
+
 import { identities } from '../../apiserver/types.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { startRaftNode } from '../../raft/index.ts';
 import { findStorageError, storageErrorReason } from '../../raft/log-storage.ts';
 import type { RaftNode, RaftPeer } from '../../raft/types.ts';
@@ -20,6 +22,7 @@ const valueMemoryBytes = 8 * 2 ** 20;
 /** Of the disk: values do not take the room that the log needs. */
 const keptFreeBytes = 2 ** 30;
 const catchUpTimeoutMs = 5_000;
+const catchUpWarningMs = 30_000;
 const catchUpPauseMs = 100;
 
 export interface Consensus extends Part {
@@ -42,7 +45,7 @@ export interface ConsensusOptions {
   readonly signal: AbortSignal;
   /** Its data must not be used any more. Called at most once. */
   onBroken(reason: string): void;
-  /** The member was taken in anew since, with another disk, or has to be: what is here must not be used any more. */
+  /** The member was taken in anew since, with another disk: what is here must not be used any more. */
   onReplaced(reason: string): void;
   /** What it holds cannot be read any more; its log and snapshots are as good as before. Called once or more. */
   onStateLost(reason: string): void;
@@ -103,7 +106,7 @@ export async function startConsensus(
     })
     .finally(() => lifeline?.release());
   attach(raft);
-  if (options.join && !(await catchUp(raft, options.signal))) {
+  if (options.join && !(await catchUp(raft, options.signal, logger.child({ address: self.raftAddress })))) {
     await raft.stop();
     return undefined;
   }
@@ -129,13 +132,21 @@ function firstMembers({ members, memberId }: MasterConfig, founders: readonly Ra
 }
 
 /** True once this replica has everything that was acknowledged before; false when the signal aborted first. */
-async function catchUp(raft: Pick<RaftNode<unknown>, 'readBarrier'>, signal: AbortSignal): Promise<boolean> {
+async function catchUp(
+  raft: Pick<RaftNode<unknown>, 'readBarrier'>,
+  signal: AbortSignal,
+  logger: Logger,
+): Promise<boolean> {
+  let warnedMs = performance.now();
   while (!signal.aborted) {
     try {
       await raft.readBarrier({ signal, timeoutMs: catchUpTimeoutMs });
       return true;
     } catch {
-      // No leader has found this member yet, or the state is still on its way.
+      if (performance.now() - warnedMs >= catchUpWarningMs) {
+        warnedMs = performance.now();
+        logger.warn('still waiting for the state: it is being transferred, or no leader can reach this address');
+      }
       await new Promise((resolve) => setTimeout(resolve, catchUpPauseMs));
     }
   }

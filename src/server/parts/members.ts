@@ -39,6 +39,8 @@ export interface Members extends Part {
 
 export interface MembersOptions {
   onBroken(reason: string): void;
+  /** The process should restart and read its state from disk again. */
+  onStateLost(reason: string): void;
   onCopy(reason: string): void;
   onOutdated(reason: string): void;
   /** A master comes back empty. */
@@ -54,7 +56,7 @@ export function followMembers(
   { config, clusterLogger: logger, ending }: MasterContext,
   { raft, store }: Consensus,
   { peerCredentials }: Certificates,
-  { onBroken, onCopy, onOutdated, onRebuilding, onNextEpoch, onEpochBegun }: MembersOptions,
+  { onBroken, onStateLost, onCopy, onOutdated, onRebuilding, onNextEpoch, onEpochBegun }: MembersOptions,
 ): Members {
   const level = new ClusterLevel(store);
   level.check();
@@ -62,7 +64,7 @@ export function followMembers(
   const registry = new MemberRegistry(store);
   const directory = createMemberDirectory(config, raft, registry, logger, ending);
   const membership = createMembership(raft, registry, logger, onRebuilding);
-  const progress = createProgressWatch({ raft, logger, onStuck: onBroken });
+  const progress = createProgressWatch({ raft, logger, onStuck: onStateLost });
   const hashWatch = startHashWatch({
     memberId: config.memberId,
     store,
@@ -73,6 +75,7 @@ export function followMembers(
     verifyIntervalMs: config.scrubPauseMs,
     onOthers: (index) => progress.othersAt(index),
     onDiffers: onBroken,
+    onMemoryDamaged: onStateLost,
   });
   const leader = watchForLeader({
     raft,

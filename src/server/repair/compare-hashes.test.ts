@@ -34,3 +34,9 @@ describe('compareHashes', () => {
     expect(compareHashes(all, 5)).toMatchObject({ type: 'differ', ids: [1, 3] });
   });
 });
+
+test('learners make no majority against a voter', () => {
+  const at = (id: number, hash: string, learner = false) => ({ id, learner, marks: [{ index: 5, revision: 3, hash }] });
+  expect(compareHashes([at(2, 'b', true), at(3, 'b', true), at(1, 'a')], 1)).toMatchObject({ ids: [2, 3] });
+  expect(compareHashes([at(1, 'a'), at(2, 'b'), at(3, 'b', true)], 2).type).toBe('undecided');
+});

@@ -7,12 +7,14 @@ export interface Mark {
 
 export interface ReplicaMarks {
   readonly id: number;
+  /** A learner is judged, but does not count toward a majority. */
+  readonly learner?: boolean;
   readonly marks: readonly Mark[];
 }
 
 export type Verdict =
   | { readonly type: 'equal' }
-  /** A majority of all members has another hash than these. */
+  /** A majority of all voters has another hash than these. */
   | { readonly type: 'differ'; readonly ids: readonly number[]; readonly index: number; readonly revision: number }
   /** They differ, and no majority says which is right. */
   | { readonly type: 'undecided'; readonly ids: readonly number[]; readonly index: number; readonly revision: number };
@@ -20,6 +22,7 @@ export type Verdict =
 /** `voters`: how many there are, also those that did not answer. The newest mark that shows a difference decides. */
 export function compareHashes(replicas: readonly ReplicaMarks[], voters: number): Verdict {
   const quorum = Math.floor(voters / 2) + 1;
+  const votes = (ids: readonly number[]) => replicas.filter(({ id, learner }) => !learner && ids.includes(id)).length;
   const byIndex = new Map<number, Map<string, number[]>>();
   for (const { id, marks } of replicas) {
     for (const { index, revision, hash } of marks) {
@@ -32,9 +35,9 @@ export function compareHashes(replicas: readonly ReplicaMarks[], voters: number)
   }
   for (const [index, groups] of [...byIndex].sort(([a], [b]) => b - a)) {
     if (groups.size < 2) continue;
-    const [largest, ...others] = [...groups].sort(([, a], [, b]) => b.length - a.length);
+    const [largest, ...others] = [...groups].sort(([, a], [, b]) => votes(b) - votes(a));
     const revision = Number(largest![0].split(' ')[0]);
-    if (largest![1].length >= quorum)
+    if (votes(largest![1]) >= quorum)
       return { type: 'differ', ids: others.flatMap(([, ids]) => ids).sort((a, b) => a - b), index, revision };
     const ids = [...groups.values()].flat().sort((a, b) => a - b);
     return { type: 'undecided', ids, index, revision };

@@ -1,8 +1,18 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { discardContent, endRebuild, hasLog, readDisk, readRebuild, writeDisk, writeRebuild } from './data-folder.ts';
+import {
+  discardContent,
+  endRebuild,
+  hasLog,
+  listSetAside,
+  pruneSetAside,
+  readDisk,
+  readRebuild,
+  writeDisk,
+  writeRebuild,
+} from './data-folder.ts';
 
 let dir: string;
 beforeEach(() => {
@@ -22,6 +32,7 @@ test('content goes aside, identity and marker stay, the two newest are kept', ()
     discardContent(dir, new Date(second * 1000));
     expect(hasLog(dir)).toBe(false);
   }
+  pruneSetAside(dir);
   expect(readdirSync(dir).sort()).toEqual([
     'REBUILD',
     'corrupt-19700101T000002000Z',
@@ -42,4 +53,18 @@ test('a folder has its mark until its content goes, and then another one', () =>
   const next = readDisk(dir);
   expect(next.mark).not.toBe(mark);
   expect(next.founders).toBeUndefined();
+});
+
+test('failing rebuilds delete neither the original data nor that of earlier epochs, and are bounded', () => {
+  mkdirSync(join(dir, 'before-epoch-2-x'));
+  for (let second = 1; second < 10; second++) discardContent(dir, new Date(second * 1000), `attempt ${second}`);
+  expect(listSetAside(dir).map(({ reason }) => reason)).toEqual([
+    undefined,
+    ...[1, 2, 3, 9].map((n) => `attempt ${n}`),
+  ]);
+});
+
+test('a disk mark that cannot be read is not replaced', () => {
+  symlinkSync('DISK', join(dir, 'DISK'));
+  expect(() => readDisk(dir)).toThrow('ELOOP');
 });

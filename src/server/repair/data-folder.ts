@@ -2,6 +2,7 @@
  * A master's data folder when its content cannot be trusted or is gone. `REBUILD` in it says that this master is being rebuilt and how far that
  * is, so that a crash in between goes on where it was:
  *
+ *   "outdated" the content stays until a quorum has committed that this master is admitted with a new disk mark
  *   "discard"  the content is to be moved into corrupt-<time>
  *   "join"     it is; the master is to leave the cluster and come back empty
  *   "fill"     it is a member again and gets the state
@@ -13,26 +14,38 @@ import { join } from 'node:path';
 import { finishRenewal } from '../../raft/log-renewal.ts';
 import type { RaftPeer } from '../../raft/types.ts';
 
-export type RebuildPhase = 'discard' | 'join' | 'fill' | 'copy';
+export type RebuildPhase = 'outdated' | 'discard' | 'join' | 'fill' | 'copy';
 
 export interface Rebuild {
   readonly phase: RebuildPhase;
   readonly reason: string;
   /** ISO 8601. */
   readonly since: string;
+  /** The Raft address at which the master was found outdated, or was admitted. */
+  readonly address?: string;
+  /** The mark that the directory gets once its content is set aside; absent: a random one. */
+  readonly disk?: string;
 }
 
 const markerName = 'REBUILD';
-const keptNames = new Set([markerName, `${markerName}.tmp`, 'identity.key', 'members.json']);
+const keptNames = new Set([markerName, `${markerName}.tmp`, 'identity.key', 'members.json', 'lost+found']);
 const asidePrefix = 'corrupt-';
-/** Copies for whoever wants to know what happened. */
+const setAsideNames = /^(corrupt|before-epoch)-/;
+const reasonName = 'REASON';
+/** Copies that are kept after a rebuild has succeeded. */
 const maxAside = 2;
 
 export function readRebuild(dataDir: string): Rebuild | undefined {
+  return readJson<Rebuild>(dataDir, markerName);
+}
+
+/** Undefined: missing or damaged. @throws Error on any other failure, which says nothing about the content */
+function readJson<T>(dir: string, name: string): T | undefined {
   try {
-    return JSON.parse(readFileSync(join(dataDir, markerName), 'utf8')) as Rebuild;
-  } catch {
-    return undefined;
+    return JSON.parse(readFileSync(join(dir, name), 'utf8')) as T;
+  } catch (error) {
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
   }
 }
 
@@ -54,13 +67,15 @@ const diskName = 'DISK';
 
 /** Made where there is none. */
 export function readDisk(dataDir: string): Disk {
-  try {
-    return JSON.parse(readFileSync(join(dataDir, diskName), 'utf8')) as Disk;
-  } catch {
-    const disk = { mark: randomBytes(8).toString('hex') };
-    writeDisk(dataDir, disk);
-    return disk;
-  }
+  const found = readJson<Disk>(dataDir, diskName);
+  if (found) return found;
+  const disk = { mark: newDiskMark() };
+  writeDisk(dataDir, disk);
+  return disk;
+}
+
+export function newDiskMark(): string {
+  return randomBytes(8).toString('hex');
 }
 
 export function writeDisk(dataDir: string, disk: Disk): void {
@@ -85,20 +100,51 @@ export function holdsNothing(dataDir: string): boolean {
   return !hasLog(dataDir) && !readdirSync(dataDir).some((name) => name.startsWith(asidePrefix));
 }
 
-/** Moves everything of consensus into a folder beside; the two newest such folders are kept. Returns it. */
-export function discardContent(dataDir: string, now: Date): string {
-  const time = now
+/** Moves the Raft data into a subdirectory and returns that. With the same `since` it completes an interrupted move. */
+export function discardContent(dataDir: string, since: Date, reason?: string): string {
+  const time = since
     .toISOString()
     .replace(/[-:]/g, '')
     .replace(/\.(\d+)Z/, '$1Z');
   const aside = join(dataDir, `${asidePrefix}${time}`);
   mkdirSync(aside, { recursive: true });
-  const names = readdirSync(dataDir);
-  for (const name of names)
-    if (!keptNames.has(name) && !name.startsWith(asidePrefix)) renameSync(join(dataDir, name), join(aside, name));
-  const all = readdirSync(dataDir)
-    .filter((name) => name.startsWith(asidePrefix))
-    .sort();
-  for (const old of all.slice(0, Math.max(0, all.length - maxAside))) rmSync(join(dataDir, old), { recursive: true });
+  if (reason !== undefined) replaceFile(aside, reasonName, { reason });
+  for (const name of readdirSync(dataDir))
+    if (!keptNames.has(name) && !setAsideNames.test(name)) renameSync(join(dataDir, name), join(aside, name));
+  // The last complete data follows the copies of earlier rebuilds. Anything later is left from a rebuild that failed.
+  const earlier = discarded(dataDir).filter((dir) => dir !== aside);
+  for (const dir of earlier.slice(maxAside + 1)) rmSync(dir, { recursive: true });
   return aside;
+}
+
+/** Deletes all but the newest copies. Call it only when the master has the cluster's state again. */
+export function pruneSetAside(dataDir: string): void {
+  for (const dir of discarded(dataDir).slice(0, -maxAside)) rmSync(dir, { recursive: true });
+}
+
+export interface SetAside {
+  readonly dir: string;
+  /** Undefined: none was recorded. */
+  readonly reason: string | undefined;
+}
+
+/** What rebuilds, recoveries and restores have set aside in a data directory. */
+export function listSetAside(dataDir: string): SetAside[] {
+  return subdirectories(dataDir, (name) => setAsideNames.test(name)).map((dir) => ({
+    dir,
+    reason: readJson<{ reason: string }>(dir, reasonName)?.reason,
+  }));
+}
+
+/** Oldest first. */
+function discarded(dataDir: string): string[] {
+  return subdirectories(dataDir, (name) => name.startsWith(asidePrefix));
+}
+
+function subdirectories(dir: string, matches: (name: string) => boolean): string[] {
+  if (!existsSync(dir)) return [];
+  return readdirSync(dir, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && matches(entry.name))
+    .map(({ name }) => join(dir, name))
+    .sort();
 }

@@ -40,6 +40,7 @@ function setUp(hashes: Record<number, string | undefined>, verified = true) {
     }),
   } as unknown as PeerClients;
   const reasons: string[] = [];
+  const restarts: string[] = [];
   const watch = startHashWatch({
     memberId: 1,
     store: {
@@ -53,8 +54,9 @@ function setUp(hashes: Record<number, string | undefined>, verified = true) {
     signal: new AbortController().signal,
     verifyIntervalMs: 60_000,
     onDiffers: (reason) => reasons.push(reason),
+    onMemoryDamaged: (reason) => restarts.push(reason),
   });
-  return { watch, reasons };
+  return { watch, reasons, restarts };
 }
 
 test('a replica that differs from the majority gives up, once', async () => {
@@ -77,10 +79,10 @@ test('without a majority nobody gives up, and both are named', async () => {
   expect([...watch.problems.keys()]).toEqual([1, 2]);
 });
 
-test('a state that has changed in memory without a write is given up', async () => {
-  const { reasons } = setUp({ 1: 'a', 2: 'a', 3: 'a' }, false);
+test('a state that has changed in memory without a write is read from disk again', async () => {
+  const { reasons, restarts } = setUp({ 1: 'a', 2: 'a', 3: 'a' }, false);
   await vi.advanceTimersByTimeAsync(50_000);
-  expect(reasons).toEqual([]);
+  expect(restarts).toEqual([]);
   await vi.advanceTimersByTimeAsync(20_000);
-  expect(reasons).toEqual([expect.stringContaining('in memory')]);
+  expect([reasons, restarts]).toEqual([[], [expect.stringContaining('in memory')]]);
 });

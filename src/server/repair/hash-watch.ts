@@ -45,10 +45,12 @@ export interface HashWatchOptions {
   readonly logger: Logger;
   readonly signal: AbortSignal;
   readonly verifyIntervalMs?: number | undefined;
-  /** Others have marked their state at this entry of the log; called with every round in which one has. */
+  /** Others have marked their state at this entry of the log; called in every round, with 0 if none has. */
   readonly onOthers?: ((index: number) => void) | undefined;
   /** This replica's state is wrong; called once. */
   readonly onDiffers: (reason: string) => void;
+  /** The state in memory is damaged, which says nothing about the disk; called once. */
+  readonly onMemoryDamaged: (reason: string) => void;
 }
 
 export interface HashWatch {
@@ -61,13 +63,13 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
   const problems = new Map<number, string>();
   let undecided: string | undefined;
   let ended = false;
-  const end = (reason: string) => {
+  const end = (report: (reason: string) => void, reason: string) => {
     if (ended) return;
     ended = true;
-    onDiffers(reason);
+    report(reason);
   };
 
-  const ask = async ({ id, name, grpcAddress }: DirectoryMember): Promise<ReplicaMarks | undefined> => {
+  const ask = async ({ id, name, grpcAddress, learner }: DirectoryMember): Promise<ReplicaMarks | undefined> => {
     try {
       const deadline = Date.now() + callTimeoutMs;
       const answer = await clients.at(grpcAddress).unary(ClusterService.method.getHashes, {}, { signal, deadline });
@@ -75,7 +77,7 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
       const marks = answer.marks.map(
         ({ index, revision, hash }): Mark => ({ index: Number(index), revision: Number(revision), hash }),
       );
-      return { id, marks };
+      return { id, learner, marks };
     } catch (error) {
       logger.debug({ master: name, reason: (error as Error).message }, 'no hashes of a master');
       return undefined;
@@ -85,8 +87,12 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
     const answers = await Promise.all(directory.others().map(ask));
     if (signal.aborted) return;
     const newest = Math.max(0, ...answers.flatMap((answer) => answer?.marks ?? []).map(({ index }) => index));
-    if (newest > 0) options.onOthers?.(newest);
-    const replicas = [{ id: memberId, marks: store.hashMarks() }, ...answers.filter((answer) => answer !== undefined)];
+    options.onOthers?.(newest);
+    const learner = directory.list().some((member) => member.id === memberId && member.learner);
+    const replicas = [
+      { id: memberId, learner, marks: store.hashMarks() },
+      ...answers.filter((answer) => answer !== undefined),
+    ];
     const voters = directory.list().filter(({ learner }) => !learner).length;
     const verdict = compareHashes(replicas, voters);
     const before = new Map(problems);
@@ -99,7 +105,7 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
     } else if (verdict.type === 'differ') {
       for (const id of verdict.ids) {
         const text = `state differs from the majority's at revision ${verdict.revision} (log index ${verdict.index})`;
-        if (id === memberId) end(text);
+        if (id === memberId) end(onDiffers, text);
         else {
           problems.set(id, text);
           if (!before.has(id)) logger.error({ member: nameOf(directory, id), revision: verdict.revision }, text);
@@ -110,7 +116,11 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
   const verify = async (): Promise<void> => {
     const { ok, expected, found, versions } = await store.verifyHash({ signal });
     if (ok) logger.debug({ versions }, 'the state in memory is what was written');
-    else end(`its state in memory has changed without a write: hash ${found} instead of ${expected}`);
+    else
+      end(
+        options.onMemoryDamaged,
+        `its state in memory has changed without a write: hash ${found} instead of ${expected}`,
+      );
   };
   repeat(compareIntervalMs, compare);
   repeat(options.verifyIntervalMs ?? defaultVerifyIntervalMs, verify);

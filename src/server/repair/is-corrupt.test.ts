@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { StorageError } from '../../raft/log-storage.ts';
+import { DamagedSnapshotError } from '../../store/snapshot.ts';
 import { StoreError } from '../../store/types.ts';
 import { isCorrupt } from './is-corrupt.ts';
 
@@ -8,7 +9,7 @@ test('damage of every layer is known, also behind other errors; what is none is 
   expect(isCorrupt(rocks)).toBe(true);
   expect(isCorrupt(new Error('the thread ended', { cause: rocks }))).toBe(true);
   expect(isCorrupt(new StorageError('corrupt', 'entry 4 fails its checksum'))).toBe(true);
-  expect(isCorrupt(new StoreError('invalid', 'the snapshot cannot be used: it was cut short'))).toBe(true);
+  expect(isCorrupt(new DamagedSnapshotError('it was cut short'))).toBe(true);
   expect(isCorrupt(new StorageError('no-space', 'no room'))).toBe(false);
   expect(isCorrupt(new StoreError('invalid', 'an empty key'))).toBe(false);
   expect(isCorrupt(undefined)).toBe(false);

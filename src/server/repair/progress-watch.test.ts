@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../lib/logger.ts';
 import type { RaftStatus } from '../../raft/types.ts';
-import { createProgressWatch, notReadyAfterMs, rebuildAfterMs } from './progress-watch.ts';
+import { createProgressWatch, notReadyAfterMs, restartAfterMs } from './progress-watch.ts';
 
 function setUp() {
   let nowMs = 0;
-  let status = { appliedIndex: 5, snapshotIndex: 0, lastIndex: 5, receivedBytes: 0 };
+  let status = { appliedIndex: 5, snapshotIndex: 0, lastIndex: 5, receivedBytes: 0, leaderId: 1 as number | undefined };
   const stuck: string[] = [];
   const watch = createProgressWatch({
     raft: { status: async () => status as RaftStatus },
@@ -25,14 +25,14 @@ function setUp() {
   };
 }
 
-test('one that stands still while others go on is not ready, then rebuilt, once', async () => {
+test('one that stands still while others go on is not ready, then restarted, once', async () => {
   const { watch, stuck, pass } = setUp();
   await pass(0, 5);
   await pass(1, 9);
   await pass(notReadyAfterMs, 20);
   expect(watch.problem()).toMatch(/stood still at entry 5 .*others are at 20/);
   expect(stuck).toEqual([]);
-  await pass(rebuildAfterMs, 30);
+  await pass(restartAfterMs, 30);
   await pass(1_000, 31);
   expect(stuck).toEqual([expect.stringContaining('others are at 30')]);
 });
@@ -40,11 +40,21 @@ test('one that stands still while others go on is not ready, then rebuilt, once'
 test('nobody stands still who moves, takes a snapshot in, reads one, or has all that others have', async () => {
   const { watch, stuck, pass } = setUp();
   await pass(0, 9);
-  await pass(rebuildAfterMs, 20, { appliedIndex: 6, lastIndex: 6 });
-  await pass(rebuildAfterMs, 20, { receivedBytes: 1 });
-  await pass(rebuildAfterMs, 20, { snapshotIndex: 19 });
-  await pass(rebuildAfterMs, 20);
-  await pass(rebuildAfterMs, 20, { appliedIndex: 20 });
-  await pass(rebuildAfterMs, 20);
+  await pass(restartAfterMs, 20, { appliedIndex: 6, lastIndex: 6 });
+  await pass(restartAfterMs, 20, { receivedBytes: 1 });
+  await pass(restartAfterMs, 20, { snapshotIndex: 19 });
+  await pass(restartAfterMs, 20);
+  await pass(restartAfterMs, 20, { appliedIndex: 20 });
+  await pass(restartAfterMs, 20);
+  expect([watch.problem(), stuck]).toEqual([undefined, []]);
+});
+
+test('without a leader it only waits, and is ready once it has caught up, even if no peer answers then', async () => {
+  const { watch, stuck, pass } = setUp();
+  await pass(0, 6, { leaderId: undefined });
+  await pass(10 * restartAfterMs, 0);
+  expect(watch.problem()).toMatch(/others are at 6/);
+  await pass(1_000, 6, { leaderId: 1 });
+  await pass(1_000, 0, { appliedIndex: 6 });
   expect([watch.problem(), stuck]).toEqual([undefined, []]);
 });

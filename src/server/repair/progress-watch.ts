@@ -1,12 +1,13 @@
 /**
- * Finds that this replica stands still while the others go on, whatever the cause: then it is not ready, says so, and is rebuilt when that lasts. What it is
- * measured by is the entries at which others have marked their state; a snapshot that is on its way here, or being read, is progress too.
+ * Detects that this replica makes no progress while others are ahead, judged by their hash marks. Receiving or reading
+ * a snapshot counts as progress. A stalled replica is not ready. If it stays stalled although it hears a leader, the
+ * fault may be in this process, which then restarts. Being behind says nothing about the data, so that is always kept.
  */
 import type { Logger } from '../../lib/logger.ts';
 import type { RaftNode, RaftStatus } from '../../raft/types.ts';
 
 export const notReadyAfterMs = 15_000;
-export const rebuildAfterMs = 60_000;
+export const restartAfterMs = 60_000;
 
 export interface ProgressWatch {
   /** Why this master is not ready; undefined while it is. */
@@ -18,7 +19,7 @@ export interface ProgressWatch {
 export interface ProgressWatchOptions {
   readonly raft: Pick<RaftNode<unknown>, 'status'>;
   readonly logger: Logger;
-  /** It is to be rebuilt. Called once. */
+  /** The process should restart. Called once. */
   readonly onStuck: (reason: string) => void;
   readonly nowMs?: () => number;
 }
@@ -29,8 +30,11 @@ export function createProgressWatch(options: ProgressWatchOptions): ProgressWatc
   let last = { trace: '', atMs: nowMs() };
   let problem: string | undefined;
   let ended = false;
+  let others = 0;
+  let leaderlessAtMs = Number.NEGATIVE_INFINITY;
 
-  const judge = (status: RaftStatus, others: number): void => {
+  const judge = (status: RaftStatus): void => {
+    if (status.leaderId === undefined) leaderlessAtMs = nowMs();
     const { appliedIndex, snapshotIndex } = status;
     const trace = [appliedIndex, snapshotIndex, status.lastIndex, status.receivedBytes ?? 0].join();
     const restores = snapshotIndex > appliedIndex;
@@ -41,18 +45,19 @@ export function createProgressWatch(options: ProgressWatchOptions): ProgressWatc
     }
     const stillMs = nowMs() - last.atMs;
     if (stillMs < notReadyAfterMs) return;
-    const reason = `it has stood still at entry ${appliedIndex} for ${Math.round(stillMs / 1000)} s, while others are at ${others}`;
+    const reason = `it has stood still at entry ${appliedIndex} for ${Math.round(stillMs / 1000)} s, while others are at ${others}: check its disk, and the Raft port between the masters in both directions`;
     if (problem === undefined) logger.error({ appliedIndex, others }, reason);
     problem = reason;
-    if (stillMs < rebuildAfterMs || ended) return;
+    if (Math.min(stillMs, nowMs() - leaderlessAtMs) < restartAfterMs || ended) return;
     ended = true;
     onStuck(reason);
   };
   return {
     problem: () => problem,
     othersAt(index) {
+      others = Math.max(others, index);
       raft.status().then(
-        (status) => judge(status, index),
+        (status) => judge(status),
         (error: Error) => logger.debug({ reason: error.message }, 'the own progress is not known'),
       );
     },

@@ -1,0 +1,33 @@
+/** Whether a configured address belongs to this machine. Binding it proves nothing where `ip_nonlocal_bind` is set. */
+import { existsSync, readFileSync } from 'node:fs';
+import { isIP, isIPv6, SocketAddress } from 'node:net';
+import { networkInterfaces } from 'node:os';
+
+const routingTables = '/proc/net/fib_trie';
+
+/** True only for an IP address that the machine is known to lack; false for host names. */
+export function lacksAddress(host: string): boolean {
+  if (isIP(host) === 0) return false;
+  const { address } = new SocketAddress({ address: host, family: isIPv6(host) ? 'ipv6' : 'ipv4' });
+  if (address.startsWith('127.') || ['0.0.0.0', '::', '::1'].includes(address)) return false;
+  try {
+    if (Object.values(networkInterfaces()).some((infos) => infos?.some((info) => info.address === address)))
+      return false;
+    return !localRoutes().includes(address);
+  } catch {
+    // A sandbox may forbid listing the interfaces.
+    return false;
+  }
+}
+
+/** Unlike `networkInterfaces`, these include the IPv4 addresses of links without a carrier. */
+function localRoutes(): string[] {
+  if (!existsSync(routingTables)) return [];
+  return [...readFileSync(routingTables, 'utf8').matchAll(/-- (\S+)\n\s+\/32 host LOCAL/g)].map((match) => match[1]!);
+}
+
+/** The message for logs and conditions; undefined while the machine has the address. */
+export function missingAddressProblem(host: string): string | undefined {
+  if (!lacksAddress(host)) return undefined;
+  return `this machine does not have its configured address ${host}. If its address has changed, run "trimast set-address" on it`;
+}
