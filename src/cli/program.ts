@@ -166,6 +166,7 @@ function addBackupCommands(program: Command): void {
     'bring back a cluster whose masters have lost their majority for good; of machines, on the one whose disk is left',
   )
     .option('--dry-run', 'show what is left and what would be done')
+    .option('--from <directory>', 'start from this data, current or set aside (default: the most advanced)')
     .option('--yes', 'do not ask')
     .action(async (_, command: Command) => (await import('./commands/recover.ts')).recover(command.optsWithGlobals()));
   const member = program.command('member').description('masters: list, add, remove, replace, promote');

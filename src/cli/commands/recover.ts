@@ -2,10 +2,12 @@
  * `trimast recover`: brings a cluster back whose masters have lost their majority for good. The most advanced disk that is left becomes the
  * state of all masters, in a new epoch and with revisions far ahead. Nothing is deleted; old data is moved aside.
  */
+
 import { existsSync, renameSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { raftClusterId } from '../../server/cluster/cluster-identity.ts';
 import { laterRevision } from '../../server/offline/later-than-all.ts';
-import { inspectFolder, seedFolders, stateOfFolder } from '../../server/offline/state-folder.ts';
+import { seedFolders, stateOfFolder } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
 import { saveCluster } from '../cluster/cluster-file.ts';
 import { withLock } from '../cluster/lock.ts';
@@ -19,11 +21,14 @@ import { stopMember } from '../members/stop-member.ts';
 import { Progress } from '../progress.ts';
 import { reachCluster } from '../reach/index.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
+import { findCandidates } from '../recovery/find-candidates.ts';
 import { type Candidate, planRecovery, renderCandidates } from '../recovery/plan.ts';
 import { up } from './up.ts';
 
 export interface RecoverOptions extends DirOption {
   readonly yes?: boolean | undefined;
+  /** The data directory to start from. */
+  readonly from?: string | undefined;
   readonly dryRun?: boolean | undefined;
 }
 
@@ -50,13 +55,19 @@ export async function recover(options: RecoverOptions): Promise<void> {
       progress.line(`${names} cannot work without a majority; stopping, so that the disk can be read.`);
       await Promise.all(running.map((master) => stopMember(master, paths, 'SIGTERM')));
     }
-    const candidates = await Promise.all(masters.map((master) => inspect(master, paths, running)));
+    const inspect = (master: Member) =>
+      findCandidates(master.name, paths.memberData(master.name), running.includes(master));
+    const candidates = (await Promise.all(masters.map(inspect))).flat();
     progress.line(renderCandidates(candidates));
-    const plan = planRecovery(candidates, raftClusterId({ clusterId: cluster.id, epoch: cluster.epoch }));
+    const plan = planRecovery(
+      candidates,
+      raftClusterId({ clusterId: cluster.id, epoch: cluster.epoch }),
+      options.from && resolve(options.from),
+    );
     if (plan.type === 'refuse') throw new CliError(plan.reason);
     const { from, losses } = plan;
     progress.line(
-      `${from.name} is the most advanced. All masters will begin with its state, in epoch ${(cluster.epoch ?? 1) + 1}.`,
+      `${from.name} ${options.from ? 'was chosen' : 'is the most advanced'}. All masters will begin with its state, in epoch ${(cluster.epoch ?? 1) + 1}.`,
     );
     for (const loss of losses) progress.line(`  - ${loss}`);
     const stopped = running.map(({ name }) => ` Start it again with "trimast start ${name}".`).join('');
@@ -86,7 +97,9 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
     // A leader whose followers have just died does not know yet.
     if (leader && (await client.servesReads(leader.name)))
       throw new CliError(`${leader.name} leads: a quorum lives and nothing needs recovery`);
-    const running = masters.filter(({ name }) => runningProcess(paths.runDir, name));
+    const running = masters.filter(
+      ({ name }) => runningProcess(paths.runDir, name) && answers.get(name)?.role !== 'rebuilding',
+    );
     if (running.length >= quorum) {
       throw new CliError(
         `${running.length} of ${masters.length} masters run, which is a quorum: they may elect a leader at any time. ` +
@@ -96,11 +109,6 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
   } finally {
     client.close();
   }
-}
-
-async function inspect(master: Member, paths: ClusterPaths, running: readonly Member[]): Promise<Candidate> {
-  const report = await inspectFolder(paths.memberData(master.name));
-  return { ...report, name: master.name, running: running.includes(master) };
 }
 
 /** New folders are complete before the first old one is moved. */

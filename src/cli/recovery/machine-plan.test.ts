@@ -48,3 +48,10 @@ test('refuses data that is gone, damaged or of another cluster', () => {
   expect(reasonOf({ state: 'damaged', problem: 'entry 4 fails its checksum' })).toContain('entry 4');
   expect(reasonOf({ identity: { clusterId: 'c', memberId: 3 } })).toContain('is of "c"');
 });
+
+test('a master that has set its data aside may recover, unless the others are a quorum', () => {
+  const self = { name: 'm3', leader: undefined, isBlank: true, hasFormerData: true };
+  const m1 = { name: 'm1', answer: { lastIndex: 1 } };
+  expect(refusalByLife({ ...self, others: [m1, { name: 'm2', answer: undefined }] })).toBeUndefined();
+  expect(refusalByLife({ ...self, others: [m1, { ...m1, name: 'm2' }] })).toContain('majority');
+});

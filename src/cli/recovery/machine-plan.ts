@@ -17,6 +17,8 @@ export interface MachineSituation {
   readonly leader: string | undefined;
   /** This machine's master runs and says that it has lost its data. */
   readonly isBlank?: boolean;
+  /** It waits to be rebuilt and cannot vote, but its former data is still on its disk. */
+  readonly hasFormerData?: boolean;
 }
 
 export type MachinePlan =
@@ -24,18 +26,24 @@ export type MachinePlan =
   | { readonly type: 'recover'; readonly losses: readonly string[] };
 
 /** Before this machine's master is stopped. Undefined: nothing speaks against it. */
-export function refusalByLife({ name, others, leader, isBlank }: Omit<MachineSituation, 'report' | 'raftClusterId'>) {
+export function refusalByLife({
+  name,
+  others,
+  leader,
+  isBlank,
+  hasFormerData,
+}: Omit<MachineSituation, 'report' | 'raftClusterId'>) {
   if (leader !== undefined)
     return leader === name
       ? `${leader} leads, and a majority stands behind it: nothing needs recovery`
       : `${leader} leads a cluster that works: nothing needs recovery. If this machine is not taken in there, "trimast reset" and "trimast join" make it a new master`;
-  if (others.length === 0)
+  if (others.length === 0 && !hasFormerData)
     return `${name} is the only master and waits for no other: start it ("systemctl start trimast-master"); if its data is damaged, restore a backup`;
   const answering = others.filter(({ answer }) => answer).map((other) => other.name);
-  if (isBlank)
+  if (isBlank && !hasFormerData)
     return `${name} has no data: run this on a master that has its disk${answering.length > 0 ? `, such as ${answering[0]}` : ''}`;
   const quorum = Math.floor((others.length + 1) / 2) + 1;
-  if (answering.length + 1 < quorum) return undefined;
+  if (answering.length + (hasFormerData ? 0 : 1) < quorum) return undefined;
   return (
     `${answering.join(', ')} ${answering.length === 1 ? 'answers' : 'answer'}, which with ${name} is a majority: they may elect a leader at any ` +
     'time. See "trimast status"; if they never do, stop trimast-master on those whose data is lost'

@@ -53,3 +53,28 @@ describe('planRecovery', () => {
     });
   });
 });
+
+describe('planRecovery with data that was set aside', () => {
+  const aside = (name: string, changes: Partial<Candidate> = {}) =>
+    candidate(name, { dataDir: `/data/${name}/corrupt-1`, setAsideReason: 'stalled', ...changes });
+  const current = [candidate('m1'), missing('m2'), candidate('m3', { rebuilding: true, lastIndex: 2 })];
+
+  test('offers it when it is ahead, and says why it was set aside', () => {
+    const from = aside('m2', { lastIndex: 13 });
+    const losses = expect.arrayContaining([expect.stringMatching(/m2.corrupt-1.*stalled/)]);
+    expect(planRecovery([...current, from, aside('m3')], 'c')).toMatchObject({ from, losses });
+  });
+
+  test('prefers current data to a copy that is equal, damaged or of another epoch', () => {
+    const foreign = aside('m3', { lastTerm: 9, identity: { clusterId: 'c#2', memberId: 3 } });
+    const all = [aside('m2'), aside('m2', { state: 'damaged', lastTerm: 9 }), foreign, ...current];
+    expect(planRecovery(all, 'c')).toMatchObject({ from: current[0] });
+  });
+
+  test('passes over data of a newer version only when told to', () => {
+    const all = [...current, aside('m2', { state: 'damaged', problemReason: 'format' })];
+    expect(planRecovery(all, 'c')).toMatchObject({ reason: expect.stringContaining('newer version') });
+    expect(planRecovery(all, 'c', '/data/m1')).toMatchObject({ from: current[0] });
+    expect(planRecovery(all, 'c', '/data/m2')).toMatchObject({ reason: expect.stringContaining('Usable: /data/m1') });
+  });
+});

@@ -5,6 +5,10 @@ import { renderTable } from '../render-table.ts';
 export interface Candidate extends FolderReport {
   readonly name: string;
   readonly running: boolean;
+  /** The master is being rebuilt, so this data does not count toward a quorum. */
+  readonly rebuilding?: boolean;
+  /** Why this data was set aside. Absent: it is the master's current data. */
+  readonly setAsideReason?: string;
 }
 
 export type RecoveryPlan =
@@ -18,10 +22,49 @@ export type RecoveryPlan =
       readonly losses: readonly string[];
     };
 
-/** `others`: data of another epoch or cluster counts as lost, like a folder that is missing or damaged. */
-export function planRecovery(candidates: readonly Candidate[], raftClusterId: string): RecoveryPlan {
+const isCurrent = ({ setAsideReason }: Candidate): boolean => setAsideReason === undefined;
+
+/** Data of another epoch or cluster counts as lost, like a directory that is missing or damaged. */
+function usableOf(candidates: readonly Candidate[], raftClusterId: string): Candidate[] {
+  return candidates.filter(({ state, identity }) => state === 'ok' && identity?.clusterId === raftClusterId);
+}
+
+/** The data in `fromDir`, or else the most advanced; current data wins a tie. Neither field is set if none is usable. */
+export function chooseSource(
+  candidates: readonly Candidate[],
+  raftClusterId: string,
+  fromDir?: string,
+): { readonly from?: Candidate | undefined; readonly refusal?: string } {
+  const usable = usableOf(candidates, raftClusterId);
+  if (fromDir !== undefined) {
+    const from = usable.find(({ dataDir }) => dataDir === fromDir);
+    const choices = usable.map(({ dataDir }) => dataDir).join(', ') || 'none';
+    return from ? { from } : { refusal: `"${fromDir}" holds no usable data of this cluster. Usable: ${choices}` };
+  }
+  const newer = candidates.find(({ problemReason }) => problemReason === 'format');
+  if (newer)
+    return {
+      refusal: `the data in ${newer.dataDir} is not damaged, but a newer version wrote it: use that version, or choose other data with --from`,
+    };
+  const [from] = usable.sort(
+    (a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex || Number(isCurrent(b)) - Number(isCurrent(a)),
+  );
+  return { from };
+}
+
+/** The warning that goes with data that was set aside; empty for current data. */
+export function describeSetAside({ dataDir, setAsideReason }: Candidate): string[] {
+  if (setAsideReason === undefined) return [];
+  return [
+    `The state comes from ${dataDir}, which was set aside (${setAsideReason}). It passes its checksums, but lacks all ` +
+      'later writes: check whether a backup is newer. --from chooses other data.',
+  ];
+}
+
+export function planRecovery(all: readonly Candidate[], raftClusterId: string, fromDir?: string): RecoveryPlan {
+  const candidates = all.filter(isCurrent);
   const quorum = Math.floor(candidates.length / 2) + 1;
-  const usable = candidates.filter(({ state, identity }) => state === 'ok' && identity?.clusterId === raftClusterId);
+  const usable = usableOf(candidates, raftClusterId).filter(({ rebuilding }) => !rebuilding);
   if (usable.length >= quorum) {
     return {
       type: 'refuse',
@@ -30,19 +73,21 @@ export function planRecovery(candidates: readonly Candidate[], raftClusterId: st
         'quorum. Nothing is lost: start them with "trimast up"',
     };
   }
-  if (usable.length === 0) {
+  const { from, refusal } = chooseSource(all, raftClusterId, fromDir);
+  if (!from) {
     return {
       type: 'refuse',
-      reason: 'no master has data that can be used: restore a backup with "trimast backup restore"',
+      reason: refusal ?? 'no master has data that can be used: restore a backup with "trimast backup restore"',
     };
   }
-  const [from, ...behind] = [...usable].sort((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex);
-  const discarded = candidates.filter((one) => one !== from);
-  return { type: 'recover', from: from!, discarded, losses: describeLosses(from!, behind, discarded) };
+  const discarded = candidates.filter(({ name }) => name !== from.name);
+  const unused = usable.filter((one) => one !== from);
+  const losses = [...describeSetAside(from), ...describeLosses(from, unused, discarded)];
+  return { type: 'recover', from, discarded, losses };
 }
 
-function describeLosses(from: Candidate, behind: readonly Candidate[], discarded: readonly Candidate[]): string[] {
-  const gone = discarded.filter((one) => !behind.includes(one)).map(({ name }) => name);
+function describeLosses(from: Candidate, unused: readonly Candidate[], discarded: readonly Candidate[]): string[] {
+  const gone = discarded.filter((one) => !unused.includes(one)).map(({ name }) => name);
   const losses = [
     `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${from.name} are lost; nobody can tell how many. ` +
       `${from.name} ends at log entry ${from.lastIndex} of term ${from.lastTerm}.`,
@@ -54,18 +99,20 @@ function describeLosses(from: Candidate, behind: readonly Candidate[], discarded
         'a write whose client got no answer may therefore turn out to have happened.',
     );
   }
-  for (const other of behind) {
-    const entries = from.lastTerm === other.lastTerm ? `${from.lastIndex - other.lastIndex} entries ` : '';
-    losses.push(`${other.name} is ${entries}behind ${from.name}; its data is not used.`);
+  for (const other of unused) {
+    const isAhead = (other.lastTerm - from.lastTerm || other.lastIndex - from.lastIndex) > 0;
+    const entries = from.lastTerm === other.lastTerm ? `${Math.abs(from.lastIndex - other.lastIndex)} entries ` : '';
+    losses.push(`${other.name} is ${entries}${isAhead ? 'ahead of' : 'behind'} ${from.name}; its data is not used.`);
   }
   return losses;
 }
 
 export function renderCandidates(candidates: readonly Candidate[]): string {
+  const label = (one: Candidate) => (isCurrent(one) ? one.name : `${one.name}/${one.dataDir.split('/').at(-1)}`);
   const rows = candidates.map((one) => [
-    one.name,
+    label(one),
     one.running ? 'running' : 'down',
-    one.state,
+    one.problemReason === 'format' ? 'too new' : one.state,
     one.state === 'missing' ? '-' : String(one.lastTerm),
     one.state === 'missing' ? '-' : String(one.lastIndex),
     one.state === 'missing' ? '-' : String(one.commitIndex),
@@ -73,6 +120,6 @@ export function renderCandidates(candidates: readonly Candidate[]): string {
     one.identity?.clusterId ?? '-',
   ]);
   const header = ['NAME', 'PROCESS', 'DATA', 'TERM', 'LAST', 'COMMITTED', 'SNAPSHOT', 'CLUSTER#EPOCH'];
-  const problems = candidates.flatMap(({ name, problem }) => (problem ? [`${name}: ${problem}\n`] : []));
+  const problems = candidates.flatMap((one) => (one.problem ? [`${label(one)}: ${one.problem}\n`] : []));
   return renderTable([header, ...rows]) + problems.join('');
 }

@@ -2,9 +2,10 @@
  * `trimast recover` on a master of a cluster of machines: from this machine's disk comes a cluster of one, in a new epoch, and further masters join it. What
  * other machines have on their disks is not seen from here, so a person decides which one goes on.
  */
+import { resolve } from 'node:path';
 import { raftClusterId } from '../../server/cluster/cluster-identity.ts';
 import { laterEpoch } from '../../server/offline/later-than-all.ts';
-import { inspectFolder, stateOfFolder } from '../../server/offline/state-folder.ts';
+import { stateOfFolder } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
 import { withLock } from '../cluster/lock.ts';
 import { machineServices } from '../machine/services.ts';
@@ -14,14 +15,16 @@ import { leaderOf, MasterQuestions } from '../reach/master-questions.ts';
 import type { MachineCluster } from '../reach/reached-cluster.ts';
 import { beginOnMachine, sayHowOthersJoin } from './begin-on-machine.ts';
 import { confirmRecovery } from './confirm.ts';
+import { findCandidates, hasFormerData } from './find-candidates.ts';
 import { type OtherMaster, planOnMachine, refusalByLife } from './machine-plan.ts';
-import { renderCandidates } from './plan.ts';
+import { type Candidate, chooseSource, describeSetAside, renderCandidates } from './plan.ts';
 
 /** Of masters that have their state and vote. */
 const rolesWithData = ['leader', 'follower', 'candidate', 'pre-candidate'];
 
 export interface RecoverMachineOptions {
   readonly yes?: boolean | undefined;
+  readonly from?: string | undefined;
   readonly dryRun?: boolean | undefined;
 }
 
@@ -32,7 +35,7 @@ export async function recoverMachine(reached: MachineCluster, options: RecoverMa
   const services = machineServices(paths);
   const begun = await withLock(paths.lockFile, async () => {
     const life = await askOthers(reached);
-    const refusal = refusalByLife({ name, ...life });
+    const refusal = refusalByLife({ name, ...life, hasFormerData: hasFormerData(config.dataDir) });
     if (refusal !== undefined) throw new CliError(refusal);
     const wasRunning = await services.isRunning('master');
     if (wasRunning) {
@@ -41,18 +44,19 @@ export async function recoverMachine(reached: MachineCluster, options: RecoverMa
     }
     let done = false;
     try {
-      const report = await inspectFolder(config.dataDir);
-      progress.line(renderCandidates([{ ...report, name, running: wasRunning }]));
+      const candidates = await findCandidates(name, config.dataDir, wasRunning);
+      progress.line(renderCandidates(candidates));
+      const report = choose(candidates, raftClusterId(config), life.others, options.from && resolve(options.from));
       const plan = planOnMachine({ name, raftClusterId: raftClusterId(config), report, others: life.others });
       if (plan.type === 'refuse') throw new CliError(plan.reason);
       const epoch = laterEpoch(Date.now(), config.epoch ?? 1);
       progress.line(`${name} will begin alone with this state, in epoch ${epoch}; other masters join it afterwards.`);
-      for (const loss of plan.losses) progress.line(`  - ${loss}`);
+      for (const loss of [...describeSetAside(report), ...plan.losses]) progress.line(`  - ${loss}`);
       if (options.dryRun || !(options.yes || (await confirmRecovery()))) {
         progress.line(`No data was changed${options.dryRun ? ' (--dry-run)' : ''}.`);
         return false;
       }
-      const state = await stateOfFolder(config.dataDir);
+      const state = await stateOfFolder(report.dataDir);
       progress.done(`read the disk: revision ${state.revision}`);
       await beginOnMachine(reached, services, state, epoch, progress);
       done = true;
@@ -63,6 +67,21 @@ export async function recoverMachine(reached: MachineCluster, options: RecoverMa
     return true;
   });
   if (begun) await sayHowOthersJoin(machineCluster(paths), progress);
+}
+
+/** If nothing is usable it returns the current data, of which the plan then says what is wrong. @throws CliError */
+function choose(
+  candidates: readonly Candidate[],
+  clusterId: string,
+  others: readonly OtherMaster[],
+  fromDir?: string,
+): Candidate {
+  const { from = candidates[0]!, refusal } = chooseSource(candidates, clusterId, fromDir);
+  if (refusal !== undefined) throw new CliError(refusal);
+  const better = others.find(({ answer }) => answer && answer.lastIndex >= from.lastIndex);
+  if (better && fromDir === undefined && (from.rebuilding || from.setAsideReason !== undefined))
+    throw new CliError(`${better.name} has at least as much as ${from.dataDir}: run this there, or insist with --from`);
+  return from;
 }
 
 interface Life {
