@@ -2,8 +2,10 @@
  * `trimast certs enrol ADDRESS --token T`: a new certificate for a worker that was off for longer than its old one lived, and that no master listens to any more.
  * Its pods and its data stay; a running agent takes the new files up.
  */
+
 import { replacePair } from '../../lib/tls/pair-files.ts';
 import { updateAuthorities } from '../../lib/tls/trusted-authorities.ts';
+import type { AgentConfig } from '../../node-agent/config.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { keyPurpose, type WorkerAnswer } from '../../server/join/types.ts';
 import { readAgentConfig } from '../config-file.ts';
@@ -21,8 +23,17 @@ export interface EnrolOptions {
 
 export async function certsEnrol(master: string, options: EnrolOptions): Promise<void> {
   const file = options.config ?? new MachinePaths(process.env.TRIMAST_ROOT || undefined).agentConfig;
-  const { nodeName, address, moreAddresses = [], tls } = readAgentConfig(file);
-  const contact = await contactMaster(parseTarget(master), options.token);
+  const config = readAgentConfig(file);
+  await enrolNode(config, master, options.token);
+  process.stdout.write(
+    `${config.nodeName} has a new certificate: ${config.tls.certFile}. Its agent uses it within a second.\n`,
+  );
+}
+
+/** Replaces the node's certificate with one for the addresses in `config`. @throws CliError */
+export async function enrolNode(config: AgentConfig, master: string, token: string): Promise<void> {
+  const { nodeName, address, moreAddresses = [], tls } = config;
+  const contact = await contactMaster(parseTarget(master), token);
   const key = createKey();
   const machine = { name: nodeName, address, moreAddresses, machineId: readMachineId() };
   const proof = Buffer.from(proveKey(key, keyPurpose(machine))).toString('base64');
@@ -34,5 +45,4 @@ export async function certsEnrol(master: string, options: EnrolOptions): Promise
   const pair = { certificatePem: answer.certificate, keyPem: key.keyPem };
   while (!replacePair(tls, pair)) await new Promise((resolve) => setTimeout(resolve, lockPauseMs));
   updateAuthorities(tls.caFile, { trust: answer.authorities, drop: [] });
-  process.stdout.write(`${nodeName} has a new certificate: ${tls.certFile}. Its agent uses it within a second.\n`);
 }

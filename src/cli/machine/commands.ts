@@ -69,6 +69,16 @@ export function addMachineCommands(program: Command): void {
     .option('--force', 'also on a master that has not left')
     .action(async (options) => (await import('../commands/reset.ts')).reset(options));
   program
+    .command('set-address [ip]')
+    .description("after this machine's IP address has changed: update its configuration and certificates, and restart")
+    .addOption(
+      new Option('--token <token>', 'on a worker that is no master: from "trimast token create"').env('TRIMAST_TOKEN'),
+    )
+    .option('--master <address>', 'on a worker: where a master is now, if all that it knows have moved')
+    .action(async (ip: string | undefined, options) =>
+      (await import('../commands/set-address.ts')).setAddress(ip, options),
+    );
+  program
     .command('run')
     .description('run the programs of this machine until SIGTERM, where there is no systemd')
     .action(async () => (await import('../commands/run.ts')).run());

@@ -1,5 +1,7 @@
 /** `reachCluster(options)`: the cluster that a command is about, wherever the command runs. */
+
 import { accessSync, constants, existsSync } from 'node:fs';
+import { masterAddressProblem } from '../../server/repair/address-watch.ts';
 import { loadCluster } from '../cluster/cluster-file.ts';
 import { ClusterPaths, defaultDir } from '../cluster/paths.ts';
 import { MachinePaths } from '../machine/machine-paths.ts';
@@ -27,8 +29,12 @@ export function reachCluster(options: ClusterOptions): ReachedCluster {
       const paths = new ClusterPaths(choice.dir);
       return folderCluster(loadCluster(paths), paths);
     }
-    case 'machine':
-      return machineCluster(machine);
+    case 'machine': {
+      const reached = machineCluster(machine);
+      const problem = masterAddressProblem(reached.config);
+      if (problem !== undefined) process.stderr.write(`warning: ${problem}\n`);
+      return reached;
+    }
     case 'kubeconfig':
       return remoteCluster(choice.file);
   }
