@@ -1,7 +1,10 @@
 /** Two of three masters and their disks are gone for good. */
-import { cpSync, rmSync } from 'node:fs';
+
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { discardContent } from '../../src/server/repair/data-folder.ts';
 import { Cluster } from '../support/cluster.ts';
 
 const cluster = new Cluster();
@@ -66,5 +69,28 @@ test('the disk of an old master that turns up again is refused with what to do',
   // What it says to do: move the folder away. The master is rebuilt from the others.
   rmSync(data('master-2'), { recursive: true });
   await cluster.up();
+  expect(await cluster.kubectl('get configmap after -o name')).toBe('configmap/after\n');
+});
+
+test('a snapshot of a newer format is refused and left in place', async () => {
+  await cluster.must('kill', 'all-masters');
+  const file = join(data('master-1'), readdirSync(data('master-1')).find((name) => /^snapshot-\d+-\d+$/.test(name))!);
+  const original = readFileSync(file);
+  const newer = Buffer.from(original);
+  // The first chunk follows the file's header and its own, and is one block of the store.
+  const block = newer.subarray(32, 32 + newer.readUInt32LE(24));
+  block[15] = 99;
+  block.writeUInt32BE(crc32(block.subarray(8)), 4);
+  newer.writeUInt32LE(crc32(block), 28);
+  writeFileSync(file, newer);
+  const refused = await cluster.trimast('start', 'master-1');
+  expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('has format 99')]);
+  expect(readFileSync(file).equals(newer)).toBe(true);
+  writeFileSync(file, original);
+});
+
+test('data that all masters have set aside is found and recovered', async () => {
+  for (const id of [1, 2, 3]) discardContent(data(`master-${id}`), new Date());
+  expect(await cluster.must('recover', '--yes')).toMatch(/corrupt-\w+, which was set aside/);
   expect(await cluster.kubectl('get configmap after -o name')).toBe('configmap/after\n');
 });
