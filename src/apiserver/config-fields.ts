@@ -16,9 +16,14 @@ const count = { type: 'number', min: 0, max: largest } as const;
 
 const endpoint = {
   url: { type: 'text', required: true, meaning: '`https://…`.' },
-  caFile: { type: 'path', exists: true, default: 'the CAs of the system', meaning: 'Who vouches for it, PEM.' },
+  caFile: {
+    type: 'path',
+    exists: true,
+    default: 'the CAs of the system',
+    meaning: 'CA that verifies the server, PEM.',
+  },
   certFile: { type: 'path', exists: true, meaning: 'A client certificate to show, PEM.' },
-  keyFile: { type: 'path', exists: true, meaning: 'The key of that, PEM.' },
+  keyFile: { type: 'path', exists: true, meaning: 'Private key of the certificate, PEM.' },
   tokenFile: { type: 'path', exists: true, meaning: 'Its content is sent as a bearer token.' },
 } satisfies FieldsOf<EndpointConfig>;
 
@@ -29,18 +34,18 @@ const audit = {
     meaning: 'Events as lines of JSON in a file.',
     fields: {
       path: { type: 'path', besides: /^-$/, required: true, meaning: 'The file; `-`: standard output.' },
-      maxSizeMb: { ...count, default: '100', meaning: 'The file is turned over at this size.' },
+      maxSizeMb: { ...count, default: '100', meaning: 'The file is rotated at this size.' },
       maxBackups: { ...count, default: '10', meaning: 'Files kept beside the current one.' },
       maxAgeDays: { ...count, default: 'for ever', meaning: 'How long they are kept.' },
     } satisfies FieldsOf<LogFileConfig>,
   },
   webhook: {
     type: 'object',
-    meaning: 'Events in batches to somebody else.',
+    meaning: 'Sends events to a webhook in batches.',
     fields: {
       ...endpoint,
       maxBatchSize: { ...count, default: '400', meaning: 'Events in one request.' },
-      maxWaitMs: { ...count, default: '30000', meaning: 'A batch that is not full leaves after this time.' },
+      maxWaitMs: { ...count, default: '30000', meaning: 'An incomplete batch is sent after this time.' },
     } satisfies FieldsOf<AuditWebhookConfig>,
   },
 } satisfies FieldsOf<AuditConfig>;
@@ -48,15 +53,20 @@ const audit = {
 const oidc = {
   issuer: { type: 'text', required: true, meaning: "As in the tokens' `iss`; an https URL." },
   audiences: { ...texts, required: true, meaning: 'Client ids; a token must be for one of them.' },
-  caFile: { type: 'path', exists: true, default: 'the CAs of the system', meaning: 'Who vouches for the issuer, PEM.' },
+  caFile: {
+    type: 'path',
+    exists: true,
+    default: 'the CAs of the system',
+    meaning: 'CA that verifies the server, PEM.',
+  },
   usernameClaim: { type: 'text', default: '`sub`', meaning: "The claim that is the user's name." },
   usernamePrefix: {
     type: 'text',
     default: 'the issuer and `#`; nothing for the claim `email`',
-    meaning: 'Before each name; `-`: nothing.',
+    meaning: 'Prefix for user names; `-` for none.',
   },
   groupsClaim: { type: 'text', meaning: "The claim with the user's groups." },
-  groupsPrefix: { type: 'text', meaning: 'Before each group.' },
+  groupsPrefix: { type: 'text', meaning: 'Prefix for group names.' },
   requiredClaims: { type: 'map', of: text, meaning: 'Claims that must have these values.' },
   signingAlgorithms: { ...texts, default: '`["RS256"]`', meaning: 'Others are refused.' },
   dashboard: {
@@ -65,8 +75,7 @@ const oidc = {
     fields: {
       addresses: {
         ...{ type: 'list', of: text, notEmpty: true, required: true },
-        meaning:
-          'At which the dashboard is opened, `https://HOST:PORT`. The issuer sends users back to `/ui/signed-in` there.',
+        meaning: 'Dashboard origins, `https://HOST:PORT`. The redirect URI is `/ui/signed-in` at each.',
       },
       clientId: { type: 'text', default: 'the first of `audiences`', meaning: 'One of `audiences`.' },
       clientSecretFile: { type: 'path', exists: true, meaning: 'Absent: the client is a public one.' },
@@ -77,13 +86,13 @@ const oidc = {
 export const apiServerFields = {
   encryption: {
     type: 'object',
-    meaning: 'How objects are encrypted where they are stored. Absent: Secrets are, with keys of the cluster.',
+    meaning: 'Encryption at rest. By default, Secrets are encrypted with keys that the cluster manages.',
     fields: {
       keyFile: {
         type: 'path',
         exists: true,
         default: '`serviceAccountKeyFile`',
-        meaning: 'Closes the data keys: lines of at least 32 characters. The same on all masters.',
+        meaning: 'Keys that wrap the data keys: one per line, at least 32 characters. The same on all masters.',
       },
       configurationFile: {
         type: 'path',
@@ -107,13 +116,13 @@ export const apiServerFields = {
       samplingRatePerMillion: {
         ...count,
         default: '0',
-        meaning: 'Of a million requests that nobody else traces, how many are. Those of a sampled trace always are.',
+        meaning: 'Sampling rate for requests without a sampled `traceparent`. Requests with one are always traced.',
       },
     } satisfies FieldsOf<TracingConfig>,
   },
   authentication: {
     type: 'object',
-    meaning: 'Who says who somebody is, besides certificates and service accounts.',
+    meaning: 'Additional authenticators: OIDC issuers and a token webhook.',
     fields: {
       oidc: { type: 'list', of: { type: 'object', fields: oidc }, meaning: 'Issuers of ID tokens.' },
       webhook: {
@@ -121,15 +130,15 @@ export const apiServerFields = {
         meaning: 'Gets a TokenReview.',
         fields: {
           ...endpoint,
-          timeoutMs: { ...count, default: '10000', meaning: 'It must have answered by then.' },
-          cacheSeconds: { ...count, default: '120', meaning: 'How long an answer counts.' },
+          timeoutMs: { ...count, default: '10000', meaning: 'Request timeout.' },
+          cacheSeconds: { ...count, default: '120', meaning: 'Cache lifetime of a response.' },
         } satisfies FieldsOf<TokenWebhookConfig>,
       },
     } satisfies FieldsOf<NonNullable<ApiServerConfig['authentication']>>,
   },
   authorization: {
     type: 'object',
-    meaning: 'Who says what is allowed, besides the roles.',
+    meaning: 'Authorizers in addition to RBAC.',
     fields: {
       webhooks: {
         type: 'list',
@@ -142,17 +151,17 @@ export const apiServerFields = {
               type: 'text',
               values: ['first', 'last'],
               default: '`last`',
-              meaning: 'Whether it is asked before the roles, so that it can deny what they allow.',
+              meaning: 'With `first` it runs before RBAC and can deny what RBAC allows.',
             },
             failurePolicy: {
               type: 'text',
               values: ['NoOpinion', 'Deny'],
               default: '`NoOpinion`',
-              meaning: 'When it does not answer.',
+              meaning: 'The decision when the webhook fails.',
             },
-            timeoutMs: { ...count, default: '3000', meaning: 'It must have answered by then.' },
-            authorizedSeconds: { ...count, default: '300', meaning: 'How long a yes counts.' },
-            unauthorizedSeconds: { ...count, default: '30', meaning: 'How long a no counts.' },
+            timeoutMs: { ...count, default: '3000', meaning: 'Request timeout.' },
+            authorizedSeconds: { ...count, default: '300', meaning: 'Cache lifetime of an allowed decision.' },
+            unauthorizedSeconds: { ...count, default: '30', meaning: 'Cache lifetime of a denied decision.' },
           } satisfies FieldsOf<AuthorizationWebhookConfig>,
         },
       },

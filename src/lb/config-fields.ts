@@ -11,7 +11,7 @@ export const loadBalancerFields = {
     type: 'list',
     notEmpty: true,
     required: true,
-    meaning: 'Masters to begin with: the address of one that runs is enough, it tells of the others.',
+    meaning: 'Initial masters. One running master is enough to discover the others.',
     of: {
       type: 'object',
       fields: {
@@ -23,7 +23,7 @@ export const loadBalancerFields = {
   tls: {
     type: 'object',
     required: true,
-    meaning: 'By which it asks masters whether they are ready. Connections of clients pass through untouched.',
+    meaning: 'Client identity for health checks. Client connections pass through untouched.',
     fields: clientTlsFields,
   },
   mastersFile: {
@@ -36,7 +36,7 @@ export const loadBalancerFields = {
     min: 1,
     max: largest,
     default: '200',
-    meaning: 'Between two questions to a master.',
+    meaning: 'Interval between health checks.',
   },
   checkTimeoutMs: {
     type: 'number',

@@ -25,21 +25,25 @@ const housekeeping = {
     min: 0,
     max: largest,
     default: '300',
-    meaning: "How long a node's condition stays after its cause is over.",
+    meaning: 'Cache lifetime of a denied decision.',
   },
   imageGcHighThresholdPercent: {
     ...percent,
     default: '85',
     meaning: 'When so much of the disk is used, unused images are removed.',
   },
-  imageGcLowThresholdPercent: { ...percent, default: '80', meaning: 'Down to this.' },
+  imageGcLowThresholdPercent: {
+    ...percent,
+    default: '80',
+    meaning: 'Image garbage collection stops at this disk usage.',
+  },
   containerLogMaxBytes: { ...count, default: '10485760', meaning: "A container's log is rotated at this size." },
   containerLogMaxFiles: { ...count, default: '5', meaning: 'Files of a log, the current one included; at least 2.' },
   unsentLogMaxBytes: {
     ...count,
     default: '2147483648',
     meaning:
-      'Disk for logs that would be gone if their pipelines had sent them, and for those of removed pods. Beyond it the oldest go, and receivers are told which lines are missing.',
+      'Disk limit for unsent logs and logs of deleted pods. Beyond it the oldest are dropped, and receivers are told which lines are missing.',
   },
   removedPodLogSeconds: {
     type: 'number',
@@ -56,7 +60,11 @@ const images = {
     exists: true,
     meaning: 'A file of kind `CredentialProviderConfig`. Absent: the node has no credentials of its own.',
   },
-  imageCredentialProviderBinDir: { type: 'path', exists: true, meaning: 'The folder of the programs that it names.' },
+  imageCredentialProviderBinDir: {
+    type: 'path',
+    exists: true,
+    meaning: 'Directory of the credential provider binaries.',
+  },
   imagePullCredentialsVerificationPolicy: {
     type: 'text',
     values: ['NeverVerify', 'NeverVerifyPreloadedImages', 'NeverVerifyAllowlistedImages', 'AlwaysVerify'],
@@ -71,14 +79,14 @@ const registry = {
   folder: {
     type: 'path',
     default: '`registry` in `dataDir`',
-    meaning: 'Where the blobs are; a disk of its own, perhaps.',
+    meaning: 'Directory for blobs, possibly on a separate disk.',
   },
   maxBytes: {
     type: 'number',
     min: 0,
     max: largest,
     default: 'as much as fits while a fifth of the disk stays free',
-    meaning: 'How much they may take; 0: this node keeps none.',
+    meaning: 'Size limit for blobs; with 0 this node stores none.',
   },
 } satisfies FieldsOf<RegistrySettings>;
 
@@ -87,14 +95,14 @@ const logReceiver = {
   sharedKeyFile: {
     type: 'path',
     exists: true,
-    meaning: 'The file with the key that senders must know. Absent: whoever reaches the address may send.',
+    meaning: 'Shared key that senders must know. If unset, any client that reaches the address may send.',
   },
   tls: {
     type: 'object',
     fields: {
       certFile: { type: 'path', exists: true, required: true, meaning: 'The certificate that senders see, PEM.' },
-      keyFile: { type: 'path', exists: true, required: true, meaning: 'The key of that, PEM.' },
-      caFile: { type: 'path', exists: true, meaning: 'Senders must show a certificate of this authority, PEM.' },
+      keyFile: { type: 'path', exists: true, required: true, meaning: 'Private key of the certificate, PEM.' },
+      caFile: { type: 'path', exists: true, meaning: 'Require client certificates from this CA, PEM.' },
     },
     meaning: 'With TLS. Absent: in plain text.',
   },
@@ -106,8 +114,8 @@ export const agentSettingFields = {
     ...amounts,
     meaning: 'Kept for the system: `{"cpu": "200m", "memory": "500Mi"}`. Allocatable is so much less than capacity.',
   },
-  kubeReserved: { ...amounts, meaning: "Kept for the cluster's own programs." },
-  maxPods: { ...count, default: '110', meaning: 'Pods on this node.' },
+  kubeReserved: { ...amounts, meaning: 'Resources reserved for cluster components.' },
+  maxPods: { ...count, default: '110', meaning: 'Maximum number of pods on this node.' },
   allowedUnsafeSysctls: {
     ...texts,
     meaning: 'Sysctls that pods may set beyond the safe ones; `kernel.msg*` stands for all that begin so.',
@@ -128,27 +136,27 @@ export const agentSettingFields = {
   logReceiver: {
     type: 'object',
     fields: logReceiver,
-    meaning: "Takes events of others' agents by Fluentd's forward protocol ([logs.md](../use/logs.md)). Absent: off.",
+    meaning: "Accepts [logs](../use/logs.md) from other agents over Fluentd's forward protocol. Off by default.",
   },
-  images: { type: 'object', fields: images, meaning: "Pulling, under kubelet's names." },
+  images: { type: 'object', fields: images, meaning: 'Image pull settings, named as in kubelet.' },
   overlay: {
     type: 'text',
     values: ['auto', 'always', 'never'],
     default: 'auto',
     meaning:
-      'A tunnel for packets to pods of other nodes: only to nodes that share no link with this one (`auto`), to all (for networks that drop addresses which they do not know), or to none.',
+      'When pod traffic uses VXLAN: only to nodes on other links (`auto`), `always` (for networks that drop unknown source addresses), or `never`.',
   },
   cloudProvider: {
     type: 'text',
     values: ['external'],
     meaning:
-      "The machine is of a cloud: no pod comes before its provider has said what it is ([clouds.md](../integrate/clouds.md)). As kubelet's flag of this name.",
+      "Keep pods off the node until the [cloud provider](../integrate/clouds.md) has initialized it, as with kubelet's flag.",
   },
   disks: {
     type: 'list',
     of: { type: 'path' },
-    default: 'a folder below `dataDir`',
-    meaning: 'Folders for volumes of the class `local`, one for each disk. `[]`: no such volumes on this node.',
+    default: '`disk` in `dataDir`',
+    meaning: 'Directories for `local` volumes, one per disk. `[]` disables them on this node.',
   },
 } satisfies FieldsOf<AgentSettings>;
 
@@ -160,7 +168,7 @@ const runtime = {
     meaning:
       '`hollow` nodes only report; they run nothing. Containers whose command is `sleep SECONDS`, `true` or `false` end as those would.',
   },
-  socket: { type: 'path', required: true, only: containerd, meaning: "containerd's." },
+  socket: { type: 'path', required: true, only: containerd, meaning: "containerd's socket." },
   cniConfDir: {
     type: 'path',
     required: true,
@@ -186,7 +194,7 @@ const runtime = {
     meaning:
       'How registries are reached: `HOST/hosts.toml`. The agent adds the other nodes and writes that to `registries` in `dataDir`, which is to be the `config_path` of containerd ([images.md](../use/images.md)).',
   },
-  nodes: { ...count, required: true, only: hollow, meaning: 'Nodes that this process plays.' },
+  nodes: { ...count, required: true, only: hollow, meaning: 'Number of nodes to simulate.' },
   certDir: {
     type: 'path',
     only: hollow,
@@ -196,13 +204,13 @@ const runtime = {
 
 export const agentFields = {
   nodeName: { type: 'text', required: true, meaning: "The node's name in the cluster, as its certificate has it." },
-  dataDir: { type: 'path', required: true, meaning: 'Volumes of pods, and what is known over a restart.' },
+  dataDir: { type: 'path', required: true, meaning: 'Holds pod volumes and the state that survives a restart.' },
   masters: {
     type: 'list',
     of: { type: 'address' },
     notEmpty: true,
     required: true,
-    meaning: "The masters' `grpcAddress`es to begin with. One that runs is enough, it tells of the others.",
+    meaning: 'Initial `grpcAddress`es. One running master is enough to discover the others.',
   },
   tls: {
     type: 'object',
@@ -216,30 +224,30 @@ export const agentFields = {
     meaning: "The node's own IP address (`InternalIP`). The agent listens there.",
   },
   moreAddresses: { ...texts, meaning: 'Addresses of the other family.' },
-  port: { type: 'number', min: 0, max: 65_535, default: '10250', meaning: 'Of its HTTPS server.' },
+  port: { type: 'number', min: 0, max: 65_535, default: '10250', meaning: "Port of the agent's HTTPS server." },
   labels: { ...amounts, meaning: 'Labels of the node.' },
-  runtime: { type: 'object', fields: runtime, required: true, meaning: 'What runs containers.' },
+  runtime: { type: 'object', fields: runtime, required: true, meaning: 'The container runtime.' },
   staticPodPath: {
     type: 'path',
-    meaning: 'A folder of manifests of pods that the node runs by itself, without any master.',
+    meaning: 'Directory of static pod manifests.',
   },
   clusterDns: {
     ...texts,
     meaning:
-      "Where this node answers for the cluster's names, and its pods ask: the tenth address of each range of `serviceCidr`. Absent: Services have no names here.",
+      'Cluster DNS addresses served by this node: the tenth address of each `serviceCidr` range. If unset, cluster DNS is off.',
   },
   resolvConf: {
     type: 'path',
     exists: true,
-    default: '/etc/resolv.conf, or what systemd-resolved asks where that stands in between',
-    meaning: 'What the node asks for names, for pods that ask the same (`dnsPolicy: Default`).',
+    default: '/etc/resolv.conf, or the upstream servers of systemd-resolved',
+    meaning: 'Resolver configuration for pods with `dnsPolicy: Default`.',
   },
   dns: {
     type: 'object',
-    meaning: "For names that are not the cluster's.",
+    meaning: 'Upstream DNS for names outside the cluster.',
     fields: {
-      servers: { ...texts, default: 'what the node itself asks', meaning: '`ADDRESS` or `ADDRESS:PORT`.' },
-      stubDomains: { type: 'map', of: texts, meaning: 'By domain: who is asked for names that end with it.' },
+      servers: { ...texts, default: "the node's resolvers", meaning: '`ADDRESS` or `ADDRESS:PORT`.' },
+      stubDomains: { type: 'map', of: texts, meaning: 'DNS servers for specific domains.' },
     } satisfies FieldsOf<NonNullable<AgentConfig['dns']>>,
   },
   clusterDomain: { type: 'text', required: true, meaning: "As in the masters' `network.clusterDomain`." },

@@ -13,7 +13,7 @@ const texts: Value = { type: 'list', of: text };
 const positive = { type: 'number', min: 1, max: largest } as const;
 
 const member = {
-  id: { ...positive, required: true, meaning: "The member's number, never used again for another machine." },
+  id: { ...positive, required: true, meaning: 'Raft member ID. Never reused.' },
   name: { type: 'text', required: true, meaning: 'Its name in the log, in `trimast status` and in member lists.' },
   apiAddress: { type: 'address', required: true, meaning: 'Kubernetes API, for kubectl, load balancers and pods.' },
   grpcAddress: { type: 'address', required: true, meaning: 'For agents, the other masters and gRPC clients.' },
@@ -30,7 +30,7 @@ const bgpPeer = {
     min: 3,
     max: 65_535,
     default: '9',
-    meaning: 'A node that is silent for so long is gone. The router may ask for less.',
+    meaning: 'BGP hold time. The router may negotiate a shorter one.',
   },
   zone: {
     type: 'text',
@@ -51,18 +51,18 @@ const network = {
     min: 1,
     max: 128,
     required: true,
-    meaning: "Length of each node's own range within it: 24 gives a node 254 pod addresses.",
+    meaning: "Prefix length of each node's pod CIDR: 24 gives a node 254 pod addresses.",
   },
   serviceCidr: { type: 'text', required: true, meaning: 'Addresses of Services; for dual stack `IPV4,IPV6`.' },
   clusterDomain: {
     type: 'text',
     required: true,
-    meaning: 'What the names of Services end with, usually `cluster.local`.',
+    meaning: 'Cluster DNS domain, usually `cluster.local`.',
   },
   loadBalancerPools: {
     ...texts,
     meaning:
-      "Addresses on the nodes' link for Services of type LoadBalancer: `192.0.2.16/28`, `192.0.2.20-192.0.2.40`. Absent: somebody else gives them out.",
+      'Address pools for LoadBalancer Services: `192.0.2.16/28`, `192.0.2.20-192.0.2.40`. If unset, Trimast assigns none.',
   },
   bgp: {
     type: 'object',
@@ -72,8 +72,7 @@ const network = {
   },
   virtualAddress: {
     type: 'text',
-    meaning:
-      "A free address on the masters' link that the leading one has. Needs the right to change addresses (`CAP_NET_ADMIN`).",
+    meaning: "Virtual IP held by the leader: a free address in the masters' subnet. Needs `CAP_NET_ADMIN`.",
   },
 } satisfies FieldsOf<MasterConfig['network']>;
 
@@ -90,21 +89,30 @@ const s3 = {
     type: 'path',
     exists: true,
     default: '`AWS_CA_BUNDLE`',
-    meaning: 'Authorities (PEM) that are believed besides those of the machine.',
+    meaning: 'CAs to trust in addition to those of the system, PEM.',
   },
 } satisfies FieldsOf<S3Options>;
 
 const backup = {
-  schedule: { type: 'text', required: true, meaning: '`6h`, or five cron fields in UTC such as `30 3 * * *`.' },
+  schedule: {
+    type: 'text',
+    required: true,
+    meaning: 'An interval such as `6h`, or a cron schedule in UTC such as `30 3 * * *` or `@daily`.',
+  },
   to: {
     type: 'path',
     besides: /^s3:\/\//,
     required: true,
-    meaning: 'A folder, the same on every master or one on each, or `s3://BUCKET/PREFIX`.',
+    meaning: 'A directory (shared, or local to each master) or `s3://BUCKET/PREFIX`.',
   },
   keep: { ...positive, default: '7', meaning: 'Backups that are kept.' },
-  compression: { type: 'text', values: ['none', 'gzip', 'zstd'], default: '`zstd`', meaning: 'Of the files.' },
-  s3: { type: 'object', fields: s3, meaning: 'Where the storage is, and who we are there.' },
+  compression: {
+    type: 'text',
+    values: ['none', 'gzip', 'zstd'],
+    default: '`zstd`',
+    meaning: 'Compression of backup files.',
+  },
+  s3: { type: 'object', fields: s3, meaning: 'S3 endpoint and credentials.' },
 } satisfies FieldsOf<BackupConfig>;
 
 export const cloudFields = {
@@ -116,49 +124,45 @@ export const cloudFields = {
   caFile: {
     type: 'path',
     exists: true,
-    default: "the cluster's authority",
-    meaning: 'Who vouches for it, PEM. It is shown the certificate of this master.',
+    default: 'the cluster CA',
+    meaning: 'CA that verifies the provider, PEM. The master presents its own certificate.',
   },
-  callsPerSecond: { ...positive, default: '10', meaning: 'No more are begun.' },
-  timeoutMs: { ...positive, default: '60000', meaning: 'It must have answered by then.' },
+  callsPerSecond: { ...positive, default: '10', meaning: 'Rate limit for calls to the provider.' },
+  timeoutMs: { ...positive, default: '60000', meaning: 'Request timeout.' },
   emptyNodeMs: {
     ...positive,
     default: '600000',
-    meaning:
-      'A machine of a [node group](../integrate/clouds.md#node-groups) may go when its node has been little used for so long.',
+    meaning: 'Scale a [node group](../integrate/clouds.md#node-groups) down after a node has been underused this long.',
   },
 } satisfies FieldsOf<CloudConfig>;
 
 export const masterFields = {
   name: { type: 'text', required: true, meaning: "This master's name." },
   clusterId: { type: 'text', required: true, meaning: 'The same on all masters; data of another cluster is refused.' },
-  epoch: { ...positive, default: '1', meaning: 'Goes up by one when the cluster is recovered or restored.' },
+  epoch: { ...positive, default: '1', meaning: 'Incremented when the cluster is recovered or restored.' },
   memberId: { ...positive, required: true, meaning: 'Which of `members` this master is.' },
   found: {
     type: 'boolean',
     default: 'as `true`, for files of earlier versions',
-    meaning:
-      'A new cluster begins: this master founds it with all others of `members`, once each of them answers and none has data.',
+    meaning: 'Bootstrap a new cluster, once every master in `members` is reachable and has no data.',
   },
   join: {
     type: 'boolean',
     default: 'false',
-    meaning:
-      'The cluster exists: with an empty `dataDir` this master asks the others to take it in, and never founds a cluster.',
+    meaning: 'With an empty `dataDir`, join the existing cluster and never bootstrap one.',
   },
   recoverAfterMs: {
     ...positive,
-    default: 'never: somebody has to run `trimast recover`',
+    default: 'never: run `trimast recover`',
     meaning:
-      'When all other masters have answered for this long and have lost their data, this one goes on alone with what it has: [what that risks](../operate/disaster-recovery.md#by-itself).',
+      'Recover from this master once all others have been reachable but without data for this long: [risks](../operate/disaster-recovery.md#automatic-recovery).',
   },
   identityKeyFile: {
     type: 'path',
     default: '`identity.key` in `dataDir`',
-    meaning:
-      "The key by which the cluster knows this master again. Made when it is missing; keep it off the data's disk.",
+    meaning: 'Identity key of this master, created if missing. Keep it off the data disk.',
   },
-  dataDir: { type: 'path', required: true, meaning: 'Log, snapshots and what was last known of the members.' },
+  dataDir: { type: 'path', required: true, meaning: 'Holds the Raft log, snapshots and the last known membership.' },
   listen: {
     type: 'text',
     default: 'the own address, and 127.0.0.1; `::` where that is a host name',
@@ -168,8 +172,7 @@ export const masterFields = {
     type: 'list',
     notEmpty: true,
     required: true,
-    meaning:
-      'All masters at the beginning, this one included. Later the cluster itself knows who is one; only the own entry must be right.',
+    meaning: 'Initial masters, including this one. After bootstrap, only the entry for this master must stay correct.',
     of: { type: 'object', fields: member },
   },
   tls: {
@@ -188,8 +191,7 @@ export const masterFields = {
   cloud: {
     type: 'object',
     fields: cloudFields,
-    meaning:
-      'The provider of the cloud that the machines are of: [clouds.md](../integrate/clouds.md). Absent: there is none.',
+    meaning: 'The [cloud provider](../integrate/clouds.md), if any.',
   },
   nodeLifecycle: {
     type: 'object',
@@ -201,7 +203,7 @@ export const masterFields = {
         min: 0,
         max: largest,
         default: '300000',
-        meaning: 'Pods leave a node that has not been ready for this long.',
+        meaning: 'Pods are evicted from a node that has been NotReady this long.',
       },
     } satisfies FieldsOf<NonNullable<MasterConfig['nodeLifecycle']>>,
   },
@@ -210,8 +212,7 @@ export const masterFields = {
     min: 0,
     max: 65_535,
     default: 'any that is free',
-    meaning:
-      'A port by which others notice at once that this process has ended. Name one if there is a firewall between masters.',
+    meaning: 'Lets peers detect the exit of this process immediately. Set it if there is a firewall between masters.',
   },
   electionTimeoutMs: {
     type: 'number',
@@ -221,13 +222,13 @@ export const masterFields = {
     meaning:
       'A follower starts an election after one to two times this long without a heartbeat. It grows automatically on slow links and disks. Raise it where VMs pause, and use the same value on all masters.',
   },
-  scrubPauseMs: { ...positive, default: '600000', meaning: 'Between two searches for damage in the own data.' },
-  backup: { type: 'object', fields: backup, meaning: 'Backups that the leading master makes. Absent: none.' },
+  scrubPauseMs: { ...positive, default: '600000', meaning: 'Interval between checksum scrubs of the local data.' },
+  backup: { type: 'object', fields: backup, meaning: 'Scheduled backups, taken by the leader.' },
   apiServer: { type: 'object', fields: apiServerFields, meaning: 'See [api-server.md](api-server.md).' },
   apiNames: {
     ...texts,
     meaning:
-      "Names and addresses beyond the masters' own by which clients reach the API, such as a load balancer's: in every master's certificate.",
+      "Additional subject alternative names (SANs) for every master's certificate, such as a load balancer's name.",
   },
   schedulerConfigFile: {
     type: 'path',
@@ -238,12 +239,12 @@ export const masterFields = {
   },
   disable: {
     ...texts,
-    meaning: 'What others do instead: `scheduler`, `controllers`, or single controllers by name.',
+    meaning: 'Components to turn off: `scheduler`, `controllers`, or single controllers by name.',
   },
   signing: {
     type: 'object',
     meaning:
-      "The cluster's authority: it signs members' certificates, joining machines' and signing requests. Absent: this master signs nothing.",
+      'The cluster CA, for renewals, joining hosts and CertificateSigningRequests. If unset, this master signs nothing.',
     fields: {
       certFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
       keyFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
@@ -258,15 +259,15 @@ export const masterFields = {
         min: 1,
         max: 5_256_000,
         default: '525,600',
-        meaning: 'How long they live, a year by default. They are renewed after two thirds of it.',
+        meaning: 'Certificate lifetime, a year by default. Certificates are renewed after two thirds of it.',
       },
     } satisfies FieldsOf<NonNullable<MasterConfig['certificates']>>,
   },
   frontProxy: {
     type: 'object',
-    meaning: 'Who this master is to aggregated API servers. Absent: there is no aggregation.',
+    meaning: 'Client identity towards aggregated API servers. If unset, aggregation is off.',
     fields: {
-      caFile: { type: 'path', exists: true, required: true, meaning: 'The authority by which they know it, PEM.' },
+      caFile: { type: 'path', exists: true, required: true, meaning: 'Front-proxy CA, PEM.' },
       certFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
       keyFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
     } satisfies FieldsOf<NonNullable<MasterConfig['frontProxy']>>,

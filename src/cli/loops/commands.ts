@@ -6,12 +6,11 @@ const commaSeparated = (value: string): string[] => value.split(',').filter((par
 const graceSeconds = 50;
 
 export function addLoopCommands(program: Command): void {
-  program.commandsGroup('For any Kubernetes API server, in place of its own:');
   const flag = (name: string, description: string, standard: boolean) =>
     new Option(`${name} [bool]`, description).argParser(yesOrNo).preset('true').default(standard);
   const controllers = program
     .command('controllers')
-    .description('what its kube-controller-manager does, with the same options');
+    .description('replace kube-controller-manager in any Kubernetes cluster');
   addLoopOptions(controllers, 'kube-controller-manager', 10_257)
     .addOption(
       new Option('--controllers <list>', "which: * for all, NAME, -NAME; Kubernetes' names are known, too")
@@ -19,15 +18,12 @@ export function addLoopCommands(program: Command): void {
         .default(['*'], '*'),
     )
     .addOption(flag('--use-service-account-credentials', 'each writes as a ServiceAccount of its own', true))
-    .option(
-      '--root-ca-file <file>',
-      'who signs for the API server, PEM; every namespace gets it (default: of the kubeconfig)',
-    )
+    .option('--root-ca-file <file>', 'API server CA to publish in every namespace, PEM (default: from the kubeconfig)')
     .option('--service-account-private-key-file <file>', 'signs tokens in Secrets; without it these stay empty')
-    .option('--cluster-signing-cert-file <file>', 'signs what nodes and others request; without it nobody does')
+    .option('--cluster-signing-cert-file <file>', 'CA for CertificateSigningRequests; without it none are signed')
     .option('--cluster-signing-key-file <file>', 'its key')
     .addOption(flag('--allocate-node-cidrs', 'give each node a range of addresses for its pods', false))
-    .option('--cluster-cidr <range>', 'from which these come; two with a comma for both families')
+    .option('--cluster-cidr <range>', 'pod CIDR; two, comma-separated, for dual stack')
     .addOption(new Option('--node-cidr-mask-size-ipv4 <n>').argParser(wholeNumber).default(24))
     .addOption(new Option('--node-cidr-mask-size-ipv6 <n>').argParser(wholeNumber).default(64))
     .addOption(
@@ -42,7 +38,7 @@ export function addLoopCommands(program: Command): void {
   controllers.action(async (_, command: Command) =>
     (await import('../commands/controllers.ts')).controllers(command.optsWithGlobals()),
   );
-  const scheduler = program.command('scheduler').description('what its kube-scheduler does, with the same options');
+  const scheduler = program.command('scheduler').description('replace kube-scheduler in any Kubernetes cluster');
   addLoopOptions(scheduler, 'kube-scheduler', 10_259)
     .option('--config <file>', 'its rules, as KubeSchedulerConfiguration (default: those of kube-scheduler)')
     // In every manifest of a kube-scheduler. Who may read /metrics is asked with the kubeconfig.

@@ -4,45 +4,38 @@ import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recove
 
 const collect = (value: string, before: string[] = []): string[] => [...before, value];
 const nameHelp = ['--name <name>', 'name in the cluster (default: the host name)'] as const;
-const addressHelp = [
-  '--address <ip>',
-  'address at which the others reach this machine (default: found by itself)',
-] as const;
+const addressHelp = ['--address <ip>', 'address that other hosts use to reach this one (default: detected)'] as const;
 const agentConfigHelp = [
   '--agent-config <file>',
   'evictions, logs, images, cloud of the worker, as JSON (docs/reference/configuration.md)',
 ] as const;
 const foregroundHelp = [
   '--foreground',
-  'stay, and run the programs from here: for containers and other supervisors',
+  'run the components in the foreground, for containers and other supervisors',
 ] as const;
 
 export function addMachineCommands(program: Command): void {
-  program.commandsGroup('Cluster on machines of their own:');
   program
     .command('init')
-    .description('this machine becomes the first master of a new cluster; prints how others join')
+    .description('create a cluster with this host as its first master, and print the join commands')
     .option(...nameHelp)
     .option(...addressHelp)
     .option('--worker', 'run pods here, too')
     .option(...agentConfigHelp)
-    .option(
-      '--cloud-config <file>',
-      'the provider of the cloud that the machines are of, as JSON (docs/integrate/clouds.md)',
-    )
+    .option('--cloud-config <file>', 'cloud provider settings, as JSON (docs/integrate/clouds.md)')
     .option('--pod-cidr <range>', 'addresses of pods (default 10.128.0.0/16, or a free range)')
     .option('--service-cidr <range>', 'addresses of Services (default 10.96.0.0/16, or a free range)')
     .option('--cluster-domain <domain>', 'DNS domain of the cluster (default cluster.local)')
-    .option('--virtual-address <ip>', 'a free address of the same network, which moves to whichever master leads')
+    .option('--virtual-address <ip>', "virtual IP held by the leader: a free address in the masters' subnet")
     .option('--san <name>', 'another name or address of the API, for its certificates; once for each', collect)
     .option(recoverAfterFlag, recoverAfterHelp, parseRecoverAfter)
-    .option('--from-backup <file>', 'begin with the state of a backup: a file, or s3://bucket/prefix/NAME')
+    .option('--from-backup <file>', 'restore a backup: a file, or s3://bucket/prefix/NAME')
     .option('--key <file>', "service-account.key of the backup's cluster, for its Secrets (default: looked for)")
     .option(...foregroundHelp)
     .action(async (options) => (await import('../commands/init.ts')).init(options));
   program
     .command('join <master>')
-    .description('this machine becomes a worker or a master of the cluster, as the token says')
+    .description('join this host to a cluster as a worker or master, depending on the token')
     // From the environment where command lines are seen by others, or kept.
     .addOption(
       new Option('--token <token>', 'printed by "trimast init" and "trimast token create"')
@@ -80,28 +73,28 @@ export function addMachineCommands(program: Command): void {
     );
   program
     .command('run')
-    .description('run the programs of this machine until SIGTERM, where there is no systemd')
+    .description('supervise the components of this host until SIGTERM, without systemd')
     .action(async () => (await import('../commands/run.ts')).run());
   addTokenCommands(program);
 }
 
 function addTokenCommands(program: Command): void {
-  const token = program.command('token').description('what lets further machines in: create, list, revoke');
+  const token = program.command('token').description('join tokens: create, list, revoke');
   const load = () => import('../commands/token.ts');
   const command = (nameAndArgs: string, description: string) =>
     token
       .command(nameAndArgs)
       .description(description)
       .option('--kubeconfig <file>', "an administrator's (default: that of this master, else $KUBECONFIG)");
-  command('create', 'prints the line to paste on the other machine')
+  command('create', 'create a token and print the join command')
     .option('--worker', 'for a worker (default)')
-    .option('--master', 'for a master; who has the token can take over the cluster')
-    .option('--ttl <time>', 'how long it is good: 90m, 24h, 7d (default 24h, for a master 2h)')
+    .option('--master', 'for a master; this token grants full control of the cluster')
+    .option('--ttl <time>', 'lifetime: 90m, 24h, 7d (default 24h, for a master 2h)')
     .action(async (_, own: Command) => (await load()).tokenCreate(own.optsWithGlobals()));
-  command('list', 'those that are good now')
+  command('list', 'list valid tokens')
     .option('-o, --output <format>', 'json')
     .action(async (_, own: Command) => (await load()).tokenList(own.optsWithGlobals()));
-  command('revoke <token>', 'its id, or the whole token').action(async (id: string, _, own: Command) =>
+  command('revoke <token>', 'revoke by ID or whole token').action(async (id: string, _, own: Command) =>
     (await load()).tokenRevoke(id, own.optsWithGlobals()),
   );
 }

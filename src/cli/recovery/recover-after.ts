@@ -4,7 +4,7 @@ import { parseLife } from '../machine/token-life.ts';
 
 export const recoverAfterFlag = '--recover-after <time>';
 export const recoverAfterHelp =
-  'all other masters have lost their disks for so long, such as 10m: the last one goes on alone, as with "recover" (default never)';
+  'run "recover" automatically once all other masters have been without data this long, such as 10m (default never)';
 
 /** In milliseconds. */
 export function parseRecoverAfter(text: string): number {

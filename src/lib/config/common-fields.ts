@@ -3,12 +3,12 @@ import type { TlsFiles } from '../grpc.ts';
 import type { FieldsOf } from './fields.ts';
 
 export const clientTlsFields = {
-  caFile: { type: 'path', exists: true, required: true, meaning: "The cluster's authority, PEM." },
+  caFile: { type: 'path', exists: true, required: true, meaning: 'Cluster CA certificate, PEM.' },
   certFile: {
     type: 'path',
     exists: true,
     required: true,
-    meaning: 'Its certificate, PEM. A changed file is used at once.',
+    meaning: 'Certificate, PEM. Reloaded when the file changes.',
   },
-  keyFile: { type: 'path', exists: true, required: true, meaning: 'The key of that, PEM.' },
+  keyFile: { type: 'path', exists: true, required: true, meaning: 'Private key of the certificate, PEM.' },
 } satisfies FieldsOf<TlsFiles>;

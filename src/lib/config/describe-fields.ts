@@ -23,7 +23,7 @@ function rowsWithin(value: Value, path: string): Iterable<string[]> {
 function typeOf(value: Value): string {
   switch (value.type) {
     case 'text':
-      return value.values ? value.values.map((one) => `\`${one}\``).join(', ') : 'text';
+      return value.values ? value.values.map((one) => `\`${one}\``).join(', ') : 'string';
     case 'address':
       return 'HOST:PORT';
     case 'list':
