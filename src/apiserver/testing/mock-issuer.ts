@@ -39,7 +39,12 @@ export async function startMockIssuer(options: MockIssuerOptions) {
   const tokens = async (more: object) => {
     const refreshToken = randomUUID();
     refreshTokens.add(refreshToken);
-    return { id_token: await idToken(more), refresh_token: refreshToken, token_type: 'Bearer' };
+    return {
+      id_token: await idToken(more),
+      refresh_token: refreshToken,
+      access_token: randomUUID(),
+      token_type: 'Bearer',
+    };
   };
 
   const refusal = (error: string) => ({ error, error_description: `wrong: ${error}` });

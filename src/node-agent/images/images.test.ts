@@ -82,7 +82,7 @@ describe('tar', () => {
   });
 
   it('refuses what is not a tar archive', async () => {
-    await expect(openArchive('bad.tar', Buffer.alloc(2048, 7))).rejects.toThrow('bad header checksum at byte 0');
+    await expect(openArchive('bad.tar', Buffer.alloc(2048, 7))).rejects.toThrow('bad header at byte 0');
   });
 });
 

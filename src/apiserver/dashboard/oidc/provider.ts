@@ -1,5 +1,9 @@
-/** An OpenID Connect provider as a client of it sees it: where users sign in, and who changes codes and refresh tokens for ID tokens (OpenID Connect Core, 3.1 and 12). */
+/**
+ * The client of an OpenID Connect provider: discovery, token grants and revocation. oauth4webapi implements the protocol;
+ * its requests go through OutgoingClient, so that the configured CA, proxies and size limits apply.
+ */
 import { readFileSync } from 'node:fs';
+import * as oauth from 'oauth4webapi';
 import { ApiError } from '../../../api/status.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { bodyOf, OutgoingClient } from '../../../lib/outgoing/index.ts';
@@ -12,14 +16,7 @@ const freshMs = 10 * 60_000;
 /** Asked for where the provider has them: names for the claims, and a refresh token. */
 const wantedScopes = ['profile', 'email', 'groups', 'offline_access'];
 
-interface Description {
-  readonly issuer: string;
-  readonly authorization_endpoint: string;
-  readonly token_endpoint: string;
-  readonly revocation_endpoint?: string;
-  readonly scopes_supported?: readonly string[];
-  readonly token_endpoint_auth_methods_supported?: readonly string[];
-}
+type Fetch = (url: string, request: oauth.CustomFetchOptions<string, URLSearchParams | undefined>) => Promise<Response>;
 
 export interface GivenTokens {
   readonly idToken: string;
@@ -33,7 +30,7 @@ export class Provider {
   readonly #secretFile: string | undefined;
   readonly #client: OutgoingClient;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  #known: { readonly atMs: number; readonly description: Description } | undefined;
+  #known: { readonly atMs: number; readonly description: oauth.AuthorizationServer } | undefined;
 
   constructor(config: OidcConfig, clock: Pick<Clock, 'monotonicMs'>) {
     const { audiences, dashboard = { addresses: [] }, caFile } = config;
@@ -46,7 +43,7 @@ export class Provider {
 
   /** Where the browser goes. `request`: what is asked for, beside client and scopes. @throws ApiError */
   async signInAddress(request: Readonly<Record<string, string>>): Promise<string> {
-    const { authorization_endpoint: endpoint, scopes_supported: supported = [] } = await this.#describe();
+    const { authorization_endpoint: endpoint = '', scopes_supported: supported = [] } = await this.#describe();
     const scope = ['openid', ...wantedScopes.filter((one) => supported.includes(one))].join(' ');
     const address = secure(endpoint);
     const query = { response_type: 'code', client_id: this.clientId, scope, ...request };
@@ -55,85 +52,89 @@ export class Provider {
   }
 
   /** @throws ApiError Unauthorized with the provider's words */
-  async tokensFor(grant: Readonly<Record<string, string>>): Promise<GivenTokens> {
-    const description = await this.#describe();
-    const answer = await this.#post(description, description.token_endpoint, grant);
-    const { id_token: idToken, refresh_token: refreshToken } = answer;
-    if (typeof idToken !== 'string') throw refused(`${this.config.issuer} gave no ID token`);
-    return { idToken, refreshToken: typeof refreshToken === 'string' ? refreshToken : undefined };
+  async tokensFor({ grant_type: grantType = '', ...grant }: Readonly<Record<string, string>>): Promise<GivenTokens> {
+    const server = await this.#describe();
+    const client = { client_id: this.clientId };
+    const { id_token: idToken, refresh_token: refreshToken } = await this.#call(async (options) => {
+      const response = await oauth.genericTokenEndpointRequest(
+        server,
+        client,
+        this.#authentication(server),
+        grantType,
+        grant,
+        options,
+      );
+      return oauth.processGenericTokenEndpointResponse(server, client, response);
+    });
+    if (idToken === undefined) throw refused(`${this.config.issuer} gave no ID token`);
+    return { idToken, refreshToken };
   }
 
-  /** RFC 7009. Does nothing where the provider does not know that. @throws ApiError */
+  /** RFC 7009. Does nothing if the provider has no revocation endpoint. @throws ApiError */
   async revoke(refreshToken: string): Promise<void> {
-    const description = await this.#describe();
-    const { revocation_endpoint: endpoint } = description;
-    if (endpoint) await this.#post(description, endpoint, { token: refreshToken, token_type_hint: 'refresh_token' });
+    const server = await this.#describe();
+    if (!server.revocation_endpoint) return;
+    const client = { client_id: this.clientId };
+    await this.#call(async (options) => {
+      const hinted = { ...options, additionalParameters: { token_type_hint: 'refresh_token' } };
+      const response = await oauth.revocationRequest(
+        server,
+        client,
+        this.#authentication(server),
+        refreshToken,
+        hinted,
+      );
+      await oauth.processRevocationResponse(response);
+    });
   }
 
-  async #describe(): Promise<Description> {
+  async #describe(): Promise<oauth.AuthorizationServer> {
     const nowMs = this.#clock.monotonicMs();
     if (this.#known && nowMs - this.#known.atMs < freshMs) return this.#known.description;
-    const { issuer } = this.config;
-    const url = new URL(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`);
-    const description = (await this.#ask('GET', url)) as unknown as Description;
-    if (description.issuer !== issuer)
-      throw unreachable(issuer, `it calls itself ${JSON.stringify(description.issuer)}`);
+    const issuer = secure(this.config.issuer);
+    const discovered = await this.#call(async (options) =>
+      oauth.processDiscoveryResponse(issuer, await oauth.discoveryRequest(issuer, options)),
+    );
+    // The configuration decides which algorithms are accepted, as it does for bearer tokens.
+    const algorithms = [...(this.config.signingAlgorithms ?? ['RS256'])];
+    const description = { ...discovered, id_token_signing_alg_values_supported: algorithms };
     this.#known = { atMs: nowMs, description };
     return description;
   }
 
-  #post(
-    { token_endpoint_auth_methods_supported: methods = ['client_secret_basic'] }: Description,
-    endpoint: string,
-    fields: Readonly<Record<string, string>>,
-  ): Promise<Record<string, unknown>> {
+  #authentication({ token_endpoint_auth_methods_supported: methods }: oauth.AuthorizationServer): oauth.ClientAuth {
     const secret = this.#secretFile && readFileSync(this.#secretFile, 'utf8').trim();
-    const form = new URLSearchParams(fields);
-    const headers: Record<string, string> = { 'content-type': 'application/x-www-form-urlencoded' };
-    if (secret && methods.includes('client_secret_basic')) {
-      const credentials = [this.clientId, secret].map(encodeURIComponent).join(':');
-      headers.authorization = `Basic ${Buffer.from(credentials).toString('base64')}`;
-    } else {
-      form.set('client_id', this.clientId);
-      if (secret) form.set('client_secret', secret);
-    }
-    return this.#ask('POST', secure(endpoint), headers, Buffer.from(form.toString()));
+    if (!secret) return oauth.None();
+    if (methods && !methods.includes('client_secret_basic')) return oauth.ClientSecretPost(secret);
+    // oauth.ClientSecretBasic also escapes "-", "_" and ".", which fails at providers that do not decode credentials.
+    const credentials = Buffer.from([this.clientId, secret].map(encodeURIComponent).join(':')).toString('base64');
+    return (_server, _client, _body, headers) => headers.set('authorization', `Basic ${credentials}`);
   }
 
-  async #ask(
-    method: string,
-    url: URL,
-    headers: Readonly<Record<string, string>> = {},
-    body?: Buffer,
-  ): Promise<Record<string, unknown>> {
-    const signal = AbortSignal.timeout(timeoutMs);
-    let status: number;
-    let text: string;
+  /** Runs one exchange with the provider and maps its failures to ApiErrors. */
+  async #call<T>(exchange: (options: { [oauth.customFetch]: Fetch }) => Promise<T>): Promise<T> {
+    const { issuer } = this.config;
     try {
-      const answer = await this.#client.send({
-        ...{ method, url, body, signal },
-        headers: { accept: 'application/json', ...headers },
-      });
-      status = answer.statusCode ?? 0;
-      text = (await bodyOf(answer, maxAnswerBytes)).toString();
-    } catch (cause) {
-      throw unreachable(url.origin, (cause as Error).message, cause);
+      return await exchange({ [oauth.customFetch]: this.#fetch });
+    } catch (error) {
+      if (error instanceof oauth.ResponseBodyError)
+        throw refused(`${issuer} refuses: ${error.error_description ?? error.error}`);
+      if (error instanceof oauth.WWWAuthenticateChallengeError)
+        throw refused(`${issuer} refuses the client ID or secret`);
+      throw unreachable(issuer, (error as Error).message, error);
     }
-    const said = read(text);
-    if (status >= 200 && status < 300) return said;
-    const { error, error_description: description = error } = said;
-    // RFC 6749, 5.2: the grant or the client is not good.
-    if (status < 500 && typeof description === 'string') throw refused(`${url.origin} refuses: ${description}`);
-    throw unreachable(url.origin, `it answered ${status}`);
   }
-}
 
-function read(text: string): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(text));
-  } catch {
-    return {};
-  }
+  readonly #fetch: Fetch = async (url, { method, headers, body: form }) => {
+    const body = form && Buffer.from(form.toString());
+    const signal = AbortSignal.timeout(timeoutMs);
+    const response = await this.#client.send({ method, url: new URL(url), headers, body, signal });
+    const bytes = await bodyOf(response, maxAnswerBytes);
+    const status = response.statusCode ?? 0;
+    if (status >= 500) throw new Error(`it answered ${status}`);
+    const fields = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
+    return new Response(bytes.length > 0 ? bytes.toString() : null, { status, headers: fields });
+  };
 }
 
 function secure(address: string): URL {

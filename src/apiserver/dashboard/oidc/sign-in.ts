@@ -5,8 +5,15 @@
  * The provider sends the browser back to `/ui/signed-in`, which is the dashboard's page like any other. The page hands code and state over itself, with a
  * request that only it can make; a request from the provider's page would come without cookies.
  */
-import { createHash, randomBytes, randomUUID } from 'node:crypto';
+
+import { randomUUID } from 'node:crypto';
 import { decodeJwt } from 'jose';
+import {
+  calculatePKCECodeChallenge,
+  generateRandomCodeVerifier,
+  generateRandomNonce,
+  generateRandomState,
+} from 'oauth4webapi';
 import { ApiError } from '../../../api/status.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Authenticator } from '../../authentication/index.ts';
@@ -74,11 +81,11 @@ export class OidcSignIn {
         'BadRequest',
         `nobody can come back from ${provider.config.issuer} to ${address}: open the dashboard at ${addresses.join(' or ')}`,
       );
-    const [state, nonce, verifier] = [secret(), secret(), secret()];
+    const [state, nonce, verifier] = [generateRandomState(), generateRandomNonce(), generateRandomCodeVerifier()];
     const returnTo = address + returnPath;
     const location = await provider.signInAddress({
       ...{ redirect_uri: returnTo, state, nonce },
-      code_challenge: createHash('sha256').update(verifier).digest('base64url'),
+      code_challenge: await calculatePKCECodeChallenge(verifier),
       code_challenge_method: 'S256',
     });
     const endsMs = this.#options.clock.nowMs() + signInMs;
@@ -171,5 +178,3 @@ function checkConfig({ issuer, audiences, dashboard }: OidcConfig): void {
   if (wrong !== undefined)
     throw new Error(`OIDC issuer ${issuer}: dashboard.addresses has ${JSON.stringify(wrong)}, which is no https URL`);
 }
-
-const secret = () => randomBytes(32).toString('base64url');
