@@ -142,6 +142,12 @@ describe('schedule', () => {
     expect(next('0 3 * * *', '2026-01-01T03:00:00Z', '2026-01-05T12:00:00Z')).toBe('2026-01-02T03:00:00.000Z');
   });
 
+  test('names, descriptors and compound intervals are accepted; 7 is Sunday', () => {
+    const same = { '@daily': '0 0 * * *', '0 3 * * MON': '0 3 * * 1', '0 3 * * 6-7': '0 3 * * 0,6', '1h30m': '90m' };
+    for (const [text, plain] of Object.entries(same)) expect(parseSchedule(text)).toEqual(parseSchedule(plain));
+    expect(() => parseSchedule('TZ=Europe/Berlin 0 3 * * *')).toThrow('in UTC');
+  });
+
   test('nonsense is refused with the reason', () => {
     for (const text of ['', '1s', '* * * *', '60 * * * *', '5-1 * * * *', '*/0 * * * *', 'x * * * *'])
       expect(() => parseSchedule(text), text).toThrow('backup schedule');

@@ -2,6 +2,8 @@
  * When the next backup is due: `every 6h` / `30m` (from one to the next) or five cron fields in UTC (`30 3 * * *`: minute, hour, day of the
  * month, month, day of the week; lists, ranges and steps). As in cron, when both days are given either is enough. Pure.
  */
+import { readSchedule } from '../api/kinds/cron-job/schedule.ts';
+import { parseDurationMs } from '../lib/duration.ts';
 import { BackupError } from './backup-error.ts';
 
 export type Schedule =
@@ -13,50 +15,23 @@ interface CronField {
   readonly any: boolean;
 }
 
-const units: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const shortestIntervalMs = 5_000;
-const cronFields = [
-  { name: 'minute', low: 0, high: 59 },
-  { name: 'hour', low: 0, high: 23 },
-  { name: 'day of the month', low: 1, high: 31 },
-  { name: 'month', low: 1, high: 12 },
-  { name: 'day of the week', low: 0, high: 7 },
-] as const;
 /** A date such as February 29 comes at least once in eight years. */
 const searchedDays = 8 * 366;
 
 /** @throws BackupError invalid */
 export function parseSchedule(text: string): Schedule {
-  const interval = /^(?:every\s+)?(\d+)([smhd])$/.exec(text.trim());
-  if (interval) {
-    const intervalMs = Number(interval[1]) * units[interval[2]!]!;
-    if (intervalMs < shortestIntervalMs) throw invalid(text, `the shortest interval is ${shortestIntervalMs / 1000}s`);
-    return { type: 'interval', intervalMs };
+  const everyMs = parseDurationMs(text.trim().replace(/^@?every\s+/, ''), { days: true });
+  const schedule = everyMs === undefined ? readSchedule(text, 'crontab') : { everyMs };
+  if (typeof schedule === 'string')
+    throw invalid(text, `expected an interval such as "6h" or five cron fields such as "30 3 * * *" (${schedule})`);
+  if ('everyMs' in schedule) {
+    if (schedule.everyMs < shortestIntervalMs)
+      throw invalid(text, `the shortest interval is ${shortestIntervalMs / 1000}s`);
+    return { type: 'interval', intervalMs: schedule.everyMs };
   }
-  const parts = text.trim().split(/\s+/);
-  if (parts.length !== cronFields.length)
-    throw invalid(text, 'expected an interval such as "6h" or five cron fields such as "30 3 * * *"');
-  return { type: 'cron', fields: parts.map((part, position) => parseField(text, part, cronFields[position]!)) };
-}
-
-function parseField(
-  text: string,
-  part: string,
-  { name, low, high }: { readonly name: string; readonly low: number; readonly high: number },
-): CronField {
-  const values = new Set<number>();
-  for (const item of part.split(',')) {
-    const match = /^(?:\*|(\d+)(?:-(\d+))?)(?:\/(\d+))?$/.exec(item);
-    if (!match) throw invalid(text, `"${item}" is no ${name}`);
-    const first = match[1] === undefined ? low : Number(match[1]);
-    const step = match[3] === undefined ? 1 : Number(match[3]);
-    const open = match[1] === undefined || (match[2] === undefined && match[3] !== undefined);
-    const last = match[2] !== undefined ? Number(match[2]) : open ? high : first;
-    if (first < low || last > high || first > last || step < 1)
-      throw invalid(text, `"${item}" is no ${name} from ${low} to ${high}`);
-    for (let value = first; value <= last; value += step) values.add(name === 'day of the week' ? value % 7 : value);
-  }
-  return { values, any: part.startsWith('*') };
+  if (schedule.zone !== undefined) throw invalid(text, 'schedules are in UTC; remove the time zone');
+  return { type: 'cron', fields: schedule.fields.map(({ values, isAny }) => ({ values, any: isAny })) };
 }
 
 /** Milliseconds since 1970; of an interval counted from `lastMs` (undefined: never yet, so now). */

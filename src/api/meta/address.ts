@@ -1,5 +1,7 @@
 /** IP addresses and prefixes as numbers, and in canonical text. IPv4 in IPv6 form and zones are not taken, as Kubernetes wants. */
+
 import { isIPv4, isIPv6 } from 'node:net';
+import { parseCidr } from './ip.ts';
 
 export interface Address {
   readonly family: 4 | 6;
@@ -40,11 +42,9 @@ function tail(dotted: string): string {
 }
 
 export function parsePrefix(text: string): Prefix | undefined {
-  const [addressText = '', lengthText = '', more] = text.split('/');
-  const address = parseAddress(addressText);
-  if (!address || more !== undefined || !/^(0|[1-9]\d{0,2})$/.test(lengthText)) return undefined;
-  const length = Number(lengthText);
-  return length <= width(address) ? { address, length } : undefined;
+  const cidr = parseCidr(text);
+  const address = cidr && parseAddress(cidr.address);
+  return address && { address, length: cidr.bits };
 }
 
 function width({ family }: Address): number {

@@ -2,6 +2,7 @@
  * Kubernetes' `EncryptionConfiguration` (apiserver.config.k8s.io/v1), checked by kube-apiserver's rules: which kinds are encrypted, by which providers. The
  * first provider of a kind writes, the others can be read.
  */
+import { parseDurationMs } from '../../lib/duration.ts';
 import { readYaml } from '../../lib/yaml/index.ts';
 import type { StoredKind } from './encrypted-kinds.ts';
 
@@ -165,20 +166,9 @@ function kmsOf(fields: Fields, at: string, names: Set<string>): KmsProvider {
   if (typeof endpoint !== 'string' || !endpoint.startsWith('unix://'))
     throw new Error(`${at}.endpoint must be unix:///PATH`);
   if (cachesize !== undefined) throw new Error(`${at}.cachesize is not supported in v2`);
-  const timeoutMs = timeout === undefined ? defaultKmsTimeoutMs : durationMs(String(timeout));
+  const timeoutMs = timeout === undefined ? defaultKmsTimeoutMs : (parseDurationMs(String(timeout)) ?? 0);
   if (!(timeoutMs > 0)) throw new Error(`${at}.timeout should be a positive duration such as 3s`);
   return { name, endpoint, timeoutMs };
-}
-
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-
-/** Go's durations, such as `3s` or `1m30s`; NaN for what is none. */
-function durationMs(text: string): number {
-  if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) return Number.NaN;
-  return [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/g)].reduce(
-    (sum, [, count, unit]) => sum + Number(count) * unitMs[unit!]!,
-    0,
-  );
 }
 
 function fieldsOf(value: unknown, at: string): Fields {

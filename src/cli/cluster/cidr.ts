@@ -8,13 +8,10 @@ export interface Cidr {
 
 /** A bare address counts as /32. @throws RangeError for anything that is no IPv4 range. */
 export function parseCidr(text: string): Cidr {
-  const match = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})(?:\/(\d{1,2}))?$/.exec(text);
-  const octets = match?.slice(1, 5).map(Number) ?? [];
-  const prefixLength = Number(match?.[5] ?? 32);
-  if (!match || octets.some((octet) => octet > 255) || prefixLength > 32) {
-    throw new RangeError(`"${text}" is no IPv4 range`);
-  }
-  const address = octets.reduce((sum, octet) => sum * 256 + octet, 0);
+  const prefix = parsePrefix(text.includes('/') ? text : `${text}/32`);
+  if (prefix?.address.family !== 4) throw new RangeError(`"${text}" is no IPv4 range`);
+  const address = Number(prefix.address.value);
+  const prefixLength = prefix.length;
   return { base: address - (address % size(prefixLength)), prefixLength };
 }
 

@@ -1,4 +1,5 @@
 /** `trimast chaos run`: clients work on a running cluster while it is broken and healed by a plan; then everything they saw is judged. */
+
 import { join } from 'node:path';
 import {
   type ChaosResult,
@@ -12,6 +13,7 @@ import {
 } from '../../chaos/index.ts';
 import type { ChaosTarget, StoreAccess } from '../../chaos/types.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
+import { parseDurationMs } from '../../lib/duration.ts';
 import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts';
 import { ClusterTarget, shimFaults } from '../chaos/cluster-target.ts';
 import { MachinesTarget } from '../chaos/machines-target.ts';
@@ -83,11 +85,10 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
 
 /** `90s`, `10m`, `1h`, `500ms`. @throws CliError for anything else */
 export function parseDuration(option: string, text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text);
-  const unitMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }[match?.[2] ?? ''];
-  if (!match || !unitMs)
+  const ms = parseDurationMs(text, { days: true });
+  if (ms === undefined || ms < 0)
     throw new CliError(`${option} ${text}: expected a duration such as 90s, 10m or 1h`, { exitCode: 2 });
-  return Number(match[1]) * unitMs;
+  return ms;
 }
 
 /** What was asked for must be possible; of the default, what is possible here. `none`: clients only. */

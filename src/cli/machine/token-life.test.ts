@@ -3,11 +3,12 @@ import { parseLife } from './token-life.ts';
 
 test.each([
   ['90m', 5_400_000],
+  ['1h30m', 5_400_000],
   ['24h', 86_400_000],
   ['7d', 604_800_000],
   ['30s', 30_000],
 ])('%s', (text, ms) => expect(parseLife(text)).toBe(ms));
 
-test.each(['', '0h', '-1h', '1', 'h', '1.5h', '1w', '1h30m'])('"%s" is no time', (text) =>
+test.each(['', '0h', '-1h', '1', 'h', '10ms', '1w', '9999999d'])('"%s" is no time', (text) =>
   expect(parseLife(text)).toBeUndefined(),
 );

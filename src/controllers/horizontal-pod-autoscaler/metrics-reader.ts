@@ -1,10 +1,12 @@
 /** Reads metrics for one pass over all autoscalers. Whoever asks the same shares one answer, and usage is asked for once in each namespace. */
+
 import type { HorizontalPodAutoscaler, MetricSpec } from '../../api/generated/types/autoscaling-v2.ts';
 import type { LabelSelector } from '../../api/generated/types/meta-v1.ts';
 import { formatLabelSelector, fromLabelSelector } from '../../api/meta/label-selector.ts';
 import { milliValue, parseQuantity } from '../../api/meta/quantity.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
+import { parseDurationMs } from '../../lib/duration.ts';
 import type { MetricsApi, MetricValue, MetricValueList, PodMetrics } from './metrics-api.ts';
 import type { Reading, Sample } from './readings.ts';
 
@@ -143,10 +145,7 @@ function textOf(selector: LabelSelector | undefined): string {
   return formatLabelSelector(fromLabelSelector(selector) ?? []);
 }
 
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-
 /** Go's form: `1m30s`, `17.84s`. What cannot be read counts as none. */
 function durationMs(text: string): number {
-  const parts = text.matchAll(/([\d.]+)(ms|s|m|h)/g);
-  return [...parts].reduce((sum, [, amount, unit]) => sum + Number(amount) * unitMs[unit!]!, 0);
+  return parseDurationMs(text) ?? 0;
 }

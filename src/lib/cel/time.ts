@@ -1,4 +1,5 @@
 /** Timestamps and durations, to the nanosecond. */
+import { parseDurationNanos } from '../duration.ts';
 import { CelEvaluationError } from './errors.ts';
 
 const second = 1_000_000_000n;
@@ -67,36 +68,12 @@ export function instantFromText(text: string): Timestamp {
   return new Timestamp(BigInt(ms) * 1_000_000n + nanos);
 }
 
-const units: Readonly<Record<string, bigint>> = {
-  ns: 1n,
-  us: 1000n,
-  µs: 1000n,
-  μs: 1000n,
-  ms: 1_000_000n,
-  s: second,
-  m: 60n * second,
-  h: 3600n * second,
-};
-const partPattern = /(\d*)(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/y;
 const maxDuration = 2n ** 63n - 1n;
-const maxFractionDigits = 18;
 
 /** `1h30m`, `-1.5s`, `0`. @throws CelEvaluationError */
 export function durationFromText(text: string): Duration {
-  const wrong = new CelEvaluationError(`time: invalid duration ${JSON.stringify(text)}`);
-  const negative = text.startsWith('-');
-  const body = text.replace(/^[+-]/, '');
-  if (body === '0') return new Duration(0n);
-  if (body === '') throw wrong;
-  let nanos = 0n;
-  partPattern.lastIndex = 0;
-  while (partPattern.lastIndex < body.length) {
-    const match = partPattern.exec(body);
-    if (!match || (match[1] === '' && !match[2])) throw wrong;
-    const unit = units[match[3]!]!;
-    const digits = (match[2] ?? '').slice(0, maxFractionDigits);
-    nanos += BigInt(match[1] || 0) * unit + (BigInt(digits || 0) * unit) / 10n ** BigInt(digits.length);
-    if (nanos > maxDuration) throw wrong;
-  }
-  return new Duration(negative ? -nanos : nanos);
+  const nanos = parseDurationNanos(text);
+  if (nanos === undefined || nanos > maxDuration || nanos < -maxDuration)
+    throw new CelEvaluationError(`time: invalid duration ${JSON.stringify(text)}`);
+  return new Duration(nanos);
 }

@@ -1,5 +1,7 @@
 /** Which programs of this machine give registry credentials: a file of kubelet's kind `CredentialProviderConfig`, YAML or JSON. */
+
 import { parseYaml } from '../../api/codec/yaml.ts';
+import { parseDurationMs } from '../../lib/duration.ts';
 
 export interface CredentialProvider {
   /** Of the program in the folder of plugins. */
@@ -16,16 +18,6 @@ const CONFIG_VERSIONS = ['kubelet.config.k8s.io/v1', 'kubelet.config.k8s.io/v1be
 const PROTOCOL_VERSIONS = CONFIG_VERSIONS.map((version) =>
   version.replace('kubelet.config', 'credentialprovider.kubelet'),
 );
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-};
-
 interface ConfigFile {
   readonly kind?: string;
   readonly apiVersion?: string;
@@ -65,10 +57,6 @@ export function parseProviderConfig(text: string): CredentialProvider[] {
 
 /** Of Go's form, `1h30m`; undefined when it is none, or negative. */
 export function parseDuration(text: string): number | undefined {
-  if (text === '0') return 0;
-  if (!/^((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
-  let totalMs = 0;
-  for (const [, amount, unit] of text.matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/g))
-    totalMs += Number(amount) * UNIT_MS[unit!]!;
-  return totalMs;
+  const ms = parseDurationMs(text);
+  return ms !== undefined && ms >= 0 ? ms : undefined;
 }

@@ -1,4 +1,5 @@
 /** Schedules of CronJobs: five fields of cron, or a descriptor such as `@daily`. When one is due is the controller's business. */
+import { parseDurationMs } from '../../../lib/duration.ts';
 
 const descriptors: Readonly<Record<string, string>> = {
   '@yearly': '0 0 1 1 *',
@@ -27,16 +28,8 @@ const kinds: readonly FieldKind[] = [
   { low: 0, high: 6, names: days },
 ];
 
-const everyPattern = /^@every ([+-]?(?:\d+(?:\.\d*)?(?:ns|us|µs|ms|s|m|h))+|0)$/;
-const unitMs: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-};
+/** A crontab also accepts 7 for Sunday. */
+const crontabKinds = kinds.with(4, { low: 0, high: 7, names: days });
 
 export interface CronField {
   readonly values: ReadonlySet<number>;
@@ -56,36 +49,37 @@ export function scheduleProblem(schedule: string): string | undefined {
   return typeof read === 'string' ? read : undefined;
 }
 
-/** A text says what is wrong with it. */
-export function readSchedule(schedule: string): Schedule | string {
+/**
+ * Returns the schedule, or a string that says what is wrong with it. In the `crontab` dialect, which backups use, 7 is
+ * Sunday and any day field that starts with a star counts as unrestricted.
+ */
+export function readSchedule(schedule: string, dialect: 'kubernetes' | 'crontab' = 'kubernetes'): Schedule | string {
   const zone = /^(?:TZ|CRON_TZ)=(\S+)\s+/.exec(schedule);
   const text = schedule.slice(zone?.[0].length ?? 0).trim();
-  const every = everyPattern.exec(text);
-  if (every) return { everyMs: durationMs(every[1]!) };
-  if (text.startsWith('@every ')) return `failed to parse duration ${text}`;
+  if (text.startsWith('@every ')) {
+    const ms = parseDurationMs(text.slice('@every '.length));
+    if (ms === undefined) return `failed to parse duration ${text}`;
+    // Whole seconds and at least one, as upstream.
+    return { everyMs: Math.max(1, Math.floor(ms / 1_000)) * 1_000 };
+  }
   if (text.startsWith('@') && !descriptors[text]) return `unrecognized descriptor: ${text}`;
   const parts = (descriptors[text] ?? text).split(/\s+/).filter((part) => part !== '');
   if (parts.length !== kinds.length) {
     return `expected exactly ${kinds.length} fields, found ${parts.length}: [${parts.join(' ')}]`;
   }
+  const isCrontab = dialect === 'crontab';
   const fields: CronField[] = [];
   for (const [index, part] of parts.entries()) {
     const values = new Set<number>();
     for (const range of part.split(',')) {
-      const problem = readRange(range, kinds[index]!, values);
+      const problem = readRange(range, (isCrontab ? crontabKinds : kinds)[index]!, values);
       if (problem) return problem;
     }
-    fields.push({ values, isAny: part.split(',').some((range) => /^[*?](?:\/1)?$/.test(range)) });
+    if (kinds[index]!.names === days && values.delete(7)) values.add(0);
+    const isAny = isCrontab ? /^[*?]/.test(part) : part.split(',').some((range) => /^[*?](?:\/1)?$/.test(range));
+    fields.push({ values, isAny });
   }
   return { fields, zone: zone?.[1] };
-}
-
-/** At least a second, as upstream. */
-function durationMs(text: string): number {
-  let sum = 0;
-  for (const [, number, unit] of text.matchAll(/(\d+(?:\.\d*)?)(ns|us|µs|ms|s|m|h)/g))
-    sum += Number(number) * unitMs[unit!]!;
-  return Math.max(1, Math.floor((text.startsWith('-') ? 0 : sum) / 1_000)) * 1_000;
 }
 
 /** Adds what the range means; returns what is wrong with it. */
