@@ -7,6 +7,7 @@ import type { ResourceDefinition } from '../api/definition.ts';
 import { encodeChanged, encodeForStorage } from '../api/storage-codec.ts';
 import { storedValue } from '../api/stored-value.ts';
 import type { KubernetesObject } from '../api/types.ts';
+import { KeyedTurns } from '../lib/keyed-turns.ts';
 import type { Compare, KeyValue, Operation, TransactionResult } from '../store/types.ts';
 import type { Charge, TransactionPart } from './admission/types.ts';
 import type { ApiCore } from './core.ts';
@@ -19,8 +20,11 @@ import { linearizableTimeoutMs } from './resource-version.ts';
 import { withStoreErrors } from './store-errors.ts';
 import type { RequestContext } from './types.ts';
 
-/** Lost races before the caller is told of the conflict. */
-const maxAttempts = 16;
+/** Lost races are retried for this long; then the caller is told of the conflict. As kube-apiserver's write timeout. */
+const retryForMs = 34_000;
+/** Attempts before a writer queues for its object. One writer wins each round, so n racing ones would log n² entries. */
+const unqueuedAttempts = 2;
+const contended = new KeyedTurns();
 
 /** `keep`: nothing to write. */
 export type Change =
@@ -53,12 +57,30 @@ export async function changeObject(
   context: RequestContext,
   options: ChangeOptions,
 ): Promise<ChangeResult> {
+  const first = await tryChange(core, context, options, (attempt) => attempt < unqueuedAttempts);
+  if (first) return first;
+  const { definition, namespace, name } = options;
+  const untilMs = performance.now() + retryForMs;
+  const queued = await contended.run(objectKey(definition, namespace, name), () =>
+    tryChange(core, context, options, () => !context.signal?.aborted && performance.now() < untilMs),
+  );
+  if (!queued) throw objectModified(definition, name);
+  return queued;
+}
+
+/** Undefined: every attempt lost its race. */
+async function tryChange(
+  core: ApiCore,
+  context: RequestContext,
+  options: ChangeOptions,
+  mayTry: (attempt: number) => boolean,
+): Promise<ChangeResult | undefined> {
   const { definition, namespace, name } = options;
   const key = objectKey(definition, namespace, name);
   let current = core.store.get(key);
   let confirmed = false;
   const allocator = core.allocators.get(`${definition.resource}.${definition.group}`);
-  for (let attempt = 0; attempt < maxAttempts; ) {
+  for (let attempt = 0; mayTry(attempt); ) {
     let change: Change | undefined;
     let value: Uint8Array | undefined;
     let failure: unknown;
@@ -108,7 +130,7 @@ export async function changeObject(
     confirmed = true;
     attempt++;
   }
-  throw objectModified(definition, name);
+  return undefined;
 }
 
 /** Built-in kinds: only what differs is written anew. */
