@@ -46,10 +46,7 @@ export function daemonSetController(context: ControllerContext): Runnable {
     }
     await loop.writeStatus(daemonSet, plan.status);
     await control.delete(daemonSet, plan.delete);
-    await control.create(
-      daemonSet,
-      plan.create.map((node) => podForNode(daemonSet, node, hash)),
-    );
+    await control.create(daemonSet, plan.create, (node) => podForNode(daemonSet, node, hash));
     const live = new Set([hash, ...own.map(({ metadata }) => metadata?.labels?.[revisionHashLabel])]);
     await history.trim(daemonSet, revisions, (revision) => live.has(hashOf(revision)));
     return plan;

@@ -1,9 +1,11 @@
 /** From a DaemonSet, the nodes and its pods to the next step and the status. Pure; a rollout is many such steps. */
+
 import type { DaemonSet, DaemonSetStatus } from '../../api/generated/types/apps-v1.ts';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { withoutZeros } from '../shared/counts.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { availableInMs, isFinished, isReady } from '../shared/pods.ts';
+import { shortest } from '../shared/time.ts';
 import { burstReplicas } from '../workloads/burst.ts';
 import { isUpToDate, nodeOf, type Placement, placementOf } from './placement.ts';
 import { planRollingUpdate } from './rolling.ts';
@@ -65,7 +67,7 @@ export function planDaemonSet(observation: DaemonSetObservation): DaemonSetPlan 
     create: step.create.slice(0, burstReplicas),
     delete: step.delete.slice(0, burstReplicas),
     status: statusOf(daemonSet, nodes, view),
-    requeueAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,
+    requeueAfterMs: shortest(waits),
   };
 }
 

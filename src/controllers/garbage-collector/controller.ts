@@ -16,6 +16,7 @@ import type { ControllerContext } from '../runtime/context.ts';
 import type { CustomResources } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
 import { isDeleting } from '../shared/owners.ts';
+import { inBursts } from '../workloads/burst.ts';
 import { type GraphNode, ObjectGraph } from './object-graph.ts';
 import {
   foregroundFinalizer,
@@ -178,10 +179,8 @@ export class GarbageCollector {
         return;
       case 'orphan-dependents': {
         const { uid } = object.metadata!;
-        await Promise.all(
-          this.#graph
-            .dependents(uid!)
-            .map((dependent) => this.#dropOwners(dependent.resource, dependent.object, [uid!])),
+        await inBursts(this.#graph.dependents(uid!), (dependent) =>
+          this.#dropOwners(dependent.resource, dependent.object, [uid!]),
         );
         return;
       }

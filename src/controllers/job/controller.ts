@@ -7,6 +7,7 @@ import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
 import { selects } from '../shared/label-selector.ts';
 import { claim, controllerOf, isDeleting } from '../shared/owners.ts';
+import { inBursts, restMsFor } from '../workloads/burst.ts';
 import { PodControl } from '../workloads/pod-control.ts';
 import {
   observeCreation,
@@ -46,7 +47,7 @@ export function jobController(context: ControllerContext): Runnable {
     // Those without an owner that a Job selects are adopted by it.
     await untrack(left.filter((pod) => controllerOf(pod) || !jobs.some((job) => isSelected(job, pod))));
   };
-  return loop.runs(workers, reconcile, { bury });
+  return loop.runs(workers, reconcile, { bury, restMs: ({ status }) => restMsFor(status?.active ?? 0) });
 
   async function reconcile(job: Job) {
     const own = pods.of(job);
@@ -79,17 +80,18 @@ export function jobController(context: ControllerContext): Runnable {
     observeUntracked(job, plan.untrack);
     await Promise.all(plan.track.map((pod) => pods.patch(job, pod, { metadata: { finalizers: [trackingFinalizer] } })));
     await control.delete(job, plan.delete);
-    const fresh = plan.create.map((one) => podFor(job, one));
-    await control.create(job, fresh).catch((error: unknown) => {
-      observeCreation(job, plan, 'failed');
-      throw error;
-    });
+    await control
+      .create(job, plan.create, (one) => podFor(job, one))
+      .catch((error: unknown) => {
+        observeCreation(job, plan, 'failed');
+        throw error;
+      });
     observeCreation(job, plan, 'succeeded');
   }
 
   async function untrack(some: readonly Pod[], job?: Job): Promise<void> {
     const patch = { metadata: { '$deleteFromPrimitiveList/finalizers': [trackingFinalizer] } };
-    await Promise.all(some.map((pod) => pods.patch(job, pod, patch)));
+    await inBursts(some, (pod) => pods.patch(job, pod, patch));
   }
 
   async function expire(job: Job) {

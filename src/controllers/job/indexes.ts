@@ -1,22 +1,79 @@
-/** Sets of completion indexes, as a Job's status has them: `1,3-5,7`. Pure. */
+/**
+ * Sets of completion indexes, as a Job's status has them: `1,3-5,7`. They are kept as ranges, so `0-2147483646` costs
+ * as little as `0`. Pure.
+ */
 
-export function readIndexes(text: string | undefined): Set<number> {
-  const indexes = new Set<number>();
-  for (const part of text ? text.split(',') : []) {
-    const [first = 0, last = first] = part.split('-').map(Number);
-    for (let index = first; index <= last; index++) indexes.add(index);
+/** Both ends are included. */
+type Range = readonly [first: number, last: number];
+
+export class IndexSet {
+  /** Ascending; no two overlap or touch. */
+  readonly ranges: readonly Range[];
+  readonly size: number;
+
+  /** The ranges may be empty, overlap and come in any order. */
+  constructor(ranges: readonly Range[] = []) {
+    const merged: [number, number][] = [];
+    for (const [first, last] of ranges.filter(([a, b]) => a <= b).sort(([a], [b]) => a - b)) {
+      const previous = merged.at(-1);
+      if (previous && first <= previous[1] + 1) previous[1] = Math.max(previous[1], last);
+      else merged.push([first, last]);
+    }
+    this.ranges = merged;
+    this.size = merged.reduce((sum, [first, last]) => sum + last - first + 1, 0);
   }
-  return indexes;
+
+  has(index: number): boolean {
+    let low = 0;
+    for (let high = this.ranges.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.ranges[middle]![1] < index) low = middle + 1;
+      else high = middle;
+    }
+    return low < this.ranges.length && this.ranges[low]![0] <= index;
+  }
+
+  with(indexes: readonly number[]): IndexSet {
+    return new IndexSet([...this.ranges, ...indexes.map((index): Range => [index, index])]);
+  }
+
+  union(other: IndexSet): IndexSet {
+    return new IndexSet([...this.ranges, ...other.ranges]);
+  }
+
+  without(other: IndexSet): IndexSet {
+    const end = (this.ranges.at(-1)?.[1] ?? -1) + 1;
+    return this.complement(end).union(other).complement(end);
+  }
+
+  below(end: number): IndexSet {
+    return new IndexSet(this.ranges.map(([first, last]) => [first, Math.min(last, end - 1)]));
+  }
+
+  /** The indexes from 0 to `end - 1` that are not in this set. */
+  complement(end: number): IndexSet {
+    const starts = [0, ...this.ranges.map(([, last]) => last + 1)];
+    return new IndexSet(starts.map((first, at) => [first, Math.min(this.ranges[at]?.[0] ?? end, end) - 1]));
+  }
+
+  /** There may be billions: the caller has to stop early. */
+  *ascending(): Generator<number> {
+    for (const [first, last] of this.ranges) for (let index = first; index <= last; index++) yield index;
+  }
+}
+
+export function readIndexes(text: string | undefined): IndexSet {
+  return new IndexSet(
+    (text ? text.split(',') : []).map((part) => {
+      const [first = 0, last = first] = part.split('-').map(Number);
+      return [first, last];
+    }),
+  );
 }
 
 /** Three in a row and more are a range. */
-export function writeIndexes(indexes: ReadonlySet<number>): string {
-  const sorted = [...indexes].sort((a, b) => a - b);
-  const parts: string[] = [];
-  for (let from = 0, to = 0; from < sorted.length; from = ++to) {
-    while (sorted[to + 1] === sorted[to]! + 1) to++;
-    if (to - from >= 2) parts.push(`${sorted[from]}-${sorted[to]}`);
-    else parts.push(...sorted.slice(from, to + 1).map(String));
-  }
-  return parts.join(',');
+export function writeIndexes({ ranges }: IndexSet): string {
+  return ranges
+    .map(([first, last]) => (first === last ? first : `${first}${last - first === 1 ? ',' : '-'}${last}`))
+    .join(',');
 }

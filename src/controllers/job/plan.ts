@@ -5,6 +5,7 @@ import { withoutZeros } from '../shared/counts.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isActive, isReady } from '../shared/pods.ts';
 import { timestamp } from '../shared/time.ts';
+import { burstReplicas } from '../workloads/burst.ts';
 import { retryInMs } from './backoff.ts';
 import { isTerminating, isTracked, type NewPod } from './pods.ts';
 import { recordPods } from './record.ts';
@@ -59,8 +60,8 @@ export function planJob({ job, pods, nowMs }: JobObservation): JobPlan {
     },
     events,
     untrack: [...new Set([...recorded.untrack, ...surplus.filter(isTracked)])],
-    track: isEnding ? [] : active.filter((pod) => !isTracked(pod)),
-    delete: verdict ? active : surplus,
+    track: isEnding ? [] : active.filter((pod) => !isTracked(pod)).slice(0, burstReplicas),
+    delete: verdict ? active.slice(0, burstReplicas) : surplus,
     create: create.pods,
     requeueAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,
   };

@@ -1,7 +1,7 @@
 /** What a pod's failure means, and which successes are enough. The first rule that matches counts. Pure. */
 import type { JobSpec, PodFailurePolicyRule } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
-import { readIndexes } from './indexes.ts';
+import { type IndexSet, readIndexes } from './indexes.ts';
 
 export interface Failure {
   readonly action: 'Count' | 'Ignore' | 'FailIndex' | 'FailJob';
@@ -37,11 +37,11 @@ function matchCondition({ metadata, status }: Pod, { onPodConditions = [] }: Pod
 }
 
 /** What to say when the successes suffice although others are missing. */
-export function matchSuccessPolicy({ successPolicy }: JobSpec, succeeded: ReadonlySet<number>): string | undefined {
+export function matchSuccessPolicy({ successPolicy }: JobSpec, succeeded: IndexSet): string | undefined {
   const index = (successPolicy?.rules ?? []).findIndex(({ succeededIndexes, succeededCount }) => {
     if (succeededIndexes === undefined) return succeeded.size >= (succeededCount ?? Number.POSITIVE_INFINITY);
     const counting = readIndexes(succeededIndexes);
-    return succeeded.intersection(counting).size >= (succeededCount ?? counting.size);
+    return counting.size - counting.without(succeeded).size >= (succeededCount ?? counting.size);
   });
   return index < 0 ? undefined : `Matched rules at index ${index}`;
 }

@@ -1,7 +1,9 @@
 /** How many pods a Job should run, which of them, and which are too many. Pure. */
+
 import type { Job, JobSpec } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isActive } from '../shared/pods.ts';
+import { shortest } from '../shared/time.ts';
 import { burstReplicas } from '../workloads/burst.ts';
 import { inDeletionOrder } from '../workloads/deletion-order.ts';
 import { remainingMs } from './backoff.ts';
@@ -18,17 +20,18 @@ function wantedSize({ parallelism = 1, completions }: JobSpec, active: number, {
 /** Second pods of an index before all others. */
 export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally): Pod[] {
   if (spec.suspend) return active.slice(0, burstReplicas);
-  const seen = new Set<number | undefined>(isIndexed(spec) ? [undefined, ...tally.succeededIndexes] : []);
+  const seen = new Set<number | undefined>();
   const surplus: Pod[] = [];
   const rest: Pod[] = [];
   for (const pod of inDeletionOrder(active, new Map()).reverse()) {
     const index = indexOf(pod, spec);
-    if (isIndexed(spec) && seen.has(index)) surplus.push(pod);
+    if (isIndexed(spec) && (index === undefined || seen.has(index) || tally.succeededIndexes.has(index)))
+      surplus.push(pod);
     else rest.push(pod);
     if (isIndexed(spec)) seen.add(index);
   }
   const tooMany = rest.length - wantedSize(spec, active.length, tally);
-  if (tooMany > 0) surplus.push(...rest.reverse().slice(0, tooMany));
+  if (tooMany > 0) surplus.push(...rest.reverse().slice(0, Math.min(tooMany, burstReplicas)));
   return surplus.slice(0, burstReplicas);
 }
 
@@ -45,20 +48,18 @@ export function planNewPods({ spec }: Job, pods: readonly Pod[], tally: Tally, n
   const missing = wantedSize(job, pods.filter(isActive).length, tally) - present.length;
   const count = Math.min(Math.max(0, missing), burstReplicas);
   if (!isIndexed(job)) return { pods: Array.from({ length: count }, () => ({})), waitMs: 0 };
-  const taken = new Set([
-    ...present.map((pod) => indexOf(pod, job)),
-    ...tally.succeededIndexes,
-    ...tally.failedIndexes,
-  ]);
+  const taken = tally.succeededIndexes
+    .union(tally.failedIndexes)
+    .with(present.flatMap((pod) => indexOf(pod, job) ?? []));
   const result: NewPod[] = [];
   const waits: number[] = [];
-  for (let index = 0; index < (job.completions ?? 0) && result.length < count; index++) {
-    if (taken.has(index)) continue;
+  for (const index of taken.complement(job.completions ?? 0).ascending()) {
+    if (result.length >= count) break;
     const last = tally.held.get(index);
     const failures = last ? failuresAfter(last, failureOf(last, job).action) : { counted: 0, ignored: 0 };
     const waitMs = last ? remainingMs(failures.counted + failures.ignored, endedAtMs(last), nowMs) : 0;
     if (waitMs > 0) waits.push(waitMs);
     else result.push({ index, failures: job.backoffLimitPerIndex === undefined ? undefined : failures });
   }
-  return { pods: result, waitMs: waits.length > 0 ? Math.min(...waits) : 0 };
+  return { pods: result, waitMs: shortest(waits) ?? 0 };
 }

@@ -6,7 +6,7 @@
 import type { Job, JobStatus } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isActive } from '../shared/pods.ts';
-import { readIndexes } from './indexes.ts';
+import { IndexSet, readIndexes } from './indexes.ts';
 import { earlierFailures, hasFailed, indexOf, isIndexed, isTracked } from './pods.ts';
 import { failureOf } from './policies.ts';
 
@@ -18,8 +18,8 @@ export interface Tally {
   readonly succeeded: ReadonlySet<Pod>;
   readonly failed: ReadonlySet<Pod>;
   /** Of indexed Jobs. */
-  readonly succeededIndexes: ReadonlySet<number>;
-  readonly failedIndexes: ReadonlySet<number>;
+  readonly succeededIndexes: IndexSet;
+  readonly failedIndexes: IndexSet;
   /** By index: the last failed pod, which stays until its successor knows how often the index has failed. */
   readonly held: ReadonlyMap<number, Pod>;
   /** All, those that are not settled included. */
@@ -39,21 +39,24 @@ export function tallyPods({ spec, status }: Job, pods: readonly Pod[]): Tally {
   const broken = fresh.filter((pod) => hasFailed(pod, job));
   const failed = new Set(broken.filter((pod) => failureOf(pod, job).action !== 'Ignore'));
 
-  const succeededIndexes = indexed ? readIndexes(status?.completedIndexes) : new Set<number>();
-  for (const index of succeededIndexes) if (index >= (job.completions ?? 0)) succeededIndexes.delete(index);
-  if (indexed) for (const pod of succeeded) succeededIndexes.add(indexOf(pod, job)!);
-  const failedIndexes = readIndexes(status?.failedIndexes);
+  const succeededIndexes = indexed
+    ? readIndexes(status?.completedIndexes)
+        .below(job.completions ?? 0)
+        .with([...succeeded].map((pod) => indexOf(pod, job)!))
+    : new IndexSet();
+  let failedIndexes = readIndexes(status?.failedIndexes);
   const held = new Map<number, Pod>();
   if (job.backoffLimitPerIndex !== undefined) {
+    const exhausted: number[] = [];
     for (const pod of broken) {
       const index = indexOf(pod, job)!;
       const { action } = failureOf(pod, job);
       const count = failuresAfter(pod, action).counted;
-      if (action === 'FailIndex' || count > job.backoffLimitPerIndex) failedIndexes.add(index);
+      if (action === 'FailIndex' || count > job.backoffLimitPerIndex) exhausted.push(index);
       if (failuresOf(pod) > failuresOf(held.get(index))) held.set(index, pod);
     }
     const running = new Set(pods.filter(isActive).map((pod) => indexOf(pod, job)));
-    for (const index of succeededIndexes) failedIndexes.delete(index);
+    failedIndexes = failedIndexes.with(exhausted).without(succeededIndexes);
     for (const index of held.keys())
       if (running.has(index) || succeededIndexes.has(index) || failedIndexes.has(index)) held.delete(index);
   }

@@ -4,6 +4,7 @@
  * A node of which no master has heard for the grace period: conditions Unknown, taints, its pods not ready at once, and deleted when
  * they tolerate it no longer. They stay Terminating until the node is back to stop them; their replacements do not wait.
  */
+
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -12,6 +13,7 @@ import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
+import { FailureBackoff } from '../workloads/failure-backoff.ts';
 import { Liveness } from './liveness.ts';
 import { type NodePlan, planNode, planPods } from './plan.ts';
 import { type LastSeen, Rounds } from './rounds.ts';
@@ -26,6 +28,9 @@ export interface NodeLifecycleOptions {
 
 const defaultGraceMs = 10_000;
 const workers = 16;
+/** Heartbeat rounds do not wake a node for this long after a failed write. */
+const refusedBaseMs = 5;
+const refusedMaxMs = 15_000;
 /** After a node's return, until what it has to report is in. */
 const catchUpMs = 2_000;
 const evictedByTaint = {
@@ -47,7 +52,9 @@ export function nodeLifecycleController(
     component: 'node-controller',
   });
   const liveness = new Liveness(graceMs);
+  const refusals = new FailureBackoff(refusedBaseMs, refusedMaxMs);
   const isChanging = (node: Node) => {
+    if (refusals.remainingMs(keyOf(node), clock.monotonicMs()) > 0) return false;
     const { conditions, taints } = plan(node, loop.nowMs);
     return conditions !== undefined || taints !== undefined;
   };
@@ -92,7 +99,10 @@ export function nodeLifecycleController(
     }
     if (!wanted.conditions && !wanted.taints) return movePods(node, nowMs);
     // The cache shows the node as it is then, and wakes it for its pods.
-    await write(node, wanted);
+    await write(node, wanted).catch((error: unknown) => {
+      refusals.failed(keyOf(node), clock.monotonicMs());
+      throw error;
+    });
     return undefined;
   }
 

@@ -1,17 +1,16 @@
 /** From a ReplicaSet and the pods it sees to what must be done. Pure. */
+
 import type { ReplicaSet, ReplicaSetCondition, ReplicaSetStatus } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { withoutZeros } from '../shared/counts.ts';
 import { selects } from '../shared/label-selector.ts';
 import { claim, controllerOf, isDeleting } from '../shared/owners.ts';
 import { availableInMs, isActive, isFinished, isReady } from '../shared/pods.ts';
-import { timestamp } from '../shared/time.ts';
-import { burstReplicas } from '../workloads/burst.ts';
+import { shortest, timestamp } from '../shared/time.ts';
+import { burstReplicas, restMsFor } from '../workloads/burst.ts';
 import { inDeletionOrder } from '../workloads/deletion-order.ts';
 import { refusedForMs } from '../workloads/refusals.ts';
 
-const podsCountedInMs = 20;
-const maxRestMs = 250;
 /** So much shorter is the rest while pods are to be made or deleted. */
 const haste = 2;
 
@@ -60,7 +59,7 @@ export function planReplicaSet(observation: ReplicaSetObservation): ReplicaSetPl
         ? inDeletionOrder(active, countByNode(observation.relatedPods)).slice(0, Math.min(-difference, burstReplicas))
         : [],
     status: statusOf(replicaSet, active, claimed.owned, nowMs),
-    requeueAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,
+    requeueAfterMs: shortest(waits),
   };
 }
 
@@ -71,7 +70,7 @@ export function planReplicaSet(observation: ReplicaSetObservation): ReplicaSetPl
 export function restMsOf({ metadata, spec, status }: ReplicaSet): number {
   const replicas = spec?.replicas ?? 1;
   const isSettled = status?.observedGeneration === metadata?.generation && status?.replicas === replicas;
-  const restMs = Math.min(Math.floor(replicas / podsCountedInMs), maxRestMs);
+  const restMs = restMsFor(replicas);
   return isSettled ? restMs : Math.floor(restMs / haste);
 }
 
@@ -115,7 +114,8 @@ export function withFailure(
   const others = conditions.filter(({ type }) => type !== 'ReplicaFailure');
   const present = conditions.find(({ type }) => type === 'ReplicaFailure');
   if (!failure) return others.length > 0 ? { ...rest, conditions: others } : rest;
-  const unchanged = present?.reason === failure.reason && present.message === failure.message;
+  // The first message stays, as in Kubernetes: each refusal names another generated pod.
+  const unchanged = present?.reason === failure.reason;
   const condition: ReplicaSetCondition = unchanged
     ? present
     : { type: 'ReplicaFailure', status: 'True', lastTransitionTime: timestamp(nowMs), ...failure };

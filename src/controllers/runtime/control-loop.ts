@@ -5,6 +5,7 @@
  * one object closer to what it asks for. That function is called again after every change and after every failure, so it may stop
  * anywhere. docs/internals/controllers.md has an example.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Informer } from '../../client/informer.ts';
@@ -18,6 +19,8 @@ import { PendingWrites } from './pending-writes.ts';
 
 /** Safety only: the change that makes our own writes visible wakes the object long before. */
 const invisibleRetryMs = 30_000;
+/** A failing object's status is reworded only this often. Each write wakes the object, which would defeat its backoff. */
+const rewordMs = 30_000;
 
 export interface ControlledKind {
   readonly resource: GroupVersionResource;
@@ -73,6 +76,8 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   readonly #writers: Writer[];
   /** When the last pass of an object that has to rest ended. */
   readonly #endedMs = new Map<string, number>();
+  /** Objects whose last pass failed, and when their status may be reworded next. */
+  readonly #failing = new Map<string, number>();
 
   constructor(context: ControllerContext, kind: ControlledKind) {
     this.context = context;
@@ -152,6 +157,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   async writeStatus(object: T, status: T['status'], annotations?: Readonly<Record<string, string>>): Promise<void> {
     const key = keyOf(object);
     if (!annotations && this.#kept.isKept(key, status, object.status)) return;
+    if (!annotations && this.#isRewordedTooSoon(key, status, object.status)) return;
     const { metadata } = object;
     const next = annotations
       ? { ...object, metadata: { ...metadata, annotations: { ...metadata?.annotations, ...annotations } }, status }
@@ -176,6 +182,14 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     for (const one of woken) if (one) this.#queue.addAfter(typeof one === 'string' ? one : keyOf(one), delayMs);
   }
 
+  #isRewordedTooSoon(key: string, status: unknown, present: unknown): boolean {
+    const fromMs = this.#failing.get(key);
+    if (fromMs === undefined || !isDeepStrictEqual(withoutMessages(status), withoutMessages(present))) return false;
+    const nowMs = this.context.clock.monotonicMs();
+    if (nowMs >= fromMs) this.#failing.set(key, nowMs + rewordMs);
+    return nowMs < fromMs;
+  }
+
   async #pass(
     key: string,
     reconcile: Reconcile<T>,
@@ -186,6 +200,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     const object = this.objects.get(key);
     if (!object) {
       this.#endedMs.delete(key);
+      this.#failing.delete(key);
       this.#kept.forget(key);
       for (const writer of this.#writers) writer.forget(key);
       await bury?.(key);
@@ -196,10 +211,19 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     const leftMs = (this.#endedMs.get(key) ?? Number.NEGATIVE_INFINITY) + rest - clock.monotonicMs();
     if (leftMs > 0) return { requeueAfterMs: leftMs };
     try {
-      return await reconcile(object);
+      const result = await reconcile(object);
+      this.#failing.delete(key);
+      return result;
+    } catch (error) {
+      if (!this.#failing.has(key)) this.#failing.set(key, 0);
+      throw error;
     } finally {
       if (rest > 0) this.#endedMs.set(key, clock.monotonicMs());
       else this.#endedMs.delete(key);
     }
   }
+}
+
+function withoutMessages(status: unknown): unknown {
+  return JSON.parse(JSON.stringify(status ?? {}, (field, value) => (field === 'message' ? undefined : value)));
 }

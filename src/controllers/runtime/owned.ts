@@ -4,6 +4,7 @@ import { apiVersionOf, type GroupVersionResource, type TypedObject } from '../..
 import type { Informer } from '../../client/informer.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { controllerOf, controllerReference, ownerIndexers } from '../shared/owners.ts';
+import { inBursts } from '../workloads/burst.ts';
 import { adopt, assertOwnerLives, release } from './change-owner.ts';
 import type { ControllerContext } from './context.ts';
 import type { ControlledKind } from './control-loop.ts';
@@ -45,8 +46,8 @@ export class Owned<T extends TypedObject> {
     if (claim.adopt.length > 0) await assertOwnerLives(client, this.#kind.resource, owner);
     const reference = this.#reference(owner);
     await Promise.all([
-      ...claim.adopt.map((object) => adopt(client, this.#resource, object, reference)),
-      ...claim.release.map((object) => release(client, this.#resource, object, reference.uid)),
+      inBursts(claim.adopt, (object) => adopt(client, this.#resource, object, reference)),
+      inBursts(claim.release, (object) => release(client, this.#resource, object, reference.uid)),
     ]);
   }
 

@@ -9,6 +9,7 @@ import { gone } from '../runtime/gone.ts';
 import { selects } from '../shared/label-selector.ts';
 import { claim, isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
+import { inBursts, restMsFor } from '../workloads/burst.ts';
 import { FailureBackoff } from '../workloads/failure-backoff.ts';
 import { PodControl } from '../workloads/pod-control.ts';
 import { RevisionHistory } from '../workloads/revision-history.ts';
@@ -37,7 +38,9 @@ export function statefulSetController(context: ControllerContext): Runnable {
   const failures = new FailureBackoff(failureBaseMs, failureMaxMs);
   tellStatefulSets(() => (context.signal.aborted ? [] : loop.objects.list()));
 
-  return loop.runs(workers, async (set) => {
+  return loop.runs(workers, reconcile, { restMs: ({ status }) => restMsFor(status?.replicas ?? 0) });
+
+  async function reconcile(set: StatefulSet) {
     if (isDeleting(set)) return undefined;
     const revisions = await history.settle(set);
     if (!revisions) return undefined;
@@ -53,21 +56,21 @@ export function statefulSetController(context: ControllerContext): Runnable {
     for (const pod of plan.delete.filter(isFinished)) failures.failed(failureKey(pod), nowMs);
 
     const podAt = new Map(own.map((pod) => [ordinalOf(set, pod)!, pod]));
-    const ordinals = [...podAt.keys(), ...plan.create.map(({ ordinal }) => ordinal)];
+    const newPod = ({ ordinal, revision }: (typeof plan.create)[number]) => podFor(set, ordinal, revision);
+    // No claims for pods that are not created yet. One pod stays, so that its refusal is reported.
+    const wanted = plan.create.slice(0, plan.create[0] ? Math.max(1, control.room(set, newPod(plan.create[0]))) : 0);
+    const ordinals = [...podAt.keys(), ...wanted.map(({ ordinal }) => ordinal)];
     const needed = new Map(ordinals.map((ordinal) => [ordinal, claimsOf(set, ordinal, podAt.get(ordinal))]));
     await loop.writeStatus(set, plan.status);
-    await Promise.all([...needed.values()].map((one) => settleClaims(set, one)));
-    await Promise.all(own.map((pod) => keepName(pod)));
+    await inBursts([...needed.values()], (one) => settleClaims(set, one));
+    await inBursts(own, keepName);
     await control.delete(set, plan.delete);
-    const create = plan.create.filter(({ ordinal }) => !needed.get(ordinal)!.isStale);
-    await control.create(
-      set,
-      create.map(({ ordinal, revision }) => podFor(set, ordinal, revision)),
-    );
+    const create = wanted.filter(({ ordinal }) => !needed.get(ordinal)!.isStale);
+    await control.create(set, create, newPod);
     const live = new Set([current.metadata?.name, update.metadata?.name, ...own.map(revisionOf)]);
     await history.trim(set, revisions, ({ metadata }) => live.has(metadata?.name));
     return plan;
-  });
+  }
 
   function claimsOf(set: StatefulSet, ordinal: number, pod: Pod | undefined): ClaimPlan {
     const find = (name: string) => claims.get(`${set.metadata?.namespace}/${name}`);

@@ -54,12 +54,13 @@ export function podFor(set: StatefulSet, ordinal: number, revision: ControllerRe
 }
 
 export function claimsFor(set: StatefulSet, ordinal: number): PersistentVolumeClaim[] {
+  const names = claimNames(set, ordinal);
   return (set.spec?.volumeClaimTemplates ?? []).map(({ status: _, ...template }, index) => ({
     ...template,
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
     metadata: {
-      name: claimNames(set, ordinal)[index]![1],
+      name: names[index]![1],
       namespace: set.metadata?.namespace,
       annotations: template.metadata?.annotations,
       labels: { ...template.metadata?.labels, ...set.spec?.selector.matchLabels },

@@ -4,12 +4,14 @@
  * Ordered sets do one thing at a time: no pod is made, replaced or taken away while one before it is not available. Parallel ones fill and
  * shrink at once. Both roll from the highest ordinal down.
  */
+
 import type { ControllerRevision, StatefulSet, StatefulSetStatus } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { scaledValue } from '../../api/meta/int-or-string.ts';
 import { withoutZeros } from '../shared/counts.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { availableInMs, isFinished, isReady } from '../shared/pods.ts';
+import { shortest } from '../shared/time.ts';
 import { burstReplicas } from '../workloads/burst.ts';
 import { ordinalOf, revisionOf } from './identity.ts';
 
@@ -42,7 +44,7 @@ const wait: Step = { create: [], delete: [] };
 interface View {
   readonly set: StatefulSet;
   readonly isOrdered: boolean;
-  /** From the first ordinal on; undefined where there is no pod. */
+  /** From the first ordinal on; undefined where there is no pod. Cut off once it has a full burst of missing pods. */
   readonly replicas: readonly (Pod | undefined)[];
   /** Beyond the size that is asked for, highest first. */
   readonly surplus: readonly Pod[];
@@ -70,7 +72,7 @@ export function planStatefulSet(observation: StatefulSetObservation): StatefulSe
     create: step.create.slice(0, burstReplicas),
     delete: step.delete.slice(0, burstReplicas),
     status: statusOf(observation),
-    requeueAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,
+    requeueAfterMs: shortest(waits),
   };
 }
 
@@ -85,7 +87,9 @@ function viewOf(observation: StatefulSetObservation): View {
   return {
     set,
     isOrdered: podManagementPolicy !== 'Parallel',
-    replicas: Array.from({ length: replicas }, (_, index) => byOrdinal.get(start + index)),
+    replicas: Array.from({ length: Math.min(replicas, pods.length + burstReplicas) }, (_, index) =>
+      byOrdinal.get(start + index),
+    ),
     surplus: [...byOrdinal]
       .filter(([ordinal]) => ordinal >= 0 && !isInRange(set, ordinal))
       .sort(([a], [b]) => b - a)

@@ -5,34 +5,53 @@ import type { TypedObject } from '../../api/types.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Owned } from '../runtime/owned.ts';
 import { isNamespaceTerminating } from '../shared/errors.ts';
+import { PendingBudget, podBytes } from './pending-budget.ts';
 
 /** How much larger each batch of new pods is than the one before. */
 const growth = 8;
 /** The oldest is forgotten first. */
 const maxDoomed = 1_000;
+const tooManyPending =
+  "too many Pending pods for the control plane's memory. More are created as these start: add nodes or scale down";
 
 export class PodControl {
   readonly #pods: Owned<Pod>;
+  readonly #budget: PendingBudget;
   readonly #recorder: EventRecorder;
   /** Uids of owners whose namespace is being deleted: they get no pod any more, and go with it. */
   readonly #doomed = new Set<string>();
 
   constructor(pods: Owned<Pod>, recorder: EventRecorder) {
     this.#pods = pods;
+    this.#budget = PendingBudget.of(pods.informer);
     this.#recorder = recorder;
   }
 
+  /** How many pods like this one the owner may create now. Requests for more are cut down to that. */
+  room(owner: TypedObject, pod: Pod): number {
+    return this.#budget.room(owner.metadata!.uid!, podBytes(pod));
+  }
+
   /** In batches of 1, 8, 64 …, so that a full quota is not met by a flood. The first failure ends it. */
-  async create(owner: TypedObject, pods: readonly Pod[]): Promise<void> {
-    if (this.#isDoomed(owner)) return;
-    for (let done = 0, batch = 1; done < pods.length; done += batch, batch *= growth)
-      await all(pods.slice(done, done + batch).map((pod) => this.#create(owner, pod)));
+  async create<W>(owner: TypedObject, wanted: readonly W[], podFor: (one: W) => Pod): Promise<void> {
+    if (wanted.length === 0 || this.#isDoomed(owner)) return;
+    await this.#withinBudget(owner, podFor(wanted[0]!), wanted.length, async (count) => {
+      for (let done = 0, batch = 1; done < count; done += batch, batch *= growth)
+        await all(
+          wanted
+            .slice(done, Math.min(count, done + batch))
+            .map(podFor)
+            .map((pod) => this.#create(owner, pod)),
+        );
+    });
   }
 
   /** So many of one pod, whose name the server completes. */
   async createCopies(owner: TypedObject, pod: Pod, count: number): Promise<void> {
-    if (this.#isDoomed(owner)) return;
-    const results = await this.#pods.createCopies(owner, pod, count);
+    if (count === 0 || this.#isDoomed(owner)) return;
+    const results = await this.#withinBudget(owner, pod, count, (allowed) =>
+      this.#pods.createCopies(owner, pod, allowed),
+    );
     for (const result of results) if (result.status === 'fulfilled') this.#tellCreated(owner, result);
     const failed = results.find(({ status }) => status === 'rejected');
     if (failed) this.#tellCreated(owner, failed);
@@ -41,6 +60,16 @@ export class PodControl {
   /** All at once; the first failure is thrown after all are done. */
   async delete(owner: TypedObject, pods: readonly Pod[]): Promise<void> {
     await all(pods.map((pod) => this.#delete(owner, pod)));
+  }
+
+  /** @throws Error when not even one pod fits */
+  #withinBudget<R>(owner: TypedObject, pod: Pod, wanted: number, create: (count: number) => Promise<R>): Promise<R> {
+    const uid = owner.metadata!.uid!;
+    const bytes = podBytes(pod);
+    const count = Math.min(wanted, this.#budget.room(uid, bytes));
+    if (count > 0) return this.#budget.reserve(uid, count, bytes, () => create(count));
+    this.#tell(owner, 'Warning', 'FailedCreate', `Error creating: ${tooManyPending}`);
+    throw new Error(tooManyPending);
   }
 
   #isDoomed({ metadata }: TypedObject): boolean {
