@@ -1,4 +1,5 @@
 /** One node: its session, its pods, its network, its status. A process runs one of these, or many hollow ones. */
+
 import { randomInt } from 'node:crypto';
 import { uptime } from 'node:os';
 import type { ChannelCredentials } from '@grpc/grpc-js';
@@ -12,6 +13,7 @@ import type {
   Service,
 } from '../api/generated/types/core-v1.ts';
 import type { RuntimeClass } from '../api/generated/types/node-v1.ts';
+import { addressMissingReason } from '../api/node-reasons.ts';
 import type { ContentSource } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -562,6 +564,12 @@ class RunningNode implements NodeAgent {
   }
 
   async #health(): Promise<NodeHealth> {
+    const health = await this.#runtimeHealth();
+    const message = this.#options.addressProblem?.();
+    return message === undefined ? health : { ...health, notReady: { reason: addressMissingReason, message } };
+  }
+
+  async #runtimeHealth(): Promise<NodeHealth> {
     const { runtime } = this.#options;
     const pressures = this.#housekeeping?.pressure ?? NO_PRESSURE;
     const images = this.#housekeeping?.images ?? [];
@@ -574,13 +582,12 @@ class RunningNode implements NodeAgent {
         this.#runtimeVersion = `${name}://${version}`;
       }
       const ok = status.ready && status.networkReady;
-      const message = this.#options.addressProblem?.() ?? (ok ? undefined : status.message);
       return {
         ...pressures,
         images,
         handlers: this.#runtimeHandlers,
         hasGroupsPolicy: this.#hasGroupsPolicy,
-        notReady: message === undefined ? undefined : { reason: 'KubeletNotReady', message },
+        notReady: ok ? undefined : { reason: 'KubeletNotReady', message: status.message },
       };
     } catch (error) {
       const message = `container runtime is not answering: ${error instanceof Error ? error.message : String(error)}`;

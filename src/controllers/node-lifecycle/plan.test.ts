@@ -124,6 +124,22 @@ describe('planPods', () => {
     expect(evict.map(({ metadata }) => metadata?.name)).toEqual(['a']);
   });
 
+  it.each([
+    ['NodeAddressMissing', 1],
+    ['KubeletNotReady', 0],
+  ])('on a node that reports %s marks %i pods', (reason, count) => {
+    const node = { ...nodeOf('n'), status: { conditions: [{ type: 'Ready', status: 'False', reason }] } };
+    const { rewrite } = planPods({
+      node,
+      pods,
+      isEveryNodeLost: false,
+      evictionMs: undefined,
+      hasCaughtUp: true,
+      nowMs,
+    });
+    expect(rewrite).toHaveLength(count);
+  });
+
   it('evicts nobody while every node is lost', () => {
     expect(plan(true).evict).toEqual([]);
   });

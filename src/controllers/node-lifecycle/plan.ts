@@ -1,5 +1,7 @@
 /** From what is known of a node to its conditions and taints, and to what becomes of its pods. Pure. */
+
 import type { Node, NodeCondition, Pod, PodCondition, Taint } from '../../api/generated/types/core-v1.ts';
+import { addressMissingReason } from '../../api/node-reasons.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished, isReady } from '../shared/pods.ts';
 import { timestamp } from '../shared/time.ts';
@@ -79,8 +81,13 @@ export interface PodsPlan {
   readonly requeueAfterMs: number | undefined;
 }
 
+/** Its agent still reports, but its pods are as unreachable as those of a silent node. */
+export function lacksAddress({ status }: Node): boolean {
+  return status?.conditions?.some(({ type, reason }) => type === 'Ready' && reason === addressMissingReason) ?? false;
+}
+
 export function planPods({ node, pods, isEveryNodeLost, evictionMs, hasCaughtUp, nowMs }: PodsObservation): PodsPlan {
-  const ready = node.status?.conditions?.find(({ type }) => type === 'Ready')?.status;
+  const ready = lacksAddress(node) ? 'Unknown' : node.status?.conditions?.find(({ type }) => type === 'Ready')?.status;
   const evict: Pod[] = [];
   const waits: number[] = [];
   for (const pod of isEveryNodeLost ? [] : pods) {
