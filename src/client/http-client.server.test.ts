@@ -98,3 +98,17 @@ it('finds resources by what people type and by what manifests say', async () => 
   expect(findKind(all, 'v1', 'Pod')?.subresources).toContain('log');
   expect(findKind(all, 'apps/v1', 'ReplicaSet')?.resource).toBe('replicasets');
 });
+
+it.each([{ name: '' }, {}, { name: '.' }, { name: '..' }, { metadata: { name: 'kept' } }])(
+  'a call for one object refuses the key %j instead of addressing the collection',
+  async (partial) => {
+    const bad = { namespace: 'default', ...partial } as never;
+    await client.create(resources.configMaps, configMap('kept'));
+    const refusal = { reason: 'BadRequest' };
+    await expect(client.delete(resources.configMaps, bad)).rejects.toMatchObject(refusal);
+    await expect(client.get(resources.configMaps, bad)).rejects.toMatchObject(refusal);
+    await expect(client.patch(resources.configMaps, bad, 'merge', {})).rejects.toMatchObject(refusal);
+    await expect(client.evict(bad)).rejects.toMatchObject(refusal);
+    await client.delete(resources.configMaps, key('kept'));
+  },
+);

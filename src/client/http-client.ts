@@ -5,7 +5,7 @@ import { createEach } from './create-each.ts';
 import { evictionOf } from './eviction.ts';
 import { asApiError, HttpsTransport } from './https-transport.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
-import { listQuery, resourcePath } from './paths.ts';
+import { listQuery, objectPath, resourcePath } from './paths.ts';
 import type {
   ApiClient,
   DeleteOptions,
@@ -75,9 +75,9 @@ export class HttpClient implements ApiClient {
     this.transport.close();
   }
 
-  get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T> {
+  async get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T> {
     const query = options?.resourceVersion ? `?resourceVersion=${encodeURIComponent(options.resourceVersion)}` : '';
-    return this.#json('GET', resourcePath(resource, key.namespace, key.name, options?.subresource) + query);
+    return this.#json('GET', objectPath(resource, key, options?.subresource) + query);
   }
 
   async list<T extends TypedObject>(resource: GroupVersionResource, options: ListOptions = {}): Promise<ListResult<T>> {
@@ -132,10 +132,10 @@ export class HttpClient implements ApiClient {
   update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T> {
     const { namespace, name } = object.metadata ?? {};
     if (!name) throw new ApiError('BadRequest', 'metadata.name is required for an update');
-    return this.#json('PUT', resourcePath(resource, namespace, name, subresource), object);
+    return this.#json('PUT', objectPath(resource, { namespace, name }, subresource), object);
   }
 
-  patch<T extends TypedObject>(
+  async patch<T extends TypedObject>(
     resource: GroupVersionResource,
     key: ObjectKey,
     type: PatchType,
@@ -146,13 +146,13 @@ export class HttpClient implements ApiClient {
     const query = new URLSearchParams();
     if (options.fieldManager) query.set('fieldManager', options.fieldManager);
     if (options.force) query.set('force', 'true');
-    const path = resourcePath(resource, key.namespace, key.name, subresource);
+    const path = objectPath(resource, key, subresource);
     return this.#json('PATCH', query.size > 0 ? `${path}?${query}` : path, patch, patchContentTypes[type]);
   }
 
   async delete(resource: GroupVersionResource, key: ObjectKey, options: DeleteOptions = {}): Promise<void> {
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', ...options };
-    await this.#json('DELETE', resourcePath(resource, key.namespace, key.name), body);
+    await this.#json('DELETE', objectPath(resource, key), body);
   }
 
   async deleteCollection(resource: GroupVersionResource, options: ListOptions & DeleteOptions): Promise<void> {
@@ -164,7 +164,7 @@ export class HttpClient implements ApiClient {
 
   async bind(pod: ObjectKey & { readonly uid?: string | undefined }, nodeName: string): Promise<void> {
     const { namespace, name, uid } = pod;
-    await this.#json('POST', resourcePath(resources.pods, namespace, name, 'binding'), {
+    await this.#json('POST', objectPath(resources.pods, pod, 'binding'), {
       apiVersion: 'v1',
       kind: 'Binding',
       metadata: { namespace, name, uid },
@@ -173,7 +173,7 @@ export class HttpClient implements ApiClient {
   }
 
   async evict(pod: ObjectKey & { readonly uid?: string | undefined }): Promise<void> {
-    await this.#json('POST', resourcePath(resources.pods, pod.namespace, pod.name, 'eviction'), evictionOf(pod));
+    await this.#json('POST', objectPath(resources.pods, pod, 'eviction'), evictionOf(pod));
   }
 
   /** For what is no object, such as a request for a token. */

@@ -1,6 +1,8 @@
 /** Resource paths and query strings of the Kubernetes API. */
+
+import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource } from '../api/types.ts';
-import type { ListOptions } from './types.ts';
+import type { ListOptions, ObjectKey } from './types.ts';
 
 /** `/apis/apps/v1/namespaces/default/deployments/hello/status`. */
 export function resourcePath(
@@ -15,6 +17,21 @@ export function resourcePath(
   if (name) parts.push(name);
   if (subresource) parts.push(subresource);
   return `/${parts.map(encodeURIComponent).join('/')}`;
+}
+
+/** URL parsers resolve `.` and `..`, so these address the collection or the namespace, as an empty name does. */
+export function isPathName(name: unknown): name is string {
+  return typeof name === 'string' && name !== '' && name !== '.' && name !== '..';
+}
+
+/** The path of exactly one object, never of its collection. @throws ApiError BadRequest */
+export function objectPath(resource: GroupVersionResource, key: ObjectKey, subresource?: string): string {
+  const { namespace, name } = key;
+  if (!isPathName(name))
+    throw new ApiError('BadRequest', `${resource.resource}: expected an object name, got ${JSON.stringify(name)}`);
+  if (namespace && !isPathName(namespace))
+    throw new ApiError('BadRequest', `${resource.resource}: invalid namespace ${JSON.stringify(namespace)}`);
+  return resourcePath(resource, namespace, name, subresource);
 }
 
 export function listQuery(options: ListOptions): URLSearchParams {

@@ -1,25 +1,34 @@
 /** A connection of our own few API commands: the cluster's API, its discovery, and namespaces as kubectl has them. */
 import { ApiError } from '../../api/status.ts';
-import { type DiscoveredResource, discover, findResource } from '../../client/discovery.ts';
+import { type DiscoveredResource, discover, findKind, findResource } from '../../client/discovery.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import { type ClusterAccess, loadKubeconfig } from '../../client/kubeconfig.ts';
 import { CliError } from '../cli-error.ts';
 import { explainFailure } from '../reach/explain-failure.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
+import type { Manifest } from './read-manifests.ts';
 
 export interface ApiOptions extends ClusterOptions {
   readonly namespace?: string | undefined;
 }
 
+export interface ObjectLocation {
+  readonly resource: DiscoveredResource;
+  readonly namespace: string | undefined;
+  readonly name: string;
+}
+
 export class ApiSession {
   readonly client: HttpClient;
   readonly namespace: string;
+  readonly #namespaceOption: string | undefined;
   #resources: Promise<DiscoveredResource[]> | undefined;
 
   /** Without `access`: by the kubeconfig of the cluster. */
   constructor(options: ApiOptions, access: ClusterAccess = loadKubeconfig(reachCluster(options).kubeconfig)) {
     this.client = new HttpClient(access);
     this.namespace = options.namespace ?? access.namespace;
+    this.#namespaceOption = options.namespace;
   }
 
   resources(): Promise<DiscoveredResource[]> {
@@ -32,6 +41,17 @@ export class ApiSession {
     const found = findResource(await this.resources(), typed);
     if (!found) throw new CliError(`the server has no resource "${typed}"`, { exitCode: 2 });
     return found;
+  }
+
+  /** Where a manifest's object belongs. @throws CliError for an unknown kind, or if it contradicts `--namespace` */
+  async locate({ apiVersion, kind, metadata: { name, namespace } }: Manifest): Promise<ObjectLocation> {
+    const resource = findKind(await this.resources(), apiVersion, kind);
+    if (!resource) throw new CliError(`the server has no kind ${kind} in ${apiVersion}`);
+    if (!resource.namespaced) return { resource, namespace: undefined, name };
+    const option = this.#namespaceOption;
+    if (namespace && option && namespace !== option)
+      throw new CliError(`${kind} ${name}: its namespace is ${namespace}, but --namespace is ${option}`);
+    return { resource, namespace: namespace || this.namespace, name };
   }
 
   /** The namespace to use for a resource: none for one that has none. */

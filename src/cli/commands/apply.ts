@@ -1,31 +1,20 @@
 /** `trimast apply -f FILE`: creates what is missing and changes what differs. */
 import { isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
-import { findKind } from '../../client/discovery.ts';
 import { type ApiOptions, type ApiSession, withSession } from '../api/api-session.ts';
 import { applyPatch, lastAppliedAnnotation } from '../api/apply-patch.ts';
 import { type Manifest, placedIn, readManifests } from '../api/read-manifests.ts';
-import { CliError } from '../cli-error.ts';
 
 export async function apply(options: ApiOptions & { filename: string[] }): Promise<void> {
   const manifests = readManifests(options.filename);
   await withSession(options, async (session) => {
     // In the order of the files: a namespace comes before what is in it.
-    for (const manifest of manifests) process.stdout.write(`${await applyOne(session, manifest, options.namespace)}\n`);
+    for (const manifest of manifests) process.stdout.write(`${await applyOne(session, manifest)}\n`);
   });
 }
 
-async function applyOne(session: ApiSession, manifest: Manifest, namespaceOption: string | undefined): Promise<string> {
-  const { apiVersion, kind, metadata } = manifest;
-  const resource = findKind(await session.resources(), apiVersion, kind);
-  if (!resource) throw new CliError(`the server has no kind ${kind} in ${apiVersion}`);
-  const { name } = metadata;
-  if (resource.namespaced && metadata.namespace && namespaceOption && metadata.namespace !== namespaceOption) {
-    throw new CliError(
-      `${kind} ${name}: its namespace is ${metadata.namespace}, but --namespace is ${namespaceOption}`,
-    );
-  }
-  const namespace = resource.namespaced ? (metadata.namespace ?? session.namespace) : undefined;
+async function applyOne(session: ApiSession, manifest: Manifest): Promise<string> {
+  const { resource, namespace, name } = await session.locate(manifest);
   const bare = placedIn(namespace, manifest);
   const wanted = withAnnotation(bare, JSON.stringify(bare));
   const label = `${resource.singular || resource.resource}${resource.group && `.${resource.group}`}/${name}`;

@@ -1,7 +1,6 @@
 /** `trimast delete RESOURCE NAME…` or `delete -f FILE`: asks the server to delete; finalizers and grace periods run after it returns. */
 import { isReason } from '../../api/status.ts';
-import { type DiscoveredResource, findKind } from '../../client/discovery.ts';
-import { type ApiOptions, type ApiSession, withSession } from '../api/api-session.ts';
+import { type ApiOptions, type ApiSession, type ObjectLocation, withSession } from '../api/api-session.ts';
 import { readManifests } from '../api/read-manifests.ts';
 import { parseTarget } from '../api/target.ts';
 import { CliError } from '../cli-error.ts';
@@ -12,17 +11,13 @@ export interface DeleteCommandOptions extends ApiOptions {
   readonly ignoreNotFound?: boolean | undefined;
 }
 
-interface Doomed {
-  readonly resource: DiscoveredResource;
-  readonly namespace: string | undefined;
-  readonly name: string;
-}
-
 export async function deleteObjects(
   typed: string | undefined,
   names: readonly string[],
   options: DeleteCommandOptions,
 ): Promise<void> {
+  if (options.filename && typed !== undefined)
+    throw new CliError('give either a resource and names or -f FILE, not both', { exitCode: 2 });
   await withSession(options, async (session) => {
     const all = options.filename ? await fromFiles(session, options.filename) : await fromNames(session, typed, names);
     for (const { resource, namespace, name } of all) {
@@ -40,23 +35,27 @@ export async function deleteObjects(
   });
 }
 
-async function fromNames(session: ApiSession, typed = '', names: readonly string[]): Promise<Doomed[]> {
-  const target = parseTarget(typed, undefined);
-  const all = target.name === undefined ? names : [target.name, ...names];
-  if (typed === '' || all.length === 0) {
+function fromNames(session: ApiSession, typed = '', names: readonly string[]): Promise<ObjectLocation[]> {
+  const targets = typed.includes('/')
+    ? [typed, ...names].map((one) =>
+        one.includes('/') ? parseTarget(one, undefined) : parseTarget(typed.split('/')[0]!, one),
+      )
+    : names.map((name) => parseTarget(typed, name));
+  if (typed === '' || targets.length === 0) {
     throw new CliError('delete what? Give a resource and names, or -f FILE', { exitCode: 2 });
   }
-  const resource = await session.resource(target.resource);
-  return all.map((name) => ({ resource, namespace: session.namespaceFor(resource), name }));
+  return Promise.all(
+    targets.map(async (target) => {
+      const resource = await session.resource(target.resource);
+      return { resource, namespace: session.namespaceFor(resource), name: target.name! };
+    }),
+  );
 }
 
-async function fromFiles(session: ApiSession, files: readonly string[]): Promise<Doomed[]> {
-  const known = await session.resources();
-  const doomed = readManifests(files).map(({ apiVersion, kind, metadata }) => {
-    const resource = findKind(known, apiVersion, kind);
-    if (!resource) throw new CliError(`the server has no kind ${kind} in ${apiVersion}`);
-    const namespace = resource.namespaced ? (metadata.namespace ?? session.namespace) : undefined;
-    return { resource, namespace, name: metadata.name };
-  });
-  return doomed.reverse();
+function fromFiles(session: ApiSession, files: readonly string[]): Promise<ObjectLocation[]> {
+  return Promise.all(
+    readManifests(files)
+      .reverse()
+      .map((manifest) => session.locate(manifest)),
+  );
 }

@@ -1,0 +1,68 @@
+/** The commands that resemble kubectl's, against a real API server. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { resources } from '../../api/types.ts';
+import { type HttpHarness, startHttpHarness } from '../../apiserver/testing/http-harness.ts';
+import { HttpClient } from '../../client/http-client.ts';
+import { loadKubeconfig } from '../../client/kubeconfig.ts';
+import { writeKubeconfig } from '../../pki/kubeconfig.ts';
+import { apply } from '../commands/apply.ts';
+import { deleteObjects } from '../commands/delete.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'commands-'));
+const kubeconfig = join(directory, 'kubeconfig');
+const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+let http: HttpHarness;
+let client: HttpClient;
+
+beforeAll(async () => {
+  http = await startHttpHarness();
+  const server = `https://127.0.0.1:${http.server.port}`;
+  writeKubeconfig(kubeconfig, { server, clusterName: 'c', userName: 'admin', files: http.pki.files('admin') });
+  client = new HttpClient(loadKubeconfig(kubeconfig));
+});
+afterAll(async () => {
+  stdout.mockRestore();
+  client.close();
+  await http.stop();
+  rmSync(directory, { recursive: true });
+});
+
+function fileOf(...items: object[]): { kubeconfig: string; filename: string[] } {
+  const file = join(directory, 'manifest.json');
+  writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  return { kubeconfig, filename: [file] };
+}
+
+describe('delete', () => {
+  const secret = (name: string) => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: 'default' } });
+  const remaining = async () =>
+    (await client.list(resources.secrets, { namespace: 'default' })).items.map(({ metadata }) => metadata?.name);
+  beforeEach(() => apply(fileOf(secret('a'), secret('b'), secret('c'))));
+
+  it.each([
+    ['secret', ['']],
+    ['secret', ['a', '']],
+    ['secret/', []],
+    ['secret/a', ['secret/']],
+    ['secret', ['a', 'secret/b']],
+    ['secret', ['a', '.']],
+  ])('refuses %s %j before it deletes anything', async (typed, names) => {
+    await expect(deleteObjects(typed, names, { kubeconfig })).rejects.toMatchObject({ exitCode: 2 });
+    expect(await remaining()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('refuses a file that contradicts --namespace or comes with names', async () => {
+    const options = fileOf(secret('a'));
+    await expect(deleteObjects(undefined, [], { ...options, namespace: 'staging' })).rejects.toThrow('is staging');
+    await expect(deleteObjects('secret', ['b'], options)).rejects.toThrow('not both');
+    expect(await remaining()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('takes several RESOURCE/NAME arguments', async () => {
+    await deleteObjects('secret/a', ['secret/b'], { kubeconfig });
+    expect(await remaining()).toEqual(['c']);
+  });
+});
