@@ -85,6 +85,19 @@ function parsed(object: ResourceObject | undefined): TypedObject & { data?: Reco
 const key = (name: string) => ({ namespace: 'default', name });
 
 describe('unary methods', () => {
+  test('a write that asks for a dry run is refused', async () => {
+    await api.create(configMaps, configMap('a'));
+    const credentials = clientCredentials(pki.files('admin')).compose(
+      grpc.credentials.createFromMetadataGenerator((_, done) =>
+        done(null, grpc.Metadata.fromHttp2Headers({ 'dry-run': 'true' })),
+      ),
+    );
+    const dry = new GrpcClient(ResourceService, address, credentials);
+    const deletion = dry.unary(method.delete, { resource: configMaps, key: key('a') }).finally(() => dry.close());
+    await expect(deletion).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
+    expect(api.all(configMaps)).toHaveLength(1);
+  });
+
   test('create, get, update, patch and delete reach the API with the rights of the certificate', async () => {
     const created = await client.unary(method.create, {
       resource: configMaps,

@@ -2,6 +2,7 @@
  * `trimast.resource.v1.ResourceService` over an {@link ApiClient} per caller: the same handlers, rights and admission as REST.
  */
 import type * as grpc from '@grpc/grpc-js';
+import { headerSwitch } from '../api/header-switch.ts';
 import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource } from '../api/types.ts';
 import type { UserInfo } from '../apiserver/types.ts';
@@ -41,6 +42,11 @@ export function addResourceService(
   logger: Logger,
 ): void {
   const clientOf = (call: Parameters<typeof callerOf>[0]): ApiClient => clientFor(callerOf(call));
+  const writerOf = (call: Parameters<typeof callerOf>[0] & { readonly metadata: grpc.Metadata }): ApiClient => {
+    if (call.metadata.get('dry-run').some((value) => headerSwitch('dry-run', String(value))))
+      throw new ApiError('BadRequest', 'dry-run: not supported by ResourceService; use the typed services or REST');
+    return clientOf(call);
+  };
   addService(server, ResourceService, {
     get: unary(logger, async (request, call) => {
       const options = request.resourceVersion === '' ? {} : { resourceVersion: request.resourceVersion };
@@ -54,12 +60,12 @@ export function addResourceService(
       streamWatch(clientOf(call), resourceOf(request.resource), request, write, signal),
     ),
     create: unary(logger, async (request, call) => {
-      const object = await clientOf(call).create(resourceOf(request.resource), decodeObject(request.object));
+      const object = await writerOf(call).create(resourceOf(request.resource), decodeObject(request.object));
       return { object: encodeObject(object, request.form) };
     }),
     update: unary(logger, async (request, call) => {
       const subresource = request.subresource || undefined;
-      const object = await clientOf(call).update(
+      const object = await writerOf(call).update(
         resourceOf(request.resource),
         decodeObject(request.object),
         subresource,
@@ -69,7 +75,7 @@ export function addResourceService(
     patch: unary(logger, async (request, call) => {
       const type = patchTypes[request.type];
       if (!type) throw new ApiError('BadRequest', 'type: must be JSON, MERGE, STRATEGIC or APPLY');
-      const object = await clientOf(call).patch(
+      const object = await writerOf(call).patch(
         resourceOf(request.resource),
         keyOf(request.key),
         type,
@@ -83,7 +89,7 @@ export function addResourceService(
       return { object: encodeObject(object, request.form) };
     }),
     delete: unary(logger, async (request, call) => {
-      await clientOf(call).delete(resourceOf(request.resource), keyOf(request.key), {
+      await writerOf(call).delete(resourceOf(request.resource), keyOf(request.key), {
         gracePeriodSeconds: request.gracePeriodSeconds === undefined ? undefined : Number(request.gracePeriodSeconds),
         propagationPolicy: propagationPolicies[request.propagationPolicy],
         ...((request.uid !== '' || request.resourceVersion !== '') && {

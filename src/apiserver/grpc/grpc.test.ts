@@ -122,6 +122,19 @@ test('apply owns what it sets, a dry run changes nothing, and warnings come alon
   await expect(other).rejects.toMatchObject({ code: grpc.status.ABORTED });
 });
 
+test.each(['True', 'All', '1', 'ture', ''])('dry-run: "%s" never writes', async (value) => {
+  const key = { namespace: 'default', name: `dry-${value.toLowerCase()}-run` };
+  const dry = async (method: string, request: object) => {
+    const result = call(apps, method, request, { 'dry-run': value });
+    if (['True', 'All', '1'].includes(value)) await result;
+    else await expect(result).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
+  };
+  await dry('CreateDeployment', deployment(key.name, 1));
+  await call(apps, 'CreateDeployment', deployment(key.name, 1));
+  await dry('DeleteDeployment', key);
+  expect((await call(apps, 'GetDeployment', key)).metadata.name).toBe(key.name);
+});
+
 test('a list comes in pages of one moment, and a watch goes on from there', async () => {
   for (const name of ['a', 'b', 'c'])
     await call('core.v1.CoreService', 'CreateConfigMap', {

@@ -4,6 +4,7 @@
  */
 import type { Http2ServerRequest } from 'node:http2';
 import { fromBinary } from '@bufbuild/protobuf';
+import { headerSwitch } from '../../api/header-switch.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import { resourcePath } from '../../client/paths.ts';
 import { GetRequestSchema } from '../../gen/trimast/call/v1/call_pb.ts';
@@ -34,7 +35,7 @@ export interface Asking {
 }
 
 export function askingOf({ request, signal, headers }: Call): Asking {
-  const dryRun = headers['dry-run'] === 'true';
+  const dryRun = headerSwitch('dry-run', headers['dry-run']);
   const userAgent = request.headers['user-agent'];
   return { request, signal, options: { dryRun, fieldManager: headers['field-manager'], userAgent } };
 }

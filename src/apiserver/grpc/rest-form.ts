@@ -1,6 +1,7 @@
 /** What a call is in REST: method, path, query and body. */
 import { fromBinary } from '@bufbuild/protobuf';
 import { decodeProtobuf } from '../../api/codec/protobuf/decode.ts';
+import { headerSwitch } from '../../api/header-switch.ts';
 import { builtInSchemas } from '../../api/schema/schema.ts';
 import { ApiError } from '../../api/status.ts';
 import { apiVersionOf } from '../../api/types.ts';
@@ -143,8 +144,8 @@ export function named<T extends { readonly name: string }>(key: T): T {
 function writeQuery(headers: WriteHeaders): URLSearchParams {
   const query = new URLSearchParams();
   if (headers['field-manager']) query.set('fieldManager', headers['field-manager']);
-  if (headers['dry-run'] === 'true') query.set('dryRun', 'All');
-  if (headers.force === 'true') query.set('force', 'true');
+  if (headerSwitch('dry-run', headers['dry-run'])) query.set('dryRun', 'All');
+  if (headerSwitch('force', headers.force)) query.set('force', 'true');
   return query;
 }
 

@@ -1,0 +1,12 @@
+/** Boolean options that gRPC calls carry as metadata. A misspelt value is an error, never "off". */
+import { ApiError } from './status.ts';
+
+/** Also accepts `All` for a dry run, as the REST API spells it. @throws ApiError BadRequest */
+export function headerSwitch(name: 'dry-run' | 'force', value: string | undefined): boolean {
+  if (value === undefined || /^(false|0)$/i.test(value)) return false;
+  if (/^(true|1)$/i.test(value) || (name === 'dry-run' && value === 'All')) return true;
+  throw new ApiError(
+    'BadRequest',
+    `${name}: Unsupported value: ${JSON.stringify(value)}: supported values: "true", "false"`,
+  );
+}
