@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { CertificateRequest } from '../../pki/certificate-authority.ts';
+import { reissueProblem } from '../../pki/check-reissue.ts';
 import { agentCertificate, loadBalancerCertificate, masterCertificate, userCertificate } from '../../pki/identities.ts';
 import { writeKubeconfig } from '../../pki/kubeconfig.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
@@ -84,6 +85,8 @@ async function issue(name: string, request: CertificateRequest, options: PkiOpti
     throw new CliError(`--days ${options.days}: a certificate lives for at least one day`, { exitCode: 2 });
   const pki = new PkiDirectory(options.pki);
   const withDays = options.days === undefined ? request : { ...request, days: options.days };
+  const problem = reissueProblem(pki.files(name), withDays, options.force ?? false);
+  if (problem !== undefined) throw new CliError(problem);
   const isNew = await pki.ensure(name, withDays, { force: options.force ?? false });
   const { certFile } = pki.files(name);
   process.stdout.write(

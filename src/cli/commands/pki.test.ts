@@ -1,0 +1,44 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { adminCertificate } from '../../pki/identities.ts';
+import { PkiDirectory } from '../../pki/pki-directory.ts';
+import { pkiIssueUser } from './pki.ts';
+
+const pki = mkdtempSync(join(tmpdir(), 'pki-commands-'));
+const options = { pki, clusterName: 'c' };
+const read = (name: string) => readFileSync(join(pki, name), 'utf8');
+const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+
+beforeAll(async () => {
+  await new PkiDirectory(pki).init('test');
+  await new PkiDirectory(pki).ensure('admin', adminCertificate);
+});
+afterAll(() => {
+  stdout.mockRestore();
+  rmSync(pki, { recursive: true });
+});
+
+it('a kubeconfig never has other groups than those asked for', async () => {
+  await pkiIssueUser('bob', { ...options, group: ['system:masters', 'a, b'] });
+  await pkiIssueUser('bob', { ...options, group: ['a, b', 'system:masters'] });
+  const viewer = { ...options, group: ['viewers'], server: '127.0.0.1:6443' };
+  await expect(pkiIssueUser('bob', viewer)).rejects.toThrow('system:masters');
+  expect(existsSync(join(pki, 'bob.kubeconfig'))).toBe(false);
+  await pkiIssueUser('bob', { ...viewer, force: true });
+  expect(new X509Certificate(read('bob.crt')).toLegacyObject().subject.O).toBe('viewers');
+});
+
+it('a certificate that outlives --days is not reused', async () => {
+  await pkiIssueUser('carol', options);
+  await expect(pkiIssueUser('carol', { ...options, days: 7 })).rejects.toThrow('longer than 7 days');
+});
+
+it.each(['admin', 'service-account', 'ca'])('the key "%s" is neither handed out nor replaced', async (name) => {
+  const key = read(`${name}.key`);
+  for (const force of [false, true])
+    await expect(pkiIssueUser(name, { ...options, force })).rejects.toThrow('another name');
+  expect(read(`${name}.key`)).toBe(key);
+});
