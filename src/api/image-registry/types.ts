@@ -106,3 +106,7 @@ export interface ImageBlobHold {
   /** When a client last made sure that it is there. */
   since: string;
 }
+
+/** Images of the pull-through cache are in this namespace, in repositories with this prefix. */
+export const cacheNamespace = 'kube-system';
+export const cachePrefix = 'cache/';

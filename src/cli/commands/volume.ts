@@ -6,6 +6,7 @@ import { compareQuantities, parseQuantity } from '../../api/meta/quantity.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
+import { isAnswering } from '../../api/volume-binding/home.ts';
 import {
   snapshotApiVersion,
   snapshotGroup,
@@ -22,7 +23,6 @@ import { renderTable } from '../render-table.ts';
 import { explainClaim, explainSnapshot } from '../volumes/explain.ts';
 import { readFacts, type VolumeFacts } from '../volumes/facts.ts';
 import { giveUp, type Loss, planLoss } from '../volumes/give-up.ts';
-import { isAnswering } from '../volumes/place.ts';
 import { rowsOf, tableOf } from '../volumes/rows.ts';
 
 const snapshotWaitMs = 120_000;

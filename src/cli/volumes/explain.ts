@@ -4,11 +4,11 @@ import { defaultStorageClassOf } from '../../api/meta/default-class.ts';
 import { humanDuration } from '../../api/table/duration.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
+import { type Home, homeOf, homeOn } from '../../api/volume-binding/home.ts';
 import { snapshotFinalizers, snapshotNodeLabel, type VolumeSnapshot } from '../../api/volume-snapshots/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { restoredBy } from '../../controllers/volumes/snapshots/plan.ts';
 import { usersOf, type VolumeFacts } from './facts.ts';
-import { type Home, homeOf, homeOn } from './place.ts';
 import { newestSnapshot, sizeText, takenAt } from './rows.ts';
 
 /** A problem that is older may be over. */

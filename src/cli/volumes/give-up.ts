@@ -6,6 +6,7 @@ import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/gen
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
 import { volumeAnnotations } from '../../api/volume-binding/facts.ts';
+import { homeOf } from '../../api/volume-binding/home.ts';
 import {
   snapshotNodeLabel,
   snapshotResources,
@@ -16,7 +17,6 @@ import type { HttpClient } from '../../client/http-client.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { CliError } from '../cli-error.ts';
 import { usersOf, type VolumeFacts } from './facts.ts';
-import { homeOf } from './place.ts';
 
 const endTimeoutMs = 60_000;
 

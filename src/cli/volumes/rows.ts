@@ -2,10 +2,10 @@
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { humanDuration } from '../../api/table/duration.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
+import { homeOf } from '../../api/volume-binding/home.ts';
 import type { VolumeSnapshot } from '../../api/volume-snapshots/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { type Usage, usersOf, type VolumeFacts } from './facts.ts';
-import { homeOf } from './place.ts';
 
 export interface VolumeRow {
   readonly namespace: string;

@@ -1,7 +1,9 @@
 import { afterEach, expect, it } from 'vitest';
 import type { Event, Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { registryResources } from '../../api/image-registry/types.ts';
 import { resources } from '../../api/types.ts';
+import { snapshotNodeLabel, snapshotResources } from '../../api/volume-snapshots/types.ts';
 import { type Harness, harness, ManualClock } from '../../controllers/testing/harness.ts';
 import type { MachineFinder } from '../cloud.ts';
 import type { NodeGroup } from '../provider.ts';
@@ -150,4 +152,38 @@ it('a machine that cannot be removed keeps no other one', async () => {
   await pass(30_000, 25);
   expect(calls.slice(0, 2)).toEqual(['pool loses c://1', 'pool loses c://2']);
   expect(events()).toContain('ScaleDownFailed: pool: it is locked');
+});
+
+function seedVolume(node: string): void {
+  const matchExpressions = [{ key: 'topology.local.trimast.io/node', operator: 'In', values: [node] }];
+  const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions }] } };
+  const volume = { metadata: { name: 'pv' }, spec: { nodeAffinity, claimRef: { namespace: 'shop', name: 'db' } } };
+  world.client.seed(resources.persistentVolumes, volume);
+}
+
+it('machines without pods stay while they hold a volume, a snapshot or the last copy of a layer', async () => {
+  const providerIds = ['c://1', 'c://2', 'c://3', 'c://4'];
+  const { calls, pass, events } = start([groupOf('pool', { size: 4, providerIds })]);
+  for (const id of providerIds) world.client.seed<Node>(resources.nodes, nodeOf(id.slice(4), id));
+  seedVolume('1');
+  world.client.seed(snapshotResources.contents, { metadata: { name: 's', labels: { [snapshotNodeLabel]: '2' } } });
+  const blob = { metadata: { namespace: 'shop', name: 'b' }, spec: { nodes: ['3', '4'] } };
+  world.client.seed(registryResources.blobs, blob);
+  await pass(30_000, 25);
+  expect(calls).toEqual(['pool loses c://4']);
+  expect(events().join()).toContain('it holds volume pv of claim shop/db');
+  await world.client.delete(resources.persistentVolumes, { name: 'pv' });
+  await pass(30_000, 25);
+  expect(calls).toEqual(['pool loses c://4', 'pool loses c://1']);
+});
+
+it('a machine that holds a volume stays when its Node is deleted', async () => {
+  const { calls, pass } = start(
+    [groupOf('pool', { size: 2, providerIds: ['c://1', 'c://2'] })],
+    undefined,
+    async ({ name }) => ({ node: name, state: 'running', providerId: `c://${name}` }),
+  );
+  seedVolume('1');
+  await pass(30_000, 40);
+  expect(calls).toEqual(['pool loses c://2']);
 });

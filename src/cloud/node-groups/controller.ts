@@ -7,6 +7,7 @@ import type { Namespace, Node, Pod } from '../../api/generated/types/core-v1.ts'
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
 import { resources } from '../../api/types.ts';
+import { type NodeData, readNodeData } from '../../client/node-data.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import type { Runnable } from '../../controllers/runtime/control-loop.ts';
@@ -14,8 +15,10 @@ import { Slices } from '../../lib/slices.ts';
 import { KnownVolumes } from '../../scheduler/plugins/volume-binding/known-volumes.ts';
 import { isFinished } from '../../scheduler/pod-info.ts';
 import type { MachineFinder, WholeNodeGroups } from '../cloud.ts';
+import type { NodeGroup } from '../provider.ts';
 import { GroupHistory } from './history.ts';
 import { removeLost } from './lost-machines.ts';
+import { isLeaving } from './machines.ts';
 import { News } from './news.ts';
 import { type GrowthPlan, planGrowth } from './plan.ts';
 import { isEmpty, waitsForRoom } from './pods.ts';
@@ -116,10 +119,28 @@ export function nodeGroupController(
     for (const pod of hopeless)
       news.tell(pod, 'NotTriggerScaleUp', `Machines came ${maxTries} times, and the pod waits`);
     const hasFailed = await grow(plan, view.pods);
-    if (find) await removeLost({ groups, find, nodes: view.nodes, logger }, listed, history.lostMachines(nowMs));
-    const nextMs = await shrinking.pass(listed, plan.needed, view, slices);
+    const data = await dataOn(listed, view.nodes);
+    if (find) await removeLost({ groups, find, nodes: view.nodes, data, logger }, listed, history.lostMachines(nowMs));
+    const nextMs = await shrinking.pass(listed, plan.needed, { ...view, data }, slices);
     // Other groups may help those for whom one has failed.
     return { requeueAfterMs: hasFailed ? 1 : Math.min(nextMs, lookAgainMs) };
+  }
+
+  /** Of several nodes with the same layer, one that stays anyway is chosen to keep it. */
+  async function dataOn(listed: readonly NodeGroup[], all: readonly Node[]): Promise<NodeData> {
+    const machines = new Set(listed.flatMap(({ providerIds }) => providerIds));
+    if (machines.size === 0) return new Map();
+    const rankOf = (node: Node) => {
+      if (isLeaving(node)) return 3;
+      if (!machines.has(node.spec?.providerID ?? '')) return 0;
+      return isEmpty(pods.byIndex('node', node.metadata!.name!)) ? 2 : 1;
+    };
+    const ranked = all.map((node) => ({ node, rank: rankOf(node), name: node.metadata!.name! }));
+    ranked.sort((a, b) => a.rank - b.rank || a.name.localeCompare(b.name));
+    return readNodeData(
+      context.client,
+      ranked.map(({ node }) => node),
+    );
   }
 
   function isHopeless({ metadata }: Pod): boolean {

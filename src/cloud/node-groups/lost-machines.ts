@@ -1,5 +1,6 @@
 /** Machines that were made for the cluster and never joined it cost money and keep their group from growing: they go. */
 import type { Node } from '../../api/generated/types/core-v1.ts';
+import type { NodeData } from '../../client/node-data.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { MachineFinder, WholeNodeGroups } from '../cloud.ts';
 import { identityOf } from '../nodes/plan.ts';
@@ -10,12 +11,13 @@ export interface LostMachineTools {
   readonly groups: WholeNodeGroups;
   readonly find: MachineFinder;
   readonly nodes: readonly Node[];
+  readonly data: NodeData;
   readonly logger: Logger;
 }
 
 /** Not below the group's least size. */
 export async function removeLost(
-  { groups, find, nodes, logger }: LostMachineTools,
+  { groups, find, nodes, data, logger }: LostMachineTools,
   listed: readonly NodeGroup[],
   lost: readonly LostMachine[],
 ): Promise<void> {
@@ -23,7 +25,10 @@ export async function removeLost(
   try {
     // An agent that leaves its cloud out has a Node that does not say which machine it is.
     const nameless = nodes.filter(({ spec }) => spec?.providerID === undefined);
-    const machines = await Promise.all(nameless.map((node) => find(identityOf(node))));
+    // A machine whose Node was deleted looks as if it had never joined, but it may hold data.
+    const names = new Set(nodes.map(({ metadata }) => metadata?.name));
+    const deleted = [...data.keys()].filter((name) => !names.has(name)).map((name) => ({ metadata: { name } }));
+    const machines = await Promise.all([...nameless, ...deleted].map((node) => find(identityOf(node))));
     if (machines.includes(undefined)) return;
     const working = new Set(machines.map((machine) => machine!.providerId));
     for (const { id, size, minSize } of listed) {

@@ -7,6 +7,7 @@ import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { EventRecorder } from '../../client/events.ts';
+import type { NodeData } from '../../client/node-data.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import { gone } from '../../controllers/runtime/gone.ts';
 import type { Slices } from '../../lib/slices.ts';
@@ -41,6 +42,8 @@ export interface View extends Surroundings {
   readonly budgets: readonly PodDisruptionBudget[];
   /** Addresses. */
   readonly masters: ReadonlySet<string>;
+  /** Nodes that hold data stay. */
+  readonly data?: NodeData;
 }
 
 export class Shrinking {
@@ -73,7 +76,10 @@ export class Shrinking {
     for (const group of groups) {
       for (const node of joinedOf(group, view.nodes)) {
         const { name = '', uid = '' } = node.metadata!;
-        if (needed.has(name) || isKept(node, view.masters) || !isLittleUsed(node, podsOf(node))) {
+        const isWanted = needed.has(name) || isKept(node, view.masters) || !isLittleUsed(node, podsOf(node));
+        const [held, ...more] = view.data?.get(name) ?? [];
+        if (isWanted || held !== undefined) {
+          if (!isWanted) this.#stays(node, `it holds ${held}${more.length > 0 ? ` and ${more.length} more` : ''}`);
           if (isLeaving(node)) await this.#close(node, false);
           continue;
         }

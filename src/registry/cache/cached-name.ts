@@ -1,8 +1,9 @@
 /** Images of other registries in this cluster's own: `docker.io/library/nginx` is the repository `cache/docker.io/library/nginx` of `kube-system`. Pure. */
+
+import { cacheNamespace, cachePrefix } from '../../api/image-registry/types.ts';
 import type { Repository } from '../repository.ts';
 
-export const cacheNamespace = 'kube-system';
-const folder = 'cache/';
+export { cacheNamespace };
 
 export interface OriginName {
   /** As images name it: `docker.io`, `registry.example:5000`. */
@@ -19,10 +20,10 @@ export function placeOf({ repository }: { readonly repository: string }): Reposi
 }
 
 export function isCached({ spec }: { readonly spec: { readonly repository: string } }): boolean {
-  return spec.repository.startsWith(folder);
+  return spec.repository.startsWith(cachePrefix);
 }
 
 /** What the names of all its repositories begin with. Names of repositories have no colon. */
 export function folderOf(registry: string): string {
-  return `${folder}${registry.replace(':', '_')}/`;
+  return `${cachePrefix}${registry.replace(':', '_')}/`;
 }

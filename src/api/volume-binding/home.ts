@@ -1,5 +1,5 @@
 /** On which node's disk a volume lies, if it lies on one. Pure. */
-import type { Node, PersistentVolume } from '../../api/generated/types/core-v1.ts';
+import type { Node, PersistentVolume } from '../generated/types/core-v1.ts';
 
 export interface Home {
   readonly node: string;

@@ -1,0 +1,66 @@
+/** What would be lost with a node, according to the API: volumes, snapshots and the last copies of image layers. */
+import type { Node, PersistentVolume } from '../api/generated/types/core-v1.ts';
+import {
+  cacheNamespace,
+  cachePrefix,
+  type Image,
+  type ImageBlob,
+  registryResources,
+} from '../api/image-registry/types.ts';
+import { isReason } from '../api/status.ts';
+import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
+import { homeOf, isAnswering } from '../api/volume-binding/home.ts';
+import { snapshotNodeLabel, snapshotResources } from '../api/volume-snapshots/types.ts';
+import type { ApiClient } from './types.ts';
+
+/** Descriptions by node name. Includes nodes whose Node object is gone. */
+export type NodeData = ReadonlyMap<string, readonly string[]>;
+
+/**
+ * A layer with several copies is attributed to exactly one holder, so that all other holders may go at the same time.
+ * That is the ready one that comes first in `nodes`.
+ *
+ * @throws ApiError when something cannot be listed: unknown does not mean empty
+ */
+export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: readonly Node[]): Promise<NodeData> {
+  const list = <T extends TypedObject>(resource: GroupVersionResource): Promise<readonly T[]> =>
+    client.list<T>(resource).then(
+      ({ items }) => items,
+      // The cluster does not serve this custom resource.
+      (error: unknown) => (isReason(error, 'NotFound') ? [] : Promise.reject(error)),
+    );
+  const data = new Map<string, string[]>();
+  const add = (node: string | undefined, what: string) => {
+    if (node === undefined) return;
+    if (!data.has(node)) data.set(node, []);
+    data.get(node)!.push(what);
+  };
+  for (const volume of await list<PersistentVolume>(resources.persistentVolumes)) {
+    const { claimRef: claim, csi } = volume.spec ?? {};
+    const owner = claim ? ` of claim ${claim.namespace}/${claim.name}` : '';
+    // A local disk that is only offered to claims holds nothing.
+    if (claim || csi) add(homeOf(volume, nodes)?.node, `volume ${volume.metadata?.name}${owner}`);
+  }
+  for (const { metadata } of await list(snapshotResources.contents))
+    add(metadata?.labels?.[snapshotNodeLabel], `snapshot ${metadata?.name}`);
+  const isCached = cachedLayers(await list<TypedObject & Image>(registryResources.images));
+  const ranks = new Map(
+    nodes.map((node, index) => [node.metadata?.name, index + (isAnswering(node) ? 0 : nodes.length)]),
+  );
+  const rankOf = (name: string) => ranks.get(name) ?? 2 * nodes.length;
+  const blobs = (await list<TypedObject & ImageBlob>(registryResources.blobs)).filter((blob) => !isCached(blob));
+  const byKeeper = Map.groupBy(blobs, ({ spec }) => spec.nodes.toSorted((a, b) => rankOf(a) - rankOf(b))[0]);
+  for (const [node, layers] of byKeeper) add(node, `image layers of the cluster's registry (${layers.length})`);
+  return data;
+}
+
+/** Layers that only the pull-through cache uses can be fetched again. */
+function cachedLayers(images: readonly Image[]): (blob: ImageBlob) => boolean {
+  const candidates = images.filter(({ metadata }) => metadata?.namespace === cacheNamespace);
+  const digestsOf = (inCache: boolean) =>
+    new Set(
+      candidates.flatMap(({ spec }) => (spec.repository.startsWith(cachePrefix) === inCache ? (spec.blobs ?? []) : [])),
+    );
+  const digests = digestsOf(true).difference(digestsOf(false));
+  return ({ metadata, spec }) => metadata?.namespace === cacheNamespace && digests.has(spec.digest);
+}
