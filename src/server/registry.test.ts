@@ -1,6 +1,6 @@
 /** The image registry over real stores and real nodes' servers. What clients see is judged by e2e/node/cluster-registry.full.e2e.ts, too. */
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
@@ -78,6 +78,28 @@ test('a damaged copy is not served: the other one goes on in the middle, and the
   await upkeep.audit();
   await upkeep.pass();
   expect(holders(blob)).toHaveLength(2);
+});
+
+test('files that were away during an audit count as copies again', async () => {
+  const { blob } = await pushImage('team/away', '1', 'away');
+  const files = cluster.nodes.flatMap(filesOf).filter((file) => file.endsWith(blob.slice(7)));
+  for (const file of files) renameSync(file, `${file}.away`);
+  await upkeep.audit();
+  for (const file of files) renameSync(`${file}.away`, file);
+  age();
+  await upkeep.audit();
+  expect(holders(blob)).toHaveLength(2);
+  expect((await cluster.call('GET', `/v2/team/away/blobs/${blob}`)).text).toBe('away');
+});
+
+test.each([0, 1])('the last copy stays when the record names only node %i, which lost its file', async (index) => {
+  const { blob } = await pushImage('team/last', '1', `last ${index}`);
+  const node = cluster.nodes[index]!;
+  await cluster.registry.holdings.catalog.changeBlob('team', blob, (spec) => ({ ...spec!, nodes: [node.name] }));
+  rmSync(filesOf(node).find((file) => file.endsWith(blob.slice(7)))!);
+  age();
+  await upkeep.audit();
+  expect((await cluster.call('GET', `/v2/team/last/blobs/${blob}`)).text).toBe(`last ${index}`);
 });
 
 test('every address of the cluster will do: a node passes on what it is asked', async () => {

@@ -57,3 +57,18 @@ export function planUpkeep({ blobs, needed, nodes, nowMs }: Observed, wantedCopi
   }
   return { remove, copy, trim, nextMs: Number.isFinite(nextMs) ? nextMs : undefined };
 }
+
+/**
+ * Decides about a file of a needed blob on a node that the blob's record does not name. The file is surplus only when
+ * enough other copies were seen on disks. `disks`: digests by ready node; undefined for one that did not answer.
+ */
+export function judgeUnrecordedCopy(
+  { spec }: ImageBlob,
+  disks: ReadonlyMap<string, ReadonlySet<string> | undefined>,
+  wantedCopies: number,
+): 'adopt' | 'keep' | 'surplus' {
+  const seen = spec.nodes.filter((name) => disks.get(name)?.has(spec.digest)).length;
+  if (seen >= wantedCopies) return 'surplus';
+  const unknown = spec.nodes.filter((name) => disks.has(name) && !disks.get(name)).length;
+  return seen + unknown < wantedCopies ? 'adopt' : 'keep';
+}

@@ -22,7 +22,7 @@ import { Catalog } from '../catalog/catalog.ts';
 import { holdMs } from '../holds.ts';
 import { imagesInUse, type UsingPods } from '../pods-using.ts';
 import { type CacheSettings, readSettings } from '../settings.ts';
-import { type NodeFacts, neededKey, type Observed, type Plan, planUpkeep } from './plan.ts';
+import { judgeUnrecordedCopy, type NodeFacts, neededKey, type Observed, type Plan, planUpkeep } from './plan.ts';
 
 /** Changes come in groups. */
 const settleMs = 1_000;
@@ -84,7 +84,8 @@ export class Upkeep {
     const { clock } = this.#options;
     const { copies, caches } = await readSettings(this.#options.client);
     await this.#evict(caches);
-    const plan = planUpkeep(await this.#observe(), copies, holdMs);
+    const observed = await this.#observe();
+    const plan = planUpkeep(observed, copies, holdMs);
     await Promise.all([
       ...plan.copy.map((one) => this.#copying.run(() => this.#copy(one))),
       ...plan.trim.map(({ blob, keep }) => this.#setNodes(blob, (nodes) => nodes.filter((one) => keep.includes(one)))),
@@ -95,27 +96,49 @@ export class Upkeep {
       const isComplete = await this.audit();
       this.#nextAuditMs = clock.nowMs() + (isComplete ? auditMs : pinMs);
     }
+    // Pulls of a blob without any copy fail until an audit finds its disk again.
+    if (observed.blobs.some(({ spec }) => spec.nodes.length === 0))
+      this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + pinMs);
     return Math.min(plan.nextMs ?? Number.POSITIVE_INFINITY, this.#nextAuditMs);
   }
 
   /**
-   * Compares disks with what is written: files that nobody needs go, and copies that are missing are no copies any more. False: some could not be removed yet.
+   * Reconciles records with disks, and believes the disks: missing copies are struck, files that an image needs are
+   * recorded again, and other files are removed. False: some could not be removed yet.
    */
   async audit(): Promise<boolean> {
-    const { store, nodes, logger } = this.#options;
+    const { client, store, nodes, logger } = this.#options;
     let isComplete = true;
-    for (const node of await nodes()) {
+    const ready = await nodes();
+    const disks = new Map<string, ReadonlySet<string> | undefined>();
+    for (const node of ready) {
       const found = await store.list(node).catch(() => undefined);
+      disks.set(node.name, found && new Set(found.map(({ digest }) => digest)));
+    }
+    const { copies } = await readSettings(client);
+    const { needed } = await this.#observe();
+    for (const node of ready) {
+      const there = disks.get(node.name);
       // It keeps no images, or does not answer now.
-      if (!found) continue;
-      const there = new Set(found.map(({ digest }) => digest));
+      if (!there) continue;
       // Read after the disk: what has come since is written down already, or was asked for within the last minute.
-      const written = (await this.#catalog.blobs()).filter(({ spec }) => spec.nodes.includes(node.name));
+      const records = await this.#catalog.blobs();
+      const written = records.filter(({ spec }) => spec.nodes.includes(node.name));
       const wanted = new Set(written.map(({ spec }) => spec.digest));
-      for (const { digest, sizeBytes } of found) {
+      for (const blob of records) {
+        const { digest, nodes: holders } = blob.spec;
+        if (!there.has(digest) || holders.includes(node.name)) continue;
+        if (!needed.has(neededKey(blob.metadata?.namespace, digest))) continue;
+        const verdict = judgeUnrecordedCopy(blob, disks, copies);
+        if (verdict !== 'surplus') wanted.add(digest);
+        if (verdict !== 'adopt') continue;
+        logger.info({ node: node.name, digest }, 'a copy of a blob was found again');
+        await this.#setNodes(blob, (names) => [...new Set([...names, node.name])]);
+      }
+      for (const digest of there) {
         if (wanted.has(digest)) continue;
         const removed = await store.remove(node, digest).catch(() => false);
-        if (removed) logger.info({ node: node.name, digest, sizeBytes }, 'a blob that no image needs was removed');
+        if (removed) logger.info({ node: node.name, digest }, 'a blob that no image needs was removed');
         else isComplete = false;
       }
       const lost = written.filter(({ spec }) => !there.has(spec.digest));
