@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 import { startLocalStorage } from '../../storage/local/index.ts';
+import { holdsVolumes, readUsedDisks } from '../../storage/local/used-disks.ts';
 import type { AgentConfig } from '../config.ts';
 import type { KubeletFolder } from './kubelet-folder.ts';
 
@@ -14,12 +15,15 @@ export interface Disks {
 /** A node without it does everything else. */
 export async function startDisks(config: AgentConfig, folder: KubeletFolder, logger: Logger): Promise<Disks> {
   const { nodeName, dataDir, disks } = config;
-  if (disks?.length === 0) return { stop: () => undefined };
+  const defaultDisk = join(dataDir, 'disk');
+  if (disks?.length === 0 && ![defaultDisk, ...readUsedDisks(dataDir)].some(holdsVolumes))
+    return { stop: () => undefined };
   try {
     return await startLocalStorage({
       nodeName,
       // Agents of one machine may share a disk.
-      disks: disks?.map((disk) => join(disk, nodeName)) ?? [join(dataDir, 'disk')],
+      disks: disks?.map((disk) => join(disk, nodeName)) ?? [defaultDisk],
+      formerDisks: [defaultDisk],
       stateFolder: dataDir,
       systemFolders: ['/', dataDir],
       socket: join(folder.plugins, name, 'csi.sock'),

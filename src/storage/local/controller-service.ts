@@ -89,7 +89,8 @@ export function controllerService(parts: ControllerParts): UnaryMethods<typeof C
     async getCapacity({ volumeCapabilities, accessibleTopology }) {
       await pool.open();
       const isHere = accessibleTopology === undefined || isReachable(nodeName, [accessibleTopology]);
-      const rooms = isHere && whyNot(volumeCapabilities) === undefined ? pool.disks.map((disk) => disk.room()) : [];
+      const rooms =
+        isHere && whyNot(volumeCapabilities) === undefined ? pool.configuredDisks.map((disk) => disk.room()) : [];
       const bytes = await Promise.all(rooms);
       return {
         availableCapacity: BigInt(bytes.reduce((sum, room) => sum + room, 0)),

@@ -29,6 +29,8 @@ export class Disk {
 
   /** Of the largest volume that can be made here, in bytes. */
   async room(): Promise<number> {
+    // Before free space is read: an image may be allocated in between.
+    const reservations = [...this.reservations];
     const [{ blocks, bavail, bsize }, isShared] = await Promise.all([statfs(this.folder), this.#isShared()]);
     const held: Held[] = [];
     for (const { id, capacityBytes, sharedBytes } of this.volumes.records) {
@@ -43,8 +45,14 @@ export class Disk {
       sizeBytes: blocks * bsize,
       freeBytes: bavail * bsize,
       isShared,
-      held: [...held, ...this.reservations],
+      held: [...held, ...reservations],
     });
+  }
+
+  /** What can be allocated now without taking the share that stays free, whatever was promised. */
+  async allocatable(): Promise<number> {
+    const [{ blocks, bavail, bsize }, isShared] = await Promise.all([statfs(this.folder), this.#isShared()]);
+    return roomOf({ sizeBytes: blocks * bsize, freeBytes: bavail * bsize, isShared, held: [] });
   }
 
   async #isShared(): Promise<boolean> {

@@ -98,7 +98,62 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect((await driver.controller.unary(listVolumes, {})).entries).toHaveLength(1);
   });
 
+  /** Restarts the driver on a file system of 128 MiB. Resolves to its mount point. */
+  async function useSmallDisk(): Promise<string> {
+    const [image, point] = [join(driver.folder, 'small.img'), join(driver.folder, 'small')];
+    await run('mkfs.ext4', ['-q', '-m', '0', '-b', '4096', '-N', '256', '-J', 'size=4', image, '128M']);
+    mkdirSync(point);
+    await run('mount', ['-o', 'loop', image, point]);
+    await driver.start({ disks: [point] });
+    return point;
+  }
+
+  test.each(['new', 'sparse'])('a %s volume can be written after others have filled its disk', async (kind) => {
+    const disk = await useSmallDisk();
+    const volumeId = await driver.createVolume('claim', 64n);
+    if (kind === 'sparse') {
+      const image = join(disk, 'volumes', volumeId, 'image');
+      await run('cp', ['--sparse=always', image, `${image}.sparse`]);
+      await run('mv', [`${image}.sparse`, image]);
+    }
+    const place = await driver.mount(volumeId);
+    const file = join(place, 'data');
+    const data = Buffer.alloc(30 * 1024 ** 2, 'data');
+    // Deleting a file must not give its space away.
+    await writeFile(file, data, { flush: true });
+    await run('rm', [file]);
+    for (const path of [place, disk]) await run('sync', ['--file-system', path]);
+    await expect(writeFile(join(disk, 'filler'), Buffer.alloc(128 * 1024 ** 2, 1))).rejects.toThrow('ENOSPC');
+    await writeFile(file, data, { flush: true });
+    await driver.unmount(volumeId);
+    await driver.mount(volumeId);
+    expect(readFileSync(file).equals(data)).toBe(true);
+  });
+
+  test('a snapshot needs space for the data of its volume, not for its capacity', async () => {
+    await useSmallDisk();
+    const sourceVolumeId = await driver.createVolume('claim', 96n);
+    await driver.controller.unary(createSnapshot, { name: 'empty', sourceVolumeId });
+    write(await driver.mount(sourceVolumeId));
+    await driver.unmount(sourceVolumeId);
+    await expect(driver.controller.unary(createSnapshot, { name: 'full', sourceVolumeId })).rejects.toMatchObject({
+      code: grpcStatus.resourceExhausted,
+    });
+  });
+
+  test('a disk that is no longer configured serves its volumes and gets no new ones', async () => {
+    const volumeId = await driver.createVolume('claim', 32n);
+    writeFileSync(join(await driver.mount(volumeId), 'file'), 'kept');
+    await driver.unmount(volumeId);
+    await useSmallDisk();
+    expect(readFileSync(join(await driver.mount(volumeId), 'file'), 'utf8')).toBe('kept');
+    await driver.createVolume('other', 32n);
+    expect(leftOver()).toEqual([volumeId]);
+    expect((await driver.controller.unary(getCapacity, {})).availableCapacity).toBeLessThan(128n * mib);
+  });
+
   test('what was promised counts, though nothing is written', async () => {
+    const disk = await useSmallDisk();
     const room = async () => Number((await driver.controller.unary(getCapacity, {})).availableCapacity);
     const half = BigInt(Math.floor((await room()) / 2 / 1024 ** 2));
     await driver.createVolume('first', half);
@@ -106,8 +161,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
       code: grpcStatus.resourceExhausted,
       details: expect.stringContaining('no disk of this node has room'),
     });
-    expect(statSync(driver.disk).isDirectory()).toBe(true);
-    expect(leftOver()).toHaveLength(1);
+    expect(entries(join(disk, 'volumes'))).toHaveLength(1);
   });
 
   test('a snapshot has what was there when it was made, also of a mounted volume; a new volume begins with it', async () => {
@@ -192,6 +246,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     mkdirSync(driver.disk);
     await driver.start();
     await expect(driver.createVolume('other', 32n)).rejects.toMatchObject({ code: grpcStatus.resourceExhausted });
+    await expect(driver.deleteVolume(volumeId)).rejects.toThrow('is it mounted?');
     expect(readdirSync(driver.disk)).toEqual([]);
     await run('rmdir', [driver.disk]);
     await run('mv', [away, driver.disk]);

@@ -19,10 +19,15 @@ import { serveUnary } from './serve-unary.ts';
 import { Snapshots } from './snapshots.ts';
 import { Volumes } from './volumes.ts';
 
+/** Between two searches for holes in the images of volumes. */
+const reallocateMs = 60_000;
+
 export interface LocalStorageOptions {
   readonly nodeName: string;
   /** Folders for volumes, one for each disk. */
   readonly disks: readonly string[];
+  /** Directories that may hold volumes and get no new ones, besides those that the driver remembers. */
+  readonly formerDisks?: readonly string[];
   /** The driver's own, for what it remembers. */
   readonly stateFolder: string;
   /** Whose file systems must not become full. */
@@ -52,7 +57,15 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
   serveUnary(driver, Identity, identityService, logger);
   serveUnary(driver, Controller, controllerService({ nodeName, pool, volumes, snapshots }), logger);
   serveUnary(driver, Node, nodeService({ nodeName, volumes, mounting }), logger);
-  const stopDriver = await listen(driver, socket);
+  const stopListening = await listen(driver, socket);
+  const reallocating = setTimeout(
+    () => void volumes.reallocateAll().then(() => reallocating.refresh()),
+    reallocateMs,
+  ).unref();
+  const stopDriver = () => {
+    clearTimeout(reallocating);
+    stopListening();
+  };
   if (registrationSocket === undefined) return { stop: stopDriver };
   const registration = createGrpcServer({});
   serveUnary(

@@ -12,7 +12,9 @@ export async function formatImage(image: string): Promise<void> {
 
 /** One that was not closed well is put right by the kernel, or else here. */
 export async function mountImage(image: string, target: string, options: readonly string[]): Promise<void> {
-  const mount = () => run('mount', ['-t', 'ext4', '-o', ['loop', 'discard', ...options].join(','), image, target]);
+  // A loop device turns discards and the zeroing of inode tables into holes in the image.
+  const all = ['loop', ...options, 'nodiscard', 'noinit_itable'];
+  const mount = () => run('mount', ['-t', 'ext4', '-o', all.join(','), image, target]);
   await mount().catch(async (error) => {
     if ((await runForCode('e2fsck', ['-p', image])) > mended) throw error;
     await mount();

@@ -1,5 +1,6 @@
 /**
- * Images: sparse files as large as what was promised, which take the room of what was written to them. What a pod deletes is given back (`discard`).
+ * Image files. A volume's image is allocated in full: the file system inside acknowledges writes before they reach the
+ * image, so a hole that cannot be filled corrupts data silently. Images of snapshots are sparse.
  */
 import { open, stat, truncate } from 'node:fs/promises';
 import { run } from './commands.ts';
@@ -21,6 +22,26 @@ export async function makeImage(path: string, bytes: number): Promise<void> {
 /** Never less: data would be cut off. */
 export async function growImage(path: string, bytes: number): Promise<void> {
   if ((await stat(path)).size < bytes) await truncate(path, bytes);
+}
+
+/**
+ * Allocates the holes of an image without changing its content; safe while it is mounted. Does nothing on file systems
+ * without fallocate(2). @throws Error when the disk is full
+ */
+export async function allocateImage(path: string): Promise<void> {
+  const { size } = await stat(path);
+  await run('env', ['LC_ALL=C', 'fallocate', '--keep-size', '--length', String(size), path]).catch((error: Error) => {
+    if (!/not supported|unsupported/.test(error.message)) throw error;
+  });
+}
+
+/** Prints the KiB of all extents that are allocated but were never written. */
+const unwrittenKib = `filefrag -s -v -k "$1" | awk -F: '/^ *[0-9]+:.*unwritten/ { sum += $4 } END { printf "%.0f", sum }'`;
+
+/** An upper bound of what a sparse copy takes. */
+export async function writtenBytes(path: string): Promise<number> {
+  const unwritten = Number(await run('sh', ['-c', unwrittenKib, 'extents', path]).catch(() => 0)) * 1024;
+  return Math.max(0, (await allocatedBytes(path)) - unwritten);
 }
 
 /** What it takes on its disk; 0: it is gone. */

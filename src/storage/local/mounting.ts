@@ -42,6 +42,7 @@ export class Mounting {
       const found = await this.#volumes.find(id);
       const image = found.disk.volumes.imageOf(id);
       await growImage(image, found.record.capacityBytes);
+      await this.#volumes.reallocate(found);
       if (found.record.isBlock) {
         await attachLoop(image);
         return;
@@ -131,6 +132,7 @@ export class Mounting {
 
   async #hasGrown({ disk, record }: Found<VolumeRecord>): Promise<void> {
     await disk.volumes.replace({ ...record, fileSystemBytes: record.capacityBytes });
+    await this.#volumes.reallocate({ disk, record });
   }
 }
 

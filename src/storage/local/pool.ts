@@ -1,17 +1,20 @@
 /** All disks of the node. A volume goes where there is most room, one that is made of another's data best to where that lies. */
-import { join } from 'node:path';
-import { readKept, writeKept } from '../../lib/kept-file.ts';
+import { stat } from 'node:fs/promises';
+import { writeKept } from '../../lib/kept-file.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Turns } from '../../lib/turns.ts';
 import { Disk } from './disk.ts';
+import { allocatedBytes, allocateImage } from './images.ts';
 import type { SnapshotRecord, VolumeRecord } from './records.ts';
 import { recoverDisk } from './recover.ts';
 import { isShelved } from './shelf.ts';
+import { holdsVolumes, readUsedDisks, usedDisksFile } from './used-disks.ts';
 
 export interface PoolOptions {
   /** Folders. */
   readonly disks: readonly string[];
+  readonly formerDisks?: readonly string[];
   /** Where the driver remembers which disks it has used. */
   readonly stateFolder: string;
   /** Of them the file system must not become full. */
@@ -29,6 +32,7 @@ export class Pool {
   readonly #disks: Disk[] = [];
   /** Not there yet: a disk that is mounted late must not be taken for an empty one. */
   #missing: readonly string[];
+  #isComplete = false;
   readonly #deciding = new Turns(1);
 
   constructor(options: PoolOptions) {
@@ -38,16 +42,54 @@ export class Pool {
 
   /** Takes in the disks that are there, also those that have come since the last time. Never rejects. */
   async open(): Promise<void> {
-    if (this.#missing.length === 0) return;
+    if (this.#isComplete) return;
     await this.#deciding.run(async () => {
+      if (this.#isComplete) return;
       const missing: string[] = [];
       for (const folder of this.#missing) if (!(await this.#openDisk(folder))) missing.push(folder);
       this.#missing = missing;
+      // A former disk may hold a stale copy of a volume that was moved to the missing one.
+      if (missing.length > 0) return;
+      await this.#openFormerDisks();
+      this.#isComplete = true;
     });
   }
 
   get disks(): readonly Disk[] {
     return this.#disks;
+  }
+
+  /** Those that get new volumes. */
+  get configuredDisks(): readonly Disk[] {
+    return this.#disks.filter(({ folder }) => this.#options.disks.includes(folder));
+  }
+
+  /** What was not found may be on a disk that is missing. @throws GrpcError FAILED_PRECONDITION */
+  requireAllDisks(): void {
+    const used = readUsedDisks(this.#options.stateFolder);
+    const missing = this.#missing.find((folder) => used.includes(folder));
+    if (missing !== undefined)
+      throw new GrpcError(
+        grpcStatus.failedPrecondition,
+        `the disk ${missing} cannot be read: is it mounted? If it is gone, remove it from "disks"`,
+      );
+  }
+
+  /**
+   * Allocates holes in a volume's image, which fstrim, resizing and versions with sparse images leave. Never rejects: a
+   * volume on a disk without space for that stays usable.
+   */
+  async reallocate({ disk, record }: Found<VolumeRecord>): Promise<void> {
+    const image = disk.volumes.imageOf(record.id);
+    const missingBytes = record.capacityBytes - (await allocatedBytes(image));
+    if (missingBytes <= 0) return;
+    try {
+      if (missingBytes > (await disk.allocatable())) throw new Error(`too little free space in ${disk.folder}`);
+      await allocateImage(image);
+    } catch (error) {
+      const about = { volume: record.name, missingBytes, reason: (error as Error).message };
+      this.#options.logger.warn(about, 'space of a volume is not reserved: it can lose writes if its disk fills up');
+    }
   }
 
   async volume(id: string): Promise<Found<VolumeRecord> | undefined> {
@@ -104,7 +146,7 @@ export class Pool {
   async #choose(bytes: number, preferred: Disk | undefined): Promise<Disk> {
     let most = 0;
     let best: Disk | undefined;
-    for (const disk of this.#disks) {
+    for (const disk of this.configuredDisks) {
       const room = await disk.room();
       if (disk === preferred && room >= bytes) return disk;
       if (room > most) [most, best] = [room, disk];
@@ -119,16 +161,29 @@ export class Pool {
         const record = search(disk);
         if (record) return { disk, record };
       }
-      if (isAgain || this.#missing.length === 0) return undefined;
+      if (isAgain || this.#isComplete) return undefined;
       await this.open();
+    }
+  }
+
+  /** Disks that are no longer configured go on serving the volumes that they hold. */
+  async #openFormerDisks(): Promise<void> {
+    const { stateFolder, formerDisks = [] } = this.#options;
+    // A link or a bind mount gives one directory two paths.
+    const identityOf = (folder: string) =>
+      stat(folder).then(
+        ({ dev, ino }) => `${dev}:${ino}`,
+        () => folder,
+      );
+    for (const folder of [...readUsedDisks(stateFolder).reverse(), ...formerDisks].filter(holdsVolumes)) {
+      const open = await Promise.all(this.#disks.map((disk) => identityOf(disk.folder)));
+      if (!open.includes(await identityOf(folder))) await this.#openDisk(folder);
     }
   }
 
   async #openDisk(folder: string): Promise<boolean> {
     const { stateFolder, systemFolders, logger } = this.#options;
-    const stateFile = join(stateFolder, 'used-disks.json');
-    const kept = readKept(stateFile);
-    const used: unknown[] = Array.isArray(kept) ? kept : [];
+    const used = readUsedDisks(stateFolder);
     const disk = new Disk(folder, systemFolders);
     try {
       if (used.includes(folder) && !(await isShelved(folder)))
@@ -140,7 +195,7 @@ export class Pool {
       logger.error({ error, folder }, 'a disk for volumes cannot be used');
       return false;
     }
-    if (!used.includes(folder)) writeKept(stateFile, [...used, folder]);
+    if (!used.includes(folder)) writeKept(usedDisksFile(stateFolder), [...used, folder]);
     this.#disks.push(disk);
     return true;
   }

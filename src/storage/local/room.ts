@@ -1,6 +1,6 @@
 /**
- * How much a disk can still promise. Images take room when they are written, but all that was promised counts from the beginning: what a claim was given
- * can be written, whoever else writes.
+ * How much a disk can still promise. All that was promised counts, including what is not allocated yet: images that
+ * are being made, have holes, or share blocks with a copy.
  */
 
 export interface Held {

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { KeyedTurns } from '../../lib/keyed-turns.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
-import { allocatedBytes, copyImage } from './images.ts';
+import { allocatedBytes, copyImage, writtenBytes } from './images.ts';
 import type { Pool } from './pool.ts';
 import type { SnapshotRecord } from './records.ts';
 import type { Volumes } from './volumes.ts';
@@ -32,7 +32,8 @@ export class Snapshots {
   delete(id: string): Promise<void> {
     return this.#turns.run(id, async () => {
       const found = await this.#pool.snapshot(id);
-      await found?.disk.snapshots.remove(id);
+      if (!found) return this.#pool.requireAllDisks();
+      await found.disk.snapshots.remove(id);
     });
   }
 
@@ -41,7 +42,7 @@ export class Snapshots {
     const { capacityBytes, isBlock, fileSystemBytes } = record;
     const source = disk.volumes.imageOf(volumeId);
     const mountPoint = await this.#volumes.frozenPlace(source, isBlock);
-    const bytes = await allocatedBytes(source);
+    const bytes = await writtenBytes(source);
     return this.#pool.withRoomOn(disk, bytes, async () => {
       const draft: SnapshotRecord = {
         id: randomUUID(),

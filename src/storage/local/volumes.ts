@@ -5,7 +5,7 @@ import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import { readMounts } from '../../lib/mountinfo.ts';
 import type { Disk } from './disk.ts';
 import { formatImage } from './file-system.ts';
-import { allocatedBytes, copyImage, growImage, makeImage } from './images.ts';
+import { allocatedBytes, allocateImage, copyImage, growImage, makeImage } from './images.ts';
 import { detachLoop, loopDevicesOf, placesOf } from './loop-devices.ts';
 import type { Found, Pool } from './pool.ts';
 import type { ContentSource, VolumeRecord } from './records.ts';
@@ -59,7 +59,7 @@ export class Volumes {
   delete(id: string): Promise<void> {
     return this.#turns.run(id, async () => {
       const found = await this.#pool.volume(id);
-      if (!found) return;
+      if (!found) return this.#pool.requireAllDisks();
       const { disk } = found;
       const mounts = await readMounts();
       const devices = await loopDevicesOf(disk.volumes.imageOf(id));
@@ -71,6 +71,21 @@ export class Volumes {
     });
   }
 
+  /** See {@link Pool.reallocate}. The caller has the volume's turn. */
+  reallocate(found: Found<VolumeRecord>): Promise<void> {
+    return this.#pool.reallocate(found);
+  }
+
+  /** Never rejects. */
+  async reallocateAll(): Promise<void> {
+    for (const disk of this.#pool.disks)
+      for (const { id } of [...disk.volumes.records])
+        await this.#turns.run(id, async () => {
+          const record = disk.volumes.get(id);
+          if (record) await this.reallocate({ disk, record });
+        });
+  }
+
   /** Its file system grows when the node is told to. @throws GrpcError */
   expand(id: string, size: SizeRange): Promise<VolumeRecord> {
     return this.#turns.run(id, async () => {
@@ -80,12 +95,14 @@ export class Volumes {
       if (bytes === record.capacityBytes) {
         // The last time may have ended in between.
         await growImage(image, bytes);
+        await allocateImage(image);
         return record;
       }
       return this.#pool.withRoomOn(disk, bytes - record.capacityBytes, async () => {
         const grown = { ...record, capacityBytes: bytes };
         await disk.volumes.replace(grown);
         await growImage(image, bytes);
+        await allocateImage(image);
         return grown;
       });
     });
@@ -112,11 +129,15 @@ export class Volumes {
         if (!content) {
           await makeImage(image, capacityBytes);
           if (!isBlock) await formatImage(image);
+          // Last, because mkfs discards the whole image.
+          await allocateImage(image);
           return draft;
         }
         const isShared = await copyImage(content.image, image, await this.frozenPlace(content.image, isBlock));
         await growImage(image, capacityBytes);
-        return isShared ? { ...draft, sharedBytes: await allocatedBytes(image) } : draft;
+        const record = isShared ? { ...draft, sharedBytes: await allocatedBytes(image) } : draft;
+        await allocateImage(image);
+        return record;
       }),
     );
   }

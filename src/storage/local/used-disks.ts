@@ -1,0 +1,24 @@
+/** `used-disks.json` in the driver's state directory: a list of all directories that it has used as disks. */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { readKept } from '../../lib/kept-file.ts';
+
+export function usedDisksFile(stateFolder: string): string {
+  return join(stateFolder, 'used-disks.json');
+}
+
+export function readUsedDisks(stateFolder: string): string[] {
+  const kept = readKept(usedDisksFile(stateFolder));
+  return Array.isArray(kept) ? kept.filter((entry) => typeof entry === 'string') : [];
+}
+
+/** Whether a directory holds a volume or a snapshot. One that cannot be read may do so. */
+export function holdsVolumes(disk: string): boolean {
+  try {
+    return ['volumes', 'snapshots'].some(
+      (kind) => existsSync(join(disk, kind)) && readdirSync(join(disk, kind)).length > 0,
+    );
+  } catch {
+    return true;
+  }
+}
