@@ -1,9 +1,9 @@
 /** Removes a folder without ever entering another file system: a disk, a share or a pod's volume that is mounted below stays as it is. */
 import { existsSync, lstatSync, readdirSync, readFileSync, rmdirSync, unlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { type BytePath, joinBytes } from '../../lib/byte-path.ts';
 import { mountsBelow } from './mounts.ts';
 
-/** `spared`: files that stay, too. Returns the mount points below that were left alone, with the folders on the way to them. */
+/** `spared`: paths that stay, too. Returns the mount points below that were left alone, with the folders on the way to them. */
 export function removeTree(
   folder: string,
   mountinfo = readFileSync('/proc/self/mountinfo', 'utf8'),
@@ -14,15 +14,16 @@ export function removeTree(
   const mounts = new Set(mountsBelow(mountinfo, [folder]));
   const { dev } = lstatSync(folder);
   const kept: string[] = [];
-  const empty = (path: string): boolean => {
+  const empty = (path: BytePath): boolean => {
     let isEmpty = true;
-    for (const name of readdirSync(path)) {
-      const child = join(path, name);
+    for (const name of readdirSync(path, 'buffer')) {
+      const child = joinBytes(path, name);
+      const text = child.toString();
       const stat = lstatSync(child);
-      if (mounts.has(child) || (stat.isDirectory() && stat.dev !== dev)) {
-        kept.push(child);
+      if (mounts.has(text) || (stat.isDirectory() && stat.dev !== dev)) {
+        kept.push(text);
         isEmpty = false;
-      } else if (spared.has(child)) isEmpty = false;
+      } else if (spared.has(text)) isEmpty = false;
       else if (!stat.isDirectory()) unlinkSync(child);
       else if (empty(child)) rmdirSync(child);
       else isEmpty = false;

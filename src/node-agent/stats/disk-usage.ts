@@ -1,6 +1,6 @@
 /** How much a folder holds, as `du` counts it: blocks, each file once, without going into other file systems. */
 import { lstat, opendir, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { type BytePath, joinBytes } from '../../lib/byte-path.ts';
 
 export interface DiskUsage {
   readonly bytes: number;
@@ -16,13 +16,13 @@ export async function diskUsage(folder: string): Promise<DiskUsage> {
   if (!top) return { bytes: 0, inodes: 0 };
   const seen = new Set<number>([top.ino]);
   let bytes = top.blocks * BLOCK_BYTES;
-  const waiting = top.isDirectory() ? [folder] : [];
+  const waiting: BytePath[] = top.isDirectory() ? [folder] : [];
   for (let at = waiting.pop(); at !== undefined && seen.size < MAX_ENTRIES; at = waiting.pop()) {
     // Gone in between: nothing to count.
-    const entries = await opendir(at).catch(() => undefined);
+    const entries = await opendir(at, { encoding: 'buffer' as BufferEncoding }).catch(() => undefined);
     if (!entries) continue;
     for await (const entry of entries) {
-      const path = join(at, entry.name);
+      const path = joinBytes(at, entry.name);
       const stats = await lstat(path).catch(() => undefined);
       if (!stats || stats.dev !== top.dev || seen.has(stats.ino)) continue;
       seen.add(stats.ino);

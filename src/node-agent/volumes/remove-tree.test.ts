@@ -1,11 +1,13 @@
 /** With real mounts: what a pod's folder shows of volumes is there after the folder has gone. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { diskUsage } from '../stats/disk-usage.ts';
 import { createMounter } from './mounts.ts';
+import { giveToGroup } from './owner-group.ts';
 import { removeTree } from './remove-tree.ts';
 
 const canMount = process.getuid?.() === 0 && spawnSync('unshare', ['--mount', 'true']).status === 0;
@@ -91,4 +93,16 @@ it.skipIf(!canMount)('an agent that is killed at any step of a removal leaves th
   expect(await readdir(join(folder, 'pods'))).toEqual([]);
   expect(await readdir(join(folder, 'logs'))).toEqual([]);
   expect(await mounter.below(folder)).toEqual([other]);
+});
+
+it('names that are not UTF-8 are counted, given to a group and removed', async () => {
+  await mkdir(pod, { recursive: true });
+  const file = Buffer.from(`${pod}/café/Müller`, 'latin1');
+  await mkdir(Buffer.from(`${pod}/café`, 'latin1'));
+  await writeFile(file, 'data', { mode: 0o600 });
+  expect((await diskUsage(pod)).inodes).toBe(3);
+  await giveToGroup(pod, process.getgid!(), false);
+  expect((await stat(file)).mode & 0o777).toBe(0o660);
+  await removeTree(pod);
+  expect(existsSync(pod)).toBe(false);
 });

@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open, readdir, readFile, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { type BytePath, joinBytes } from '../../lib/byte-path.ts';
 import { descriptorPath, O_PATH } from './safe-open.ts';
 
 const FOLDER = O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW;
@@ -21,8 +22,8 @@ export async function removeTree(path: string): Promise<void> {
 }
 
 /** `path` is for people: all is reached from the open folder above. */
-async function removeEntry(parent: FileHandle, name: string, mount: string, path: string): Promise<void> {
-  const entry = join(descriptorPath(parent), name);
+async function removeEntry(parent: FileHandle, name: BytePath, mount: string, path: string): Promise<void> {
+  const entry = joinBytes(descriptorPath(parent), name);
   const folder = await open(entry, FOLDER).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOTDIR' || error.code === 'ELOOP') return undefined;
     return unlessMissing(error);
@@ -36,8 +37,8 @@ async function removeEntry(parent: FileHandle, name: string, mount: string, path
   }
   try {
     if ((await mountOf(folder)) !== mount) throw stillMounted(path);
-    for (const inner of await readdir(descriptorPath(folder)))
-      await removeEntry(folder, inner, mount, join(path, inner));
+    for (const inner of await readdir(descriptorPath(folder), 'buffer'))
+      await removeEntry(folder, inner, mount, join(path, inner.toString()));
   } finally {
     await folder.close();
   }
