@@ -160,6 +160,17 @@ it('goes on with other drivers while one hangs', async () => {
   expect(volumes()[0]?.spec?.claimRef?.name).toBe('data');
 });
 
+it('tells the driver which claim a volume is for', async () => {
+  start({ [volumeAnnotations.selectedNode]: 'a' });
+  await h.client.until(() => claim()?.status?.phase === 'Bound');
+  const parameters = {
+    'csi.storage.k8s.io/pvc/name': 'data',
+    'csi.storage.k8s.io/pvc/namespace': claim()!.metadata!.namespace,
+    'csi.storage.k8s.io/pv/name': claim()!.spec!.volumeName,
+  };
+  expect(storage.calls.find(({ method }) => method === 'CreateVolume')).toMatchObject({ request: { parameters } });
+});
+
 it('leaves a driver to its own sidecars', async () => {
   const renewTime = new Date(Date.now() + 3_600_000).toISOString();
   const spec = { holderIdentity: 'pod', renewTime, leaseDurationSeconds: 15 };

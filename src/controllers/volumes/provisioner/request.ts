@@ -46,7 +46,13 @@ export function createRequest(
     volumeCapabilities: modes.map((mode) =>
       capability(mode, claim.spec?.volumeMode, fsTypeOf(parameters), mountOptions),
     ),
-    parameters: driverParameters(parameters),
+    // As with --extra-create-metadata. Drivers build directory names from these.
+    parameters: {
+      ...driverParameters(parameters),
+      [`${ownPrefix}pvc/name`]: claim.metadata?.name ?? '',
+      [`${ownPrefix}pvc/namespace`]: claim.metadata?.namespace ?? '',
+      [`${ownPrefix}pv/name`]: volumeNameOf(claim),
+    },
     secrets,
     ...(content && { volumeContentSource: content.source }),
     ...(topologies.length > 0 && { accessibilityRequirements: { requisite: topologies, preferred: topologies } }),

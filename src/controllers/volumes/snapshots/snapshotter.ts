@@ -105,7 +105,12 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
     const { snapshot } = await drivers.ask(driver, places, Controller.method.createSnapshot, {
       sourceVolumeId: source.volumeHandle ?? '',
       name: `snapshot-${volumeSnapshotRef.uid}`,
-      parameters: driverParameters(snapshotClass?.parameters ?? {}),
+      parameters: {
+        ...driverParameters(snapshotClass?.parameters ?? {}),
+        'csi.storage.k8s.io/volumesnapshot/name': volumeSnapshotRef.name ?? '',
+        'csi.storage.k8s.io/volumesnapshot/namespace': volumeSnapshotRef.namespace ?? '',
+        'csi.storage.k8s.io/volumesnapshotcontent/name': content.metadata?.name ?? '',
+      },
       secrets: await secretOf(content),
     });
     if (!snapshot?.snapshotId) throw new Error(`driver "${driver}" has answered without a snapshot`);
