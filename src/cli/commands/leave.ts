@@ -16,6 +16,7 @@ import { refuse } from '../machine/prepare.ts';
 import { nodeCertificateName } from '../machine/render-machine.ts';
 import { machineServices } from '../machine/services.ts';
 import { parseLife } from '../machine/token-life.ts';
+import { describeUserData, findUserData } from '../machine/user-data.ts';
 import { Progress } from '../progress.ts';
 
 const pollMs = 500;
@@ -42,6 +43,11 @@ export async function leave(options: LeaveOptions): Promise<void> {
     if (master) await refuseIfNeeded(master);
     if (paths.isWorker) {
       const agent = JSON.parse(readFileSync(paths.agentConfig, 'utf8')) as AgentConfig;
+      const data = findUserData(paths);
+      if (data.length > 0) {
+        progress.line(`This data stays on the machine:\n${describeUserData(data)}`);
+        progress.line(`Pods that have no other copy of it wait until the machine joins again as ${agent.nodeName}.`);
+      }
       await emptyNode(paths, agent, { force: options.force === true, timeoutMs }, progress);
     }
     if (master) {
@@ -63,7 +69,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
       renameSync(file, `${file}.left`);
     progress.done('its programs have ended');
   });
-  progress.line('This machine has left. "trimast reset" removes its data; then it can join again.');
+  progress.line('This machine has left. After "trimast reset", which keeps volumes, it can join again.');
 }
 
 /** Evictions respect disruption budgets, so they may take their time. */
@@ -94,7 +100,7 @@ async function emptyNode(
     } finally {
       transport.close();
     }
-    if (answer?.done) return progress.done(`node ${agent.nodeName} is empty and no part of the cluster any more`);
+    if (answer?.done) return progress.done(`node ${agent.nodeName} has no pods and is no longer part of the cluster`);
     if (answer && answer.unmanaged.length > 0)
       throw new CliError(
         `nobody would make these pods again: ${answer.unmanaged.join(', ')}. Delete them, or give --force`,
@@ -112,6 +118,6 @@ async function emptyNode(
 async function refuseIfNeeded(config: MasterConfig): Promise<void> {
   if ((await listMembers(config)).some(({ record }) => record?.id !== BigInt(config.memberId))) return;
   throw new CliError(
-    'this is the only master: without it there is no cluster. "trimast reset --force" ends the cluster and removes its data',
+    'this is the only master: without it there is no cluster. "trimast reset --force" ends the cluster and removes its state',
   );
 }

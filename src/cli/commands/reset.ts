@@ -1,4 +1,4 @@
-/** `trimast reset`: nothing of what `init` and `join` made is left on this machine, but for backups. */
+/** `trimast reset`: removes what `init` and `join` made on this machine, except backups and users' data. */
 import { existsSync } from 'node:fs';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { withLock } from '../cluster/lock.ts';
@@ -7,9 +7,15 @@ import { MachinePaths } from '../machine/machine-paths.ts';
 import { refuse } from '../machine/prepare.ts';
 import { removeMachine } from '../machine/remove-machine.ts';
 import { machineServices } from '../machine/services.ts';
+import { describeUserData, findUserData } from '../machine/user-data.ts';
 import { Progress } from '../progress.ts';
 
-export async function reset(options: { readonly force?: boolean | undefined }): Promise<void> {
+export interface ResetOptions {
+  readonly force?: boolean | undefined;
+  readonly deleteData?: boolean | undefined;
+}
+
+export async function reset(options: ResetOptions): Promise<void> {
   const progress = new Progress();
   const paths = new MachinePaths();
   refuse(process.getuid?.() === 0 ? undefined : 'only root may do this: sudo trimast reset');
@@ -20,9 +26,18 @@ export async function reset(options: { readonly force?: boolean | undefined }): 
   );
   const isThere = [paths.configDir, paths.stateDir, paths.runDir].some((path) => existsSync(path));
   if (!isThere) return progress.line('Nothing of a cluster is on this machine.');
+  const { deleteData } = options;
+  const data = findUserData(paths);
+  if (deleteData && data.length > 0) progress.line(`Deleting:\n${describeUserData(data)}`);
   const kept = await withLock(paths.lockFile, () =>
-    removeMachine(paths, machineServices(paths), { note: (step) => progress.done(step) }),
+    removeMachine(paths, machineServices(paths), { deleteData, note: (step) => progress.done(step) }),
   );
   for (const point of kept) progress.line(`  ${point} is a file system of its own and was left alone.`);
+  if (!deleteData && data.length > 0) {
+    progress.line(`Kept:\n${describeUserData(data)}`);
+    progress.line(
+      'Join the same cluster under the same node name to use this data again. "trimast reset --delete-data" deletes it.',
+    );
+  }
   progress.line('This machine can join a cluster again.');
 }

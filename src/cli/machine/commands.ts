@@ -58,8 +58,9 @@ export function addMachineCommands(program: Command): void {
     .action(async (options) => (await import('../commands/leave.ts')).leave(options));
   program
     .command('reset')
-    .description('remove all that "init" and "join" made on this machine, but for backups')
+    .description('remove all that "init" and "join" made on this machine, except backups, volumes and registry layers')
     .option('--force', 'also on a master that has not left')
+    .option('--delete-data', "also delete this machine's volumes, snapshots and registry layers")
     .action(async (options) => (await import('../commands/reset.ts')).reset(options));
   program
     .command('set-address [ip]')

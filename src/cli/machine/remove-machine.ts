@@ -1,4 +1,7 @@
-/** Takes away what `init` and `join` made on this machine, whether it works or not: programs, pods, networks, mounts, files. Backups stay. */
+/**
+ * Removes what `init` and `join` made on this machine, whether it works or not: programs, pods, networks, mounts, files.
+ * Backups stay. Users' data stays unless `deleteData` is set.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { routeProtocol, tunnelName } from '../../network/pods/plan.ts';
@@ -11,7 +14,9 @@ import { run, tryRun } from '../host/run.ts';
 import { acceptsConnections } from '../host/unix-socket.ts';
 import { findLeftovers, removeLeftovers } from '../members/leftovers.ts';
 import type { MachinePaths } from './machine-paths.ts';
+import { removeState } from './remove-state.ts';
 import type { Services } from './services.ts';
+import { findUserData } from './user-data.ts';
 
 const cgroup = 'trimast';
 /** Of every nftables table that an agent makes. */
@@ -21,13 +26,15 @@ export interface RemoveOptions {
   readonly note?: (step: string) => void;
   /** Files of the configuration that stay. */
   readonly spared?: ReadonlySet<string>;
+  /** Also deletes volumes, snapshots and the registry's layers. */
+  readonly deleteData?: boolean | undefined;
 }
 
 /** Returns what was left alone: mount points that are not ours. @throws Error for what cannot be removed */
 export async function removeMachine(
   paths: MachinePaths,
   services: Services,
-  { note = () => undefined, spared }: RemoveOptions = {},
+  { note = () => undefined, spared, deleteData }: RemoveOptions = {},
 ): Promise<readonly string[]> {
   const own = { containerdState: () => paths.containerdState, containerdSocket: () => paths.containerdSocket };
   const leftovers = findLeftovers(own, '');
@@ -49,15 +56,19 @@ export async function removeMachine(
   await removeNetwork(lentAddresses);
   note('programs, pods and networks removed');
   // What is mounted there is the pods' and containerd's. Disks of the administrator's are mounted at or above these folders.
-  await removeMounts([paths.runDir, ...[paths.agentData, paths.containerdData].flatMap(subfolders)]);
+  const data = findUserData(paths);
+  const holdsNoData = (folder: string) => !data.some(({ directory }) => `${directory}/`.startsWith(`${folder}/`));
+  await removeMounts([
+    paths.runDir,
+    ...[paths.agentData, paths.containerdData].flatMap(subfolders).filter(holdsNoData),
+  ]);
   // Others may write there, too: `NAMESPACE_NAME_UID`.
   for (const folder of subfolders(paths.podLogsDir))
     if (podIds.includes(folder.slice(folder.lastIndexOf('_') + 1))) removeTree(folder);
-  const kept = [paths.runDir, paths.configDir, paths.logsDir].flatMap((folder) =>
-    removeTree(folder, undefined, spared),
-  );
-  for (const folder of subfolders(paths.stateDir)) if (folder !== paths.backupsDir) kept.push(...removeTree(folder));
-  if (!existsSync(paths.backupsDir)) kept.push(...removeTree(paths.stateDir));
+  // Before the configuration, which says where data lies.
+  const kept = removeState(paths, { deleteData });
+  for (const folder of [paths.runDir, paths.configDir, paths.logsDir])
+    kept.push(...removeTree(folder, undefined, spared));
   note(`files removed${existsSync(paths.backupsDir) ? `, but for the backups in ${paths.backupsDir}` : ''}`);
   return kept;
 }
