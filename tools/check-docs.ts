@@ -1,0 +1,45 @@
+/** Checks relative links, anchors and source paths in Markdown, and the manual pages that source files name. */
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+
+const sources = '{bench,docs,e2e,examples,fuzz,proto,sim,src,tools,web}/**/*.{md,ts,tsx,mjs,proto,py,yaml,service}';
+const link = /\]\((?![a-z]+:)([^)\s]+)\)/g;
+const sourcePath = /`((?:bench|e2e|examples|fuzz|proto|sim|src|tools|web)\/[\w./-]+)`/g;
+/** Does not match inside a URL. */
+const manualPage = /(?<!\w\/?)(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g;
+
+const withoutCode = (markdown: string) => markdown.replace(/^```.*?^```/gms, '');
+
+/** As GitHub derives them from headings. */
+function anchorsOf(markdown: string): string[] {
+  const headings = withoutCode(markdown).match(/(?<=^#+ ).*/gm) ?? [];
+  return headings.map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+export function brokenReferences(root: string): string[] {
+  const files = globSync(['*.md', sources], { cwd: root, exclude: (name) => name.endsWith('node_modules') });
+  return files.sort().flatMap((file) => {
+    const text = readFileSync(join(root, file), 'utf8');
+    const broken = (within: string, pattern: RegExp, base: string) =>
+      [...within.matchAll(pattern)].flatMap(([, target = '']) => {
+        const [path, anchor] = target.split('#');
+        const found = path ? join(root, base, path) : join(root, file);
+        const hasAnchor = () =>
+          !anchor || !found.endsWith('.md') || anchorsOf(readFileSync(found, 'utf8')).includes(anchor);
+        return existsSync(found) && hasAnchor() ? [] : [`${file}: ${target} does not exist`];
+      });
+    if (!file.endsWith('.md')) return broken(text, manualPage, '.');
+    return [...broken(withoutCode(text), link, dirname(file)), ...broken(text, sourcePath, '.')];
+  });
+}
+
+if (import.meta.main) {
+  const problems = brokenReferences(resolve(import.meta.dirname, '..'));
+  for (const problem of problems) console.error(problem);
+  process.exitCode = problems.length === 0 ? 0 : 1;
+}
