@@ -1,5 +1,6 @@
 /** Everything that is checked without running the product: format and lint, types, contracts, import direction. Stops at nothing, reports all. */
 import { spawnSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 const root = resolve(import.meta.dirname, '..');
@@ -12,6 +13,18 @@ const checks: [name: string, command: string, args: string[]][] = [
   ['contracts (buf lint)', bin('buf'), ['lint']],
   ['import direction', process.execPath, [join(root, 'tools/check-imports.ts')]],
 ];
+
+/** The protobuf contracts of these commits must keep working. */
+const releases = ['faf274d', '8b724f9'];
+const cache = join(root, 'node_modules/.cache');
+mkdirSync(cache, { recursive: true });
+for (const release of releases) {
+  const name = `contracts of release ${release} (buf breaking)`;
+  const archive = join(cache, `contracts-${release}.tar`);
+  const exported = spawnSync('git', ['archive', '-o', archive, release, 'buf.yaml', 'proto'], { cwd: root });
+  if (exported.status === 0) checks.push([name, bin('buf'), ['breaking', '--against', archive]]);
+  else console.log(`  skipped ${name}: git cannot export that commit; run "git fetch --unshallow"`);
+}
 
 /** The tools' launchers ask for `node` by name: that must be this one, not an older one of the system. */
 const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}` };

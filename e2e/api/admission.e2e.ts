@@ -10,9 +10,10 @@ import { resources } from '../../src/api/types.ts';
 import { HttpClient } from '../../src/client/http-client.ts';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { createCa, issueCertificate } from '../../src/pki/certificate-authority.ts';
-import { Cluster, waitFor } from '../support/cluster.ts';
+import { waitFor } from '../support/cluster.ts';
+import { sharedCluster } from '../support/shared-cluster.ts';
 
-const cluster = new Cluster();
+const cluster = sharedCluster();
 const script = resolve(import.meta.dirname, 'admission/webhook-server.ts');
 let hook: ChildProcess;
 let url: string;
@@ -23,7 +24,6 @@ let caBundle: string;
 let masters: HttpClient[];
 
 beforeAll(async () => {
-  await cluster.up('--masters', '3', '--workers', '0');
   const { members } = await cluster.status();
   const access = loadKubeconfig(cluster.kubeconfig);
   masters = members
@@ -37,7 +37,6 @@ beforeAll(async () => {
 afterAll(async () => {
   hook?.kill();
   for (const client of masters ?? []) client.close();
-  await cluster.destroy();
 });
 
 async function startHook(): Promise<void> {

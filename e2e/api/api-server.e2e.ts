@@ -141,7 +141,7 @@ test('a service account that may read metrics finds on masters and nodes what ru
   await cluster.kubectl('create clusterrolebinding scraper --clusterrole=scraper --serviceaccount=default:scraper');
   await cluster.kubectl('get pods');
   const headers = { authorization: `Bearer ${(await cluster.kubectl('create token scraper')).trim()}` };
-  const worker = (await cluster.status()).members.find(({ name }) => name === 'worker-1')!;
+  const worker = (await cluster.members()).find(({ name }) => name === 'worker-1')!;
   const read = async (path: string, at?: { host: string; port: number }) => (await ask(path, { headers }, at)).text;
   const ofMasters = await waitFor('metrics that the account may read', async () => {
     const { code, text } = await ask('/metrics', { headers });
@@ -194,7 +194,7 @@ async function ask(
   options: { cert?: Buffer; key?: Buffer; headers?: Record<string, string> },
   at?: { readonly host: string; readonly port: number },
 ): Promise<Answer> {
-  const { address, ports } = (await cluster.status()).members.find(({ kind }) => kind === 'lb')!;
+  const { address, ports } = (await cluster.members()).find(({ kind }) => kind === 'lb')!;
   const { host, port } = at ?? { host: address, port: ports.api };
   const ca = readFileSync(join(cluster.dir, 'pki', 'ca.crt'));
   return new Promise((resolve, reject) => {

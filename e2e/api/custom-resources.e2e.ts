@@ -1,16 +1,8 @@
 /** Custom resources as operators and their users meet them: stock kubectl, through the load balancer, on every master alike. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cluster } from '../support/cluster.ts';
+import { expect, test } from 'vitest';
+import { sharedCluster } from '../support/shared-cluster.ts';
 
-const cluster = new Cluster();
-
-beforeAll(async () => {
-  await cluster.up('--masters', '3', '--workers', '0');
-});
-
-afterAll(async () => {
-  await cluster.destroy();
-});
+const cluster = sharedCluster();
 
 const definition = `
 apiVersion: apiextensions.k8s.io/v1

@@ -9,7 +9,7 @@ import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster as ClusterService, KV, Maintenance } from '../../src/gen/etcd/etcdserverpb/rpc_pb.ts';
 import { clientCredentials, GrpcClient } from '../../src/lib/grpc.ts';
-import { Cluster } from '../support/cluster.ts';
+import { sharedCluster } from '../support/shared-cluster.ts';
 
 interface EtcdAccess {
   readonly endpoints: readonly string[];
@@ -18,18 +18,16 @@ interface EtcdAccess {
   readonly keyFile: string;
 }
 
-const cluster = new Cluster();
+const cluster = sharedCluster();
 let access: EtcdAccess;
 const clients: { close(): void }[] = [];
 
 beforeAll(async () => {
-  await cluster.up('--workers', '0');
   access = JSON.parse(await cluster.must('status', '-o', 'json')).etcd;
 });
 
 afterAll(async () => {
   for (const client of clients) client.close();
-  await cluster.destroy();
 });
 
 const bytes = (text: string) => Buffer.from(text);

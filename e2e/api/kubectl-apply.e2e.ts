@@ -1,17 +1,10 @@
 /** Server-side apply as people use it: stock kubectl, on the server that the load balancer happens to choose. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cluster, findKubectls } from '../support/cluster.ts';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { kubectlsUnderTest } from '../support/cluster.ts';
+import { sharedCluster } from '../support/shared-cluster.ts';
 
-const cluster = new Cluster();
-const kubectls = await findKubectls();
-
-beforeAll(async () => {
-  await cluster.up('--masters', '3', '--workers', '0');
-});
-
-afterAll(async () => {
-  await cluster.destroy();
-});
+const cluster = sharedCluster();
+const kubectls = await kubectlsUnderTest();
 
 interface Entry {
   readonly manager: string;

@@ -30,7 +30,7 @@ beforeAll(async () => {
 afterAll(() => cluster.destroy());
 
 async function ask(token: string, ca: string): Promise<{ code: number; message: string }> {
-  const { members } = await cluster.status();
+  const members = await cluster.members();
   const { address: host, ports } = members.find(({ kind }) => kind === 'lb')!;
   const path = '/api/v1/namespaces/default/configmaps';
   return new Promise((resolve, reject) => {
@@ -62,7 +62,7 @@ test('what a pod finds mounted lets it in as its account, on every master', asyn
 
 /** What each port of each process shows, by member and port. */
 async function shown(): Promise<Record<string, string>> {
-  const { members } = await cluster.status();
+  const members = await cluster.members();
   const ports = members.flatMap(({ name, address: host, ports }) =>
     Object.entries(ports).map(([port, number]) => ({ id: `${name} ${port}`, host, port: number })),
   );

@@ -1,19 +1,20 @@
 /**
- * More than five hundred kubectl commands, compared with what a real kube-apiserver answers: one that TRIMAST_REFERENCE_KUBECONFIG names, or as
- * recorded. The recorded answers are of one version of kubectl; with others only a real server can be compared (kubectl-session/README.md).
+ * More than five hundred kubectl commands, compared with the answers of a real kube-apiserver: the one that
+ * TRIMAST_REFERENCE_KUBECONFIG names, or a recording (see kubectl-session/client-differences.ts).
  */
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster, findKubectls } from '../support/cluster.ts';
+import { clientDifferences, recordedVersion } from './kubectl-session/client-differences.ts';
 import { compareList } from './kubectl-session/compare.ts';
 
 const folder = join(import.meta.dirname, 'kubectl-session');
 const lists = readdirSync(join(folder, 'commands')).map((name) => name.replace(/\.txt$/, ''));
 const reference = process.env.TRIMAST_REFERENCE_KUBECONFIG;
 const kubectls = [...(await findKubectls())].map(([minor, binary]) => ({ version: `1.${minor}`, binary }));
-const comparable = kubectls.filter(({ version }) => reference || existsSync(join(folder, 'recorded', version)));
-const chosen = comparable.at(-1);
+const comparable = kubectls.filter(({ version }) => reference || version in clientDifferences);
+const chosen = comparable.find(({ version }) => version === recordedVersion) ?? comparable.at(-1);
 const why = chosen ? '' : ' (skipped: no kubectl of a recorded version on PATH or in TRIMAST_KUBECTL)';
 const cluster = new Cluster();
 
@@ -29,7 +30,8 @@ test.skipIf(!chosen).each(lists)(`kubectl ${chosen?.version ?? ''} prints the sa
   const { differences } = await compareList({
     list,
     kubectl: binary,
-    version,
+    version: recordedVersion,
+    except: reference ? undefined : clientDifferences[version],
     ours: cluster.kubeconfig,
     theirs: reference,
   });

@@ -1,4 +1,4 @@
-/** Every kubectl that this machine has, unchanged, through the commands that people use most. */
+/** Stock kubectl through the most common commands: the newest version, and with --full all that are installed. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,10 +6,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cluster, findKubectls, waitFor } from '../support/cluster.ts';
+import { Cluster, kubectlsUnderTest, waitFor } from '../support/cluster.ts';
 
 const cluster = new Cluster();
-const kubectls = await findKubectls();
+const kubectls = await kubectlsUnderTest();
 
 beforeAll(async () => {
   await cluster.up();

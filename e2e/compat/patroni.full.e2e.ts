@@ -1,7 +1,7 @@
 /**
  * PostgreSQL with Patroni, and Trimast as its etcd: while masters and databases are killed there is never more than one primary, and soon one again.
  *
- *   TRIMAST_PATRONI_KILLS=20            how many, about 20 s each; without it nothing runs
+ *   TRIMAST_PATRONI_KILLS=20            how many, about 20 s each (default 4)
  *   TRIMAST_PATRONI_ETCD=/usr/bin/etcd  the same with three members of that etcd instead, to compare with
  */
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
@@ -13,9 +13,9 @@ import { findPatroni } from './etcd/patroni.ts';
 import { type KillableStore, type KillsResult, killInTurn } from './etcd/patroni-kills.ts';
 import { startEtcd } from './etcd/start-etcd.ts';
 
-const kills = Number(process.env.TRIMAST_PATRONI_KILLS ?? 0);
+const kills = Number(process.env.TRIMAST_PATRONI_KILLS ?? 4);
 const etcdBinary = process.env.TRIMAST_PATRONI_ETCD;
-const tools = kills > 0 ? findPatroni() : 'TRIMAST_PATRONI_KILLS is not set';
+const tools = findPatroni();
 const isMissing = typeof tools === 'string';
 
 interface RunningStore extends KillableStore {

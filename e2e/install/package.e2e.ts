@@ -1,24 +1,16 @@
 /** What `./trimast package` makes, in empty Debian systems that reach no registry and no mirror. */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeHostRoot } from '../support/machines/host-root.ts';
 import { MachineSet } from '../support/machines/machine-set.ts';
-import { must } from '../support/machines/run.ts';
+import { copyPackages } from '../support/packages.ts';
 
-const launcher = resolve(import.meta.dirname, '../../trimast');
 const work = mkdtempSync(join(tmpdir(), 'trimast-package-e2e-'));
 const out = join(work, 'out');
 let machines: MachineSet;
 const file = (pattern: RegExp) => join(out, readdirSync(out).find((name) => pattern.test(name))!);
-
-/** DEB FOLDER NEW_DEB: the same program as version 1.1. */
-const nextVersion = `
-  dpkg-deb -R "$1" "$2"
-  sed -i 's/^Version: .*/Version: 1.1/' "$2/DEBIAN/control"
-  sed -i 's/"version":"1.0"/"version":"1.1"/' "$2/usr/lib/trimast/dist/package.json"
-  dpkg-deb -Zzstd -z1 -b "$2" "$3"`;
 
 /** A master reads such requests by a part of the program that it has not needed before. */
 const signingRequest = `
@@ -36,8 +28,7 @@ beforeAll(async () => {
   mkdirSync(root);
   // What the package depends on, and what a Debian machine has anyway.
   await makeHostRoot(root, ['libatomic1', 'libstdc++6', 'iproute2', 'apt', 'systemd', 'systemd-sysv', 'dbus']);
-  await must(launcher, ['package', '--quick', '--version', '1.0', '--out', out]);
-  await must('sh', ['-ec', nextVersion, 'sh', file(/\.deb$/), join(work, 'next'), join(out, 'next.deb')]);
+  await copyPackages(out);
   machines = await MachineSet.create(join(work, 'machines'), {
     names: ['deb', 'tar'],
     root,

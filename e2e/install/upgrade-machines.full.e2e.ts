@@ -1,14 +1,13 @@
 /** `trimast upgrade` on machines of their own: another package is installed on each, then one command. */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { waitFor } from '../support/cluster.ts';
 import { makeHostRoot } from '../support/machines/host-root.ts';
 import { MachineSet } from '../support/machines/machine-set.ts';
-import { must } from '../support/machines/run.ts';
+import { copyPackages } from '../support/packages.ts';
 
-const launcher = resolve(import.meta.dirname, '../../trimast');
 const work = mkdtempSync(join(tmpdir(), 'trimast-upgrade-machines-'));
 const out = join(work, 'out');
 /** What the package depends on and recommends. */
@@ -19,20 +18,12 @@ const packages = [
 const masterConfig = '/etc/trimast/master.json';
 let machines: MachineSet;
 
-/** DEB FOLDER NEW_DEB: the same program as version 1.1. */
-const nextVersion = `
-  dpkg-deb -R "$1" "$2"
-  sed -i 's/^Version: .*/Version: 1.1/' "$2/DEBIAN/control"
-  sed -i 's/"version":"1.0"/"version":"1.1"/' "$2/usr/lib/trimast/dist/package.json"
-  dpkg-deb -Zzstd -z1 -b "$2" "$3"`;
-
 beforeAll(async () => {
   const root = join(work, 'debian');
   mkdirSync(root);
   await makeHostRoot(root, packages);
-  await must(launcher, ['package', '--quick', '--version', '1.0', '--out', out]);
-  const first = join(out, readdirSync(out).find((name) => name.endsWith('.deb'))!);
-  await must('sh', ['-ec', nextVersion, 'sh', first, join(work, 'next'), join(out, 'next.deb')]);
+  await copyPackages(out);
+  const first = join(out, readdirSync(out).find((name) => /_1\.0_.*\.deb$/.test(name))!);
   machines = await MachineSet.create(join(work, 'machines'), {
     names: ['m1', 'm2', 'm3', 'w1'],
     root,

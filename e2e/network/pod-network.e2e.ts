@@ -177,7 +177,7 @@ async function onNode(node: string, command: string, ...args: string[]): Promise
   return stdout;
 }
 async function namespaceOf(node: string): Promise<string> {
-  const { members } = await cluster.status();
+  const members = await cluster.members();
   const pid = members.find((member) => member.name === node)?.pid;
   const { stdout } = await run('ip', ['netns', 'identify', String(pid)]);
   return stdout.trim();

@@ -1,6 +1,6 @@
 /**
  * What befalls a node, and what it makes of it: memory, processes or disk that run out, folders that somebody removes, a containerd that hangs. The worker's
- * data lie on a small file system of their own; of memory and processes the node is told to keep most. It takes minutes, and so runs only when it is asked for: `TRIMAST_TROUBLE=1 ./trimast test --e2e trouble`.
+ * data lie on a small file system of their own; of memory and processes the node is told to keep most.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -89,7 +89,7 @@ async function expectEviction(greedy: object, name: string, short: { type: strin
   expect((await get('within')).status).toMatchObject({ phase: 'Running', containerStatuses: [{ restartCount: 0 }] });
 }
 
-describe.runIf(process.env.TRIMAST_TROUBLE)('a node in trouble', () => {
+describe('a node in trouble', () => {
   beforeAll(async () => {
     mkdirSync(data, { recursive: true });
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=400m', 'tmpfs', data]);

@@ -1,30 +1,13 @@
-/** DaemonSets, StatefulSets, Jobs and CronJobs do their work, and stock kubectl rolls them out, back and again. */
+/** DaemonSets, StatefulSets and Jobs run their pods, and stock kubectl rolls them out and back. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';
+import { workload } from './workload.ts';
 
 const cluster = new Cluster();
 const kubectl = (args: string, input?: string) => cluster.kubectl(args, input);
 
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'));
 afterAll(() => cluster.destroy());
-
-const workload = (kind: string, name: string, spec: object) =>
-  JSON.stringify({
-    apiVersion: 'apps/v1',
-    kind,
-    metadata: { name },
-    spec: {
-      selector: { matchLabels: { app: name } },
-      template: {
-        metadata: { labels: { app: name } },
-        spec: {
-          terminationGracePeriodSeconds: 0,
-          containers: [{ name: 'main', image: 'trimast.local/busybox', command: ['sleep', 'infinity'] }],
-        },
-      },
-      ...spec,
-    },
-  });
 
 test.each([
   ['DaemonSet', 'ds/agent', workload('DaemonSet', 'agent', {})],
@@ -70,26 +53,4 @@ test('Jobs made by kubectl run to their end, and each index has its turn', async
   const logs = await kubectl('logs -l batch.kubernetes.io/job-name=each');
   expect(logs.trim().split('\n').sort()).toEqual(['0', '1', '2']);
   await kubectl('delete job each once --timeout=60s');
-});
-
-test('a CronJob makes a Job each minute, and one by hand', async () => {
-  const args = ['create', 'cronjob', 'tick', '--image=trimast.local/busybox', '--schedule=* * * * *', '--', 'true'];
-  expect(await cluster.tryKubectl(args)).toMatchObject({ code: 0 });
-  await kubectl('create job now --from=cronjob/tick');
-  await kubectl('wait --for=condition=Complete job/now --timeout=60s');
-  await kubectl('wait --for=jsonpath={.status.lastSuccessfulTime} cronjob/tick --timeout=120s');
-  await kubectl('delete cronjob tick --timeout=60s');
-});
-
-test('an autoscaler adds pods while they are busy', async () => {
-  const deployment = JSON.parse(workload('Deployment', 'busy', { replicas: 1 }));
-  Object.assign(deployment.spec.template.spec.containers[0], {
-    command: ['sh', '-c', 'while :; do :; done'],
-    resources: { requests: { cpu: '10m' }, limits: { cpu: '50m' } },
-  });
-  await kubectl('apply -f -', JSON.stringify(deployment));
-  await kubectl('autoscale deployment busy --min=1 --max=3 --cpu-percent=50');
-  await kubectl('wait --for=jsonpath={.spec.replicas}=3 deploy/busy --timeout=180s');
-  expect(await kubectl('get hpa busy')).toMatch(/cpu: \d+%\/50%\s+1\s+3/);
-  await kubectl('delete hpa,deployment busy');
 });

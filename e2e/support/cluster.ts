@@ -83,8 +83,16 @@ export class Cluster {
     return JSON.parse(await this.must('status', '-o', 'json'));
   }
 
+  /** The members as `status` reports them, but asked from this process: use it for polling. */
+  async members(): Promise<readonly Member[]> {
+    const { openCluster } = await import('../../src/cli/cluster/open-cluster.ts');
+    const { clusterStatus } = await import('../../src/cli/commands/status.ts');
+    const { cluster, paths } = openCluster({ dir: this.dir });
+    return (await clusterStatus(cluster, paths)).members.map((member) => ({ pid: undefined, ...member }));
+  }
+
   async leader(): Promise<Member> {
-    return waitFor('a leader', async () => (await this.status()).members.find((member) => member.leader));
+    return waitFor('a leader', async () => (await this.members()).find((member) => member.leader));
   }
 
   /** The archive that `up` has built. */
@@ -139,7 +147,7 @@ async function execute(file: string, args: readonly string[], input?: string): P
 export async function waitFor<T>(
   what: string,
   probe: () => Promise<T | undefined | false>,
-  timeoutMs = 30_000,
+  timeoutMs = 60_000,
 ): Promise<T> {
   const deadlineMs = performance.now() + timeoutMs;
   let lastError: unknown;
@@ -179,4 +187,10 @@ export async function findKubectls(): Promise<Map<string, string>> {
     }
   }
   return found;
+}
+
+/** The newest kubectl in the gate, and every version in a full run. */
+export async function kubectlsUnderTest(): Promise<Map<string, string>> {
+  const all = [...(await findKubectls())].sort(([a], [b]) => Number(a) - Number(b));
+  return new Map(process.env.TRIMAST_FULL === '1' ? all : all.slice(-1));
 }

@@ -8,7 +8,7 @@ export type Tool = { readonly file: string } | { readonly missing: string };
 const buildTimeoutMs = 15 * 60_000;
 const installTimeoutMs = 5 * 60_000;
 /** What the Python session was written for. */
-const kubernetesClient = 'kubernetes>=31';
+const kubernetesClient = 'kubernetes==34.1.0';
 
 /** Go as TRIMAST_GO names it; not just any on PATH, because the first build of these programs takes minutes. */
 export function findGo(): Tool {

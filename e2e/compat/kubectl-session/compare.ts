@@ -25,11 +25,13 @@ export interface Request {
   readonly ours?: string | undefined;
   /** A kubeconfig; without one the recorded answers count. */
   readonly theirs?: string | undefined;
+  /** Commands that run, but whose output is not compared. */
+  readonly except?: readonly string[] | undefined;
   readonly record?: boolean;
   readonly onStep?: (step: Step, same: boolean) => void;
 }
 
-const asksMax = 8;
+const asksMax = 20;
 const askAgainAfterMs = 700;
 
 export async function compareList(request: Request): Promise<Report> {
@@ -60,6 +62,7 @@ async function compareIn(scratch: string, request: Request): Promise<Report> {
   const answers: string[] = [];
   const differences: Difference[] = [];
   let compared = 0;
+  let position = 0;
 
   for (const step of steps) {
     const ask = (who: Side) => runStep(step, who, bin);
@@ -70,7 +73,12 @@ async function compareIn(scratch: string, request: Request): Promise<Report> {
       }
       continue;
     }
-    const index = compared++;
+    const index = position++;
+    if (request.except?.includes(step.command)) {
+      await Promise.all([ours && ask(ours), theirs && ask(theirs)]);
+      continue;
+    }
+    compared++;
     const asks = isReadOnly(step.command) ? asksMax : 1;
     let mine = '';
     let reference = '';

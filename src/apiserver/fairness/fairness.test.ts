@@ -169,18 +169,37 @@ describe('a level without lenders', () => {
   test('one that is wider than all there is runs alone', async () => {
     const { release } = await fairness.admit(user('a'), pods, () => 10, never);
     const waiting = fairness.admit(user('b'), pods, one, never);
+    clock.advance(1_000);
     release();
-    (await waiting).release();
+    expect((await waiting).waitedMs).toBe(1_000);
   });
 });
 
 test('a level that is full borrows idle seats, and gives them back', async () => {
   // workload-low has 20 of 49 seats; what others lend comes on top.
   const account = user('system:serviceaccount:a:x', 'system:serviceaccounts');
-  const held = await Promise.all(Array.from({ length: 25 }, () => fairness.admit(account, pods, one, never)));
-  // Its own seats are there for who does not lend them.
-  (await fairness.admit(user('system:node:n', 'system:nodes'), pods, one, never)).release();
+  /** Takes every seat that is available without waiting. */
+  const fill = async (who: UserInfo) => {
+    const gone = new AbortController();
+    const requests = Array.from({ length: 60 }, () => fairness.admit(who, pods, one, gone.signal));
+    gone.abort();
+    return (await Promise.allSettled(requests)).flatMap((result) =>
+      result.status === 'fulfilled' ? [result.value] : [],
+    );
+  };
+  const seatsOfNodes = async () => {
+    const seats = await fill(user('system:node:n', 'system:nodes'));
+    for (const { release } of seats) release();
+    return seats.length;
+  };
+  const before = await seatsOfNodes();
+  const held = await fill(account);
+  expect(held.length).toBeGreaterThan(20);
+  const during = await seatsOfNodes();
+  expect(during).toBeGreaterThan(0);
+  expect(during).toBeLessThan(before);
   for (const { release } of held) release();
+  expect(await seatsOfNodes()).toBe(before);
 });
 
 test('the leader keeps the default objects, and says which schemas dangle', async () => {

@@ -1,0 +1,34 @@
+/** Which test files exist, and which tier each belongs to. */
+import { globSync } from 'node:fs';
+import { resolve } from 'node:path';
+
+export const root: string = resolve(import.meta.dirname, '../..');
+export const unitPattern = '{src,web,tools,sim,fuzz}/**/*.test.ts';
+export const e2ePattern = 'e2e/**/*.e2e.ts';
+export const longSuffix = '.full.e2e.ts';
+
+/** Paths relative to the repository that contain one of `filters`; all of them if there is no filter. */
+export function findTestFiles(filters: readonly string[]): Record<'unit' | 'e2e' | 'long', string[]> {
+  const find = (pattern: string) =>
+    globSync(pattern, { cwd: root, exclude: ['**/node_modules'] })
+      .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
+      .sort();
+  const e2e = find(e2ePattern);
+  return {
+    unit: find(unitPattern),
+    e2e: e2e.filter((file) => !file.endsWith(longSuffix)),
+    long: e2e.filter((file) => file.endsWith(longSuffix)),
+  };
+}
+
+/** These directories keep process-wide state: the value heap, runtime flags, native handles, replaced globals. */
+const statefulDirectories = /^(sim|fuzz|web|src\/(store|lib|raft(?!\/core\/)))\//;
+const effects = /\b(async|await|Promise|vi|process|globalThis|setTimeout|setInterval)\b|metrics/;
+
+/**
+ * Whether a unit test file may share its process and loaded modules with others. It must be synchronous, so that it
+ * leaves nothing running, and must not touch mocks, globals or the metrics registry.
+ */
+export function isPure(file: string, source: string): boolean {
+  return !statefulDirectories.test(file) && !effects.test(source);
+}

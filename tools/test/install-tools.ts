@@ -1,0 +1,143 @@
+/**
+ * Installs the programs that only tests need, and names them in this process's environment. Debian packages go into
+ * the system, which needs root. Pinned versions from conda-forge and PyPI go into node_modules/.cache. A failed
+ * installation is printed; the tests that need the program then fail or appear as unexpected skips.
+ */
+import { spawnSync } from 'node:child_process';
+import { accessSync, constants, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from './files.ts';
+
+type DebianTool = readonly [program: string, debianPackage: string];
+
+const gateTools: readonly DebianTool[] = [
+  ['docker-registry', 'docker-registry'],
+  ['skopeo', 'skopeo'],
+  ['dockerd', 'docker.io'],
+  ['chromium', 'chromium'],
+  ['openssl', 'openssl'],
+  ['ps', 'procps'],
+  ['cc', 'build-essential'],
+  // The test machines' root file systems are copied from the packages of this machine.
+  ['init', 'systemd-sysv'],
+  ['dbus-daemon', 'dbus'],
+];
+const fullTools: readonly DebianTool[] = [
+  ['bird', 'bird2'],
+  ['pg_ctlcluster', 'postgresql'],
+  ['patroni', 'patroni'],
+  ['javac', 'default-jdk-headless'],
+  ['mvn', 'maven'],
+];
+const kubernetesVersion = '1.34.3';
+const helmVersion = '3.19.0';
+const goVersion = '1.25';
+const grpcVersion = '1.76.0';
+
+const toolsDirectory = join(root, 'node_modules/.cache/test-tools');
+const policyFile = '/usr/sbin/policy-rc.d';
+const installTimeoutMs = 10 * 60_000;
+
+export function installTestTools(full: boolean): void {
+  const kubectl = installConda('kubernetes-client', kubernetesVersion);
+  if (kubectl) process.env.PATH += `:${kubectl}`;
+  const helm = installConda('kubernetes-helm', helmVersion);
+  if (helm) process.env.TRIMAST_HELM ??= join(helm, 'helm');
+  // Debian's kubectl is old, and so the last resort.
+  installDebian([...gateTools, ['kubectl', 'kubernetes-client']]);
+  if (full) installFullTools();
+}
+
+function installFullTools(): void {
+  installDebian(fullTools);
+  if (isOnPath('mvn')) process.env.TRIMAST_MAVEN ??= 'mvn';
+  const go = isOnPath('go') ? undefined : installConda('go-nocgo', goVersion);
+  if (go) process.env.PATH += `:${go}`;
+  if (isOnPath('go')) process.env.TRIMAST_GO ??= 'go';
+  const servers = installConda('kubernetes-server', kubernetesVersion);
+  if (servers) process.env.TRIMAST_KUBERNETES_BIN ??= servers;
+  if (spawnSync('python3', ['-c', 'import ensurepip']).status !== 0) installPackages(['python3-venv']);
+  const python = installOnce(`grpcio-tools-${grpcVersion}`, (prefix) => [
+    ['python3', '-m', 'venv', prefix],
+    [
+      join(prefix, 'bin/pip'),
+      'install',
+      '--only-binary=:all:',
+      `grpcio==${grpcVersion}`,
+      `grpcio-tools==${grpcVersion}`,
+    ],
+  ]);
+  if (python) process.env.TRIMAST_PYTHON ??= join(python, 'python');
+}
+
+function installConda(name: string, version: string): string | undefined {
+  const client = ['micromamba', 'mamba', 'conda'].find(isOnPath);
+  if (!client) {
+    console.log(`cannot install ${name} ${version}: install micromamba, or put the program on PATH`);
+    return undefined;
+  }
+  return installOnce(`${name}-${version}`, (prefix) => [
+    [client, 'create', '-q', '-y', '-p', prefix, '--override-channels', '-c', 'conda-forge', `${name}=${version}`],
+  ]);
+}
+
+/** Returns the directory of the installed programs, or undefined if a command failed. */
+function installOnce(name: string, commands: (prefix: string) => [string, ...string[]][]): string | undefined {
+  const prefix = join(toolsDirectory, name);
+  const stamp = join(prefix, 'installed');
+  if (!existsSync(stamp)) {
+    console.log(`installing ${name} for the tests`);
+    rmSync(prefix, { recursive: true, force: true });
+    for (const [program, ...args] of commands(prefix)) {
+      const { status, error, stderr } = spawnSync(program, args, { encoding: 'utf8', timeout: installTimeoutMs });
+      if (status === 0) continue;
+      console.log(`${program} ${args.join(' ')} failed:\n${error?.message ?? stderr}`);
+      return undefined;
+    }
+    writeFileSync(stamp, '');
+  }
+  return join(prefix, 'bin');
+}
+
+function installDebian(tools: readonly DebianTool[]): void {
+  installPackages(tools.filter(([program]) => !isOnPath(program)).map(([, name]) => name));
+}
+
+function installPackages(packages: readonly string[]): void {
+  if (packages.length === 0) return;
+  if (process.getuid?.() !== 0 || !isOnPath('apt-get')) {
+    console.log(`cannot install Debian packages without root and apt-get: ${packages.join(' ')}`);
+    return;
+  }
+  console.log(`installing Debian packages for the tests: ${packages.join(' ')}`);
+  // Debian starts the services that it installs; the tests start their own instances.
+  const hasPolicy = existsSync(policyFile);
+  if (!hasPolicy) writeFileSync(policyFile, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
+  try {
+    const install = () => apt('install', '-y', '--no-install-recommends', ...packages);
+    if (!install()) {
+      apt('update');
+      install();
+    }
+  } finally {
+    if (!hasPolicy) rmSync(policyFile, { force: true });
+  }
+}
+
+function apt(...args: string[]): boolean {
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+  const result = spawnSync('apt-get', ['-q', ...args], { env, encoding: 'utf8' });
+  if (result.status !== 0) console.log(`apt-get ${args.join(' ')} failed:\n${result.stderr}`);
+  return result.status === 0;
+}
+
+function isOnPath(program: string): boolean {
+  return (process.env.PATH ?? '').split(':').some((folder) => {
+    try {
+      accessSync(join(folder, program), constants.X_OK);
+      return true;
+    } catch {
+      return false;
+    }
+  });
+}
