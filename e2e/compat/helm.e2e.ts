@@ -1,6 +1,6 @@
 /**
  * Helm 3 with a chart of ours that has hooks, a CRD and a test: everything that Helm does in the life of a release.
- * Hooks are pods in one release and Jobs in the other.
+ * The hooks are Jobs; a full run adds a release whose hooks are pods.
  */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { findHelm } from './clients/tools.ts';
 const helm = findHelm();
 const chart = join(import.meta.dirname, 'clients/chart');
 const waitSeconds = '--timeout=180s';
+const hookKinds = process.env.TRIMAST_FULL === '1' ? ['Pod', 'Job'] : ['Job'];
 const runs = !('missing' in helm);
 
 describe(`Helm ${'missing' in helm ? `(skipped: ${helm.missing})` : ''}`, () => {
@@ -32,7 +33,7 @@ describe(`Helm ${'missing' in helm ? `(skipped: ${helm.missing})` : ''}`, () => 
   };
   const greeting = () => cluster.kubectl('-n shop get configmap shop -o jsonpath={.data.greeting}');
 
-  test.skipIf(!runs).each(['Pod', 'Job'])('a release with hooks of kind %s lives its whole life', async (hookKind) => {
+  test.skipIf(!runs).each(hookKinds)('a release with hooks of kind %s lives its whole life', async (hookKind) => {
     const values = ['--set', `hookKind=${hookKind}`];
     await run('install', 'shop', chart, '--create-namespace', '--wait', waitSeconds, ...values);
     expect(await greeting()).toBe('hello');
