@@ -10,7 +10,11 @@ import { clientDifferences, recordedVersion } from './kubectl-session/client-dif
 import { compareList } from './kubectl-session/compare.ts';
 
 const folder = join(import.meta.dirname, 'kubectl-session');
-const lists = readdirSync(join(folder, 'commands')).map((name) => name.replace(/\.txt$/, ''));
+/** These lists write to Deployments while controllers do, so a write can meet a conflict that the recording lacks. */
+const fullOnly = process.env.TRIMAST_FULL === '1' ? [] : ['change', 'rollout'];
+const lists = readdirSync(join(folder, 'commands'))
+  .map((name) => name.replace(/\.txt$/, ''))
+  .filter((list) => !fullOnly.includes(list));
 const reference = process.env.TRIMAST_REFERENCE_KUBECONFIG;
 const kubectls = [...(await findKubectls())].map(([minor, binary]) => ({ version: `1.${minor}`, binary }));
 const comparable = kubectls.filter(({ version }) => reference || version in clientDifferences);

@@ -23,11 +23,12 @@ export function findTestFiles(filters: readonly string[]): Record<'unit' | 'e2e'
 
 /** These directories keep process-wide state: the value heap, runtime flags, native handles, replaced globals. */
 const statefulDirectories = /^(sim|fuzz|web|src\/(store|lib|raft(?!\/core\/)))\//;
-const effects = /\b(async|await|Promise|vi|process|globalThis|setTimeout|setInterval)\b|metrics/;
+const effects = /\b(async|await|Promise|vi|process|globalThis|setTimeout|setInterval)\b|metrics|testing\/objects/;
 
 /**
  * Whether a unit test file may share its process and loaded modules with others. It must be synchronous, so that it
- * leaves nothing running, and must not touch mocks, globals or the metrics registry.
+ * leaves nothing running, and must not touch mocks, globals, the metrics registry or the counter that names
+ * test objects.
  */
 export function isPure(file: string, source: string): boolean {
   return !statefulDirectories.test(file) && !effects.test(source);

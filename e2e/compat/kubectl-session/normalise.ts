@@ -28,9 +28,11 @@ const rules: readonly (readonly [RegExp, string])[] = [
  * - the kinds of log collection and of the image registry, and the roles for them: only ours has them;
  * - what a refusal says beyond its code, reason and field: where etcd would have kept the object, the whole object that a patch would have made
  *   (ours repeats the patch), and what of a JSON patch did not fit (only ours says it);
+ * - informational log lines of kubectl itself, such as about a watch that its own timeout ended;
  * - sentences about fields: theirs are Kubernetes' own (see `explain` in README.md).
  */
 const left: readonly (readonly [RegExp, string])[] = [
+  [/^I\d{4} [\d:.]+ +\d+ \S+\.go:\d+\] .*\n/gm, ''],
   [/^\s*(Container ID:|Image ID:|PodReadyToStartContainers ).*\n/gm, ''],
   [/^.*\bmetrics\.k8s\.io\b.*\n/gm, ''],
   [/^.*\bsnapshot\.storage\.k8s\.io\b.*\n/gm, ''],

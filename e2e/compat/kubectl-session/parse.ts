@@ -30,9 +30,7 @@ export function parseSteps(file: string, text: string): Step[] {
 
 /** Asks only, so it can be asked again until controllers are done. */
 export function isReadOnly(command: string): boolean {
-  return (
-    /^kubectl( -n \S+)? (get|describe|events|rollout (history|status)|auth can-i|cluster-info|api-resources|diff)\b/.test(
-      command,
-    ) && !/ -w| --watch/.test(command)
+  return /^kubectl( -n \S+)? (get|describe|events|rollout (history|status)|auth can-i|cluster-info|api-resources|diff|wait)\b/.test(
+    command,
   );
 }
