@@ -5,6 +5,8 @@ import type { ChaosTarget, FaultKind, Link, LinkShape } from './types.ts';
 export interface Injected {
   /** Whom it hit, and how: for the timeline. */
   readonly detail: string;
+  /** Whether no healthy majority is left. Undefined: the fault takes out one master. */
+  readonly breaksQuorum?: boolean | undefined;
   heal(): Promise<void>;
 }
 
@@ -20,6 +22,12 @@ export interface FaultContext {
 /** How often the leader is hit when one member is to be chosen. */
 const leaderChance = 0.7;
 const slowSyncMs = [20, 400] as const;
+const allSlowSyncsMs = [50, 250, 400] as const;
+const roundTripsMs = [40, 150] as const;
+/** Typical of tunnels and VPNs. */
+const pathMtusBytes = [1_280, 1_400, 1_450] as const;
+/** The smallest cluster that keeps its quorum without one master. */
+export const mastersForFailover = 3;
 const clockJumpsMs = [-3_600_000, -30_000, -1_000, 1_000, 30_000, 86_400_000] as const;
 
 export function inject(
@@ -43,6 +51,7 @@ const faults: Record<FaultKind, (context: FaultContext) => Promise<Injected>> = 
     await Promise.all(masters.map((master) => context.target.kill(master)));
     return {
       detail: 'every master',
+      breaksQuorum: true,
       async heal() {
         await Promise.all(masters.map((master) => context.target.start(master)));
         await Promise.all(masters.map((master) => context.untilServing(master)));
@@ -71,9 +80,9 @@ const faults: Record<FaultKind, (context: FaultContext) => Promise<Injected>> = 
   },
 
   async partition(context) {
-    const { detail, links } = await choosePartition(context);
+    const { links, ...partition } = await choosePartition(context);
     await context.target.block(links);
-    return { detail, heal: () => context.target.block([]) };
+    return { ...partition, heal: () => context.target.block([]) };
   },
 
   loss: (context) => shaped(context, { lossPercent: context.prng.integer(5, 40) }),
@@ -98,9 +107,78 @@ const faults: Record<FaultKind, (context: FaultContext) => Promise<Injected>> = 
     const master = await leaderOrAny(context, leaderChance);
     const syncMs = context.prng.integer(...slowSyncMs);
     await context.target.disk(master, { type: 'slow', syncMs });
-    return { detail: `${master}, ${syncMs} ms per sync`, heal: () => context.target.disk(master, undefined) };
+    return { detail: `${master}, ${syncMs} ms per sync`, breaksQuorum: false, heal: () => context.target.disk(master, undefined) };
+  },
+
+  'disk-slow-all'(context) {
+    const syncMs = context.prng.pick(allSlowSyncsMs);
+    return slowFailover(context, `${syncMs} ms per sync`, (master, isSlow) =>
+      context.target.disk(master, isSlow ? { type: 'slow', syncMs } : undefined));
+  },
+
+  'link-delay'(context) {
+    const roundTripMs = context.prng.pick(roundTripsMs);
+    return slowFailover(context, `${roundTripMs} ms round trip`, (master, isSlow) =>
+      context.target.shape(master, isSlow ? { delayMs: roundTripMs / 2 } : undefined));
+  },
+
+  async 'one-way-loss'(context) {
+    const { target, prng } = context;
+    const master = await leaderOrAny(context, leaderChance);
+    const lossPercent = prng.pick([30, 60, 100]);
+    const direction = prng.pick(['from', 'to']);
+    const links = direction === 'from' ? linksBetween([master], target.masters) : linksBetween(target.masters, [master]);
+    await target.block(links.map((link) => ({ ...link, lossPercent })));
+    return { detail: `${lossPercent} % of the packets ${direction} ${master} lost`, heal: () => target.block([]) };
+  },
+
+  async 'mtu-black-hole'(context) {
+    const { target, prng } = context;
+    const master = await leaderOrAny(context, leaderChance);
+    const mtuBytes = prng.pick(pathMtusBytes);
+    const links = [...linksBetween([master], target.masters), ...linksBetween(target.masters, [master])];
+    await target.block(links.map((link) => ({ ...link, mtuBytes })));
+    return { detail: `${master}, packets over ${mtuBytes} bytes lost`, heal: () => target.block([]) };
+  },
+
+  async 'power-off'(context) {
+    const master = await leaderOrAny(context, 1);
+    // Disconnected first, so that its peers see no connection close.
+    await context.target.shape(master, { disconnected: true });
+    await context.target.kill(master);
+    return {
+      detail: master,
+      async heal() {
+        await context.target.shape(master, undefined);
+        await bringBack(context, master);
+      },
+    };
   },
 };
+
+/** Slows every master down and kills the leader: slow hardware breaks elections long before it breaks replication. */
+async function slowFailover(
+  context: FaultContext,
+  what: string,
+  setSlow: (master: string, isSlow: boolean) => Promise<void>,
+): Promise<Injected> {
+  const { target } = context;
+  for (const master of target.masters) await setSlow(master, true);
+  const killed = target.masters.length >= mastersForFailover ? await leaderOrAny(context, 1) : undefined;
+  if (killed) await target.kill(killed);
+  return {
+    detail: `every master, ${what}${killed ? `; ${killed} killed` : ''}`,
+    breaksQuorum: false,
+    async heal() {
+      for (const master of target.masters) await setSlow(master, false);
+      if (killed) await bringBack(context, killed);
+    },
+  };
+}
+
+function linksBetween(from: readonly string[], to: readonly string[]): Link[] {
+  return from.flatMap((a) => to.filter((b) => b !== a).map((b) => ({ from: a, to: b })));
+}
 
 /** A master whose disk fails ends, as it must; it comes back when the disk does. */
 async function brokenDisk(context: FaultContext, type: 'full' | 'error'): Promise<Injected> {
@@ -126,39 +204,39 @@ async function shaped(context: FaultContext, shape: LinkShape): Promise<Injected
   ].filter(Boolean);
   return {
     detail: `${hit.length === masters.length ? 'every master' : hit.join(', ')}: ${what.join(', ')}`,
+    // TCP hardly makes progress under heavy loss.
+    breaksQuorum: shape.lossPercent !== undefined && hit.length * 2 >= masters.length,
     heal: async () => {
       await Promise.all(hit.map((master) => context.target.shape(master, undefined)));
     },
   };
 }
 
-async function choosePartition(context: FaultContext): Promise<{ detail: string; links: Link[] }> {
+async function choosePartition(context: FaultContext): Promise<{ detail: string; links: Link[]; breaksQuorum?: true }> {
   const { masters } = context.target;
   const one = await leaderOrAny(context, leaderChance);
   const others = masters.filter((master) => master !== one);
-  const away = (from: readonly string[], to: readonly string[]) =>
-    from.flatMap((a) => to.filter((b) => b !== a).map((b) => ({ from: a, to: b })));
   switch (context.prng.pick(['cut-off', 'cut-off', 'halves', 'mute', 'deaf', 'bridge', 'all'])) {
     case 'cut-off':
-      return { detail: `${one} cut off`, links: [...away([one], others), ...away(others, [one])] };
+      return { detail: `${one} cut off`, links: [...linksBetween([one], others), ...linksBetween(others, [one])] };
     case 'halves': {
       const minority = [one, ...others.slice(0, Math.max(0, Math.ceil(masters.length / 2) - 2))];
       const majority = masters.filter((master) => !minority.includes(master));
-      const links = [...away(minority, majority), ...away(majority, minority)];
+      const links = [...linksBetween(minority, majority), ...linksBetween(majority, minority)];
       return { detail: `${minority.join(', ')} | ${majority.join(', ')}`, links };
     }
     case 'mute':
-      return { detail: `${one} is not heard`, links: away([one], others) };
+      return { detail: `${one} is not heard`, links: linksBetween([one], others) };
     case 'deaf':
-      return { detail: `${one} does not hear`, links: away(others, [one]) };
+      return { detail: `${one} does not hear`, links: linksBetween(others, [one]) };
     case 'bridge': {
       // Two sides that only one member sees both of.
       const [bridge, ...sides] = others;
-      const links = [...away([one], sides), ...away(sides, [one])];
+      const links = [...linksBetween([one], sides), ...linksBetween(sides, [one])];
       return { detail: `${one} sees only ${bridge}`, links };
     }
     default:
-      return { detail: 'everyone alone', links: away(masters, masters) };
+      return { detail: 'everyone alone', links: linksBetween(masters, masters), breaksQuorum: true };
   }
 }
 

@@ -8,10 +8,18 @@ export interface Leading {
   endMs: number;
 }
 
+/** A master did not respond, so its role is unknown. */
+export interface Unreachable {
+  readonly master: string;
+  readonly startMs: number;
+  endMs: number;
+}
+
 const everyMs = 100;
 
 export class LeaderLog {
   readonly stretches: Leading[] = [];
+  readonly unreachable: Unreachable[] = [];
   readonly #target: ChaosTarget;
   readonly #nowMs: () => number;
   readonly #controller = new AbortController();
@@ -31,16 +39,24 @@ export class LeaderLog {
     await Promise.all(this.#running);
   }
 
-  /** Terms in which somebody led. */
+  /** Terms with a leader, apart from that of the first leader. */
   get elections(): number {
-    return new Set(this.stretches.map(({ term }) => term)).size;
+    return Math.max(0, new Set(this.stretches.map(({ term }) => term)).size - 1);
   }
 
   async #follow(master: string): Promise<void> {
     let current: Leading | undefined;
+    let silence: Unreachable | undefined;
     while (!this.#controller.signal.aborted) {
+      const askedMs = this.#nowMs();
       const state = await this.#target.state(master);
       const atMs = this.#nowMs();
+      if (state) silence = undefined;
+      else if (silence) silence.endMs = atMs;
+      else {
+        silence = { master, startMs: askedMs, endMs: atMs };
+        this.unreachable.push(silence);
+      }
       if (state?.role !== 'leader' || state.term !== current?.term) current = undefined;
       if (state?.role === 'leader') {
         if (!current) {

@@ -1,6 +1,6 @@
 /** Figures of a run: how long clients waited, with and without faults. Pure. */
 import type { FaultRecord } from './nemesis.ts';
-import type { RecordedOperation } from './types.ts';
+import type { Outcome, RecordedOperation } from './types.ts';
 
 export interface Latencies {
   readonly count: number;
@@ -14,10 +14,26 @@ export interface Gap {
   readonly lengthMs: number;
   /** The fault that it belongs to. */
   readonly fault: string | undefined;
+  /** No write followed before the clients stopped. */
+  readonly untilEnd?: boolean;
+}
+
+/** When the clients worked. */
+export interface LoadPeriod {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface FailureCount {
+  readonly outcome: Outcome;
+  readonly reason: string;
+  readonly count: number;
 }
 
 export interface Measures {
   readonly operations: { readonly done: number; readonly refused: number; readonly unknown: number };
+  /** Why operations were refused or have an unknown outcome, the most frequent reason first. */
+  readonly failures: readonly FailureCount[];
   /** Of answered operations. A fault lasts until everything works again. */
   readonly duringFaults: Latencies;
   readonly betweenFaults: Latencies;
@@ -30,19 +46,21 @@ export interface Measures {
 }
 
 const shownGaps = 5;
+const shownFailures = 5;
 /** What follows a fault this soon is its doing. */
 const aftermathMs = 1_000;
 
-export function measure(operations: readonly RecordedOperation[], faults: readonly FaultRecord[]): Measures {
+export function measure(operations: readonly RecordedOperation[], faults: readonly FaultRecord[], load?: LoadPeriod): Measures {
   const isDuring = within(faults);
   const answered = operations.filter(({ outcome }) => outcome === 'done');
   const latency = (one: RecordedOperation) => one.endMs - one.call;
   const during = answered.filter((one) => isDuring(one.call) || isDuring(one.endMs));
   const between = answered.filter((one) => !isDuring(one.call) && !isDuring(one.endMs));
   const count = (outcome: string) => operations.filter((one) => one.outcome === outcome).length;
-  const gaps = gapsOf(answered, faults);
+  const gaps = writeGaps(operations, faults, load);
   return {
     operations: { done: answered.length, refused: count('refused'), unknown: count('unknown') },
+    failures: countFailures(operations),
     duringFaults: latencies(during.map(latency)),
     betweenFaults: latencies(between.map(latency)),
     longestGaps: [...gaps]
@@ -57,6 +75,22 @@ export function latencies(valuesMs: readonly number[]): Latencies {
   const sorted = [...valuesMs].sort((a, b) => a - b);
   const at = (share: number) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
   return { count: sorted.length, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: sorted.at(-1) ?? 0 };
+}
+
+export function isAcknowledgedWrite({ type, outcome, output }: RecordedOperation): boolean {
+  return type !== 'read' && outcome === 'done' && output?.succeeded === true;
+}
+
+function countFailures(operations: readonly RecordedOperation[]): FailureCount[] {
+  const counts = new Map<string, FailureCount>();
+  for (const { outcome, reason: message = '' } of operations) {
+    if (outcome === 'done') continue;
+    // Messages for one cause differ in the request and in times.
+    const reason = message.replace(/^[A-Z]+ \S+: | \(\d{4}-\S+\)|\. Resolution note: $| after [\d.]+s,.*/g, '');
+    const key = `${outcome} ${reason}`;
+    counts.set(key, { outcome, reason, count: (counts.get(key)?.count ?? 0) + 1 });
+  }
+  return [...counts.values()].sort((a, b) => b.count - a.count).slice(0, shownFailures);
 }
 
 function within(faults: readonly FaultRecord[]): (ms: number) => boolean {
@@ -75,12 +109,18 @@ interface OwnedGap extends Gap {
   readonly owner: FaultRecord | undefined;
 }
 
-/** A gap belongs to the last fault that began before the gap ended, if that one's doing reaches so far. */
-function gapsOf(answered: readonly RecordedOperation[], faults: readonly FaultRecord[]): OwnedGap[] {
-  const times = answered
-    .filter((one) => one.type !== 'read' && one.output?.succeeded)
+/**
+ * The times without an acknowledged write, including those at the start and the end of `load`. A gap belongs to the
+ * last fault that started before the gap ended, unless that fault was over well before the gap.
+ */
+export function writeGaps(operations: readonly RecordedOperation[], faults: readonly FaultRecord[], load?: LoadPeriod): OwnedGap[] {
+  const times = operations
+    .filter(isAcknowledgedWrite)
     .map(({ endMs }) => endMs)
     .sort((a, b) => a - b);
+  if (load) times.unshift(load.startMs);
+  const endsInGap = load !== undefined && load.endMs > times.at(-1)!;
+  if (endsInGap) times.push(load.endMs);
   const sorted = [...faults].sort((a, b) => a.startMs - b.startMs);
   const gaps: OwnedGap[] = [];
   let next = 0;
@@ -89,7 +129,7 @@ function gapsOf(answered: readonly RecordedOperation[], faults: readonly FaultRe
     while (next < sorted.length && sorted[next]!.startMs <= endMs) next++;
     const last = sorted[next - 1];
     const owner = last && startMs <= last.endMs + aftermathMs ? last : undefined;
-    gaps.push({ startMs, lengthMs: endMs - startMs, fault: owner && `${owner.kind} ${owner.detail}`, owner });
+    gaps.push({ startMs, lengthMs: endMs - startMs, fault: owner && `${owner.kind} ${owner.detail}`, owner, ...(endsInGap && i === times.length - 1 && { untilEnd: true }) });
   }
   return gaps;
 }

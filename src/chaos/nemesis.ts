@@ -1,5 +1,5 @@
 /** Carries out a plan of faults, one after the other; whatever happens, what was broken is healed. */
-import { inject } from './faults.ts';
+import { inject, mastersForFailover } from './faults.ts';
 import type { PlannedFault } from './plan.ts';
 import type { ChaosTarget, FaultKind } from './types.ts';
 
@@ -11,6 +11,8 @@ export interface FaultRecord {
   healMs: number;
   /** Everything works again. */
   endMs: number;
+  /** It left no healthy majority, so writes could not be expected. */
+  breaksQuorum?: boolean;
 }
 
 export interface NemesisOptions {
@@ -22,6 +24,11 @@ export interface NemesisOptions {
   readonly nowMs: () => number;
   readonly signal: AbortSignal;
   readonly leader: () => Promise<string | undefined>;
+  /**
+   * Waits, for a bounded time, until a write succeeds. A fault that leaves a quorum is held that long, since healing it
+   * sooner would hide a cluster that cannot recover by itself.
+   */
+  readonly untilWritable?: () => Promise<void>;
   readonly onFault?: (fault: FaultRecord) => void;
 }
 
@@ -56,7 +63,7 @@ export class Nemesis {
   }
 
   async #carryOut({ kind, holdMs, seed }: PlannedFault): Promise<void> {
-    const { target, nowMs, leader, onFault } = this.#options;
+    const { target, nowMs, leader, onFault, untilWritable } = this.#options;
     const startMs = nowMs();
     const fault: FaultRecord = { kind, detail: '', startMs, healMs: startMs, endMs: startMs };
     this.faults.push(fault);
@@ -66,8 +73,10 @@ export class Nemesis {
         untilServing: (master) => this.#untilServing(master),
       });
       fault.detail = injected.detail;
+      fault.breaksQuorum = injected.breaksQuorum ?? target.masters.length < mastersForFailover;
       onFault?.(fault);
       await this.#sleep(holdMs);
+      if (!fault.breaksQuorum) await untilWritable?.();
       fault.healMs = nowMs();
       await injected.heal();
     } finally {

@@ -37,6 +37,11 @@ const holds: Record<FaultKind, readonly [lowMs: number, highMs: number]> = {
   'disk-full': [1_500, 3_000],
   'disk-error': [1_500, 3_000],
   'disk-slow': [1_500, 4_000],
+  'disk-slow-all': [2_000, 30_000],
+  'link-delay': [2_000, 30_000],
+  'one-way-loss': [2_000, 30_000],
+  'mtu-black-hole': [2_000, 30_000],
+  'power-off': [2_000, 30_000],
 };
 
 export function planFaults(options: PlanOptions): PlannedFault[] {

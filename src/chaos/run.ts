@@ -1,17 +1,29 @@
 /** A chaos run: clients work, the cluster is broken and healed by a plan, and in the end everything that was seen must fit together. */
+import { arch, availableParallelism, release, type } from 'node:os';
+import { programVersion } from '../lib/program.ts';
+import { checkAvailability } from './checks/check-availability.ts';
 import { type CheckResult, checkHistory } from './checks/check-history.ts';
 import { History } from './history.ts';
-import { LeaderLog, type Leading } from './leader-log.ts';
-import { type Measures, measure } from './measures.ts';
+import { LeaderLog, type Leading, type Unreachable } from './leader-log.ts';
+import { isAcknowledgedWrite, type Measures, measure, writeGaps } from './measures.ts';
 import { type FaultRecord, Nemesis } from './nemesis.ts';
 import { type PlanOptions, planFaults } from './plan.ts';
-import type { ChaosTarget, RecordedOperation, StoreAccess } from './types.ts';
+import type { ChaosTarget, FaultKind, RecordedOperation, StoreAccess } from './types.ts';
 import { Watchers } from './watchers.ts';
 import { Workload } from './workload.ts';
+
+export interface SkippedFault {
+  readonly kind: FaultKind;
+  readonly reason: string;
+}
 
 export interface ChaosOptions extends PlanOptions {
   readonly clients: number;
   readonly operationsPerSecond: number;
+  /** The longest allowed time without an acknowledged write. Without it, availability is measured but not checked. */
+  readonly maxGapMs?: number;
+  /** Faults that the caller left out because the target lacks them, for the report. */
+  readonly unavailable?: readonly SkippedFault[];
   readonly signal?: AbortSignal;
   readonly onFault?: (fault: FaultRecord) => void;
 }
@@ -31,7 +43,13 @@ export interface ChaosResult {
   readonly masters: readonly string[];
   readonly faults: readonly FaultRecord[];
   readonly leaders: readonly Leading[];
+  readonly unreachable?: readonly Unreachable[];
   readonly elections: number;
+  readonly notRun?: readonly SkippedFault[];
+  /** The version and the machine that ran the clients. */
+  readonly environment?: string;
+  /** Problems that do not affect the verdict. */
+  readonly warnings?: readonly string[];
   readonly apis: readonly ApiOutcome[];
   /** Of the cluster as a whole. */
   readonly checks: readonly CheckResult[];
@@ -55,6 +73,9 @@ export async function runChaos(
   );
   const leaderLog = new LeaderLog(target, nowMs);
   const aborted = options.signal ?? new AbortController().signal;
+  const untilWritable = async () => {
+    await Promise.all(sides.map((side) => side.untilWritable(options.maxGapMs ?? 0, aborted)));
+  };
   const nemesis = new Nemesis({
     target,
     plan: planFaults(options),
@@ -62,22 +83,25 @@ export async function runChaos(
     nowMs,
     signal: aborted,
     leader: () => findLeader(target),
+    untilWritable,
     ...(options.onFault && { onFault: options.onFault }),
   });
   for (const side of sides) await side.start();
   leaderLog.start();
   try {
     await nemesis.run();
-    await rest(options.durationMs - nowMs(), aborted);
+    await waitUntil(aborted, () => nowMs() >= options.durationMs);
+    // An outage at the end is followed until it is over or exceeds the limit.
+    await untilWritable();
   } finally {
-    for (const side of sides) await side.stopWork();
+    await Promise.all(sides.map((side) => side.stopWork()));
     await leaderLog.stop();
   }
   const convergence = await converge(target);
   for (const side of sides) await side.finish();
   const checks = [convergence, healed(nemesis), noUnexpectedEnds(target)];
-  const apis = sides.map((side) => side.outcome(nemesis.faults));
-  for (const access of accesses) await access.cleanUp();
+  const apis = sides.map((side) => side.outcome(nemesis.faults, options.maxGapMs));
+  const warnings = await cleanUp(accesses);
   const { signal: _, onFault: __, ...told } = options;
   return {
     startedAt,
@@ -86,11 +110,30 @@ export async function runChaos(
     masters: target.masters,
     faults: nemesis.faults,
     leaders: leaderLog.stretches,
+    unreachable: leaderLog.unreachable,
     elections: leaderLog.elections,
+    notRun: faultsNotRun(options, nemesis.faults),
+    environment: `trimast ${programVersion} on ${type()} ${release()}, ${arch()}, ${availableParallelism()} CPUs`,
+    warnings,
     apis,
     checks,
     ok: [...checks, ...apis.flatMap((api) => api.checks)].every((check) => check.ok),
   };
+}
+
+function faultsNotRun(options: ChaosOptions, done: readonly FaultRecord[]): SkippedFault[] {
+  const reason = options.signal?.aborted ? 'the run was interrupted' : 'the run was too short; raise --duration or lower --every';
+  const missed = [...new Set(options.faults)].filter((kind) => !done.some((fault) => fault.kind === kind));
+  return [...(options.unavailable ?? []), ...missed.map((kind) => ({ kind, reason }))];
+}
+
+/** Returns warnings instead of throwing: a cluster that is still down must not cost the user the report. */
+async function cleanUp(accesses: readonly StoreAccess[]): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const access of accesses) {
+    await access.cleanUp().catch((error: unknown) => warnings.push(`${access.name}: the test data was not removed: ${String(error)}`));
+  }
+  return warnings;
 }
 
 /** The clients of one API, and what they saw. */
@@ -99,6 +142,7 @@ class Side {
   readonly #access: StoreAccess;
   readonly #workload: Workload;
   readonly #watchers: Watchers;
+  readonly #load = { startMs: 0, endMs: 0 };
 
   constructor(access: StoreAccess, history: History, options: ChaosOptions, sides: number, index: number) {
     this.#access = access;
@@ -115,10 +159,21 @@ class Side {
 
   async start(): Promise<void> {
     await this.#watchers.start();
+    this.#load.startMs = this.history.nowMs();
     this.#workload.start();
   }
 
+  /** Waits for a write that starts from now on. An earlier one proves nothing, but it restarts the gap. */
+  untilWritable(maxGapMs: number, signal: AbortSignal): Promise<void> {
+    const sinceMs = this.history.nowMs();
+    return waitUntil(signal, () => {
+      const last = this.history.operations.findLast(isAcknowledgedWrite);
+      return (last?.call ?? -1) >= sinceMs || this.history.nowMs() - Math.max(sinceMs, last?.endMs ?? 0) > maxGapMs;
+    });
+  }
+
   stopWork(): Promise<void> {
+    this.#load.endMs = this.history.nowMs();
     return this.#workload.stop();
   }
 
@@ -131,10 +186,11 @@ class Side {
     );
   }
 
-  outcome(faults: readonly FaultRecord[]): ApiOutcome {
+  outcome(faults: readonly FaultRecord[], maxGapMs: number | undefined): ApiOutcome {
     const { operations, lists } = this.history;
     const checks = checkHistory({ operations, lists, watches: this.#watchers.logs });
-    return { name: this.#access.name, measures: measure(operations, faults), checks, operations };
+    if (maxGapMs !== undefined) checks.push(checkAvailability(writeGaps(operations, faults, this.#load), faults, maxGapMs));
+    return { name: this.#access.name, measures: measure(operations, faults, this.#load), checks, operations };
   }
 }
 
@@ -158,7 +214,7 @@ async function converge(target: ChaosTarget): Promise<CheckResult> {
       return {
         name,
         ok: true,
-        detail: `${told.length} masters at revision ${states[0]!.revision}, hash ${states[0]!.stateHash}, ${tookMs} ms after the last fault`,
+        detail: `${told.length} masters at revision ${states[0]!.revision}, hash ${states[0]!.stateHash}, ${tookMs} ms after the clients stopped`,
         findings: [],
       };
     if (tookMs > convergeTimeoutMs) {
@@ -190,7 +246,6 @@ function noUnexpectedEnds(target: ChaosTarget): CheckResult {
   };
 }
 
-async function rest(ms: number, signal: AbortSignal): Promise<void> {
-  const deadlineMs = performance.now() + ms;
-  while (performance.now() < deadlineMs && !signal.aborted) await new Promise((resolve) => setTimeout(resolve, 50));
+async function waitUntil(signal: AbortSignal, isDone: () => boolean): Promise<void> {
+  while (!signal.aborted && !isDone()) await new Promise((resolve) => setTimeout(resolve, 50));
 }

@@ -167,6 +167,11 @@ export const faultKinds = [
   'disk-full',
   'disk-error',
   'disk-slow',
+  'disk-slow-all',
+  'link-delay',
+  'one-way-loss',
+  'mtu-black-hole',
+  'power-off',
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];

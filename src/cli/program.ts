@@ -278,8 +278,9 @@ function addChaosCommands(program: Command): void {
   const chaos = program.command('chaos').description('inject faults into a running cluster and check consistency');
   anywhereCommand(chaos, 'run', 'run clients under seeded faults, then check their history')
     .option('--duration <time>', 'such as 90s, 10m, 1h', '60s')
-    .option('--faults <kinds>', 'comma-separated fault kinds; an unknown kind lists them all')
+    .option('--faults <kinds>', 'comma-separated kinds, all or none; an unknown kind lists them')
     .option('--every <time>', 'mean time from one fault to the next', '5s')
+    .option('--max-gap <time>', 'fail if no write is acknowledged for longer than this (default: 15s)')
     .option('--rate <n>', 'operations a second, of all clients together', wholeNumber, 150)
     .option('--clients <n>', 'concurrent clients', wholeNumber, 12)
     .option('--api <names>', 'kubernetes, etcd or both, comma-separated (default: all that are served)')

@@ -1,7 +1,8 @@
 /** The result of a run as one HTML file without anything from elsewhere: the verdict, the figures, and a timeline of leaders, faults and latencies. */
+import type { Measures } from '../measures.ts';
 import type { ChaosResult } from '../run.ts';
-import { countFaults, ms, renderOperations, seconds, verdict } from './text.ts';
-import { escapeXml, renderTimeline } from './timeline.ts';
+import { countFaults, ms, notes, renderOperations, seconds, verdict } from './text.ts';
+import { escapeXml, renderLegend, renderTimeline } from './timeline.ts';
 
 const style = `
 :root { color-scheme: light dark; --text: #1c2430; --dim: #5b6675; --line: #d5dbe3; --back: #ffffff; --bad: #b3261e; --good: #1b6e3c; }
@@ -18,9 +19,11 @@ export function renderHtml(result: ChaosResult): string {
   const parts = [
     `<h1>Chaos run of ${escapeXml(result.startedAt)}</h1>`,
     `<p class="dim">${seconds(result.durationMs)}, seed ${result.options.seed}, ${result.masters.length} masters; ` +
-      `${escapeXml(countFaults(result) || 'no faults')}; ${result.elections} elections</p>`,
+      `${escapeXml(countFaults(result) || 'no faults')}; ${result.elections} elections<br>${escapeXml(result.environment ?? '')}</p>`,
     `<p class="verdict ${result.ok ? 'ok' : 'failed'}">${escapeXml(verdict(result))}</p>`,
+    ...notes(result).map((note) => `<p>${escapeXml(note)}</p>`),
     `<h2>Timeline</h2><div class="timeline">${renderTimeline(result)}</div>`,
+    renderLegend(result),
     '<h2>Checks</h2>',
     renderChecks(result),
     ...result.apis.map(renderMeasures),
@@ -54,10 +57,18 @@ function renderMeasures({ name, measures }: ChaosResult['apis'][number]): string
       `<tr><td>${escapeXml(kind)}</td><td class="number">${ms(gap.medianMs)}</td><td class="number">${ms(gap.maxMs)}</td><td class="number">${gap.count}</td></tr>`,
   );
   return `<h2>${escapeXml(name)}</h2><p>${renderOperations(measures)}.</p>
+${renderFailures(measures)}
 <table><tr><th>Latency of answered operations</th><th>p50</th><th>p99</th><th>max</th><th>count</th></tr>
 ${latency('between faults', measures.betweenFaults)}${latency('during faults', measures.duringFaults)}</table>
 <h2>Longest time without an acknowledged write, by fault</h2>
 <table><tr><th>Fault</th><th>median</th><th>max</th><th>count</th></tr>${gaps.join('')}</table>`;
+}
+
+function renderFailures({ failures }: Measures): string {
+  if (failures.length === 0) return '';
+  const items = failures.map(({ count, outcome, reason }) => `<li>${count} ${outcome}: ${escapeXml(reason)}</li>`);
+  return `<p class="dim">Each client stays with one endpoint and never retries, so the clients of a failed master are
+refused while the others go on. The most frequent reasons:</p><ul>${items.join('')}</ul>`;
 }
 
 function renderFaults({ faults }: ChaosResult): string {

@@ -7,9 +7,11 @@ export function renderText(result: ChaosResult): string {
   const { faults, apis, checks } = result;
   const lines = [
     `${seconds(result.durationMs)}, seed ${result.options.seed}: ${countFaults(result) || 'no faults'}; ${result.elections} elections`,
+    ...(result.environment ? [result.environment] : []),
   ];
   for (const { name, measures, checks: own } of apis) {
     lines.push('', `${name}: ${renderOperations(measures)}`);
+    for (const { count, outcome, reason } of measures.failures) lines.push(`    ${count} ${outcome}: ${reason}`);
     lines.push(`  latency between faults  ${renderLatencies(measures.betweenFaults)}`);
     if (faults.length > 0) lines.push(`  latency during faults   ${renderLatencies(measures.duringFaults)}`);
     lines.push(`  longest times without an acknowledged write:`);
@@ -19,15 +21,26 @@ export function renderText(result: ChaosResult): string {
       lines.push(`  gap per ${kind}: median ${ms(gap.medianMs)}, max ${ms(gap.maxMs)} over ${gap.count}`);
     lines.push(...own.map(renderCheck));
   }
-  lines.push('', 'Cluster:', ...checks.map(renderCheck), '', verdict(result));
+  lines.push('', 'Cluster:', ...checks.map(renderCheck), '', ...notes(result), verdict(result));
   return `${lines.join('\n')}\n`;
+}
+
+/** What a reader must know to weigh the verdict. */
+export function notes({ notRun = [], warnings = [], faults, options }: ChaosResult): string[] {
+  const lines = [...Map.groupBy(notRun, ({ reason }) => reason)].map(
+    ([reason, skipped]) => `Not run: ${skipped.map(({ kind }) => kind).join(', ')}: ${reason}.`,
+  );
+  const late = faults.filter(({ startMs }) => startMs > options.durationMs).map(({ kind }) => kind);
+  if (late.length > 0)
+    lines.push(`The run was extended beyond ${seconds(options.durationMs)} for ${late.join(', ')}: earlier faults took longer than planned.`);
+  return [...lines, ...warnings];
 }
 
 export function verdict(result: ChaosResult): string {
   const all = [...result.checks, ...result.apis.flatMap((api) => api.checks)];
   const failed = all.filter((check) => !check.ok);
   if (failed.length === 0) return `PASSED: ${all.length} of ${all.length} checks hold.`;
-  return `FAILED: ${failed.map((check) => check.name).join('; ')}. The same faults again: --seed ${result.options.seed}`;
+  return `FAILED: ${[...new Set(failed.map((check) => check.name))].join('; ')}. The same faults again: --seed ${result.options.seed}`;
 }
 
 export function countFaults({ faults }: Pick<ChaosResult, 'faults'>): string {

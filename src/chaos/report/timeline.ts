@@ -3,7 +3,7 @@ import type { ChaosResult } from '../run.ts';
 import type { FaultKind } from '../types.ts';
 import { seconds } from './text.ts';
 
-const left = 90;
+const left = 150;
 const right = 16;
 const rowHeight = 26;
 const latencyHeight = 160;
@@ -29,11 +29,25 @@ const colors: Record<FaultKind, string> = {
   'disk-full': '#9a6b4f',
   'disk-error': '#6f4630',
   'disk-slow': '#b98b6d',
+  'disk-slow-all': '#d1a054',
+  'link-delay': '#1f6f78',
+  'one-way-loss': '#5a5fd0',
+  'mtu-black-hole': '#c95fa8',
+  'power-off': '#a3284f',
 };
 const leaderColor = '#2f9e57';
+const unknownColor = '#9aa0a8';
+
+export function renderLegend({ faults }: ChaosResult): string {
+  const entry = (color: string, text: string) => `<span style="color: ${color}">■</span>&nbsp;${text}`;
+  const kinds = [...new Set(faults.map(({ kind }) => kind))].map((kind) => entry(colors[kind], kind));
+  return `<p class="dim">Masters: ${entry(leaderColor, 'leader')}, ${entry(unknownColor, 'no response, role unknown')},
+blank: not the leader.<br>Faults (dark: held, light: healing): ${kinds.join(', ') || 'none'}.<br>
+Latency: blue is the slowest response, red marks are operations of unknown outcome.</p>`;
+}
 
 export function renderTimeline(result: ChaosResult): string {
-  const { masters, leaders, faults, apis, durationMs } = result;
+  const { masters, leaders, unreachable = [], faults, apis, durationMs } = result;
   const inner = Math.min(widths.most, Math.max(widths.least, (durationMs / 1000) * pixelsPerSecond));
   const x = (ms: number) => left + (ms / durationMs) * inner;
   const faultsTop = masters.length * rowHeight + 8;
@@ -56,6 +70,10 @@ export function renderTimeline(result: ChaosResult): string {
   }
   for (const [row, master] of masters.entries()) {
     parts.push(`<text x="4" y="${row * rowHeight + 14}">${escapeXml(master)}</text>`);
+    for (const { startMs, endMs } of unreachable.filter((stretch) => stretch.master === master)) {
+      const title = `${master} does not respond, ${seconds(startMs)} to ${seconds(endMs)}`;
+      bar(startMs, endMs, row * rowHeight, unknownColor, title);
+    }
     for (const { startMs, endMs, term } of leaders.filter((stretch) => stretch.master === master))
       bar(
         startMs,

@@ -27,6 +27,7 @@ import {
   type Request,
   type WatchedEvent,
 } from '../types.ts';
+import { paddingFor } from './padding.ts';
 
 const callTimeoutMs = 3_000;
 /** What the server says only when nothing was, and nothing will be, written. */
@@ -65,6 +66,11 @@ export class EtcdStore implements RegisterStore {
       if (request.type === 'delete') return { request: { case: 'requestDeleteRange', value: { key: one } } };
       return { request: { case: 'requestPut', value: { key: one, value: Buffer.from(request.value) } } };
     });
+    const padding = request.type === 'delete' ? '' : paddingFor(request.value);
+    if (padding) {
+      const value = { key: Buffer.from(`${this.#prefix}padding`), value: Buffer.from(padding) };
+      success.push({ request: { case: 'requestPut', value } });
+    }
     const { succeeded, header } = await this.#transaction({ compare: [conditionOf(keys[0], request)], success });
     if (!succeeded || request.type === 'delete') return { succeeded };
     return { succeeded, held: { value: request.value, revision: Number(header!.revision) } };

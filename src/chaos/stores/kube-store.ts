@@ -1,4 +1,4 @@
-/** Registers as ConfigMaps, over the Kubernetes REST API: a value is the object's only datum, its revision is `metadata.resourceVersion`. */
+/** Registers as ConfigMaps, over the Kubernetes REST API: a value is `data.value`, its revision is `metadata.resourceVersion`. */
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
@@ -13,6 +13,7 @@ import {
   type Request,
   type WatchedEvent,
 } from '../types.ts';
+import { paddingFor } from './padding.ts';
 
 /** Longer than the server waits for consensus would hide its own answer; shorter makes more outcomes unknown. */
 const callTimeoutMs = 3_000;
@@ -83,12 +84,12 @@ export class KubeStore implements RegisterStore {
       case 'read':
         return heldOf(await this.#json('GET', name));
       case 'create':
-        return heldOf(await this.#json('POST', '', { metadata, data: { value: request.value } }));
+        return heldOf(await this.#json('POST', '', { metadata, data: dataOf(request.value) }));
       case 'update':
-        return heldOf(await this.#json('PATCH', name, { data: { value: request.value } }, mergePatch));
+        return heldOf(await this.#json('PATCH', name, { data: dataOf(request.value) }, mergePatch));
       case 'compare-and-set': {
         const resourceVersion = String(request.expected.revision);
-        const body = { metadata: { ...metadata, resourceVersion }, data: { value: request.value } };
+        const body = { metadata: { ...metadata, resourceVersion }, data: dataOf(request.value) };
         return heldOf(await this.#json('PUT', name, body));
       }
       case 'delete':
@@ -106,6 +107,10 @@ export class KubeStore implements RegisterStore {
     const request = { method, path: this.#path(name), body: text, contentType, timeoutMs: callTimeoutMs };
     return JSON.parse((await this.#transport.send(request)).toString('utf8')) as T;
   }
+}
+
+function dataOf(value: string): Record<string, string> {
+  return { value, padding: paddingFor(value) };
 }
 
 /** The namespace has ConfigMaps that are not ours. */

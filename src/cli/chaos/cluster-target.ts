@@ -16,9 +16,11 @@ import { type ShimState, writeFaults } from './faults-file.ts';
 import { Links } from './links.ts';
 import { buildTool, hasCompiler } from './native-tool.ts';
 
-const networkFaults: readonly FaultKind[] = ['partition', 'loss', 'delay'];
+const peerFaults: readonly FaultKind[] = ['partition', 'one-way-loss', 'mtu-black-hole'];
+const delayFaults: readonly FaultKind[] = ['delay', 'link-delay'];
+const networkFaults: readonly FaultKind[] = [...peerFaults, ...delayFaults, 'loss', 'power-off'];
 /** Only a library loaded into the masters can do these. */
-export const shimFaults: readonly FaultKind[] = ['clock', 'disk-full', 'disk-error', 'disk-slow'];
+export const shimFaults: readonly FaultKind[] = ['clock', 'disk-full', 'disk-error', 'disk-slow', 'disk-slow-all'];
 
 export class ClusterTarget implements ChaosTarget {
   readonly masters: readonly string[];
@@ -48,13 +50,13 @@ export class ClusterTarget implements ChaosTarget {
     if (networkFaults.includes(kind)) {
       if (alone) return 'its masters share one network (a cluster of root on Linux has a network namespace for each)';
       if (!findProgram('nft')) return 'nft is missing (Debian package nftables)';
-      if (kind === 'delay' && !hasCompiler()) return 'it may need a C compiler, and cc is missing (Debian package gcc)';
+      if (delayFaults.includes(kind) && !hasCompiler()) return 'it may need a C compiler, and cc is missing (Debian package gcc)';
     }
     if (shimFaults.includes(kind)) {
       if (process.platform !== 'linux') return 'it needs Linux';
       if (!hasCompiler()) return 'it needs a C compiler, and cc is missing (Debian package gcc)';
     }
-    if (this.masters.length === 1 && kind === 'partition') return 'there is one master only';
+    if (this.masters.length === 1 && peerFaults.includes(kind)) return 'there is one master only';
     return undefined;
   }
 

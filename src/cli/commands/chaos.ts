@@ -9,6 +9,7 @@ import {
   kubeAccess,
   renderText,
   runChaos,
+  type SkippedFault,
   writeReport,
 } from '../../chaos/index.ts';
 import type { ChaosTarget, StoreAccess } from '../../chaos/types.ts';
@@ -26,6 +27,7 @@ export interface ChaosRunOptions extends DirOption {
   readonly duration: string;
   readonly faults?: string;
   readonly every: string;
+  readonly maxGap?: string;
   readonly rate: number;
   readonly clients: number;
   readonly seed?: number;
@@ -34,6 +36,9 @@ export interface ChaosRunOptions extends DirOption {
 }
 
 const defaultFaults: readonly FaultKind[] = ['kill', 'pause', 'partition', 'loss', 'delay', 'restart'];
+const defaultMaxGapMs = 15_000;
+/** At a low rate, the default limit is the time for this many operations: not all of them are writes. */
+const operationsPerGap = 100;
 const servingTimeoutMs = 30_000;
 
 export async function chaosRun(options: ChaosRunOptions): Promise<void> {
@@ -42,11 +47,13 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
   const masters = await reached.masters();
   const durationMs = parseDuration('--duration', options.duration);
   const everyMs = parseDuration('--every', options.every);
+  const maxGapMs = options.maxGap === undefined ? Math.max(defaultMaxGapMs, Math.ceil((operationsPerGap * 1_000) / Math.max(1, options.rate))) : parseDuration('--max-gap', options.maxGap);
+  if (everyMs < 1) throw new CliError(`--every ${options.every}: must be at least 1ms`, { exitCode: 2 });
   const local = reached.kind === 'folder' ? new ClusterTarget(reached.cluster, reached.paths) : undefined;
   const target = local ?? new MachinesTarget(masters, reached.identity);
   const progress = new Progress();
   try {
-    const faults = chooseFaults(target, options.faults, progress);
+    const { faults, unavailable } = chooseFaults(target, options.faults, progress);
     await untilAllServe(target);
     const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31);
     const plan = faults.length === 0 ? 'nothing is broken from here' : faults.join(', ');
@@ -66,6 +73,8 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
         durationMs,
         faults,
         everyMs,
+        maxGapMs,
+        unavailable,
         clients: options.clients,
         operationsPerSecond: options.rate,
         signal: interrupt.signal,
@@ -91,24 +100,25 @@ export function parseDuration(option: string, text: string): number {
   return ms;
 }
 
-/** What was asked for must be possible; of the default, what is possible here. `none`: clients only. */
-function chooseFaults(target: ChaosTarget, asked: string | undefined, progress: Progress): FaultKind[] {
-  if (asked === 'none') return [];
+/** What was asked for must be possible; of the default and of `all`, what is possible here. `none`: clients only. */
+function chooseFaults(target: ChaosTarget, asked: string | undefined, progress: Progress): { faults: FaultKind[]; unavailable: SkippedFault[] } {
+  if (asked === 'none') return { faults: [], unavailable: [] };
   const chosen: FaultKind[] = [];
   const without = new Map<string, FaultKind[]>();
-  for (const name of asked?.split(',') ?? defaultFaults) {
+  for (const name of asked === 'all' ? faultKinds : (asked?.split(',') ?? defaultFaults)) {
     const kind = faultKinds.find((one) => one === name);
     if (!kind)
-      throw new CliError(`--faults: there is no fault "${name}". There are: ${faultKinds.join(', ')}, none`, {
+      throw new CliError(`--faults: there is no fault "${name}". There are: ${faultKinds.join(', ')}, all, none`, {
         exitCode: 2,
       });
     const reason = target.unavailable(kind);
     if (reason === undefined) chosen.push(kind);
-    else if (asked !== undefined) throw new CliError(`--faults: ${kind} is not possible here: ${reason}`);
+    else if (asked !== undefined && asked !== 'all') throw new CliError(`--faults: ${kind} is not possible here: ${reason}`);
     else without.set(reason, [...(without.get(reason) ?? []), kind]);
   }
   for (const [reason, kinds] of without) progress.line(`Without ${kinds.join(', ')}: ${reason}.`);
-  return chosen;
+  const unavailable = [...without].flatMap(([reason, kinds]) => kinds.map((kind) => ({ kind, reason })));
+  return { faults: chosen, unavailable };
 }
 
 /** Both, unless told otherwise; etcd's where the masters have it and a certificate for it is in files. */

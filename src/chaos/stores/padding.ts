@@ -1,0 +1,7 @@
+/** One write in ten is padded beyond the size of a packet. Small writes alone would pass an MTU black hole. */
+const padding = 'x'.repeat(2_000);
+
+/** Values end in a serial number. */
+export function paddingFor(value: string): string {
+  return value.endsWith('0') ? padding : '';
+}
