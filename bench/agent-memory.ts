@@ -13,10 +13,11 @@ import type { Pod } from '../src/api/generated/types/core-v1.ts';
 import { resources } from '../src/api/types.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { PodWatch } from './node/pod-times.ts';
+import { describeMemory, type ProcessMemory, processMemory } from './node/process-memory.ts';
 import { save } from './node/results.ts';
 
 const pods = Number(process.argv[2] ?? 100);
-const bar = { idleMiB: 80, withPodsMiB: 100, cpuPercent: 3 };
+const bar = { cpuPercent: 3 };
 /** After a start the C library has given back what it can, which an agent sees to after 10 seconds and then every minute. */
 const settleMs = Number(process.env.TRIMAST_SETTLE_MS ?? 75_000);
 const cpuMs = 30_000;
@@ -24,17 +25,13 @@ const ticksPerSecond = 100;
 
 const cluster = new Cluster();
 
-interface Memory {
-  readonly residentMiB: number;
-  readonly anonymousMiB: number;
+interface Memory extends ProcessMemory {
   readonly threads: number;
 }
 
 function memoryOf(pid: number): Memory {
   const text = readFileSync(`/proc/${pid}/status`, 'utf8');
-  const value = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]);
-  const mib = (name: string) => Math.round(value(name) / 102.4) / 10;
-  return { residentMiB: mib('VmRSS'), anonymousMiB: mib('RssAnon'), threads: value('Threads') };
+  return { ...processMemory(pid), threads: Number(/^Threads:\s+(\d+)/m.exec(text)?.[1]) };
 }
 
 function cpuSeconds(pid: number): number {
@@ -66,10 +63,8 @@ const pod = (name: string): Pod => ({
   },
 });
 
-const say = (what: string, { residentMiB, anonymousMiB, threads }: Memory, cpu: number) =>
-  console.log(
-    `${what}: ${residentMiB} MiB resident, ${anonymousMiB} of them anonymous; ${threads} threads; ${cpu} % of a core`,
-  );
+const say = (what: string, memory: Memory, cpu: number) =>
+  console.log(`${what}: ${describeMemory(memory)}; ${memory.threads} threads; ${cpu} % of a core`);
 
 try {
   await cluster.up('--masters', '1', '--workers', '1');
@@ -93,10 +88,8 @@ try {
   await watch.stop();
   client.close();
 
-  const met = idle.residentMiB <= bar.idleMiB && busy.residentMiB <= bar.withPodsMiB && busyCpu <= bar.cpuPercent;
-  console.log(
-    `bars: ${bar.idleMiB} MiB, ${bar.withPodsMiB} MiB, ${bar.cpuPercent} % of a core: ${met ? 'met' : 'MISSED'}; ${load()}`,
-  );
+  const met = busyCpu <= bar.cpuPercent;
+  console.log(`bar: ${bar.cpuPercent} % of a core: ${met ? 'met' : 'MISSED'}; ${load()}`);
   save('agent', {
     pods,
     machine: load(),

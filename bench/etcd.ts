@@ -7,7 +7,7 @@
  * ratio of the medians. Prints a table and writes bench/results/etcd.json.
  */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -15,6 +15,7 @@ import { startEtcd } from '../e2e/compat/etcd/start-etcd.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
 import { masterCertificate } from '../src/pki/identities.ts';
 import { PkiDirectory } from '../src/pki/pki-directory.ts';
+import { describeMemory, processMemory } from './node/process-memory.ts';
 import { writeResults } from './write-results.ts';
 
 const run = promisify(execFile);
@@ -126,14 +127,6 @@ function median(values: readonly number[]): number {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
 
-/** Resident memory of all members, MiB. */
-function residentMiB(pids: readonly number[]): number[] {
-  return pids.map((pid) => {
-    const kib = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-    return Math.round(Number(kib) / 1_024);
-  });
-}
-
 const cluster = new Cluster();
 await cluster.up('--workers', '0', '--hollow', '1');
 const pki = new PkiDirectory(mkdtempSync(join(tmpdir(), 'bench-etcd-pki-')));
@@ -176,7 +169,7 @@ try {
     results.set(measure.name, figures);
     report(measure, figures);
   }
-  for (const side of sides) console.log(`${side.name}: resident ${residentMiB(await side.pids()).join(', ')} MiB`);
+  for (const side of sides) console.log(`${side.name}: ${describeMemory(...(await side.pids()).map(processMemory))}`);
   if (chosen.length === 0) save();
 } finally {
   await etcd.stop();

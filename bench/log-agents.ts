@@ -17,6 +17,7 @@ import { startCollector } from './logs/collector.ts';
 import { LogWriter } from './logs/log-writer.ts';
 import { OtlpCounter } from './logs/otlp-counter.ts';
 import { memoryMiB, processorMs } from './logs/process-use.ts';
+import { describeMemory, largest, type ProcessMemory, processMemory } from './node/process-memory.ts';
 
 const [lines = 600_000, rate = 50_000, rounds = 3] = process.argv.slice(2).map(Number);
 const collector = process.env.TRIMAST_OTELCOL_BIN;
@@ -30,7 +31,7 @@ const settleMs = 2_000;
 interface Figures {
   readonly microsPerLine: number;
   readonly seconds: number;
-  readonly idleMiB: number;
+  readonly idle: ProcessMemory;
   readonly peakMiB: number;
 }
 
@@ -52,7 +53,7 @@ async function measure(start: (folder: string, port: number) => ChildProcess): P
     await arrival(receiver, containers, sender);
     checkContent(receiver);
     await sleep(settleMs);
-    const [idleMiB, beforeMs, startedMs] = [memoryMiB(pid, 'VmRSS'), processorMs(pid), performance.now()];
+    const [idle, beforeMs, startedMs] = [processMemory(pid), processorMs(pid), performance.now()];
     const perContainer = lines / containers;
     while (writer.written < perContainer) {
       const due = Math.floor(((performance.now() - startedMs) * rate) / containers / 1_000);
@@ -63,7 +64,7 @@ async function measure(start: (folder: string, port: number) => ChildProcess): P
     return {
       microsPerLine: ((processorMs(pid) - beforeMs) * 1_000) / (lines - containers),
       seconds: (performance.now() - startedMs) / 1_000,
-      idleMiB,
+      idle,
       peakMiB: memoryMiB(pid, 'VmHWM'),
     };
   } finally {
@@ -104,5 +105,5 @@ for (let round = 0; round < rounds; round++)
 for (const [name, figures] of all)
   console.log(
     `${name}: ${median(figures.map((one) => one.microsPerLine)).toFixed(2)} µs of processor time a line, ` +
-      `${median(figures.map((one) => one.idleMiB))} MiB before, ${median(figures.map((one) => one.peakMiB))} MiB at most`,
+      `${describeMemory(largest(figures.map((one) => one.idle)))} before, ${median(figures.map((one) => one.peakMiB))} MiB at most`,
   );

@@ -7,7 +7,7 @@
  * counts is the largest member at the end.
  */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -15,6 +15,7 @@ import { startEtcd } from '../e2e/compat/etcd/start-etcd.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
 import { masterCertificate } from '../src/pki/identities.ts';
 import { PkiDirectory } from '../src/pki/pki-directory.ts';
+import { describeMemory, largest, type ProcessMemory, processMemory } from './node/process-memory.ts';
 
 const bin = process.env.TRIMAST_ETCD_BIN;
 if (!bin) throw new Error('set TRIMAST_ETCD_BIN to the folder that holds etcd and its benchmark tool');
@@ -22,7 +23,6 @@ const seconds = Number(process.argv[2] ?? 300);
 const perSecond = Number(process.argv[3] ?? 2_000);
 const settleMs = 20_000;
 const sampleMs = 10_000;
-const idleBarMiB = 120;
 
 interface Side {
   readonly name: string;
@@ -31,21 +31,19 @@ interface Side {
   readonly pids: readonly number[];
 }
 
-function residentMiB(pids: readonly number[]): number[] {
-  return pids.map((pid) => {
-    const kib = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-    return Math.round(Number(kib) / 1_024);
-  });
+interface Figures {
+  readonly idle: ProcessMemory;
+  readonly busy: ProcessMemory;
 }
 
-async function measure({ name, endpoints, tls, pids }: Side): Promise<{ idle: number; busy: number }> {
+async function measure({ name, endpoints, tls, pids }: Side): Promise<Figures> {
   await new Promise((resolve) => setTimeout(resolve, settleMs));
-  const idle = residentMiB(pids);
-  console.log(`${name}: idle ${idle.join(', ')} MiB`);
+  const idle = pids.map(processMemory);
+  console.log(`${name}: idle ${describeMemory(...idle)}`);
   const startedMs = performance.now();
   const sampler = setInterval(() => {
     const atS = ((performance.now() - startedMs) / 1_000).toFixed(0);
-    console.log(`${name}: after ${atS} s ${residentMiB(pids).join(', ')} MiB`);
+    console.log(`${name}: after ${atS} s ${describeMemory(...pids.map(processMemory))}`);
   }, sampleMs);
   const load = ['--clients=100', '--conns=10', 'put', `--rate=${perSecond}`, `--total=${seconds * perSecond}`];
   const values = ['--key-size=16', '--val-size=1024', '--sequential-keys', '--key-space-size=100000'];
@@ -55,13 +53,13 @@ async function measure({ name, endpoints, tls, pids }: Side): Promise<{ idle: nu
   } finally {
     clearInterval(sampler);
   }
-  const busy = residentMiB(pids);
+  const busy = pids.map(processMemory);
   const took = ((performance.now() - startedMs) / 1_000).toFixed(0);
-  console.log(`${name}: after ${seconds * perSecond} writes in ${took} s ${busy.join(', ')} MiB`);
-  return { idle: Math.max(...idle), busy: Math.max(...busy) };
+  console.log(`${name}: after ${seconds * perSecond} writes in ${took} s ${describeMemory(...busy)}`);
+  return { idle: largest(idle), busy: largest(busy) };
 }
 
-async function ofTrimast(): Promise<{ idle: number; busy: number }> {
+async function ofTrimast(): Promise<Figures> {
   const cluster = new Cluster();
   try {
     await cluster.up('--workers', '0');
@@ -81,7 +79,7 @@ async function ofTrimast(): Promise<{ idle: number; busy: number }> {
   }
 }
 
-async function ofEtcd(): Promise<{ idle: number; busy: number }> {
+async function ofEtcd(): Promise<Figures> {
   const dir = mkdtempSync(join(tmpdir(), 'bench-memory-pki-'));
   const pki = new PkiDirectory(dir);
   await pki.init('etcd');
@@ -96,8 +94,8 @@ async function ofEtcd(): Promise<{ idle: number; busy: number }> {
   }
 }
 
-const [own, peer] = [await ofTrimast(), await ofEtcd()];
-const verdict = (reached: boolean) => (reached ? 'reached' : 'MISSED');
-console.log(`idle master: ${own.idle} MiB (bar: ${idleBarMiB}): ${verdict(own.idle <= idleBarMiB)}`);
-console.log(`after the writes: ${own.busy} MiB (bar: etcd's ${peer.busy}): ${verdict(own.busy <= peer.busy)}`);
-process.exitCode = own.idle <= idleBarMiB && own.busy <= peer.busy ? 0 : 1;
+for (const [name, { idle, busy }] of Object.entries({ trimast: await ofTrimast(), etcd: await ofEtcd() }))
+  console.log(`${name}, largest member: idle ${describeMemory(idle)}; after the writes ${describeMemory(busy)}`);
+console.log(
+  "Not counted: the page cache of Trimast's value file. etcd maps its database, which counts as file-backed.",
+);

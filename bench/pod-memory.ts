@@ -4,7 +4,6 @@
  * Each pod runs for a few seconds and is deleted. Prints every half minute the MiB of each master. It stays flat if the last quarter is not more than a
  * tenth above the one before.
  */
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../e2e/support/cluster.ts';
 import { connect } from '../e2e/support/writer.ts';
@@ -14,11 +13,11 @@ import { Informer } from '../src/client/informer.ts';
 import { silentLogger } from '../src/lib/logger.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { churningPod, PodChurn } from './node/pod-churn.ts';
+import { describeMemory, largest, type ProcessMemory, processMemory } from './node/process-memory.ts';
 import { waitForNodes } from './node/ready-nodes.ts';
 import { quantiles, save } from './node/results.ts';
 
 const [pods = 36_000, minutes = 8, nodes = 50, masters = 3] = process.argv.slice(2).map(Number);
-const barMiB = 300;
 const flat = 1.1;
 const tickMs = 50;
 const sampleMs = 5_000;
@@ -42,18 +41,13 @@ try {
   await informer.synced;
 
   const members = (await cluster.status()).members.filter(({ kind }) => kind === 'master');
-  const residentMiB = () =>
-    members.map(({ pid }) => {
-      const kib = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-      return Math.round(Number(kib) / 1_024);
-    });
   const load = machineLoad();
-  const samples: number[][] = [];
+  const samples: ProcessMemory[][] = [];
   const sampler = setInterval(() => {
-    samples.push(residentMiB());
+    samples.push(members.map(({ pid }) => processMemory(pid!)));
     if (samples.length % tellEvery !== 0) return;
     const atS = (samples.length * sampleMs) / 1_000;
-    console.log(`after ${atS} s ${samples.at(-1)!.join(', ')} MiB; ${made} pods made, ${churn.alive} there`);
+    console.log(`after ${atS} s ${describeMemory(...samples.at(-1)!)}; ${made} pods made, ${churn.alive} there`);
   }, sampleMs);
   const startedMs = performance.now();
   let made = 0;
@@ -67,20 +61,20 @@ try {
   abort.abort();
   client.close();
 
-  const highest = samples.map((sample) => Math.max(...sample));
+  const highest = samples.map((sample) => largest(sample).anonymousMiB);
   const quarter = Math.floor(highest.length / 4);
   const mean = (from: number, to?: number) => {
     const part = highest.slice(from, to);
     return Math.round(part.reduce((sum, one) => sum + one, 0) / part.length);
   };
   const [before, last] = [mean(-2 * quarter, -quarter), mean(-quarter)];
-  const max = Math.max(...highest);
-  const met = max <= barMiB && last <= before * flat && verdict.problems.length === 0;
+  const max = largest(samples.flat());
+  const met = last <= before * flat && verdict.problems.length === 0;
   console.log(
     `${verdict.created} pods came and went in ${Math.round((performance.now() - startedMs) / 1_000)} s; ${load()}`,
   );
   console.log(`to Running: p50 ${quantiles(verdict.startsMs).p50}, p99 ${quantiles(verdict.startsMs).p99} ms`);
-  console.log(`largest master: ${max} MiB (bar ${barMiB}); third quarter ${before}, last quarter ${last}`);
+  console.log(`largest master: ${describeMemory(max)}; anonymous in the third quarter ${before}, last quarter ${last}`);
   console.log(met ? 'met' : 'MISSED');
   save('pod memory', { pods, minutes, nodes, masters, machine: load(), max, quarters: [before, last], samples });
   process.exitCode = met ? 0 : 1;

@@ -2,8 +2,8 @@
  * What a user waits for: `./trimast bench start`. Time of `up` on an empty folder and on one with data, of a Deployment of ten replicas from apply to
  * all Running (real containers where root allows), and the resident memory of each process when idle.
  */
-import { readFileSync } from 'node:fs';
 import { Cluster, waitFor } from '../e2e/support/cluster.ts';
+import { describeMemory, processMemory } from './node/process-memory.ts';
 
 const settleMs = 20_000;
 const deployment = `
@@ -36,8 +36,7 @@ try {
   await new Promise((resolve) => setTimeout(resolve, settleMs));
   for (const member of (await cluster.status()).members) {
     if (member.pid === undefined) continue;
-    const resident = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, 'utf8'));
-    console.log(`memory of ${member.name}: ${Math.round(Number(resident?.[1]) / 1024)} MiB`);
+    console.log(`memory of ${member.name}: ${describeMemory(processMemory(member.pid))}`);
   }
   await cluster.must('down');
   await cluster.up();

@@ -16,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { Cluster, waitFor } from '../e2e/support/cluster.ts';
+import { describeMemory, largest, type ProcessMemory, processMemory } from './node/process-memory.ts';
 
 const mib = Number(process.argv[2] ?? 1_024);
 const isOther = process.argv[3] === 'other';
@@ -93,7 +94,7 @@ interface Process {
 /** Resident memory and CPU time of the cluster's own processes while something goes on. */
 class Watch {
   readonly #processes: readonly Process[];
-  readonly #most = new Map<string, number>();
+  readonly #most = new Map<string, ProcessMemory>();
   readonly #before = new Map<string, number>();
   readonly #timer: NodeJS.Timeout;
 
@@ -109,15 +110,15 @@ class Watch {
     return this.#processes
       .map(({ name, pid }) => {
         const seconds = (cpuSeconds(pid) - this.#before.get(name)!).toFixed(1);
-        return `${name} ${this.#most.get(name)} MiB ${seconds} s`;
+        return `${name} ${describeMemory(this.#most.get(name)!)}, ${seconds} s`;
       })
       .join(', ');
   }
 
   #sample(): void {
     for (const { name, pid } of this.#processes) {
-      const kib = Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
-      this.#most.set(name, Math.max(this.#most.get(name) ?? 0, Math.round(kib / 1_024)));
+      const now = processMemory(pid);
+      this.#most.set(name, largest([this.#most.get(name) ?? now, now]));
     }
   }
 }

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Cluster, type Member } from '../../e2e/support/cluster.ts';
+import { type ProcessMemory, processMemory } from '../node/process-memory.ts';
 import { median } from './results.ts';
 
 const execute = promisify(execFile);
@@ -61,8 +62,8 @@ export class Side {
   }
 
   /** Of one replica; the largest where there are several masters. */
-  residentMiB(): number {
-    return this.#ofReplica(({ pid }) => memoryMiB(pid, 'VmRSS'));
+  residentMiB(part: keyof ProcessMemory): number {
+    return this.#ofReplica(({ pid }) => processMemory(pid)[part]);
   }
 
   /** What the replica takes at most beyond what it has now, while `work` runs. */

@@ -107,19 +107,25 @@ const faults: Record<FaultKind, (context: FaultContext) => Promise<Injected>> = 
     const master = await leaderOrAny(context, leaderChance);
     const syncMs = context.prng.integer(...slowSyncMs);
     await context.target.disk(master, { type: 'slow', syncMs });
-    return { detail: `${master}, ${syncMs} ms per sync`, breaksQuorum: false, heal: () => context.target.disk(master, undefined) };
+    return {
+      detail: `${master}, ${syncMs} ms per sync`,
+      breaksQuorum: false,
+      heal: () => context.target.disk(master, undefined),
+    };
   },
 
   'disk-slow-all'(context) {
     const syncMs = context.prng.pick(allSlowSyncsMs);
     return slowFailover(context, `${syncMs} ms per sync`, (master, isSlow) =>
-      context.target.disk(master, isSlow ? { type: 'slow', syncMs } : undefined));
+      context.target.disk(master, isSlow ? { type: 'slow', syncMs } : undefined),
+    );
   },
 
   'link-delay'(context) {
     const roundTripMs = context.prng.pick(roundTripsMs);
     return slowFailover(context, `${roundTripMs} ms round trip`, (master, isSlow) =>
-      context.target.shape(master, isSlow ? { delayMs: roundTripMs / 2 } : undefined));
+      context.target.shape(master, isSlow ? { delayMs: roundTripMs / 2 } : undefined),
+    );
   },
 
   async 'one-way-loss'(context) {
@@ -127,7 +133,8 @@ const faults: Record<FaultKind, (context: FaultContext) => Promise<Injected>> = 
     const master = await leaderOrAny(context, leaderChance);
     const lossPercent = prng.pick([30, 60, 100]);
     const direction = prng.pick(['from', 'to']);
-    const links = direction === 'from' ? linksBetween([master], target.masters) : linksBetween(target.masters, [master]);
+    const links =
+      direction === 'from' ? linksBetween([master], target.masters) : linksBetween(target.masters, [master]);
     await target.block(links.map((link) => ({ ...link, lossPercent })));
     return { detail: `${lossPercent} % of the packets ${direction} ${master} lost`, heal: () => target.block([]) };
   },

@@ -50,7 +50,11 @@ const shownFailures = 5;
 /** What follows a fault this soon is its doing. */
 const aftermathMs = 1_000;
 
-export function measure(operations: readonly RecordedOperation[], faults: readonly FaultRecord[], load?: LoadPeriod): Measures {
+export function measure(
+  operations: readonly RecordedOperation[],
+  faults: readonly FaultRecord[],
+  load?: LoadPeriod,
+): Measures {
   const isDuring = within(faults);
   const answered = operations.filter(({ outcome }) => outcome === 'done');
   const latency = (one: RecordedOperation) => one.endMs - one.call;
@@ -113,7 +117,11 @@ interface OwnedGap extends Gap {
  * The times without an acknowledged write, including those at the start and the end of `load`. A gap belongs to the
  * last fault that started before the gap ended, unless that fault was over well before the gap.
  */
-export function writeGaps(operations: readonly RecordedOperation[], faults: readonly FaultRecord[], load?: LoadPeriod): OwnedGap[] {
+export function writeGaps(
+  operations: readonly RecordedOperation[],
+  faults: readonly FaultRecord[],
+  load?: LoadPeriod,
+): OwnedGap[] {
   const times = operations
     .filter(isAcknowledgedWrite)
     .map(({ endMs }) => endMs)
@@ -129,7 +137,13 @@ export function writeGaps(operations: readonly RecordedOperation[], faults: read
     while (next < sorted.length && sorted[next]!.startMs <= endMs) next++;
     const last = sorted[next - 1];
     const owner = last && startMs <= last.endMs + aftermathMs ? last : undefined;
-    gaps.push({ startMs, lengthMs: endMs - startMs, fault: owner && `${owner.kind} ${owner.detail}`, owner, ...(endsInGap && i === times.length - 1 && { untilEnd: true }) });
+    gaps.push({
+      startMs,
+      lengthMs: endMs - startMs,
+      fault: owner && `${owner.kind} ${owner.detail}`,
+      owner,
+      ...(endsInGap && i === times.length - 1 && { untilEnd: true }),
+    });
   }
   return gaps;
 }

@@ -20,7 +20,9 @@ async function run(isDown: (atMs: number, killed: number) => boolean, options: P
     unavailable: () => undefined,
     unexpectedEnds: () => [],
     state: async (master) =>
-      killed.has(master) ? undefined : { role: master === 'm1' ? 'leader' : 'follower', term: 1, revision: 1, stateHash: 'a' },
+      killed.has(master)
+        ? undefined
+        : { role: master === 'm1' ? 'leader' : 'follower', term: 1, revision: 1, stateHash: 'a' },
     kill: async (master) => void killed.add(master),
     start: async (master) => void killed.delete(master),
     ...{ stop: ignore, pause: ignore, resume: ignore, block: ignore, shape: ignore, disk: ignore, clock: ignore },

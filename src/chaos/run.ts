@@ -122,7 +122,9 @@ export async function runChaos(
 }
 
 function faultsNotRun(options: ChaosOptions, done: readonly FaultRecord[]): SkippedFault[] {
-  const reason = options.signal?.aborted ? 'the run was interrupted' : 'the run was too short; raise --duration or lower --every';
+  const reason = options.signal?.aborted
+    ? 'the run was interrupted'
+    : 'the run was too short; raise --duration or lower --every';
   const missed = [...new Set(options.faults)].filter((kind) => !done.some((fault) => fault.kind === kind));
   return [...(options.unavailable ?? []), ...missed.map((kind) => ({ kind, reason }))];
 }
@@ -131,7 +133,9 @@ function faultsNotRun(options: ChaosOptions, done: readonly FaultRecord[]): Skip
 async function cleanUp(accesses: readonly StoreAccess[]): Promise<string[]> {
   const warnings: string[] = [];
   for (const access of accesses) {
-    await access.cleanUp().catch((error: unknown) => warnings.push(`${access.name}: the test data was not removed: ${String(error)}`));
+    await access
+      .cleanUp()
+      .catch((error: unknown) => warnings.push(`${access.name}: the test data was not removed: ${String(error)}`));
   }
   return warnings;
 }
@@ -189,7 +193,8 @@ class Side {
   outcome(faults: readonly FaultRecord[], maxGapMs: number | undefined): ApiOutcome {
     const { operations, lists } = this.history;
     const checks = checkHistory({ operations, lists, watches: this.#watchers.logs });
-    if (maxGapMs !== undefined) checks.push(checkAvailability(writeGaps(operations, faults, this.#load), faults, maxGapMs));
+    if (maxGapMs !== undefined)
+      checks.push(checkAvailability(writeGaps(operations, faults, this.#load), faults, maxGapMs));
     return { name: this.#access.name, measures: measure(operations, faults, this.#load), checks, operations };
   }
 }

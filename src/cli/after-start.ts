@@ -1,7 +1,5 @@
 import { flushCompileCache } from 'node:module';
-import { releaseFilePages } from '../lib/file-pages.ts';
 import { keepMallocTrimmed } from '../lib/malloc-trim.ts';
-import { quietCollector } from '../lib/quiet-collector.ts';
 
 /** Long enough for everything that a start loads to have been loaded. */
 const delayMs = 5_000;
@@ -9,16 +7,11 @@ const delayMs = 5_000;
 const trimDelayMs = 10_000;
 
 /**
- * For programs that run for long, when they have begun. Writes what this process has compiled to Node's compile cache (the launcher's
- * NODE_COMPILE_CACHE), so that the next start is faster: Node does so by itself only when a process ends in peace, which members of a cluster often
- * do not. It also lets go of what was read from there, which it keeps until then. Then the system gets back what only the start needed, and from
- * then on what is free, and garbage in quiet moments.
+ * For long-running processes. Writes Node's compile cache, which speeds up the next start and frees what was read from
+ * it; Node.js does so itself only on a clean exit. After that, free memory is regularly returned to the system, with a
+ * call of `collect` before.
  */
-export function tidyUpAfterStart(): void {
+export function tidyUpAfterStart(collect?: () => void): void {
   setTimeout(() => flushCompileCache(), delayMs).unref();
-  const collect = quietCollector();
-  setTimeout(() => {
-    releaseFilePages();
-    keepMallocTrimmed(collect);
-  }, trimDelayMs).unref();
+  setTimeout(() => keepMallocTrimmed(collect), trimDelayMs).unref();
 }

@@ -1,6 +1,7 @@
 /** Entry of `./trimast`. Exit codes: 0 fine, 1 failure, 2 wrong usage; `kubectl` and `test` pass on those of what they run. */
 import { CommanderError } from 'commander';
 import { ConfigError } from '../lib/config/config-error.ts';
+import { applyRuntimeFlags } from '../lib/runtime-flags.ts';
 import { CliError, describeError } from './cli-error.ts';
 import { createProgram } from './program.ts';
 
@@ -12,6 +13,7 @@ async function main(): Promise<void> {
       `Node.js ${oldestNode} or newer is needed, this is ${process.version}; start it through ./trimast`,
     );
   }
+  applyRuntimeFlags(process.argv[2]);
   const program = createProgram();
   if (process.argv.length <= 2) {
     program.outputHelp();

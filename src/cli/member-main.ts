@@ -1,7 +1,9 @@
 /** `KIND --config FILE`, as `trimast up` starts members: `members/member-program.ts` makes one program of this and all that it needs. */
+import { applyRuntimeFlags } from '../lib/runtime-flags.ts';
 import { describeError } from './cli-error.ts';
 
 const [kind, , config = ''] = process.argv.slice(2);
+applyRuntimeFlags(kind);
 try {
   // What one kind of member needs is loaded by no other.
   if (kind === 'agent') await (await import('./commands/agent.ts')).agent({ config });

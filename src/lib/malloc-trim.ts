@@ -4,15 +4,13 @@
  */
 
 /** Between two calls. One takes some milliseconds of the thread that makes it. */
-const intervalMs = 5_000;
-const callsPerCollection = 12;
+const intervalMs = 60_000;
 
-/** Now, and every 5 seconds; for one thread of a process that runs for long. `collect`: what may free something, once a minute. */
+/** Trims now and once a minute, each time after `collect`. Call it in one thread of a long-running process. */
 export function keepMallocTrimmed(collect?: () => void): void {
   const trim = loadMallocTrim();
-  let calls = 0;
   const tidy = () => {
-    if (calls++ % callsPerCollection === 0) collect?.();
+    collect?.();
     trim?.();
   };
   tidy();

@@ -3,6 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { flushLog } from './logger.ts';
+import { optionsForRestart } from './runtime-flags.ts';
 
 /** In a checkout, members run from a program that was made of this module and what it needs (src/cli/members/member-program.ts). */
 const memberSource = fileURLToPath(new URL('../cli/member-main.ts', import.meta.url));
@@ -41,7 +42,7 @@ export function beginAnew(): never {
   flushLog();
   if (process.execve && process.platform !== 'win32') {
     const [, script = '', ...more] = process.argv;
-    const args = [process.execPath, ...process.execArgv, isOldBuild(script) ? memberSource : script, ...more];
+    const args = [process.execPath, ...optionsForRestart(), isOldBuild(script) ? memberSource : script, ...more];
     process.execve(process.execPath, args, process.env as Record<string, string>);
   }
   process.exit(restartExitCode);

@@ -7,7 +7,7 @@ import { flushCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../lib/assert.ts';
-import { collectBuffers, useSmallPools } from '../lib/buffer-garbage.ts';
+import { useSmallPools } from '../lib/buffer-pool.ts';
 import { type LifelineEnd, tieLifeline } from '../lib/lifeline.ts';
 import { makeThreadUrgent } from '../lib/priority.ts';
 import { portLog, RaftThread, restoreApplication } from './raft-thread.ts';
@@ -97,7 +97,6 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
   // By now the threads that others need are there: a new one takes after the thread that begins it.
   makeThreadUrgent();
   useSmallPools();
-  collectBuffers(8 * 2 ** 20, 1_000);
   // What was read from Node's compile cache stays in memory until then; each thread has its own.
   setTimeout(() => flushCompileCache(), compileCacheDelayMs).unref();
   thread.start();

@@ -8,7 +8,6 @@
 
 import { closeFolder, closeTree } from '../lib/closed-folder.ts';
 import { createLogger, type Logger, lastWords } from '../lib/logger.ts';
-import { giveWay } from '../lib/priority.ts';
 import { beginAnew } from '../lib/program.ts';
 import { CopyError } from './cluster/copy-verdicts.ts';
 import { readEpoch, writeEpoch } from './cluster/epoch-file.ts';
@@ -41,8 +40,6 @@ import { type StandIn, startStandIn } from './repair/stand-in.ts';
 const stopTimeoutMs = 5_000;
 /** Between two attempts of others to reach a master that was away, and their first word. */
 const aloneMs = 1_000;
-/** What a start leaves to do is done by then. */
-const settlingMs = 5_000;
 /** Whoever asked for a restart has the answer by then. */
 const answerMs = 100;
 
@@ -192,8 +189,6 @@ async function start(
     rebuild = { ...rebuild, phase: 'fill', address: self.raftAddress };
     writeRebuild(config.dataDir, rebuild);
   }
-  // Whoever takes in the whole state must not slow down who serves, where they share a machine.
-  const endGivingWay = rebuild && giveWay();
   const master = await startMaster(config, logger, {
     join: rebuild !== undefined,
     disk: disk.mark,
@@ -262,7 +257,6 @@ async function start(
     await Promise.race([master?.stop(), new Promise((resolve) => setTimeout(resolve, stopTimeoutMs))]);
     beginAnew();
   };
-  if (endGivingWay) setTimeout(endGivingWay, settlingMs).unref();
   return master;
 }
 

@@ -32,7 +32,9 @@ export function notes({ notRun = [], warnings = [], faults, options }: ChaosResu
   );
   const late = faults.filter(({ startMs }) => startMs > options.durationMs).map(({ kind }) => kind);
   if (late.length > 0)
-    lines.push(`The run was extended beyond ${seconds(options.durationMs)} for ${late.join(', ')}: earlier faults took longer than planned.`);
+    lines.push(
+      `The run was extended beyond ${seconds(options.durationMs)} for ${late.join(', ')}: earlier faults took longer than planned.`,
+    );
   return [...lines, ...warnings];
 }
 

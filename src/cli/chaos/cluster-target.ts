@@ -50,7 +50,8 @@ export class ClusterTarget implements ChaosTarget {
     if (networkFaults.includes(kind)) {
       if (alone) return 'its masters share one network (a cluster of root on Linux has a network namespace for each)';
       if (!findProgram('nft')) return 'nft is missing (Debian package nftables)';
-      if (delayFaults.includes(kind) && !hasCompiler()) return 'it may need a C compiler, and cc is missing (Debian package gcc)';
+      if (delayFaults.includes(kind) && !hasCompiler())
+        return 'it may need a C compiler, and cc is missing (Debian package gcc)';
     }
     if (shimFaults.includes(kind)) {
       if (process.platform !== 'linux') return 'it needs Linux';

@@ -2,6 +2,7 @@
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { createLogger, flushLog } from '../../lib/logger.ts';
 import { beginAnew } from '../../lib/program.ts';
+import { quietCollector } from '../../lib/quiet-collector.ts';
 import { startAgent } from '../../node-agent/agent.ts';
 import { tidyUpAfterStart } from '../after-start.ts';
 import { readAgentConfig } from '../config-file.ts';
@@ -17,7 +18,7 @@ export async function agent(options: { config: string }): Promise<void> {
   const logger = createLogger('agent');
   if (await catchUp(options.config, read(), logger)) logger.info('this node now gets images from other nodes');
   const config = read();
-  tidyUpAfterStart();
+  tidyUpAfterStart(quietCollector());
   loadLateParts(async () => {
     await import('../../lib/tls/explain-connection.ts');
     await import('../../node-agent/static-pods/manifest.ts');

@@ -47,7 +47,10 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
   const masters = await reached.masters();
   const durationMs = parseDuration('--duration', options.duration);
   const everyMs = parseDuration('--every', options.every);
-  const maxGapMs = options.maxGap === undefined ? Math.max(defaultMaxGapMs, Math.ceil((operationsPerGap * 1_000) / Math.max(1, options.rate))) : parseDuration('--max-gap', options.maxGap);
+  const maxGapMs =
+    options.maxGap === undefined
+      ? Math.max(defaultMaxGapMs, Math.ceil((operationsPerGap * 1_000) / Math.max(1, options.rate)))
+      : parseDuration('--max-gap', options.maxGap);
   if (everyMs < 1) throw new CliError(`--every ${options.every}: must be at least 1ms`, { exitCode: 2 });
   const local = reached.kind === 'folder' ? new ClusterTarget(reached.cluster, reached.paths) : undefined;
   const target = local ?? new MachinesTarget(masters, reached.identity);
@@ -101,7 +104,11 @@ export function parseDuration(option: string, text: string): number {
 }
 
 /** What was asked for must be possible; of the default and of `all`, what is possible here. `none`: clients only. */
-function chooseFaults(target: ChaosTarget, asked: string | undefined, progress: Progress): { faults: FaultKind[]; unavailable: SkippedFault[] } {
+function chooseFaults(
+  target: ChaosTarget,
+  asked: string | undefined,
+  progress: Progress,
+): { faults: FaultKind[]; unavailable: SkippedFault[] } {
   if (asked === 'none') return { faults: [], unavailable: [] };
   const chosen: FaultKind[] = [];
   const without = new Map<string, FaultKind[]>();
@@ -113,7 +120,8 @@ function chooseFaults(target: ChaosTarget, asked: string | undefined, progress: 
       });
     const reason = target.unavailable(kind);
     if (reason === undefined) chosen.push(kind);
-    else if (asked !== undefined && asked !== 'all') throw new CliError(`--faults: ${kind} is not possible here: ${reason}`);
+    else if (asked !== undefined && asked !== 'all')
+      throw new CliError(`--faults: ${kind} is not possible here: ${reason}`);
     else without.set(reason, [...(without.get(reason) ?? []), kind]);
   }
   for (const [reason, kinds] of without) progress.line(`Without ${kinds.join(', ')}: ${reason}.`);

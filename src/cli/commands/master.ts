@@ -1,7 +1,6 @@
 /** `trimast master --config F`: one control-plane replica, until SIGTERM. */
-import { collectBuffers, collectInSteps, countBuffersApart, useSmallPools } from '../../lib/buffer-garbage.ts';
+import { useSmallPools } from '../../lib/buffer-pool.ts';
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
-import { letLargeHeapGrow } from '../../lib/heap-growth.ts';
 import { checkMasterConfig } from '../../server/check-config.ts';
 import { disableProblem } from '../../server/disable.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
@@ -16,11 +15,7 @@ import { loadLateParts } from '../members/late-parts.ts';
 export async function master(options: { config: string; disable?: readonly string[] }): Promise<void> {
   const missing = nativePartProblem();
   if (missing !== undefined) throw new CliError(missing);
-  countBuffersApart();
   useSmallPools();
-  // A burst of writes leaves tens of MiB behind, and V8 would let them lie until its heap has grown, too.
-  collectBuffers(12 * 2 ** 20, 1_000, collectInSteps);
-  letLargeHeapGrow();
   tidyUpAfterStart();
   loadLateParts(async () => {
     await import('../../lib/tls/explain-connection.ts');

@@ -6,9 +6,10 @@ import { spawn } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, mkdirSync, openSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { runtimeEnvironment } from '../../lib/runtime-flags.ts';
 import { CliError } from '../cli-error.ts';
 import { inspectProcess } from '../host/processes.ts';
-import { programCommand, programEnvironment } from '../members/launch.ts';
+import { programCommand } from '../members/launch.ts';
 import { removePidFile, runningProcess, writePidFile } from '../members/pid-file.ts';
 import { endProgram, supervisorName } from './end-program.ts';
 import type { MachinePaths } from './machine-paths.ts';
@@ -97,7 +98,7 @@ async function start(paths: MachinePaths, service: ServiceName): Promise<void> {
       cwd: '/',
       detached: true,
       stdio: ['ignore', log, log],
-      env: { ...process.env, ...(service !== 'containerd' && programEnvironment) },
+      env: { ...process.env, ...(service !== 'containerd' && runtimeEnvironment(service)) },
     });
     await new Promise<void>((resolve, reject) => {
       child.once('spawn', resolve);

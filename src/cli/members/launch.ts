@@ -1,7 +1,12 @@
 /** Starts a member as a process of its own: detached, in its network namespace, with its output in its log. */
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, renameSync, statSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
+import {
+  allocatorEnvironment,
+  type RuntimeProfile,
+  runtimeEnvironment,
+  runtimeFlags,
+} from '../../lib/runtime-flags.ts';
 import type { ClusterPaths } from '../cluster/paths.ts';
 import { isPackage, mainScript } from '../cluster/paths.ts';
 import type { Member } from '../cluster/topology.ts';
@@ -14,40 +19,12 @@ import { writePidFile } from './pid-file.ts';
 /** A log larger than this becomes `MEMBER.log.1` at the member's next start. */
 const rotateBytes = 16 * 1024 * 1024;
 
-/**
- * What keeps our processes small; bench/README.md has the figures. Young garbage is collected every few MiB instead of every 32, old garbage when
- * the heap has grown by 40 % instead of doubled, and in quiet moments (src/lib/quiet-collector.ts). So little young garbage is collected sooner by one
- * thread than by several that wait for each other. The C library gives back what is free, instead of keeping an arena for every thread and large buffers
- * among small ones. The launcher (`./trimast`) does the same for members that somebody else starts.
- */
-const nodeOptions = ['--no-parallel-scavenge', '--max-semi-space-size=4', '--heap-growing-percent=40', '--expose-gc'];
-/**
- * On two cores V8's four helpers push aside the thread that they work for. That thread need not wait for a single one, which may be busy. The
- * optimizing compiler costs more there than it saves, but for the hottest functions.
- */
-const helperOptions =
-  availableParallelism() <= 2
-    ? ['--v8-pool-size=1', '--parallel-scavenge', '--invocation-count-for-turbofan=16000']
-    : [];
-/**
- * A master does not look for old garbage before its heap is as large as that of a busy one is anyway. A small heap grows by 40 % with every few hundred
- * pods, and a collection takes as long as handling them. What a write needs until it is committed should die young, and takes more than 4 MiB under load.
- */
-const masterOptions = [...nodeOptions, '--initial-old-space-size=96', '--max-semi-space-size=8', ...helperOptions];
-/** The agent of a worker makes little garbage, and compiled code is a large part of it. */
-export const workerOptions = [
-  '--optimize-for-size',
-  '--max-semi-space-size=1',
-  '--heap-growing-percent=50',
-  '--expose-gc',
-];
-/** One process that plays many nodes, for tests of scale: it may take room for speed. */
-const hollowOptions = ['--max-semi-space-size=32', ...helperOptions];
-export const programEnvironment = {
-  MALLOC_ARENA_MAX: '2',
-  MALLOC_MMAP_THRESHOLD_: String(64 << 10),
-  MALLOC_TRIM_THRESHOLD_: String(2 << 20),
-};
+export const workerOptions = runtimeFlags('agent');
+export const programEnvironment = allocatorEnvironment;
+
+function profileOf(kind: Exclude<Member['kind'], 'containerd'>, { worker }: Member): RuntimeProfile {
+  return kind === 'agent' && worker === undefined ? 'hollow' : kind;
+}
 
 /** `program`: of the member, where it is not that of the command line. */
 export function memberCommand(
@@ -57,8 +34,7 @@ export function memberCommand(
 ): [command: string, ...args: string[]] {
   if (member.kind === 'containerd') return ['containerd', '--config', paths.configFile(member.name, 'toml')];
   const config = ['--config', paths.configFile(member.name)];
-  const agentOptions = member.worker === undefined ? hollowOptions : workerOptions;
-  const options = member.kind === 'agent' ? agentOptions : member.kind === 'master' ? masterOptions : nodeOptions;
+  const options = runtimeFlags(profileOf(member.kind, member));
   return [process.execPath, ...process.execArgv, ...options, program, member.kind, ...config];
 }
 
@@ -67,7 +43,7 @@ export async function programCommand(
   kind: 'master' | 'agent',
   config: string,
 ): Promise<[command: string, ...args: string[]]> {
-  const options = kind === 'agent' ? workerOptions : masterOptions;
+  const options = runtimeFlags(kind);
   return [process.execPath, ...process.execArgv, ...options, await programOf(kind), kind, '--config', config];
 }
 
@@ -134,7 +110,11 @@ export async function launch(
       cwd: paths.dir,
       detached: true,
       stdio: ['ignore', log, log],
-      env: { ...process.env, ...(member.kind !== 'containerd' && programEnvironment), ...environment },
+      env: {
+        ...process.env,
+        ...(member.kind !== 'containerd' && runtimeEnvironment(profileOf(member.kind, member))),
+        ...environment,
+      },
     });
     await new Promise<void>((resolve, reject) => {
       child.once('spawn', resolve);

@@ -3,7 +3,6 @@ import type { Socket } from 'node:net';
 import { identities } from '../../../apiserver/types.ts';
 import { countedClient } from '../../../client/counted-client.ts';
 import { systemClock } from '../../../lib/clock.ts';
-import { hurryThread } from '../../../lib/priority.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
 import { type LeaderLoop, runLeaderLoops } from '../../leader-loops.ts';
 import { isEverywhere, listeningAt } from '../../listening.ts';
@@ -23,8 +22,6 @@ import { workloads } from './workloads.ts';
 
 /** At a shutdown of the whole cluster nobody may be left to take over. */
 const handOverTimeoutMs = 1_000;
-/** After a leader is lost, all that waited comes at once, and much of it for the first time: V8's compiler would take half of the processor. */
-const hurryMs = 1_000;
 
 /** On what the loops work. */
 export interface LeaderParts {
@@ -59,13 +56,9 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
     clock: systemClock,
     logger,
   });
-  const stopHurrying = raft.onLeadership(({ leaderId }) => {
-    if (leaderId === undefined) hurryThread(hurryMs);
-  });
   return {
     name: 'leader',
     async drain() {
-      stopHurrying();
       leading.stop();
       if (!raft.leadership().isLeader || !consensus.hasOtherVoters()) return;
       await raft
