@@ -222,6 +222,13 @@ export const masterFields = {
     meaning:
       'A follower starts an election after one to two times this long without a heartbeat. It grows automatically on slow links and disks. Raise it where VMs pause, and use the same value on all masters.',
   },
+  storeQuotaBytes: {
+    type: 'number',
+    min: 16 * 2 ** 20,
+    max: 2 ** 40,
+    meaning:
+      'At this size of the store, history included, writes are refused; reads and deletions still work. Default: a quarter of the memory beyond 256 MiB (of the cgroup limit, if there is one), from 32 MiB to 8 GiB. Use the same value on all masters.',
+  },
   scrubPauseMs: { ...positive, default: '600000', meaning: 'Interval between checksum scrubs of the local data.' },
   backup: { type: 'object', fields: backup, meaning: 'Scheduled backups, taken by the leader.' },
   apiServer: { type: 'object', fields: apiServerFields, meaning: 'See [api-server.md](api-server.md).' },

@@ -82,6 +82,8 @@ export interface MasterConfig {
   readonly scrubPauseMs?: number;
   /** The shortest election timeout; the longest is twice that. Default 150. */
   readonly electionTimeoutMs?: number;
+  /** Writes that add data are refused at this size of the store. Default: derived from the memory limit. */
+  readonly storeQuotaBytes?: number;
   /** The leader makes backups by itself. */
   readonly backup?: BackupConfig;
   /** Of the API server: auditing, and who else tells who somebody is and what they may do. */

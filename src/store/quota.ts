@@ -2,8 +2,9 @@
  * How much a replica may hold. Whoever proposes a put looks at its own state first: sizes are the same on every replica, quotas need not be, and
  * a few writes more than the quota do no harm. So nothing has to be switched off again: once there is space, there is no alarm.
  */
-import { totalmem } from 'node:os';
+
 import { getHeapStatistics } from 'node:v8';
+import { memoryLimitBytes } from '../lib/memory-limit.ts';
 import { leaseOverheadBytes } from './lease-table.ts';
 import type { State } from './state.ts';
 import type { StoreUsage } from './types.ts';
@@ -16,16 +17,24 @@ export interface Quota {
 }
 
 const maxDefaultQuotaBytes = 8 * 1024 ** 3;
-/** Of the machine's memory and of the heap's limit, for others live there too. */
-const memoryPart = 0.5;
+const minDefaultQuotaBytes = 32 * 1024 ** 2;
+/** What a master needs with an empty store. */
+const reservedBytes = 256 * 1024 ** 2;
+/**
+ * Of the remaining memory. Large values stay in memory, a follower that installs a snapshot holds two states at once,
+ * and garbage adds up to half of that. The rest is for requests.
+ */
+const memoryPart = 0.25;
+/** Of the heap's limit. */
 const heapPart = 0.6;
 
 const heapBytesPerVersion = 130;
 const heapBytesPerKey = 150;
 
 export function defaultQuota(): Quota {
+  const fittingBytes = Math.floor((memoryLimitBytes() - reservedBytes) * memoryPart);
   return {
-    bytes: Math.min(maxDefaultQuotaBytes, Math.floor(totalmem() * memoryPart)),
+    bytes: Math.min(maxDefaultQuotaBytes, Math.max(minDefaultQuotaBytes, fittingBytes)),
     heapBytes: Math.floor(getHeapStatistics().heap_size_limit * heapPart),
   };
 }

@@ -285,7 +285,7 @@ export class ReplicatedStore implements Store {
     if (alarm)
       throw new StoreError(
         'no-space',
-        `the store holds ${bytes} bytes of the ${quotaBytes} it may: delete keys or compact, it goes on by itself then`,
+        `the store holds ${bytes} bytes of the ${quotaBytes} it may: delete keys or compact, it goes on by itself then. For more space, add memory or raise storeQuotaBytes`,
       );
   }
 

@@ -15,6 +15,7 @@ import { listeningAt } from '../listening.ts';
 import { ConfigError } from '../load-config.ts';
 import { ownLifeline } from '../own-lifeline.ts';
 import { isCorrupt } from '../repair/is-corrupt.ts';
+import { storeQuota } from '../store-quota.ts';
 import type { MasterContext, Part } from './part.ts';
 
 /** Of what the store holds. The others are read from disk, which mostly means from the system's page cache. */
@@ -63,6 +64,7 @@ export async function startConsensus(
     return reached >= level;
   };
   const { store, stateMachine, attach, startLeaseKeeper } = createStore({
+    quota: storeQuota(config, logger),
     knownFormat: () => (hasReached(levels.storeFormat3) ? 3 : 2),
     mayCompress: () => hasReached(levels.compressedBatches),
     values: {
