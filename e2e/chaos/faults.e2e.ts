@@ -41,7 +41,19 @@ interface Report {
 /** Runs it, and returns the report; whatever did not hold is the test's failure. */
 async function chaos(name: string, ...args: string[]): Promise<Report> {
   const report = join(cluster.dir, 'chaos', name);
-  const output = await cluster.trimast('chaos', 'run', '--report', report, '--rate', '80', '--clients', '8', ...args);
+  const output = await cluster.trimast(
+    'chaos',
+    'run',
+    '--report',
+    report,
+    '--rate',
+    '80',
+    '--clients',
+    '8',
+    '--max-gap',
+    '60s',
+    ...args,
+  );
   console.log(output.stdout);
   expect(output.code, `${output.stdout}${output.stderr}`).toBe(0);
   expect(readFileSync(join(report, 'report.html'), 'utf8')).toContain('<svg');

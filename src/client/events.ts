@@ -135,7 +135,7 @@ export class EventRecorder {
 
   /** A workload of a thousand pods would have a thousand events. */
   #isOneOfMany(about: string, message: string): boolean {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#clock.monotonicMs();
     const similar = this.#similar.get(about);
     if (!similar || nowMs - similar.sinceMs > similarMs) {
       this.#similar.set(about, { sinceMs: nowMs, messages: [message] }, 1);

@@ -17,8 +17,18 @@ export const systemClock: Clock = {
   },
 };
 
+/** The clocks of healthy machines differ by less than this. */
+const maxSkewMs = 60_000;
+
+/** Whether the recorded time of a past event is still to come, which means that a clock was or is wrong. */
+export function isFromFuture(recordedMs: number, nowMs: number): boolean {
+  return recordedMs > nowMs + maxSkewMs;
+}
+
 /** A clock that moves only when told to. Timers fire in order of their deadline. */
 export class ManualClock implements Clock {
+  /** Added to the wall clock only, to simulate one that is wrong. */
+  wallOffsetMs = 0;
   #nowMs: number;
   #timers: { atMs: number; sequence: number; callback: () => void }[] = [];
   #sequence = 0;
@@ -28,7 +38,7 @@ export class ManualClock implements Clock {
   }
 
   nowMs(): number {
-    return this.#nowMs;
+    return this.#nowMs + this.wallOffsetMs;
   }
 
   monotonicMs(): number {

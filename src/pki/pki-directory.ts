@@ -104,6 +104,7 @@ export class PkiDirectory {
 function isGood(certFile: string, { dnsNames = [], ips = [], days = 365 }: CertificateRequest): boolean {
   try {
     const certificate = new X509Certificate(readFileSync(certFile));
+    if (Date.parse(certificate.validFrom) > Date.now()) return false;
     if (Date.parse(certificate.validTo) - Date.now() < Math.min(renewBeforeMs, (days * dayMs) / 4)) return false;
     return dnsNames.every((name) => certificate.checkHost(name)) && ips.every((ip) => certificate.checkIP(ip));
   } catch (cause) {

@@ -61,7 +61,7 @@ export function hearMasters(
     return { own, heard: await Promise.all(heard) };
   };
   return () => {
-    if (!last || clock.nowMs() - last.atMs >= freshMs) last = { atMs: clock.nowMs(), answer: look() };
+    if (!last || Math.abs(clock.nowMs() - last.atMs) >= freshMs) last = { atMs: clock.nowMs(), answer: look() };
     return last.answer;
   };
 }

@@ -11,14 +11,14 @@ import {
   surplusBackups,
 } from '../backup/index.ts';
 import type { LeaderContext } from '../client/types.ts';
-import type { Clock } from '../lib/clock.ts';
+import { type Clock, isFromFuture } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type SnapshotSource, takeSnapshot } from './cluster/snapshot-source.ts';
 import { writeBackup } from './cluster/write-backup.ts';
 
 const retryMs = 60_000;
-/** Timers of Node.js wrap beyond 2^31 ms. */
-const longestTimerMs = 86_400_000;
+/** A timer does not follow a corrected clock, so the schedule is checked at least this often. */
+const longestTimerMs = 15 * 60_000;
 const defaultKeep = 7;
 
 export interface BackupLoopOptions {
@@ -48,9 +48,24 @@ export function startBackupLoop(
   const status: BackupLoopStatus = {};
   const { clusterId } = source.identity;
   let cancel = () => {};
+  let hasWarned = false;
 
+  /** Backups dated in the future count for neither schedule nor retention. They stay, as this clock may be the wrong one. */
+  const listPast = async () => {
+    const stored = await target.list();
+    const future = stored.filter(({ name }) =>
+      isFromFuture(Date.parse(parseBackupName(name)?.takenAt ?? ''), clock.nowMs()),
+    );
+    if (future.length > 0 && !hasWarned)
+      logger.warn(
+        { backup: future[0]!.name, count: future.length },
+        'ignoring backups that are dated in the future: check the clock, and delete them if it is right',
+      );
+    hasWarned = future.length > 0;
+    return stored.filter((backup) => !future.includes(backup));
+  };
   const lastTakenMs = async (): Promise<number | undefined> => {
-    const own = (await target.list())
+    const own = (await listPast())
       .map(({ name }) => parseBackupName(name))
       .filter((backup) => backup?.clusterId === clusterId);
     const times = own.map((backup) => Date.parse(backup!.takenAt));
@@ -61,14 +76,15 @@ export function startBackupLoop(
     status.lastName = name;
     status.lastAt = manifest.takenAt;
     logger.info({ backup: name, target: target.description, bytes: trailer.storedBytes }, 'backup made');
-    for (const surplus of surplusBackups(await target.list(), clusterId, keep)) await target.remove(surplus);
+    for (const surplus of surplusBackups(await listPast(), clusterId, keep)) await target.remove(surplus);
   };
   const round = async (): Promise<void> => {
     if (signal.aborted) return;
     let waitMs = retryMs;
     try {
-      const dueMs = nextDueMs(schedule, await lastTakenMs(), clock.nowMs());
-      if (dueMs <= clock.nowMs() && !signal.aborted) await makeOne();
+      const previousMs = await lastTakenMs();
+      const isDue = previousMs === undefined || nextDueMs(schedule, previousMs, clock.nowMs()) <= clock.nowMs();
+      if (isDue && !signal.aborted) await makeOne();
       const lastMs = await lastTakenMs();
       if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
       const nextMs = nextDueMs(schedule, lastMs ?? clock.nowMs(), clock.nowMs());

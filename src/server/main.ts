@@ -9,6 +9,7 @@
 import { closeFolder, closeTree } from '../lib/closed-folder.ts';
 import { createLogger, type Logger, lastWords } from '../lib/logger.ts';
 import { beginAnew } from '../lib/program.ts';
+import { watchValidity } from './certificates/validity-watch.ts';
 import { CopyError } from './cluster/copy-verdicts.ts';
 import { readEpoch, writeEpoch } from './cluster/epoch-file.ts';
 import { addressesToAsk, configured } from './cluster/member-directory.ts';
@@ -74,6 +75,7 @@ export async function runMaster(config: MasterConfig, checkNextStart: () => void
   try {
     watchOwnAddress(config, logger);
     closeData(config, logger);
+    await watchValidity(config, logger, stop.signal);
     master = await start(config, checkNextStart, logger, stop.signal);
   } catch (error) {
     if (!stop.signal.aborted) die(error);

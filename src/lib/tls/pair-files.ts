@@ -97,6 +97,6 @@ function takeLock(path: string): boolean {
   }
   const takenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
   // The next attempt finds it free.
-  if (takenMs !== undefined && Date.now() - takenMs > staleLockMs) rmSync(path, { force: true });
+  if (takenMs !== undefined && Math.abs(Date.now() - takenMs) > staleLockMs) rmSync(path, { force: true });
   return false;
 }

@@ -58,11 +58,11 @@ export class EvictionManager {
   async look(): Promise<Pressure> {
     const { signals, thresholds, clock } = this.#options;
     const short = shortages(await signals(), thresholds);
-    this.#caused = lastCaused(this.#caused, short, clock.nowMs());
+    this.#caused = lastCaused(this.#caused, short, clock.monotonicMs());
     await this.#enforceDiskLimits();
     const [first] = short;
     if (first && !this.#isWaiting()) await this.#relieve(first);
-    return pressureAt(this.#caused, clock.nowMs(), this.#options.holdMs);
+    return pressureAt(this.#caused, clock.monotonicMs(), this.#options.holdMs);
   }
 
   async #relieve(shortage: Shortage): Promise<void> {

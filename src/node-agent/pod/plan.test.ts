@@ -25,6 +25,11 @@ describe('plan: start', () => {
     expect(next(testPod(), { sandboxes: [] })).toEqual({ do: 'create-sandbox', attempt: 0 });
   });
 
+  it('does not wait for a retry that was planned while the clock was ahead', () => {
+    const sandboxFailure = { reason: 'r', message: 'm', failures: 1, retryAtMs: 86_400_000 };
+    expect(next(testPod(), { sandboxes: [], sandboxFailure })).toMatchObject({ do: 'create-sandbox' });
+  });
+
   it('waits for the next try when volumes or sandbox failed', () => {
     const failure = { reason: 'r', message: 'm', failures: 1, retryAtMs: 5_000 };
     const wait = { do: 'wait', untilMs: 5_000 };

@@ -7,7 +7,7 @@
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer, Sandbox } from '../runtime/runtime.ts';
 import { needsRestart, sameResources } from './allocation.ts';
-import { nextRestart } from './back-off.ts';
+import { MAX_RESTART_BACK_OFF_MS, nextRestart } from './back-off.ts';
 import { shouldRestart } from './restart.ts';
 import {
   annotationKeys,
@@ -360,9 +360,9 @@ class Waits {
     this.#nowMs = nowMs;
   }
 
-  /** True when that time is still to come. */
+  /** True when that time is still to come. One far beyond the longest back-off stems from a clock that was ahead. */
   until(atMs: number): boolean {
-    if (atMs <= this.#nowMs) return false;
+    if (atMs <= this.#nowMs || atMs > this.#nowMs + 2 * MAX_RESTART_BACK_OFF_MS) return false;
     this.#untilMs = Math.min(this.#untilMs, atMs);
     return true;
   }

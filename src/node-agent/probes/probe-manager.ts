@@ -74,7 +74,7 @@ export class ProbeManager {
     }
     for (const target of targets) {
       if (this.#entries.has(target.containerId)) continue;
-      const states = statesOf(target);
+      const states = statesOf(target, this.#options.clock);
       if (states.length === 0) continue;
       this.#entries.set(target.containerId, {
         target,
@@ -134,12 +134,12 @@ export class ProbeManager {
     this.#timerAtMs = earliest;
     if (earliest === Number.POSITIVE_INFINITY || this.#running >= MAX_CONCURRENT_PROBES) return;
     const { clock } = this.#options;
-    this.#cancelTimer = clock.setTimer(Math.max(0, earliest - clock.nowMs()), () => this.#runDue());
+    this.#cancelTimer = clock.setTimer(Math.max(0, earliest - clock.monotonicMs()), () => this.#runDue());
   }
 
   #runDue(): void {
     this.#timerAtMs = Number.POSITIVE_INFINITY;
-    const nowMs = this.#options.clock.nowMs();
+    const nowMs = this.#options.clock.monotonicMs();
     for (const entry of this.#entries.values()) {
       if (entry.dueAtMs > nowMs) continue;
       for (const state of dueable(entry.states, entry.inFlight)) {
@@ -164,7 +164,9 @@ export class ProbeManager {
     if (this.#entries.get(target.containerId) === entry) {
       const before = JSON.stringify(this.verdict(target.containerId));
       entry.states = entry.states.map((other) =>
-        other.kind === state.kind ? afterResult(other, result.isUnknown ? undefined : result.ok, clock.nowMs()) : other,
+        other.kind === state.kind
+          ? afterResult(other, result.isUnknown ? undefined : result.ok, clock.monotonicMs())
+          : other,
       );
       if (!result.ok) onFailure(target, state.kind, result);
       if (JSON.stringify(this.verdict(target.containerId)) !== before) onChange(target.podUid);
@@ -189,12 +191,14 @@ function earliestDue(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeK
   return Math.min(...dueable(states, inFlight).map(({ dueAtMs }) => dueAtMs));
 }
 
-function statesOf({ container, startedAtMs, before }: ProbeTarget): ProbeState[] {
+/** Due times are monotonic, so that probes go on when the wall clock is set back. */
+function statesOf({ container, startedAtMs, before }: ProbeTarget, clock: Clock): ProbeState[] {
+  const ageMs = Math.max(0, clock.nowMs() - startedAtMs);
   const states: ProbeState[] = [];
   const { startupProbe, livenessProbe, readinessProbe } = container;
   const add = (kind: ProbeKind, probe: Probe | undefined, held: boolean | undefined) => {
     if (!probe) return;
-    const state = initialProbeState(kind, probe, startedAtMs);
+    const state = initialProbeState(kind, probe, clock.monotonicMs() - ageMs);
     states.push(held ? { ...state, result: 'success' } : state);
   };
   add('startup', startupProbe, before?.started);

@@ -90,3 +90,12 @@ test('a restarted agent takes over what is on the disk, unless it has expired or
   written = signed({ iat: nowS - 2_000, exp: nowS - 1_000, aud: 'vault' });
   expect((await tokens.forPod(pod(vault)))(vault)).toBe('token 2');
 });
+
+test('a token from a time when the clock was ahead is replaced once it is corrected', async () => {
+  clock.wallOffsetMs = 86_400_000;
+  await tokens.forPod(pod(source));
+  clock.wallOffsetMs = 0;
+  clock.advance(60_000);
+  expect(due).toEqual([pod().metadata.uid]);
+  expect((await tokens.forPod(pod(source)))(source)).toBe('token 2');
+});

@@ -3,7 +3,7 @@
  * for all. A token that an earlier life of the agent wrote is taken over from the disk: pods start again also while no master answers.
  */
 import type { ServiceAccountTokenProjection } from '../../api/generated/types/core-v1.ts';
-import type { Clock } from '../../lib/clock.ts';
+import { type Clock, isFromFuture } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { WantedPod } from '../pod/types.ts';
 
@@ -37,6 +37,10 @@ export type TokenLookup = (source: ServiceAccountTokenProjection) => string | un
 
 interface Held extends Token {
   readonly refreshAtMs: number;
+  /** By the clock of this node or of the master, whichever is later. */
+  readonly issuedMs: number;
+  /** Monotonic time of the last request; absent for a token from the disk. */
+  readonly requestedMs?: number;
 }
 
 const defaultSeconds = 3_600;
@@ -45,8 +49,8 @@ const refreshShare = 0.8;
 const maxAgeMs = 24 * 3_600_000;
 /** After a failure to renew one that is still good. */
 const retryMs = 30_000;
-/** Longest timer. */
-const maxTimerMs = 3_600_000;
+/** A corrected clock is noticed within this time. */
+const maxTimerMs = 60_000;
 
 export class PodTokens {
   readonly #options: PodTokensOptions;
@@ -64,8 +68,7 @@ export class PodTokens {
       const key = keyOf(source);
       if (!tokens.has(key)) await this.#takeOver(pod, volume, source, tokens);
       const held = tokens.get(key);
-      const nowMs = this.#options.clock.nowMs();
-      if (!held || held.refreshAtMs <= nowMs) await this.#renew(pod, source, tokens, held);
+      if (!held || this.#isDue(held)) await this.#renew(pod, source, tokens, held);
     }
     if (tokens.size > 0) this.#held.set(pod.metadata.uid, tokens);
     this.#schedule();
@@ -81,6 +84,13 @@ export class PodTokens {
     this.#held.clear();
   }
 
+  /** Masters refuse a token from the future. While the clocks still differ, it is replaced at a limited rate. */
+  #isDue({ refreshAtMs, issuedMs, requestedMs = Number.NEGATIVE_INFINITY }: Held): boolean {
+    const { clock } = this.#options;
+    if (refreshAtMs <= clock.nowMs()) return true;
+    return isFromFuture(issuedMs, clock.nowMs()) && clock.monotonicMs() - requestedMs >= retryMs;
+  }
+
   async #renew(
     { metadata, spec }: WantedPod,
     source: ServiceAccountTokenProjection,
@@ -89,6 +99,7 @@ export class PodTokens {
   ): Promise<void> {
     const { clock, issue, logger } = this.#options;
     const askedMs = clock.nowMs();
+    const requestedMs = clock.monotonicMs();
     try {
       const token = await issue({
         namespace: metadata.namespace,
@@ -99,14 +110,17 @@ export class PodTokens {
         expirationSeconds: source.expirationSeconds ?? defaultSeconds,
       });
       const lifeMs = Math.min(token.expiresAtMs - askedMs, maxAgeMs / refreshShare);
-      tokens.set(keyOf(source), { ...token, refreshAtMs: askedMs + lifeMs * refreshShare });
+      const issuedMs = Math.max(askedMs, (claimsOf(token.token)?.iat ?? 0) * 1_000);
+      // To a node whose clock is ahead, every new token looks expired.
+      const refreshAtMs = askedMs + (lifeMs > 0 ? lifeMs * refreshShare : retryMs);
+      tokens.set(keyOf(source), { ...token, issuedMs, requestedMs, refreshAtMs });
     } catch (error) {
       if (!held || held.expiresAtMs <= askedMs) throw error;
       logger.warn(
         { err: error, pod: `${metadata.namespace}/${metadata.name}` },
         'token not renewed; the old one is still good',
       );
-      tokens.set(keyOf(source), { ...held, refreshAtMs: askedMs + retryMs });
+      tokens.set(keyOf(source), { ...held, requestedMs, refreshAtMs: askedMs + retryMs });
     }
   }
 
@@ -126,7 +140,12 @@ export class PodTokens {
     // The API may make a token live longer than its client is to count on.
     const expiresAtMs = Math.min(claims.exp * 1_000, issuedMs + askedSeconds * 1_000);
     if (expiresAtMs <= this.#options.clock.nowMs()) return;
-    tokens.set(keyOf(source), { token, expiresAtMs, refreshAtMs: issuedMs + (expiresAtMs - issuedMs) * refreshShare });
+    tokens.set(keyOf(source), {
+      token,
+      expiresAtMs,
+      issuedMs,
+      refreshAtMs: issuedMs + (expiresAtMs - issuedMs) * refreshShare,
+    });
   }
 
   #schedule(): void {
@@ -141,10 +160,7 @@ export class PodTokens {
   }
 
   #due(): void {
-    const nowMs = this.#options.clock.nowMs();
-    const due = [...this.#held].filter(([, tokens]) =>
-      [...tokens.values()].some(({ refreshAtMs }) => refreshAtMs <= nowMs),
-    );
+    const due = [...this.#held].filter(([, tokens]) => [...tokens.values()].some((held) => this.#isDue(held)));
     for (const [podUid] of due) this.#options.onDue(podUid);
     if (due.length === 0) this.#schedule();
     // Those that are due schedule anew once they have asked; a pod that never does must not hold the others up.

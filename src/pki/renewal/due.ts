@@ -20,3 +20,7 @@ export function alarmAtMs({ validFrom, validTo }: Validity): number {
   const [fromMs, toMs] = [Date.parse(validFrom), Date.parse(validTo)];
   return toMs - (toMs - fromMs) * alarmShare;
 }
+
+export function isValidAt({ validFrom, validTo }: Validity, nowMs: number): boolean {
+  return Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo);
+}

@@ -12,7 +12,7 @@ import { replacePair, settlePair } from '../../lib/tls/pair-files.ts';
 import { fingerprintsOf, updateAuthorities } from '../../lib/tls/trusted-authorities.ts';
 import { createKey, proveKey } from '../new-key.ts';
 import { askMaster } from './ask-master.ts';
-import { alarmAtMs, renewAtMs } from './due.ts';
+import { alarmAtMs, isValidAt, renewAtMs } from './due.ts';
 import {
   certificatesPath,
   type MemberReport,
@@ -21,6 +21,7 @@ import {
   type ReportAnswer,
   renewalPurpose,
 } from './messages.ts';
+import { readPreviousIdentity, savePreviousIdentity } from './previous-identity.ts';
 
 /** After a start: what is urgent comes first. */
 const firstMs = 2_000;
@@ -81,7 +82,7 @@ class Keeper {
     for (const [index, files] of identities.entries()) {
       if (this.#stopped) break;
       try {
-        const answer = await this.#keep(files);
+        const answer = await this.#keep(files).catch((error: unknown) => this.#recover(files, error));
         pauseMs = Math.min(pauseMs, answer.againMs);
         // Nodes that one process plays have much in common with it: they are asked for only when something is new.
         if (index === 0 && !answer.busy && !this.#anyDue(identities)) break;
@@ -119,13 +120,26 @@ class Keeper {
     return { againMs: changed ? takenUpMs : answer.againMs, busy: changed || answer.renew || answer.drop.length > 0 };
   }
 
-  async #renew(files: TlsFiles, pems: IdentityPems, certificate: X509Certificate, master: string): Promise<void> {
+  /** Replaces a certificate that was signed under a wrong clock. @throws `failure` if that is not the problem */
+  async #recover(files: TlsFiles, failure: unknown): Promise<{ againMs: number; busy: boolean }> {
+    const certificate = new X509Certificate(readFileSync(files.certFile));
+    const previous = readPreviousIdentity(files);
+    if (!previous || isValidAt(certificate, Date.now())) throw failure;
+    const older = new X509Certificate(previous.cert);
+    if (older.subject !== certificate.subject || !isValidAt(older, Date.now())) throw failure;
+    await this.#renew(files, previous, certificate);
+    this.#options.onChange?.();
+    return { againMs: takenUpMs, busy: true };
+  }
+
+  async #renew(files: TlsFiles, pems: IdentityPems, certificate: X509Certificate, master?: string): Promise<void> {
     const key = createKey();
     const name = commonName(certificate.subject);
     const proof = Buffer.from(proveKey(key, renewalPurpose(name))).toString('base64');
     const question: RenewRequest = { publicKey: key.publicKeyPem, proof };
     const { answer } = await this.#ask<RenewAnswer>(pems, '/renew', question, master);
     const renewed = new X509Certificate(answer.certificate);
+    savePreviousIdentity(files, pems);
     if (!replacePair(files, { certificatePem: answer.certificate, keyPem: key.keyPem })) return;
     this.#alarmed = '';
     this.#options.logger.info({ certificate: name, until: renewed.validTo }, 'certificate renewed');

@@ -225,7 +225,7 @@ export class ImageCache {
     const { clock, holdings } = this.#options;
     const nowMs = clock.nowMs();
     const marks = known?.metadata?.annotations ?? {};
-    if (keys.every((key) => nowMs - Date.parse(marks[key] ?? '') < markMs)) return;
+    if (keys.every((key) => Math.abs(nowMs - Date.parse(marks[key] ?? '')) < markMs)) return;
     const now = new Date(nowMs).toISOString();
     await holdings.catalog.annotateTag(cachedRepository(name), tag, Object.fromEntries(keys.map((key) => [key, now])));
   }

@@ -77,7 +77,9 @@ export class Origins {
   /** A successful answer. @throws OriginError */
   async ask(name: OriginName, access: OriginAccess, request: OriginRequest): Promise<IncomingMessage> {
     const resting = this.#resting.get(name.registry);
-    if (resting && resting.untilMs > this.#clock.nowMs()) throw resting;
+    const leftMs = (resting?.untilMs ?? 0) - this.#clock.nowMs();
+    // More than the longest pause is left only if the clock was set back.
+    if (resting && leftMs > 0 && leftMs <= longestLimitMs) throw resting;
     this.#resting.delete(name.registry);
     try {
       return await this.#ask(name, access, request);

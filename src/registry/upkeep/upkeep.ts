@@ -92,6 +92,8 @@ export class Upkeep {
       ...plan.remove.map((blob) => this.#catalog.removeBlob(blob)),
     ]);
     const hasRemoved = plan.remove.length + plan.trim.length > 0;
+    // In case the clock was set back.
+    this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + Math.max(auditMs, pinMs));
     if (hasRemoved || clock.nowMs() >= this.#nextAuditMs) {
       const isComplete = await this.audit();
       this.#nextAuditMs = clock.nowMs() + (isComplete ? auditMs : pinMs);

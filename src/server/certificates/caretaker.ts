@@ -5,29 +5,25 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { dirname, join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 import { type PairFiles, pairFits, replacePair, settlePair, writeDurably } from '../../lib/tls/pair-files.ts';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import { fingerprintsOf, updateAuthorities } from '../../lib/tls/trusted-authorities.ts';
 import type { CertificateAuthority } from '../../pki/certificate-authority.ts';
 import { madeAtMs } from '../../pki/life.ts';
-import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { askMaster } from '../../pki/renewal/ask-master.ts';
 import { renewAtMs } from '../../pki/renewal/due.ts';
 import { certificatesPath } from '../../pki/renewal/messages.ts';
-import { refreshKubeconfig } from '../../pki/renewal/refresh-kubeconfig.ts';
 import { requestLike } from '../../pki/renewal/request-like.ts';
 import type { MasterConfig } from '../config.ts';
 import { type AuthorityChange, instructionsOf } from './authority-change.ts';
 import { type CertificateRegistry, recordOf } from './certificate-registry.ts';
+import { companionFiles, refreshAdminKubeconfig } from './companions.ts';
 import { nextKeyFile } from './next-authority.ts';
 import { frontProxyAuthority, type SigningAuthority } from './signing-authority.ts';
 
 /** Changed files are in use by then, in every thread: what is reported is what is so. */
 const takenUpMs = 3_000;
-/** Beside a master's own: who else has a certificate there. */
-const companions = ['admin', 'etcd-client'];
 
 export interface CaretakerOptions {
   readonly config: Pick<MasterConfig, 'tls' | 'frontProxy'>;
@@ -59,10 +55,10 @@ export class Caretaker {
     const { change } = registry;
     if (change) await this.#follow(change).catch((error: Error) => this.#stuck(change, error));
     await this.#renew(config.tls, signing, change, this.#options.names);
-    for (const files of this.#companions()) await this.#renew(files, signing, change);
+    for (const files of companionFiles(config.tls)) await this.#renew(files, signing, change);
     if (config.frontProxy && this.#front?.isHere)
       await this.#renew(config.frontProxy, this.#front, change?.frontProxy && { ...change, ...change.frontProxy });
-    this.#refreshKubeconfig();
+    refreshAdminKubeconfig(config.tls);
     await this.#report();
   }
 
@@ -120,11 +116,6 @@ export class Caretaker {
     });
   }
 
-  #companions(): PairFiles[] {
-    const folder = new PkiDirectory(dirname(this.#options.config.tls.certFile));
-    return companions.map((name) => folder.files(name)).filter(({ certFile }) => existsSync(certFile));
-  }
-
   async #renew(
     files: PairFiles,
     signing: SigningAuthority,
@@ -168,18 +159,11 @@ export class Caretaker {
     logger.info({ certificate: files.certFile, until }, 'certificate renewed');
   }
 
-  #refreshKubeconfig(): void {
-    const { caFile, certFile } = this.#options.config.tls;
-    const folder = dirname(certFile);
-    const admin = { ...new PkiDirectory(folder).files('admin'), caFile };
-    if (existsSync(admin.certFile) && pairFits(admin)) refreshKubeconfig(join(dirname(folder), 'kubeconfig'), admin);
-  }
-
   async #report(): Promise<void> {
     const { config, registry } = this.#options;
     const { caFile, certFile } = config.tls;
     const nowMs = Date.now();
-    if ([caFile, certFile].some((file) => nowMs - statSync(file).mtimeMs < takenUpMs)) return;
+    if ([caFile, certFile].some((file) => Math.abs(nowMs - statSync(file).mtimeMs) < takenUpMs)) return;
     const ca = readFileSync(caFile);
     const certificate = new X509Certificate(readFileSync(certFile));
     await registry.save(recordOf(certificate, 'master', fingerprintsOf(ca), ca, nowMs));

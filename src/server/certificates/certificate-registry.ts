@@ -1,5 +1,6 @@
 /** What members have reported of their certificates, and how far a change of the authority is: in the replicated state, where API clients cannot write. */
 import type { X509Certificate } from 'node:crypto';
+import { isFromFuture } from '../../lib/clock.ts';
 import { commonName } from '../../lib/tls/certificate-problem.ts';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import { prefixEnd, type Store, type WriteOptions } from '../../store/types.ts';
@@ -86,7 +87,7 @@ export class CertificateRegistry {
     if (known) {
       const { reportedMs, ...before } = JSON.parse(Buffer.from(known.value).toString('utf8')) as CertificateRecord;
       const { reportedMs: nowMs, ...now } = record;
-      const stale = record.kind === 'load-balancer' && nowMs - reportedMs > refreshMs;
+      const stale = record.kind === 'load-balancer' && Math.abs(nowMs - reportedMs) > refreshMs;
       if (JSON.stringify(before) === JSON.stringify(now) && !stale) return;
     }
     await this.#store.transact({ compare: [], success: [{ type: 'put', key, value: encode(record) }] });
@@ -99,7 +100,9 @@ export class CertificateRegistry {
   /** Certificates that were made before are to be renewed, however long they are good. 0: nobody has asked for that. */
   get renewBeforeMs(): number {
     const found = this.#store.get(renewalKey);
-    return found ? Number(Buffer.from(found.value).toString('latin1')) : 0;
+    const orderedMs = found ? Number(Buffer.from(found.value).toString('latin1')) : 0;
+    // No new certificate could satisfy an order from the future.
+    return isFromFuture(orderedMs, Date.now()) ? 0 : orderedMs;
   }
 
   async renewAll(nowMs: number): Promise<void> {

@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } fr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 
 import type { TlsFiles } from '../../lib/grpc.ts';
 import { type GrpcListener, listenForGrpc } from '../../lib/grpc-listener.ts';
@@ -20,7 +20,9 @@ import {
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { askMaster } from '../../pki/renewal/ask-master.ts';
+import { keepCertificates } from '../../pki/renewal/keeper.ts';
 import { certificatesPath, type RenewAnswer, type ReportAnswer, renewalPurpose } from '../../pki/renewal/messages.ts';
+import { savePreviousIdentity } from '../../pki/renewal/previous-identity.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { nextStep, waitingFor } from './authority-change.ts';
 import { Caretaker } from './caretaker.ts';
@@ -28,6 +30,7 @@ import { CertificateRegistry } from './certificate-registry.ts';
 import { createCertificateServer } from './http-answers.ts';
 import { type AuthorityOrder, CertificateOffice } from './office.ts';
 import { frontProxyAuthority, SigningAuthority } from './signing-authority.ts';
+import { reissueInvalid } from './validity-watch.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'tt-certificates-'));
 const pki = new PkiDirectory(join(root, 'one/pki'));
@@ -119,6 +122,48 @@ test('an agent whose certificate has expired hears so', async () => {
   await expect(ask(late.files('late'), '/report', { trusted: [] })).rejects.toThrow(
     /refuses this client: its certificate "system:node:late" has expired: it was valid until/,
   );
+});
+
+/** Runs `work` with a clock that is wrong by so many days. */
+async function withClockOff(days: number, work: () => Promise<unknown>): Promise<void> {
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + days * 86_400_000);
+  await work().finally(() => now.mockRestore());
+}
+
+const validFromMs = ({ certFile }: TlsFiles) => Date.parse(new X509Certificate(readFileSync(certFile)).validFrom);
+
+test('a master reissues a certificate from the future, but not when its clock is before the CA', async () => {
+  const tls = pki.files('early');
+  const config = { tls, signing: { certFile: pki.caFile, keyFile: join(pki.path, 'ca.key') } };
+  const request = masterCertificate({ name: 'early', addresses: [], clusterDomain: 'cluster.local' });
+  await withClockOff(330, () => pki.ensure('early', request));
+  await withClockOff(-1_000, () => reissueInvalid(config, silentLogger));
+  expect(validFromMs(tls)).toBeGreaterThan(Date.now());
+  await reissueInvalid(config, silentLogger);
+  expect(validFromMs(tls)).toBeLessThan(Date.now());
+});
+
+test('an agent replaces a certificate from the future by showing its previous one', async () => {
+  const files = pki.files('worker-2');
+  const issue = () => pki.ensure('worker-2', agentCertificate('worker-2', ['127.0.0.1']));
+  await issue();
+  savePreviousIdentity(files, {
+    ca: readFileSync(files.caFile),
+    cert: readFileSync(files.certFile),
+    key: readFileSync(files.keyFile),
+  });
+  await withClockOff(350, issue);
+  expect(validFromMs(files)).toBeGreaterThan(Date.now());
+  onTestFinished(
+    keepCertificates({ identities: [files], masters: () => [`127.0.0.1:${listener.port}`], logger: silentLogger }),
+  );
+  await expect.poll(() => validFromMs(files) < Date.now(), { timeout: 20_000 }).toBe(true);
+});
+
+test('a renewal that was ordered while the clock was ahead is not repeated forever', async () => {
+  const own = new CertificateRegistry(createMemoryStore().store);
+  await own.renewAll(Date.now() + 86_400_000);
+  expect(own.renewBeforeMs).toBe(0);
 });
 
 /** Both masters look after their files, which are then some time old: only what is in use is reported. */

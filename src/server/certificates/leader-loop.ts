@@ -50,7 +50,7 @@ export class CertificateLoop {
   async #advance(names: readonly string[]): Promise<void> {
     const { registry, logger } = this.#options;
     const { change } = registry;
-    if (!change || change.step === 'done' || Date.now() - change.sinceMs < settlingMs) return;
+    if (!change || change.step === 'done' || Math.abs(Date.now() - change.sinceMs) < settlingMs) return;
     const records = new Map(registry.list().map((record) => [record.name, record]));
     if (waitingFor(change, names, records).length > 0) return;
     const next = nextStep(change, Date.now());

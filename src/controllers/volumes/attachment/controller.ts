@@ -66,7 +66,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
           pods: isBound && isAttachable ? pods.byIndex('claim', `${claimRef?.namespace}/${claimRef?.name}`) : [],
           attachments: own,
           node,
-          nowMs: clock.nowMs(),
+          nowMs: clock.monotonicMs(),
           unwantedSinceMs: (name) => since.get(name),
         });
       let plan = planFor((node) => nodes.get(node));
@@ -76,7 +76,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
         const known = new Map(asked);
         plan = planFor((node) => (known.has(node) ? known.get(node) : nodes.get(node)));
       }
-      const next = new Map(plan.unwanted.map((node) => [node, since.get(node) ?? clock.nowMs()]));
+      const next = new Map(plan.unwanted.map((node) => [node, since.get(node) ?? clock.monotonicMs()]));
       if (next.size > 0) unwanted.set(name, next);
       else unwanted.delete(name);
       for (const pod of plan.blocked) {

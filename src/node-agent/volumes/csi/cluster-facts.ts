@@ -120,7 +120,8 @@ export class ClusterFacts {
     const key = `${expirationSeconds} ${audience}`;
     const nowMs = this.#clock.nowMs();
     const before = held.get(key);
-    if (before && before.renewAtMs > nowMs) return before;
+    // A renewal further away than the token's whole life was planned under a wrong clock.
+    if (before && before.renewAtMs > nowMs && before.renewAtMs <= nowMs + expirationSeconds * 1_000) return before;
     const token = await (await this.#access()).issueToken({
       namespace: metadata.namespace,
       serviceAccount: spec.serviceAccountName ?? 'default',

@@ -1,0 +1,20 @@
+/**
+ * The certificate and key that a member had before its last renewal, as one PEM file beside its key. A certificate that
+ * was signed while clocks were ahead is refused once they are corrected. The previous one can then request another.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import type { TlsFiles } from '../../lib/grpc.ts';
+import type { IdentityPems } from '../../lib/reloading-certificates.ts';
+import { writeDurably } from '../../lib/tls/pair-files.ts';
+
+const fileOf = ({ keyFile }: TlsFiles) => `${keyFile}.previous`;
+
+export function savePreviousIdentity(files: TlsFiles, { cert, key }: IdentityPems): void {
+  writeDurably(fileOf(files), `${cert}\n${key}`, 0o600);
+}
+
+export function readPreviousIdentity(files: TlsFiles): IdentityPems | undefined {
+  if (!existsSync(fileOf(files))) return undefined;
+  const pem = readFileSync(fileOf(files));
+  return { ca: readFileSync(files.caFile), cert: pem, key: pem };
+}

@@ -1,0 +1,20 @@
+/** The client certificates that are stored beside a master's own, and which that master renews. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { TlsFiles } from '../../lib/grpc.ts';
+import { type PairFiles, pairFits } from '../../lib/tls/pair-files.ts';
+import { PkiDirectory } from '../../pki/pki-directory.ts';
+import { refreshKubeconfig } from '../../pki/renewal/refresh-kubeconfig.ts';
+
+const companions = ['admin', 'etcd-client'];
+
+export function companionFiles(tls: TlsFiles): PairFiles[] {
+  const directory = new PkiDirectory(dirname(tls.certFile));
+  return companions.map((name) => directory.files(name)).filter(({ certFile }) => existsSync(certFile));
+}
+
+export function refreshAdminKubeconfig({ caFile, certFile }: TlsFiles): void {
+  const directory = dirname(certFile);
+  const admin = { ...new PkiDirectory(directory).files('admin'), caFile };
+  if (existsSync(admin.certFile) && pairFits(admin)) refreshKubeconfig(join(dirname(directory), 'kubeconfig'), admin);
+}
