@@ -1,4 +1,4 @@
-/** The plugin of docs/use/scheduling.md and its test, as they stand there. */
+/** The plugin of docs/internals/scheduler.md and its test, as they stand there. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ const folder = mkdtempSync(join(tmpdir(), 'trimast-documentation-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 test('the plugin has less than 60 lines and does what its test says', async () => {
-  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/use/scheduling.md'), 'utf8');
+  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/internals/scheduler.md'), 'utf8');
   const [plugin = '', itsTest = ''] = [...page.matchAll(/```ts\n(.*?)```/gs)].map(([, code]) => code);
   expect(plugin.split('\n').length).toBeLessThan(60);
   const home = resolve(import.meta.dirname, '../plugins/tenant-isolation');

@@ -3,7 +3,7 @@
  * pod passes them.
  *
  * All but the last ones (`preBind`, `bind`, `postBind`) are pure and synchronous: they read the pod and the cluster as
- * it is at the moment. Nothing else runs meanwhile, so nothing has to be copied. `docs/use/scheduling.md` shows one being
+ * it is at the moment. Nothing else runs meanwhile, so nothing has to be copied. `docs/internals/scheduler.md` shows one being
  * written.
  *
  * What they say of a pod rests on its `shape`, which identical pods share: answers of one are taken for all of them.

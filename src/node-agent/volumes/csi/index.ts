@@ -1,6 +1,6 @@
 /**
  * Volumes of CSI drivers on this node. Drivers make themselves known ({@link Registrations}), the cluster is told of them ({@link NodeReport}), and their
- * volumes come to pods by way of {@link Mounting}. docs/use/volumes.md says how it is used.
+ * volumes come to pods by way of {@link Mounting}. docs/use/external-storage.md says how it is used.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
