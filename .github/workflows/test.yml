@@ -28,6 +28,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 26
+      # The test runner installs Helm and kubectl from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       # The end-to-end tests create network namespaces and run containerd, so they need root.
       - name: Gate
         if: github.event_name != 'schedule'

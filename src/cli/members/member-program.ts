@@ -1,6 +1,6 @@
 /**
  * The members' programs as a few files of plain JavaScript. Without types to strip, hundreds of modules to find and comments to keep in memory a member
- * starts in half the processor time and stays smaller (bench/README.md has the figures). Threads that they start run from the sources.
+ * starts in half the processor time and stays smaller. Threads that they start run from the sources.
  *
  * Made when it is first needed and whenever a file that went into it has changed, in about a second. Each version has a folder of its own, named by its
  * content: members that run keep theirs, because they load parts of it later. A package brings its own (tools/package).
