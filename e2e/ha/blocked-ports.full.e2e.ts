@@ -57,32 +57,36 @@ function healthy(cluster: Cluster): Promise<Member[]> {
   return waitFor('three ready and equal masters', probe, healTimeoutMs);
 }
 
-describe.each(['raft', 'grpc', 'api', 'etcd and lifeline'])('%s port', (port) => {
-  test.concurrent.each(cases)(
-    'blocked $direction on $count of three masters',
-    async ({ cluster, count, direction }) => {
-      const blocked = (await healthy(cluster)).slice(0, count);
-      const prefix = port.replaceAll(' ', '-');
-      const writer = new SteadyWriter(cluster.kubeconfig, 'default', prefix, 1);
-      for (const master of blocked) {
-        // The first falls behind before the second takes the quorum away.
-        await sleep(7_000);
-        nft(cluster, master, rules(master, port, direction));
-      }
-      await sleep(blockedMs);
-      for (const master of blocked) nft(cluster, master, `delete table ${table}\n`);
-      const { acknowledged } = await writer.stop();
+describe.each(['raft', 'grpc', 'api', 'etcd and lifeline'])(
+  '%s port',
+  { timeout: 2 * (blockedMs + healTimeoutMs) },
+  (port) => {
+    test.concurrent.each(cases)(
+      'blocked $direction on $count of three masters',
+      async ({ cluster, count, direction }) => {
+        const blocked = (await healthy(cluster)).slice(0, count);
+        const prefix = port.replaceAll(' ', '-');
+        const writer = new SteadyWriter(cluster.kubeconfig, 'default', prefix, 1);
+        for (const master of blocked) {
+          // The first falls behind before the second takes the quorum away.
+          await sleep(7_000);
+          nft(cluster, master, rules(master, port, direction));
+        }
+        await sleep(blockedMs);
+        for (const master of blocked) nft(cluster, master, `delete table ${table}\n`);
+        const { acknowledged } = await writer.stop();
 
-      for (const { name } of await healthy(cluster))
-        expect(readdirSync(join(cluster.dir, 'data', name)).filter((file) => /^(corrupt-|REBUILD)/.test(file))).toEqual(
-          [],
-        );
-      if (port === 'raft')
-        expect(readFileSync(join(cluster.dir, 'logs', `${blocked[0]!.name}.log`), 'utf8')).toContain('stood still');
-      await cluster.kubectl(`create configmap after-${prefix}`);
-      const stored = (await cluster.kubectl('get configmaps -o name')).split('\n');
-      expect(acknowledged).not.toEqual([]);
-      expect(acknowledged.filter((name) => !stored.includes(`configmap/${name}`))).toEqual([]);
-    },
-  );
-});
+        for (const { name } of await healthy(cluster))
+          expect(
+            readdirSync(join(cluster.dir, 'data', name)).filter((file) => /^(corrupt-|REBUILD)/.test(file)),
+          ).toEqual([]);
+        if (port === 'raft')
+          expect(readFileSync(join(cluster.dir, 'logs', `${blocked[0]!.name}.log`), 'utf8')).toContain('stood still');
+        await cluster.kubectl(`create configmap after-${prefix}`);
+        const stored = (await cluster.kubectl('get configmaps -o name')).split('\n');
+        expect(acknowledged).not.toEqual([]);
+        expect(acknowledged.filter((name) => !stored.includes(`configmap/${name}`))).toEqual([]);
+      },
+    );
+  },
+);

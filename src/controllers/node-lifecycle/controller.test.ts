@@ -68,6 +68,21 @@ it('replaces the pods of a dead worker, and takes the taints away when it is bac
   expect([ready('n1'), taints('n1')]).toEqual(['True', []]);
 });
 
+it('evicts from a node that lacks its address only while another node is Ready', async () => {
+  const report = (name: string, status: Node['status']) =>
+    h.client.change<Node>(resources.nodes, { name }, (node) => {
+      node.status = status;
+    });
+  h.client.seed(resources.pods, podOf({ name: 'bare', node: 'n1', readySinceMs: 0 }));
+  for (const name of ['n2', 'n1'])
+    report(name, { conditions: [{ type: 'Ready', status: 'False', reason: 'NodeAddressMissing' }] });
+  await pass(10_000, 'n1', 'n2');
+  expect(pod('bare')!.metadata?.deletionTimestamp).toBeUndefined();
+  report('n2', nodeOf('n2').status);
+  await pass(6_000, 'n1', 'n2');
+  expect(pod('bare')?.metadata?.deletionTimestamp).toBeDefined();
+});
+
 it('makes pods ready again when their node is back before they had to leave', async () => {
   const tolerations = [{ operator: 'Exists' }];
   const patient = podOf({ name: 'patient', node: 'n1', readySinceMs: 0 });

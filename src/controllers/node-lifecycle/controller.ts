@@ -15,7 +15,7 @@ import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { FailureBackoff } from '../workloads/failure-backoff.ts';
 import { Liveness } from './liveness.ts';
-import { type NodePlan, planNode, planPods } from './plan.ts';
+import { lacksAddress, type NodePlan, planNode, planPods } from './plan.ts';
 import { type LastSeen, Rounds } from './rounds.ts';
 
 export interface NodeLifecycleOptions {
@@ -124,10 +124,11 @@ export function nodeLifecycleController(
   async function movePods(node: Node, nowMs: number): Promise<ReconcileResult> {
     const name = keyOf(node);
     const catchesUpForMs = (caughtUpMs.get(name) ?? 0) - clock.monotonicMs();
+    const isEveryNodeLost = liveness.isEveryNodeLost() || (lacksAddress(node) && !loop.objects.list().some(isReady));
     const { rewrite, evict, requeueAfterMs } = planPods({
       node,
       pods: pods.byIndex('node', name),
-      isEveryNodeLost: liveness.isEveryNodeLost(),
+      isEveryNodeLost,
       evictionMs,
       hasCaughtUp: catchesUpForMs <= 0,
       nowMs,
@@ -140,7 +141,7 @@ export function nodeLifecycleController(
     if (failed) throw failed.reason;
     const times = [requeueAfterMs, catchesUpForMs > 0 ? catchesUpForMs : undefined].filter((ms) => ms !== undefined);
     // While every node is lost nobody is evicted: look again, since the first that returns changes that for all.
-    if (times.length === 0 && liveness.isEveryNodeLost()) times.push(graceMs);
+    if (times.length === 0 && isEveryNodeLost) times.push(graceMs);
     return { requeueAfterMs: times.length > 0 ? Math.min(...times) : undefined };
   }
 
