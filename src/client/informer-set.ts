@@ -5,12 +5,15 @@ import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { Informer } from './informer.ts';
 import type { Indexer } from './object-cache.ts';
+import { LoopGuard, type ObjectGuard } from './object-guard.ts';
 import type { ApiClient, HeadSuffices } from './types.ts';
 
 export interface InformerSetOptions {
   readonly client: ApiClient;
   readonly signal: AbortSignal;
   readonly logger: Logger;
+  /** For the informers' handlers, and for the loops that work on their objects. */
+  readonly guard?: ObjectGuard | undefined;
   readonly clock?: Clock | undefined;
   /** By `group/version/resource`: what of its objects is kept; see the informer's option. Default: all but who owns which fields. */
   readonly keep?: Readonly<Record<string, (object: TypedObject) => TypedObject>> | undefined;
@@ -37,12 +40,13 @@ export class InformerSet {
     const id = idOf(resource);
     let informer = this.#informers.get(id) as Informer<T> | undefined;
     if (!informer) {
-      const { client, logger, clock, signal, keep, headSuffices, known } = this.#options;
+      const { client, logger, clock, signal, keep, headSuffices, known, guard } = this.#options;
       informer = new Informer<T>({
         client,
         resource,
         logger,
         clock,
+        guard,
         // An update without them leaves them as they are.
         keep: (keep?.[id] as ((object: T) => T) | undefined) ?? withoutManagedFields,
         known: known?.[id] as (() => readonly T[]) | undefined,
@@ -55,6 +59,12 @@ export class InformerSet {
     }
     for (const [name, indexer] of Object.entries(indexers)) informer.addIndexer(name, indexer);
     return informer;
+  }
+
+  /** For a loop that works on objects of that resource; see {@link LoopGuard}. */
+  guardFor(loop: string, resource: GroupVersionResource, resume: (key: string) => void): LoopGuard {
+    const { guard, signal } = this.#options;
+    return new LoopGuard({ guard, signal, loop, resource, resume });
   }
 
   /** Those of the started ones that are meant list anew: see {@link Informer.refresh}. */

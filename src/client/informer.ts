@@ -12,6 +12,7 @@ import type { Logger } from '../lib/logger.ts';
 import { Slices } from '../lib/slices.ts';
 import { backoffMs, delay } from './backoff.ts';
 import { type Indexer, keyOf, ObjectCache } from './object-cache.ts';
+import { handlersLoop, LoopGuard, type ObjectGuard } from './object-guard.ts';
 import type { ApiClient, HeadSuffices, KnownObjects, ListOptions } from './types.ts';
 
 const backoffBaseMs = 50;
@@ -41,6 +42,8 @@ export interface InformerOptions<T> {
   readonly known?: (() => readonly T[]) | undefined;
   /** How far {@link Informer.revision} may fall behind when nothing changes; see {@link ListOptions}. */
   readonly bookmarkIntervalMs?: number | undefined;
+  /** Of an object that it holds, handlers see only the deletion, or its latest state when it is released. */
+  readonly guard?: ObjectGuard | undefined;
   readonly logger: Logger;
   readonly clock?: Clock | undefined;
 }
@@ -61,6 +64,9 @@ export class Informer<T extends TypedObject> {
   #round = new AbortController();
   /** What is in the cache at its revision need not be read again. */
   #trustsCache = false;
+  #guard: LoopGuard | undefined;
+  /** Of held objects: the last state that handlers saw, if any. */
+  readonly #withheld = new Map<string, T | undefined>();
 
   constructor(options: InformerOptions<T>) {
     this.resource = options.resource;
@@ -111,7 +117,7 @@ export class Informer<T extends TypedObject> {
   /** What is in the cache already is told as adds, at once. */
   addHandler(handler: InformerHandler<T>): void {
     this.#handlers.push(handler);
-    for (const object of this.#cache.list()) this.#tellOne(handler, 'add', object);
+    for (const object of this.#cache.list()) this.#tell('add', object, undefined, [handler]);
   }
 
   /** Lists anew: then the cache has every write that was acknowledged before, however far the watch is behind. */
@@ -126,6 +132,13 @@ export class Informer<T extends TypedObject> {
 
   /** Runs until the signal aborts. Never rejects. Call once. */
   async run(signal: AbortSignal): Promise<void> {
+    const { guard, resource } = this.#options;
+    const resume = (key: string) => {
+      const object = this.#cache.get(key);
+      const old = this.#withheld.get(key);
+      if (this.#withheld.delete(key) && object) this.#tell(old ? 'update' : 'add', object, old);
+    };
+    this.#guard = guard && new LoopGuard({ guard, signal, loop: handlersLoop, resource, resume });
     const onAbort = () => {
       this.#hasEnded = true;
       this.#synced.resolve(false);
@@ -259,8 +272,13 @@ export class Informer<T extends TypedObject> {
     if (old) this.#tell('delete', last ?? old);
   }
 
-  #tell(what: keyof InformerHandler<T>, object: T, old?: T): void {
-    for (const handler of this.#handlers) this.#tellOne(handler, what, object, old);
+  #tell(what: keyof InformerHandler<T>, object: T, old?: T, handlers = this.#handlers): void {
+    const tellAll = () => {
+      for (const handler of handlers) this.#tellOne(handler, what, object, old);
+    };
+    if (!this.#guard) tellAll();
+    else if (what === 'delete' || !this.#guard.skips(object)) this.#guard.runSync(object, tellAll);
+    else if (!old || !this.#withheld.has(keyOf(object))) this.#withheld.set(keyOf(object), old);
   }
 
   /** One consumer's bug must not take the cache away from the others. */

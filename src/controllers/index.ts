@@ -232,6 +232,7 @@ export async function startControllers(
     const clientOf = (account: string) => context.clientOf?.(account) ?? client;
     const its = clientOf(accounts[name] ?? `${name}-controller`);
     return {
+      name,
       client: its,
       clientOf,
       informers,

@@ -48,6 +48,9 @@ export type Question = {
 
 export type Outcome = Placement | Unplaced | Question;
 
+/** Goes around a decision. Undefined: the pod is skipped, and leaves the queue. */
+export type Attempt = (pod: PodInfo, decide: () => Outcome) => Outcome | undefined;
+
 export const isQuestion = (outcome: Outcome): outcome is Question => 'about' in outcome;
 
 const hopeless = (diagnosis: Diagnosis, message: string): Hopeless => ({
@@ -211,7 +214,7 @@ export class SchedulingCore {
   }
 
   /** Decides about the next pod; undefined: none is to be tried now. */
-  next(): Outcome | undefined {
+  next(attempt: Attempt = (_, decide) => decide()): Outcome | undefined {
     const decided = this.#decided.shift();
     if (decided) return decided;
     for (;;) {
@@ -222,7 +225,8 @@ export class SchedulingCore {
         return undefined;
       }
       const pod = this.#waiting.get(popped.key);
-      if (pod && !this.cluster.isPlaced(pod.key)) return this.#decide(pod);
+      const outcome = pod && !this.cluster.isPlaced(pod.key) && attempt(pod, () => this.#decide(pod));
+      if (outcome) return outcome;
       this.queue.done(popped.key);
     }
   }

@@ -5,13 +5,14 @@
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
 import { type GroupVersionResource, resources } from '../api/types.ts';
+import { type LoopGuard, schedulerLoop } from '../client/object-guard.ts';
 import type { LeaderContext } from '../client/types.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { Pace } from '../lib/pace.ts';
 import { backlogsDone, Slices } from '../lib/slices.ts';
 import { Binder } from './binder.ts';
-import { isQuestion, type Outcome, type SchedulingCore, type Unplaced } from './core.ts';
+import { type Attempt, isQuestion, type Outcome, type SchedulingCore, type Unplaced } from './core.ts';
 import { Consultations } from './extenders/consultations.ts';
 import type { Placement } from './framework/plugin.ts';
 import { HeldReports } from './held-reports.ts';
@@ -72,6 +73,7 @@ class Scheduler {
   readonly #known: KnownCluster;
   readonly #core: SchedulingCore;
   readonly #consultations: Consultations;
+  readonly #guard: LoopGuard;
   readonly #binder: Binder;
   readonly #reports: Reports;
   readonly #held: HeldReports;
@@ -91,6 +93,10 @@ class Scheduler {
     this.#known = options.known ?? new KnownCluster(options);
     const { core, extenders, pods, nodes } = this.#known;
     this.#core = core;
+    this.#guard = options.informers.guardFor(schedulerLoop, resources.pods, (key) => {
+      const pod = core.waitingPod(key);
+      if (pod?.gates.length === 0) core.queue.add(pod);
+    });
     this.#pace = new Pace(options.clock ?? systemClock, busyPaceMs);
     this.#reports = new Reports(context, options.clock ?? systemClock, logger);
     this.#held = new HeldReports(
@@ -148,11 +154,25 @@ class Scheduler {
   /** Undefined: no pod is to be tried now. */
   #decideNext(): Outcome | undefined {
     const startedMs = performance.now();
-    const decided = this.#core.next();
+    const decided = this.#core.next(this.#attempt);
     if (decided && isQuestion(decided)) this.#consultations.ask(decided);
     else if (decided) this.#decided(decided, startedMs);
     return decided;
   }
+
+  /** A decision that throws delays only its own pod. */
+  readonly #attempt: Attempt = (pod, decide) => {
+    const object = this.#known.pods.get(pod.key);
+    if (object && this.#guard.skips(object)) return undefined;
+    try {
+      return object ? this.#guard.runSync(object, decide) : decide();
+    } catch (error) {
+      this.#logger.error({ pod: pod.key, err: error }, 'scheduling a pod failed, will retry');
+      if (this.#core.cluster.isPlaced(pod.key)) this.#core.cluster.forget(pod.key);
+      this.#core.queue.retry(pod);
+      return { pod, message: `internal error: ${String(error)}`, nominatedNode: '', victims: [] };
+    }
+  };
 
   /** Pods that came together are bound together, and their victims go together: masters, agents and watchers then each hear of them once. */
   #bindSoon(): void {

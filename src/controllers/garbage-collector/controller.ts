@@ -10,6 +10,7 @@ import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
+import type { LoopGuard } from '../../client/object-guard.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import { makeRoom } from '../../lib/make-room.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -35,6 +36,7 @@ export class GarbageCollector {
   readonly #graph: ObjectGraph;
   /** Of uids. */
   readonly #queue: WorkQueue;
+  readonly #guards = new WeakMap<DeletableResource, LoopGuard>();
   readonly #absent = new Set<string>();
 
   readonly #custom: CustomResources | undefined;
@@ -109,6 +111,15 @@ export class GarbageCollector {
   async reconcile(uid: string): Promise<ReconcileResult | undefined> {
     const node = this.#graph.find(uid);
     if (!node) return undefined;
+    const { resource, object } = node;
+    const guard =
+      this.#guards.get(resource) ??
+      this.#context.informers.guardFor('garbage-collector', resource, (key) => this.#queue.add(key));
+    this.#guards.set(resource, guard);
+    return guard.skips(object, uid) ? undefined : guard.run(object, () => this.#collect(uid, node));
+  }
+
+  async #collect(uid: string, node: GraphNode): Promise<undefined> {
     const { metadata } = node.object;
     const owners = isDeleting(node.object)
       ? []

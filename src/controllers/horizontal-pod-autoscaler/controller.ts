@@ -11,6 +11,7 @@ import { type GroupVersionResource, resources } from '../../api/types.ts';
 import { delay } from '../../client/backoff.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Informer } from '../../client/informer.ts';
+import type { LoopGuard } from '../../client/object-guard.ts';
 import { Slices } from '../../lib/slices.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
@@ -53,6 +54,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
   readonly #options: AutoscalerOptions;
   readonly #autoscalers: Informer<HorizontalPodAutoscaler>;
   readonly #pods: Informer<Pod>;
+  readonly #loopGuard: LoopGuard;
   readonly #recorder: EventRecorder;
   /** By uid. Not kept anywhere else: a new leader begins its windows anew, and takes away nothing until they have passed. */
   #pasts = new Map<string, Past>();
@@ -64,6 +66,12 @@ export class HorizontalPodAutoscalerController implements Runnable {
     this.#options = options;
     this.#autoscalers = context.informers.of<HorizontalPodAutoscaler>(horizontalPodAutoscalers);
     this.#pods = context.informers.of<Pod>(resources.pods);
+    // The next pass picks up what is released.
+    this.#loopGuard = context.informers.guardFor(
+      'horizontal-pod-autoscaler',
+      horizontalPodAutoscalers,
+      () => undefined,
+    );
     this.#recorder = context.recorderFor('horizontal-pod-autoscaler');
   }
 
@@ -89,9 +97,9 @@ export class HorizontalPodAutoscalerController implements Runnable {
     const targets = found.filter((target) => target !== undefined);
     const selections = new Selections((namespace) => this.#pods.byNamespace(namespace));
     const slices = new Slices();
-    for (const { selecting } of targets) {
+    for (const { autoscaler, selecting } of targets) {
       if (slices.due) await slices.next();
-      selections.add(selecting);
+      this.#loopGuard.runSync(autoscaler, () => selections.add(selecting));
     }
     const reader = new MetricsReader(this.#options.metrics, this.#options.resourceOf);
     await Promise.all(
@@ -103,7 +111,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
   async #guard<R>(autoscaler: HorizontalPodAutoscaler, work: () => Promise<R>): Promise<R | undefined> {
     const { signal, logger } = this.#context;
     try {
-      return await work();
+      return this.#loopGuard.skips(autoscaler) ? undefined : await this.#loopGuard.run(autoscaler, work);
     } catch (error) {
       const { namespace, name } = autoscaler.metadata!;
       if (!signal.aborted) logger.warn({ namespace, name, error: String(error) }, 'autoscaler: tried again later');

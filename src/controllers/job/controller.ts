@@ -47,7 +47,7 @@ export function jobController(context: ControllerContext): Runnable {
     // Those without an owner that a Job selects are adopted by it.
     await untrack(left.filter((pod) => controllerOf(pod) || !jobs.some((job) => isSelected(job, pod))));
   };
-  return loop.runs(workers, reconcile, { bury, restMs: ({ status }) => restMsFor(status?.active ?? 0) });
+  return loop.runs(workers, reconcile, { bury, abandon: bury, restMs: ({ status }) => restMsFor(status?.active ?? 0) });
 
   async function reconcile(job: Job) {
     const own = pods.of(job);

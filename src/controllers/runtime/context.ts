@@ -6,6 +6,8 @@ import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 export interface ControllerContext {
+  /** As in the setting `disable`; quarantines are per controller. Default: the source of its events. */
+  readonly name?: string;
   readonly client: ApiClient;
   readonly informers: InformerSet;
   readonly signal: AbortSignal;

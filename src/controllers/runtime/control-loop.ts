@@ -10,6 +10,7 @@ import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Informer } from '../../client/informer.ts';
 import { keyOf } from '../../client/object-cache.ts';
+import type { LoopGuard } from '../../client/object-guard.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from './context.ts';
 import { gone } from './gone.ts';
@@ -52,6 +53,8 @@ export interface RunOptions<T> {
   readonly concerns?: (object: T) => boolean;
   /** For what an object that is gone has left behind. */
   readonly bury?: (key: string) => Promise<void>;
+  /** In place of a pass, for a quarantined object that is being deleted: removes what the deletion waits for. */
+  readonly abandon?: (key: string) => Promise<void>;
   /** Once all caches are filled, before the first pass. */
   readonly whenSynced?: () => void;
   /** Milliseconds between two passes of one object, where a pass costs much and the next change is close behind; default 0. */
@@ -69,6 +72,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   readonly objects: Informer<T>;
   readonly recorder: EventRecorder;
   readonly #queue: WorkQueue;
+  readonly #guard: LoopGuard;
   readonly #synced: Promise<boolean>[];
   readonly #statuses: PendingWrites<T>;
   readonly #kept = new KeptStatuses();
@@ -83,7 +87,9 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     this.context = context;
     this.kind = kind;
     this.objects = context.informers.of<T>(kind.resource);
-    this.recorder = context.recorderFor(kind.component ?? `${kind.kind.toLowerCase()}-controller`);
+    const component = kind.component ?? `${kind.kind.toLowerCase()}-controller`;
+    this.recorder = context.recorderFor(component);
+    this.#guard = context.informers.guardFor(context.name ?? component, kind.resource, (key) => this.wake([key]));
     this.#queue = new WorkQueue({ clock: context.clock });
     this.#synced = [this.objects.synced];
     this.#statuses = new PendingWrites(this.objects);
@@ -138,9 +144,9 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   runs(
     workers: number,
     reconcile: Reconcile<T>,
-    { concerns = () => true, bury, whenSynced, restMs = () => 0 }: RunOptions<T> = {},
+    { concerns = () => true, bury, abandon, whenSynced, restMs = () => 0 }: RunOptions<T> = {},
   ): Runnable {
-    const pass = (key: string) => this.#pass(key, reconcile, restMs, bury);
+    const pass = (key: string) => this.#pass(key, reconcile, restMs, bury, abandon);
     const run = async () => {
       const { signal, logger } = this.context;
       if (!(await Promise.all(this.#synced)).every((synced) => synced)) return;
@@ -195,6 +201,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     reconcile: Reconcile<T>,
     restMs: (object: T) => number,
     bury?: (key: string) => Promise<void>,
+    abandon?: (key: string) => Promise<void>,
   ): Promise<ReconcileResult | undefined> {
     const { clock } = this.context;
     const object = this.objects.get(key);
@@ -206,12 +213,16 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
       await bury?.(key);
       return undefined;
     }
+    if (this.#guard.skips(object)) {
+      if (object.metadata?.deletionTimestamp) await abandon?.(key);
+      return undefined;
+    }
     if (!this.#writers.every((writer) => writer.isVisible(key))) return { requeueAfterMs: invisibleRetryMs };
     const rest = restMs(object);
     const leftMs = (this.#endedMs.get(key) ?? Number.NEGATIVE_INFINITY) + rest - clock.monotonicMs();
     if (leftMs > 0) return { requeueAfterMs: leftMs };
     try {
-      const result = await reconcile(object);
+      const result = await this.#guard.run(object, () => reconcile(object));
       this.#failing.delete(key);
       return result;
     } catch (error) {

@@ -17,6 +17,7 @@ import type { Https } from '../https.ts';
 import type { Members } from '../members.ts';
 import type { MasterContext, Part } from '../part.ts';
 import { bootstrap } from './bootstrap.ts';
+import { startContainment } from './containment.ts';
 import { upkeep } from './upkeep.ts';
 import { workloads } from './workloads.ts';
 
@@ -39,6 +40,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
   const { logger, load } = context;
   const { consensus, encryption, members, api, https, grpc, certificates, care } = parts;
   const { raft } = consensus;
+  const containment = startContainment(context, api, members);
   const leading = runLeaderLoops({
     proposer: raft,
     // They call this very process.
@@ -48,7 +50,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
     loops: [
       ...virtualAddress(context, https),
       bootstrap(context, members),
-      ...workloads(context, api, https, grpc, certificates),
+      ...workloads(context, api, https, grpc, certificates, containment.guard).map(containment.whenReady),
       ...upkeep(context, consensus, encryption, members, api, https, snapshotSource),
       care.loop,
     ],
@@ -58,6 +60,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
   });
   return {
     name: 'leader',
+    stop: containment.stop,
     async drain() {
       leading.stop();
       if (!raft.leadership().isLeader || !consensus.hasOtherVoters()) return;

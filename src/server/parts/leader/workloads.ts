@@ -5,6 +5,7 @@
 import { MetricsClient } from '../../../apiserver/metrics-api/metrics-client.ts';
 import { countedClient } from '../../../client/counted-client.ts';
 import { InformerSet } from '../../../client/informer-set.ts';
+import type { ObjectGuard } from '../../../client/object-guard.ts';
 import type { LeaderContext } from '../../../client/types.ts';
 import { startClouds } from '../../../cloud/index.ts';
 import { headSuffices, keptParts, startControllers } from '../../../controllers/index.ts';
@@ -27,6 +28,7 @@ export function workloads(
   { usage, aggregator }: Https,
   { dispatcher }: GrpcPort,
   certificates: Certificates,
+  guard?: ObjectGuard,
 ): readonly LeaderLoop[] {
   const reader = countedClient(client, 'localhost');
   // The most numerous by far: every master has them for its agents.
@@ -35,7 +37,7 @@ export function workloads(
   const informersOf = ({ signal }: Pick<LeaderContext, 'signal'>): InformerSet => {
     const set =
       informers.get(signal) ??
-      new InformerSet({ client: reader, signal, logger, keep: keptParts, headSuffices, known });
+      new InformerSet({ client: reader, signal, logger, keep: keptParts, headSuffices, known, guard });
     informers.set(signal, set);
     return set;
   };

@@ -1,0 +1,68 @@
+/**
+ * Loops declare which object they are working on, so that a master can quarantine one that blocks or crashes them
+ * (src/server/quarantine). Without a guard, work simply runs.
+ */
+import type { GroupVersionResource, TypedObject } from '../api/types.ts';
+import { keyOf } from './object-cache.ts';
+
+/** Loops that treat all pods of a template alike. For these, a pod's workload is quarantined in its place. */
+export const schedulerLoop = 'scheduler';
+export const handlersLoop = 'watch-handlers';
+
+export interface Work {
+  readonly loop: string;
+  readonly resource: GroupVersionResource;
+  readonly object: TypedObject;
+}
+
+export interface ObjectGuard {
+  isHeld(work: Work): boolean;
+  /** Called whenever any object is released, until the signal aborts. */
+  onRelease(listener: () => void, signal: AbortSignal): void;
+  /** Both pass on what `task` returns or throws. */
+  run<R>(work: Work, task: () => Promise<R>): Promise<R>;
+  runSync<R>(work: Work, task: () => R): R;
+}
+
+export interface LoopGuardOptions extends Omit<Work, 'object'> {
+  readonly guard: ObjectGuard | undefined;
+  readonly signal: AbortSignal;
+  /** An object that was skipped may have been released. */
+  resume(key: string): void;
+}
+
+/** The guard as one loop uses it for one resource. */
+export class LoopGuard {
+  readonly #options: LoopGuardOptions;
+  #skipped: Set<string> | undefined;
+
+  constructor(options: LoopGuardOptions) {
+    this.#options = options;
+  }
+
+  /** True: the loop must leave the object alone until `resume` is called with `key`, by default `namespace/name`. */
+  skips(object: TypedObject, key?: string): boolean {
+    const { guard, loop, resource, signal } = this.#options;
+    if (!guard?.isHeld({ loop, resource, object })) return false;
+    if (!this.#skipped) guard.onRelease(() => this.#resumeAll(), signal);
+    this.#skipped ??= new Set();
+    this.#skipped.add(key ?? keyOf(object));
+    return true;
+  }
+
+  run<R>(object: TypedObject, task: () => Promise<R>): Promise<R> {
+    const { guard, loop, resource } = this.#options;
+    return guard ? guard.run({ loop, resource, object }, task) : task();
+  }
+
+  runSync<R>(object: TypedObject, task: () => R): R {
+    const { guard, loop, resource } = this.#options;
+    return guard ? guard.runSync({ loop, resource, object }, task) : task();
+  }
+
+  #resumeAll(): void {
+    const keys = this.#skipped ?? [];
+    this.#skipped = new Set();
+    for (const key of keys) this.#options.resume(key);
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * The objects that loops must skip. Every master watches the records, so a new leader knows them before its loops
+ * start. Every master also reviews them; preconditions let one of them win each change.
+ */
+import { randomUUID } from 'node:crypto';
+import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
+import { isReason } from '../../api/status.ts';
+import { type KubernetesObject, resources } from '../../api/types.ts';
+import { delay } from '../../client/backoff.ts';
+import { EventRecorder } from '../../client/events.ts';
+import { Informer } from '../../client/informer.ts';
+import type { ApiClient } from '../../client/types.ts';
+import { gone } from '../../controllers/runtime/gone.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { readNotes, removeNote } from './notes.ts';
+import {
+  fromConfigMap,
+  type QuarantineRecord,
+  recordLabel,
+  recordName,
+  recordNamespace,
+  type Subject,
+  subjectKey,
+  toConfigMap,
+} from './record.ts';
+import { failingMs, review } from './review.ts';
+
+const reviewMs = 1_000;
+/** Between two attempts to write a record, after a failure. */
+const retryMs = 5_000;
+/** Events expire after an hour. */
+const remindMs = 30 * 60_000;
+/** Beyond this, objects whose passes throw are only retried with backoff. */
+const maxRecords = 200;
+
+export interface QuarantineOptions {
+  readonly client: ApiClient;
+  readonly notesDir: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+interface Entry {
+  record: QuarantineRecord;
+  /** Undefined: only this master knows of it so far. */
+  stored: ConfigMap | undefined;
+  readonly sinceMs: number;
+  objectSeenMs: number;
+  announcedMs: number;
+  retryAtMs: number;
+}
+
+export class Quarantine {
+  readonly reporter: string = randomUUID();
+  readonly #options: QuarantineOptions;
+  readonly #informer: Informer<ConfigMap>;
+  readonly #recorder: EventRecorder;
+  /** By record name. */
+  readonly #entries = new Map<string, Entry>();
+  readonly #listeners = new Set<() => void>();
+  #held = new Set<string>();
+
+  constructor(options: QuarantineOptions) {
+    const { client, clock, logger, notesDir } = options;
+    this.#options = options;
+    this.#recorder = new EventRecorder({ client, clock, logger, component: 'trimast-master' });
+    const selection = { resource: resources.configMaps, namespace: recordNamespace, labelSelector: recordLabel };
+    this.#informer = new Informer<ConfigMap>({ client, clock, logger, ...selection });
+    const changed = (map: ConfigMap) => {
+      const record = fromConfigMap(map);
+      if (record) this.#set(record, map);
+      else this.#forget(map.metadata!.name!);
+    };
+    this.#informer.addHandler({ add: changed, update: changed, delete: (map) => this.#forget(map.metadata!.name!) });
+    for (const record of readNotes(notesDir)) this.#set(record, undefined);
+  }
+
+  /** No loop may start before this. False: the signal aborted first. */
+  get synced(): Promise<boolean> {
+    return this.#informer.synced;
+  }
+
+  get isEmpty(): boolean {
+    return this.#held.size === 0;
+  }
+
+  holds(subject: Subject): boolean {
+    return this.#held.has(subjectKey(subject));
+  }
+
+  onRelease(listener: () => void, signal: AbortSignal): void {
+    if (signal.aborted) return;
+    this.#listeners.add(listener);
+    signal.addEventListener('abort', () => this.#listeners.delete(listener), { once: true });
+  }
+
+  /** Takes effect on this master at once, and on the others when it is stored. */
+  add(finding: Omit<QuarantineRecord, 'reporter'>, err?: unknown): void {
+    const record = { ...finding, reporter: this.reporter };
+    if (this.#entries.has(recordName(record))) return;
+    if (record.state === 'failing' && this.#entries.size >= maxRecords) return;
+    this.#options.logger.error({ ...finding, err }, 'quarantining an object');
+    this.#set(record, undefined);
+  }
+
+  /** Until the signal aborts. Never rejects. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#options;
+    void this.#informer.run(signal);
+    await this.synced;
+    while (!signal.aborted) {
+      const due = [...this.#entries].filter(([, { retryAtMs }]) => retryAtMs <= clock.monotonicMs());
+      await Promise.all(
+        due.map(([name, entry]) =>
+          this.#review(name, entry).catch((error: unknown) => {
+            // Another master was faster.
+            if (isReason(error, 'Conflict') || isReason(error, 'NotFound') || isReason(error, 'AlreadyExists')) return;
+            entry.retryAtMs = clock.monotonicMs() + retryMs;
+            logger.warn({ record: name, error: String(error) }, 'a quarantine record was not updated, will retry');
+          }),
+        ),
+      );
+      await delay(clock, reviewMs, signal);
+    }
+  }
+
+  async #review(name: string, entry: Entry): Promise<void> {
+    const { client, clock } = this.#options;
+    const object = await this.#find(entry.record.subject);
+    if (this.#entries.get(name) !== entry) return;
+    const { record, stored } = entry;
+    const nowMs = clock.monotonicMs();
+    if (object) entry.objectSeenMs = nowMs;
+    const next = review({
+      record,
+      object,
+      ageMs: nowMs - entry.sinceMs,
+      goneForMs: nowMs - entry.objectSeenMs,
+      isOwn: record.reporter === this.reporter,
+      has: (state) => this.#entries.has(recordName({ ...record, state })),
+    });
+    if (next?.state !== record.state) {
+      // Removal comes first and has one winner. Otherwise another master could count one suspicion twice.
+      const preconditions = { uid: stored?.metadata?.uid };
+      if (stored) await client.delete(resources.configMaps, { namespace: recordNamespace, name }, { preconditions });
+      if (next) this.#set(next, undefined);
+      this.#forget(name);
+      if (object && record.fingerprint)
+        this.#recorder.record(object, 'Normal', 'QuarantineLifted', `The ${record.subject.loop} loop tries again`);
+      return;
+    }
+    if (!stored) entry.record = next;
+    else if (next !== record) await client.update(resources.configMaps, { ...stored, data: toConfigMap(next).data });
+    if (object && next.fingerprint && (next !== record || nowMs - entry.announcedMs >= remindMs)) {
+      entry.announcedMs = nowMs;
+      this.#recorder.record(object, 'Warning', 'Quarantined', explain(next));
+    }
+    if (!stored) await client.create(resources.configMaps, toConfigMap(next));
+  }
+
+  async #find({ group, version, resource, namespace, name, uid }: Subject): Promise<KubernetesObject | undefined> {
+    const key = { namespace: namespace || undefined, name };
+    const object = await gone(this.#options.client.get<KubernetesObject>({ group, version, resource }, key));
+    return object?.metadata?.uid === uid ? object : undefined;
+  }
+
+  #set(record: QuarantineRecord, stored: ConfigMap | undefined): void {
+    const name = recordName(record);
+    const nowMs = this.#options.clock.monotonicMs();
+    const known = this.#entries.get(name);
+    const times = { sinceMs: nowMs, objectSeenMs: nowMs, announcedMs: nowMs, retryAtMs: nowMs };
+    const isRenewed = record.state === 'suspected' && record.reason !== known?.record.reason;
+    if (!known || isRenewed) this.#entries.set(name, { record, stored, ...times });
+    else if (stored) Object.assign(known, { record, stored });
+    this.#changed();
+    if (stored) removeNote(this.#options.notesDir, record);
+  }
+
+  #forget(name: string): void {
+    const entry = this.#entries.get(name);
+    if (!entry) return;
+    this.#entries.delete(name);
+    this.#changed();
+    removeNote(this.#options.notesDir, entry.record);
+  }
+
+  #changed(): void {
+    const before = this.#held;
+    this.#held = new Set();
+    for (const { record } of this.#entries.values()) {
+      const isVoid = record.state === 'lapsed' || (record.state === 'suspected' && record.reporter === this.reporter);
+      if (!isVoid) this.#held.add(subjectKey(record.subject));
+    }
+    if (!before.isSubsetOf(this.#held)) for (const listener of this.#listeners) listener();
+  }
+}
+
+function explain(record: QuarantineRecord): string {
+  const { subject, state, reason } = record;
+  const period = state === 'failing' ? `for ${failingMs / 60_000} minutes or ` : '';
+  return (
+    `The ${subject.loop} loop ${reason}. It skips this object ${period}until its spec changes. ` +
+    `To retry now: kubectl delete configmap -n ${recordNamespace} ${recordName(record)}`
+  );
+}

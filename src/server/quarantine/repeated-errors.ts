@@ -1,0 +1,40 @@
+/** Finds objects whose passes keep hitting a bug. Refused writes and unreachable services never count. Pure. */
+import { AssertionError } from '../../lib/assert.ts';
+import { makeRoom } from '../../lib/make-room.ts';
+
+/** In a row, and over this long: a cache that is briefly behind must not be enough. */
+const maxErrors = 5;
+const minSpanMs = 5_000;
+const maxTracked = 10_000;
+const maxErrorLength = 300;
+
+const bugs = [TypeError, RangeError, ReferenceError, SyntaxError, AssertionError];
+
+/** `fetch` reports network failures as a TypeError with a cause. */
+export function isBug(error: unknown): boolean {
+  return bugs.some((type) => error instanceof type && error.cause === undefined);
+}
+
+export function describeError(error: unknown): string {
+  return String(error).slice(0, maxErrorLength);
+}
+
+export class RepeatedErrors {
+  readonly #series = new Map<string, { readonly sinceMs: number; count: number }>();
+
+  get isEmpty(): boolean {
+    return this.#series.size === 0;
+  }
+
+  /** True when the series is long enough; then it starts again. */
+  add(key: string, nowMs: number): boolean {
+    const series = this.#series.get(key) ?? { sinceMs: nowMs, count: 0 };
+    this.#series.set(key, series);
+    makeRoom(this.#series, maxTracked);
+    return ++series.count >= maxErrors && nowMs - series.sinceMs >= minSpanMs && this.#series.delete(key);
+  }
+
+  end(key: string): void {
+    this.#series.delete(key);
+  }
+}

@@ -1,0 +1,64 @@
+/** What becomes of a quarantine record. Pure. */
+import type { KubernetesObject } from '../../api/types.ts';
+import { handlersLoop, schedulerLoop } from '../../client/object-guard.ts';
+import { digest, type QuarantineRecord } from './record.ts';
+
+/** Since the last renewal. */
+const suspectedMs = 30_000;
+const lapsedMs = 60 * 60_000;
+export const failingMs = 10 * 60_000;
+/** Time for the garbage collector to delete the pods of a deleted workload. */
+const podsLingerMs = 60_000;
+
+const collectorFinalizers = ['foregroundDeletion', 'orphan'];
+
+export interface Observation {
+  readonly record: QuarantineRecord;
+  /** Since this master first saw the record, or its last renewal. Wall clocks play no part. */
+  readonly ageMs: number;
+  /** This process reported it. */
+  readonly isOwn: boolean;
+  /** Whether the same subject has a record in that state. */
+  readonly has: (state: QuarantineRecord['state']) => boolean;
+  /** Undefined: it is gone. */
+  readonly object: KubernetesObject | undefined;
+  readonly goneForMs: number;
+}
+
+/** The same record, its replacement, or undefined to remove it. */
+export function review({ record, ageMs, isOwn, has, object, goneForMs }: Observation): QuarantineRecord | undefined {
+  const { subject, state, fingerprint } = record;
+  if (state !== 'fatal' && has('fatal')) return undefined;
+  if (state === 'lapsed') return object && ageMs < lapsedMs ? record : undefined;
+  if (state === 'suspected') {
+    // A process that can review its own suspicion has survived it.
+    if (isOwn) return undefined;
+    if (ageMs < suspectedMs) return record;
+    // One death may be a kill or a power loss.
+    return has('lapsed')
+      ? { ...record, state: 'fatal', reason: 'was stuck on two occasions when a master died' }
+      : { ...record, state: 'lapsed' };
+  }
+  if (state === 'failing' && ageMs >= failingMs) return undefined;
+  if (!object)
+    return [schedulerLoop, handlersLoop].includes(subject.loop) && goneForMs < podsLingerMs ? record : undefined;
+  if (fingerprint !== undefined) return fingerprint === fingerprintOf(object) ? record : undefined;
+  const { generation, deletionTimestamp } = object.metadata ?? {};
+  const hasChanged = subject.generation > 0 && generation !== subject.generation && !deletionTimestamp;
+  return hasChanged ? undefined : { ...record, fingerprint: fingerprintOf(object) };
+}
+
+/** A deletion that may wait for the loop's finalizer counts as a change, so that the loop gets one more try. */
+function fingerprintOf({ metadata, status: _, ...content }: KubernetesObject): string {
+  const hasFinalizer =
+    content.kind === 'Namespace' || metadata?.finalizers?.some((name) => !collectorFinalizers.includes(name));
+  return digest([sorted(content), Boolean(metadata?.deletionTimestamp && hasFinalizer)]);
+}
+
+/** Writes may reorder fields. */
+function sorted(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.keys(value)
+    .sort()
+    .map((field) => [field, sorted(Reflect.get(value, field))]);
+}
