@@ -66,7 +66,8 @@ beforeAll(async () => {
 }, timeout);
 
 afterEach(() => {
-  expect(probes.failures.splice(0)).toEqual([]);
+  const failures = probes.failures.splice(0);
+  expect.soft(failures, failures.join('; ')).toEqual([]);
   for (const number of [1, 2, 3]) {
     const log = readFileSync(join(cluster.dir, 'logs', `master-${number}.log`), 'utf8');
     expect(log.match(/"master started"|quarantining.*|out of memory|unexpected error.*|TimeoutOverflow.*/g)).toEqual([
