@@ -50,6 +50,8 @@ export interface LogAgentOptions {
   createOutput(pipeline: LogPipeline): LogOutput;
   /** Each time that a pipeline's state changes. Undefined: it delivers. */
   onState(pipeline: LogPipeline, problem: string | undefined): void;
+  /** The receiver has refused events permanently. */
+  onDropped?(pipeline: LogPipeline, count: number, reason: string): void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -234,7 +236,7 @@ export class LogAgent {
   }
 
   #start(name: string, pipeline: LogPipeline): void {
-    const { createOutput, onState, clock, logger } = this.#options;
+    const { createOutput, onState, onDropped, clock, logger } = this.#options;
     let shipper: Shipper | undefined;
     try {
       const output = createOutput(pipeline);
@@ -243,7 +245,10 @@ export class LogAgent {
         output,
         positions: this.#positions,
         onOutcome: (problem) => onState(pipeline, problem),
-        onRefused: (count, problem) => onState(pipeline, `${count} events were refused for good: ${problem}`),
+        onRefused: (count, problem) => {
+          onState(pipeline, `${count} events were refused for good: ${problem}`);
+          onDropped?.(pipeline, count, problem);
+        },
         clock,
         logger: logger.child({ pipeline: name }),
       });

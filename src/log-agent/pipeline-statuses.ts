@@ -1,6 +1,6 @@
 /**
  * Tells in each LogPipeline whether it delivers. All nodes write the same status: it names those that cannot deliver, so a node writes only when it begins or
- * ceases to be one of them, and when nobody has written anything yet.
+ * ceases to be one of them, when it has dropped events, and when nobody has written anything yet.
  */
 
 import { type LogPipeline, type LogPipelineProblem, logPipelines } from '../api/log-pipelines/types.ts';
@@ -8,6 +8,7 @@ import { isReason } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { metrics } from '../lib/metrics/registry.ts';
 import { nameOf } from './running-pipeline.ts';
 
 /** What is over by then was nothing to tell. */
@@ -15,6 +16,18 @@ const settleMs = 3_000;
 const maxRetryMs = 60_000;
 const maxProblems = 20;
 const maxMessageLength = 500;
+
+const droppedEvents = metrics.counter({
+  name: 'trimast_log_events_dropped_total',
+  help: 'Log events that a receiver refused permanently.',
+  labels: ['namespace', 'pipeline'],
+});
+
+/** Drops that the status does not count yet. */
+interface NewDrops {
+  readonly events: number;
+  readonly reason: string;
+}
 
 export interface StatusApi {
   get<T extends TypedObject>(
@@ -39,6 +52,7 @@ interface Known {
   written?: { readonly problem: string | undefined };
   cancelTimer: (() => void) | undefined;
   failures: number;
+  drops?: NewDrops | undefined;
 }
 
 export class PipelineStatuses {
@@ -51,14 +65,29 @@ export class PipelineStatuses {
 
   /** Undefined: it delivers. */
   note(pipeline: LogPipeline, problem: string | undefined): void {
+    const known = this.#knownOf(pipeline);
+    known.problem = problem;
+    if (!known.written || known.written.problem !== problem) this.#writeIn(known, settleMs);
+  }
+
+  noteDropped(pipeline: LogPipeline, count: number, reason: string): void {
+    const { namespace = '', name = '' } = pipeline.metadata;
+    droppedEvents.with(namespace, name).add(count);
+    const known = this.#knownOf(pipeline);
+    // Without the reason, which may quote an event: the agent's own log may go to the same receiver.
+    if (!known.drops) this.#options.logger.warn({ pipeline: nameOf(pipeline), count }, 'log events were dropped');
+    known.drops = { events: (known.drops?.events ?? 0) + count, reason: reason.slice(0, maxMessageLength) };
+    this.#writeIn(known, settleMs);
+  }
+
+  #knownOf(pipeline: LogPipeline): Known {
     const name = nameOf(pipeline);
     const before = this.#known.get(name);
     const isKnown = before !== undefined && before.pipeline.metadata.uid === pipeline.metadata.uid;
     if (!isKnown) before?.cancelTimer?.();
-    const known: Known = isKnown ? before : { pipeline, problem, cancelTimer: undefined, failures: 0 };
+    const known: Known = isKnown ? before : { pipeline, problem: undefined, cancelTimer: undefined, failures: 0 };
     this.#known.set(name, known);
-    known.problem = problem;
-    if (!known.written || known.written.problem !== problem) this.#writeIn(known, settleMs);
+    return known;
   }
 
   stop(): void {
@@ -71,15 +100,17 @@ export class PipelineStatuses {
 
   async #write(known: Known): Promise<void> {
     const { node, api, clock, logger } = this.#options;
-    const { problem, pipeline } = known;
+    const { problem, pipeline, drops } = known;
     const { namespace, name = '' } = pipeline.metadata;
     try {
       const client = api();
       if (!client) throw new Error('the agent is starting');
       const now = await client.get<LogPipeline & TypedObject>(logPipelines, { namespace, name });
-      const status = statusWith(now.status, { node, problem, now: new Date(clock.nowMs()).toISOString() });
+      const status = statusWith(now.status, { node, problem, drops, now: new Date(clock.nowMs()).toISOString() });
       if (status) await client.update(logPipelines, { ...now, status }, 'status');
       known.written = { problem };
+      const events = (known.drops?.events ?? 0) - (drops?.events ?? 0);
+      known.drops = events > 0 ? { ...known.drops!, events } : undefined;
       known.failures = 0;
     } catch (error) {
       if (isReason(error, 'NotFound')) return;
@@ -87,7 +118,7 @@ export class PipelineStatuses {
       known.failures++;
     }
     known.cancelTimer = undefined;
-    const isToTell = !known.written || known.written.problem !== known.problem;
+    const isToTell = !known.written || known.written.problem !== known.problem || known.drops !== undefined;
     // Others write the same object: not all of them again at the same moment.
     const delayMs = Math.min(settleMs * 2 ** known.failures, maxRetryMs) * (0.5 + Math.random());
     if (isToTell) this.#writeIn(known, delayMs);
@@ -97,6 +128,7 @@ export class PipelineStatuses {
 export interface NodeState {
   readonly node: string;
   readonly problem: string | undefined;
+  readonly drops?: NewDrops | undefined;
   /** RFC 3339. */
   readonly now: string;
 }
@@ -104,16 +136,20 @@ export interface NodeState {
 /** Undefined: it says so already. Pure. */
 export function statusWith(
   status: LogPipeline['status'],
-  { node, problem, now }: NodeState,
+  { node, problem, drops, now }: NodeState,
 ): LogPipeline['status'] | undefined {
   const old = status?.problems ?? [];
   const own = old.find((one) => one.node === node);
   const message = problem?.slice(0, maxMessageLength);
-  if (status?.message && own?.message === message) return undefined;
+  if (status?.message && own?.message === message && !drops) return undefined;
   const others = old.filter((one) => one !== own);
   const problems =
     message === undefined ? others : [...others, { node, message, since: own?.since ?? now }].slice(-maxProblems);
-  return { message: sentence(problems), ...(problems.length > 0 && { problems }) };
+  const dropped = drops
+    ? { ...drops, events: (status?.dropped?.events ?? 0) + drops.events, node, time: now }
+    : status?.dropped;
+  const total = dropped && problems.length === 0 ? ` Dropped events so far: ${dropped.events}.` : '';
+  return { message: sentence(problems) + total, ...(dropped && { dropped }), ...(problems.length > 0 && { problems }) };
 }
 
 function sentence(problems: readonly LogPipelineProblem[]): string {

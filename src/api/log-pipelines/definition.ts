@@ -125,6 +125,12 @@ const spec = record(
 
 const status = record('Whether it delivers.', {
   message: text('In one sentence.'),
+  dropped: record('Events that the receiver refused permanently.', {
+    events: { type: 'integer', format: 'int64', description: 'The total of all nodes.' },
+    node: text('The node of the latest drop.'),
+    reason: text('The reason for the latest drop.'),
+    time: text('When the latest drop was reported.', { format: 'date-time' }),
+  }),
   problems: {
     type: 'array',
     description: 'Nodes that cannot deliver.',

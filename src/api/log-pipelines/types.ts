@@ -84,10 +84,22 @@ export interface LogPipelineProblem {
   readonly since: string;
 }
 
+/** The total of all nodes, and the latest drop. */
+export interface LogPipelineDrops {
+  readonly events: number;
+  readonly node: string;
+  readonly reason: string;
+  readonly time: string;
+}
+
 export interface LogPipeline {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata: ObjectMeta;
   readonly spec: LogPipelineSpec;
-  readonly status?: { readonly message?: string; readonly problems?: readonly LogPipelineProblem[] };
+  readonly status?: {
+    readonly message?: string;
+    readonly problems?: readonly LogPipelineProblem[];
+    readonly dropped?: LogPipelineDrops;
+  };
 }

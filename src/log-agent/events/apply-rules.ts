@@ -54,20 +54,14 @@ function maskRule({ pattern, field, with: mask = defaultMask }: NonNullable<LogR
   };
   if (field === undefined)
     return (content) => ({ ...content, text: cover(content.text), fields: mapTexts(content.fields, cover) as Fields });
-  // A number can be secret, too.
-  const coverField = (value: FieldValue): FieldValue => {
-    if (typeof value !== 'number' && typeof value !== 'boolean') return mapTexts(value, cover);
-    const covered = cover(String(value));
-    return covered === String(value) ? value : covered;
-  };
-  return (content) => ({ ...content, fields: changeField(content.fields, field, coverField) });
+  return (content) => ({ ...content, fields: changeField(content.fields, field, (value) => mapTexts(value, cover)) });
 }
 
 /** The new one replaces a field that has its name already. */
 function renamed(fields: Fields, { from, to }: NonNullable<LogRule['rename']>): Fields {
   const value = fieldAt(fields, from);
   if (value === undefined || from === to) return fields;
-  return { ...changeField(fields, from, () => undefined), [to]: value };
+  return { ...changeField(fields, from, (one) => (one === value ? undefined : one)), [to]: value };
 }
 
 function textOf(value: FieldValue): string {

@@ -5,6 +5,7 @@ import type { LogRecord, LogSource } from '../record.ts';
 import { type CriLine, forEachLine, TimeReader } from './cri-lines.ts';
 import { EventJoiner } from './event-joiner.ts';
 import { parseLogfmt } from './logfmt.ts';
+import { forEachPlainLine } from './plain-lines.ts';
 import { transformation } from './transform.ts';
 
 const source: LogSource = { kind: 'container', node: 'n', labels: {}, annotations: {} };
@@ -217,7 +218,7 @@ describe('formats', () => {
     fc.assert(
       fc.property(fc.dictionary(name, fc.string(), { minKeys: 1 }), (fields) => {
         const text = Object.entries(fields).map(([key, value]) => `${key}=${JSON.stringify(value)}`);
-        expect(parseLogfmt(text.join(' '))).toEqual({ ...fields });
+        expect(parseLogfmt(text.join(' '))?.fields).toEqual({ ...fields });
       }),
       { seed: 7, numRuns: 200 },
     );
@@ -229,7 +230,7 @@ describe('rules', () => {
     sent({ format: 'json' }, [JSON.stringify(value)], { rules })[0]?.fields;
 
   it('drop, mask and rename fields, however deep', () => {
-    const event = { user: { name: 'a', password: 'b' }, card: 4111, msg: 'card 4111, $1' };
+    const event = { user: { name: 'a', password: 'b' }, card: 411, msg: 'card 4111, $1' };
     expect(
       json(event, [
         { drop: 'user.password' },
@@ -250,7 +251,7 @@ describe('rules', () => {
     const fields = fc.dictionary(fc.constantFrom('a', 'b', 'a.b', '__proto__', 'constructor'), fc.jsonValue());
     fc.assert(
       fc.property(fields, fc.constantFrom('a', 'b', 'a.b', '__proto__'), (value, path) => {
-        const given = JSON.parse(JSON.stringify(value)) as Record<string, unknown>;
+        const given = json(value, [])!;
         const left = json(given, [{ drop: path }]) ?? {};
         expect(Object.hasOwn(left, path)).toBe(false);
         for (const name of Object.keys(given)) {
@@ -262,5 +263,52 @@ describe('rules', () => {
       }),
       { seed: 7, numRuns: 200 },
     );
+  });
+});
+
+describe('content', () => {
+  const card = '4111111111111111';
+  const rules = [{ mask: { pattern: '\\b\\d{16}\\b' } }, { drop: 'request.headers.cookie' }];
+
+  it.each<[LogFormat, string]>([
+    ['json', `{"card":${card},"list":[${card}],"${card}":1}`],
+    ['logfmt', `charging card ${card} amount=5`],
+    ['logfmt', 'a request came request.headers.cookie=secret'],
+    ['json', '{"request.headers":{"cookie":"secret"},"request":[{"headers.cookie":"secret"}]}'],
+    ['json', '{"request.headers.cookie":"secret","request":{"headers":{"cookie":"secret"}}}'],
+  ])('rules leave no secret in the %s line %s', (format, line) => {
+    const { text, fields } = sent({ format }, [line], { rules })[0]!;
+    expect(JSON.stringify([text, fields])).not.toMatch(/4111|secret/);
+  });
+
+  it('a line that is only partly fields keeps its text', () => {
+    const text = 'try and try again n=1 n=2';
+    expect(sent({ format: 'logfmt' }, [text])).toMatchObject([{ text, fields: { n: ['1', '2'] } }]);
+    const regex = { format: 'regex', pattern: '^(?P<verb>\\w+) (?P<path>\\S+)' } as const;
+    expect(sent(regex, [text])).toMatchObject([{ text, fields: { verb: 'try' } }]);
+    expect(sent(regex, [text], { rules: [{ drop: 'path' }] })).toMatchObject([{ text: 'try again n=1 n=2' }]);
+  });
+
+  it('large integers keep their digits, and deep nesting becomes text', () => {
+    const line = `{"id":1234567890123456789,"n":1.5e30,"s":"[\\"","deep":${'['.repeat(7_000)}${']'.repeat(7_000)}}`;
+    const { fields } = sent({ format: 'json' }, [line])[0]!;
+    expect([fields.id, fields.n, fields.s]).toEqual(['1234567890123456789', 1.5e30, '["']);
+    expect(JSON.stringify(fields.deep)).toMatch(/^\[{31}"\[{6969}\]{6969}"\]{31}$/);
+  });
+
+  const [thenMs, nowMs] = [Date.parse('2026-01-02T03:04:05Z'), Date.parse('2026-01-03T00:00:00Z')];
+  it.each([
+    [`{"time":${thenMs / 1000}}`, thenMs],
+    [`{"time":${thenMs}}`, thenMs],
+    [`{"time":${thenMs}000}`, thenMs],
+    ['2026-01-02 12:04:05 +0900 started', thenMs],
+    ['{"time":12}', nowMs],
+    ['{"time":"Dec 27 10:00:00"}', nowMs],
+    ['{"time":"0001-01-01T00:00:00Z"}', nowMs],
+    ['9999-01-01T00:00:00Z', nowMs],
+  ])('the line %s of a file has a plausible time', (line, expectedMs) => {
+    const times: bigint[] = [];
+    forEachPlainLine(Buffer.from(line), 0, BigInt(nowMs) * 1_000_000n, ({ timeNs }) => times.push(timeNs));
+    expect(times).toEqual([BigInt(expectedMs) * 1_000_000n]);
   });
 });

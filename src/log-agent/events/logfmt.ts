@@ -1,9 +1,14 @@
 /** `level=info msg="it runs" took=3ms ready`: fields as Go programs print them. Pure. */
 
-/** Undefined for a line without any `name=value`. A name without a value is `true`. */
-export function parseLogfmt(text: string): Record<string, string | boolean> | undefined {
-  const found = new Map<string, string | boolean>();
-  let hasValue = false;
+/**
+ * Undefined for a line without any `name=value`. A repeated name has a list of values. A single word without a value is
+ * a flag and `true`; several are prose, and returned as `rest`.
+ */
+export function parseLogfmt(
+  text: string,
+): { fields: Record<string, string | string[] | boolean>; rest: string } | undefined {
+  const found = new Map<string, string | string[]>();
+  const words: string[] = [];
   let at = 0;
   while (at < text.length) {
     if (text.charCodeAt(at) <= 0x20) {
@@ -14,17 +19,21 @@ export function parseLogfmt(text: string): Record<string, string | boolean> | un
     while (at < text.length && text[at] !== '=' && text.charCodeAt(at) > 0x20) at++;
     const name = text.slice(start, at);
     if (text[at] !== '=') {
-      found.set(name, true);
+      words.push(name);
       continue;
     }
     if (name === '') return undefined;
-    hasValue = true;
     const value = text[at + 1] === '"' ? quoted(text, at + 1) : plain(text, at + 1);
     if (!value) return undefined;
-    found.set(name, value.text);
+    const before = found.get(name);
+    if (Array.isArray(before)) before.push(value.text);
+    else found.set(name, before === undefined ? value.text : [before, value.text]);
     at = value.end;
   }
-  return hasValue ? Object.fromEntries(found) : undefined;
+  if (found.size === 0) return undefined;
+  const fields = Object.fromEntries(found);
+  if (words.length === 1 && !found.has(words[0]!)) return { fields: { ...fields, [words[0]!]: true }, rest: '' };
+  return { fields, rest: words.join(' ') };
 }
 
 interface Value {

@@ -1,12 +1,19 @@
 /** From the text of an event to its fields, by the format that its pod or the pipeline names. A text that is not in that format stays text. Pure. */
 import { RE2JS } from 're2js';
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
-import { type Fields, isObject } from './field-paths.ts';
+import type { Fields } from './field-paths.ts';
+import { parseJsonFields } from './json-fields.ts';
 import { parseLogfmt } from './logfmt.ts';
 import { type LineRule, stackTraces } from './stack-traces.ts';
 
+export interface Parsed {
+  readonly fields: Fields;
+  /** What the format did not match. */
+  readonly rest: string;
+}
+
 /** Undefined: the text is not in this format. */
-export type ParseText = (text: string) => Fields | undefined;
+export type ParseText = (text: string) => Parsed | undefined;
 
 export interface EventFormat {
   /** Absent: every line is an event. */
@@ -30,15 +37,9 @@ function parserOf(format: LogFormat, pattern: string): ParseText | undefined {
   return format === 'regex' ? byPattern(pattern) : undefined;
 }
 
-function parseJson(text: string): Fields | undefined {
-  const start = text.charCodeAt(0);
-  if (start !== 0x7b && start !== 0x20 && start !== 0x09) return undefined;
-  try {
-    const value = JSON.parse(text);
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+function parseJson(text: string): Parsed | undefined {
+  const fields = parseJsonFields(text);
+  return fields && { fields, rest: '' };
 }
 
 function byPattern(pattern: string): ParseText {
@@ -47,12 +48,13 @@ function byPattern(pattern: string): ParseText {
   return (text) => {
     const matcher = compiled.matcher(text);
     if (!matcher.find()) return undefined;
-    return Object.fromEntries(
+    const fields = Object.fromEntries(
       names.flatMap((name) => {
         const value = matcher.group(name);
         return value === null || value === undefined ? [] : [[name, value]];
       }),
     );
+    return { fields, rest: `${text.slice(0, matcher.start())} ${text.slice(matcher.end())}`.trim() };
   };
 }
 

@@ -19,12 +19,14 @@ const noFields = {};
 export function transformation(spec: LogPipelineSpec, named?: LogFormat): Transformation {
   const { lines, parse } = eventFormat(spec.parse, named);
   const applyRules = compileRules(spec.rules ?? []);
+  // The whole line would reveal what these rules take out of its fields.
+  const hidesFields = spec.rules?.some(({ drop, mask }) => drop !== undefined || mask?.field !== undefined);
   const of =
     (source: LogSource): Transform =>
     ({ timeNs, stream, text: written }, id) => {
       const parsed = parse?.(written);
-      const text = parsed ? '' : written;
-      const fields = parsed ?? noFields;
+      const text = parsed && (parsed.rest === '' || hidesFields) ? parsed.rest : written;
+      const fields = parsed?.fields ?? noFields;
       if (!applyRules) return { source, id, timeNs, stream, text, fields };
       const content = applyRules({ written, text, fields });
       return content && { source, id, timeNs, stream, text: content.text, fields: content.fields };

@@ -197,7 +197,7 @@ export class Shipper {
         if (!isTemporary) break;
         onOutcome(problem);
         if (details?.again) rest = details.again.flatMap((place) => rest[place] ?? []);
-        await this.#pause(details?.retryAfterMs ?? Math.min(firstRetryMs * 2 ** Math.min(failures, 10), maxRetryMs));
+        await this.#pause(details?.retryAfterMs || Math.min(firstRetryMs * 2 ** Math.min(failures, 10), maxRetryMs));
         if (signal.aborted || this.#still.length > 0) return false;
       } finally {
         cancel();

@@ -12,29 +12,42 @@ interface BulkAnswer {
 }
 
 const isThere = 409;
-/** About the event itself: it will never fit. Others are about load, rights or a full disk, and pass. */
-const isRefused = (status: number) => status === 400 || status === 413;
+/** Status 400 alone is not enough: a closed index and the limit of shards have it, too. */
+const aboutEvent =
+  /^413 |^400 (\w*(mapp|pars|invalid_index_name)\w*:|illegal_argument_exception: .*(mapper|mapping|field|immense term))/is;
 
-/** @throws OutputError unless all are there */
-export function judgeItems(text: string, receiver: string, count: number): void {
+export interface FailedItem {
+  /** In the request. */
+  readonly place: number;
+  /** The event will never be accepted in this form. */
+  readonly isPermanent: boolean;
+  readonly reason: string;
+}
+
+/** @throws OutputError when the answer cannot be read */
+export function failedItems(text: string, receiver: string, count: number): FailedItem[] {
   const { errors, items = [] } = read(text, receiver);
-  if (errors === false) return;
+  if (errors === false) return [];
   if (items.length !== count)
     throw new OutputError(`${receiver} answered for ${items.length} of ${count} events`, { isTemporary: true });
-  const again: number[] = [];
-  let refusedCount = 0;
-  let said = '';
-  for (const [place, { create }] of items.entries()) {
+  return items.flatMap(({ create }, place) => {
     const { status = 0, error } = create ?? {};
-    if ((status >= 200 && status < 300) || status === isThere) continue;
-    said ||= `${status} ${error?.type}: ${error?.reason}`;
-    if (isRefused(status)) refusedCount++;
-    else again.push(place);
-  }
-  if (again.length + refusedCount === 0) return;
-  const message = `${receiver} did not take ${again.length + refusedCount} of ${count} events: ${said}`;
+    if ((status >= 200 && status < 300) || status === isThere) return [];
+    const reason = `${status} ${error?.type}: ${error?.reason}`;
+    return { place, reason, isPermanent: aboutEvent.test(reason) };
+  });
+}
+
+/** `failed` is not empty. */
+export function errorOf(failed: readonly FailedItem[], receiver: string, count: number): OutputError {
+  const again = failed.flatMap(({ place, isPermanent }) => (isPermanent ? [] : place)).sort((a, b) => a - b);
+  const message = `${receiver} did not take ${failed.length} of ${count} events: ${failed[0]!.reason}`;
   const isTemporary = again.length > 0;
-  throw new OutputError(message, { isTemporary, refusedCount, ...(isTemporary && { again }) });
+  return new OutputError(message, {
+    isTemporary,
+    refusedCount: failed.length - again.length,
+    ...(isTemporary && { again }),
+  });
 }
 
 function read(text: string, receiver: string): BulkAnswer {

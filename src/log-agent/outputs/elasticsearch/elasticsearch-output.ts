@@ -5,13 +5,13 @@
 import { createHash } from 'node:crypto';
 import type { LogRecord, LogSource } from '../../record.ts';
 import type { OutputContext } from '../context.ts';
-import { sourceForm } from '../event/event-form.ts';
+import { asText, sourceForm } from '../event/event-form.ts';
 import { JsonEvents } from '../event/json-events.ts';
 import { SourceTemplate } from '../event/template.ts';
 import { HttpSender } from '../http/http-sender.ts';
 import type { LogOutput } from '../output.ts';
 import { sendInParts, TooLargeError } from '../send-in-parts.ts';
-import { judgeItems } from './bulk-answer.ts';
+import { errorOf, type FailedItem, failedItems } from './bulk-answer.ts';
 import { type ElasticsearchConfig, elasticsearchDefaults } from './config.ts';
 
 const longestIdBytes = 512;
@@ -37,14 +37,33 @@ export class ElasticsearchOutput implements LogOutput {
 
   send(records: readonly LogRecord[], _batchId: string, signal: AbortSignal): Promise<void> {
     return sendInParts(records, async (part) => {
-      const body = this.#encode(part);
-      const { receiver } = this.#sender;
-      if (body.length > this.#maxBytes && part.length > 1)
-        throw new TooLargeError(`${receiver}: ${body.length} bytes are too many for one request`);
-      const answer = await this.#sender.post(body, 'application/x-ndjson', signal);
-      if (answer.status !== 200) throw this.#sender.refusal(answer, (status) => status === 429 || status >= 500);
-      judgeItems(answer.body.toString(), receiver, part.length);
+      let failed = await this.#create(part, signal);
+      // Programs that share an index disagree about the types of fields. Text always fits the mapping.
+      const mayFitAsText = ({ place, isPermanent }: FailedItem) =>
+        isPermanent && Object.keys(part[place]!.fields).length > 0;
+      const places = failed.filter(mayFitAsText).map(({ place }) => place);
+      if (places.length > 0) {
+        const still = await this.#create(
+          places.map((place) => asText(part[place]!)),
+          signal,
+        );
+        failed = [
+          ...failed.filter((item) => !mayFitAsText(item)),
+          ...still.map((item) => ({ ...item, place: places[item.place]! })),
+        ];
+      }
+      if (failed.length > 0) throw errorOf(failed, this.#sender.receiver, part.length);
     });
+  }
+
+  async #create(records: readonly LogRecord[], signal: AbortSignal): Promise<FailedItem[]> {
+    const body = this.#encode(records);
+    const { receiver } = this.#sender;
+    if (body.length > this.#maxBytes && records.length > 1)
+      throw new TooLargeError(`${receiver}: ${body.length} bytes are too many for one request`);
+    const answer = await this.#sender.post(body, 'application/x-ndjson', signal);
+    if (answer.status !== 200) throw this.#sender.refusal(answer);
+    return failedItems(answer.body.toString(), receiver, records.length);
   }
 
   async close(): Promise<void> {

@@ -25,7 +25,14 @@ beforeEach(async () => {
       const key = `${_index}/${_id}`;
       const status = documents.has(key) ? 409 : (statuses.shift() ?? 201);
       if (status === 201) documents.set(key, JSON.parse(lines[at + 1]!));
-      items.push({ create: { status, ...(status !== 201 && { error: { type: 'some_exception', reason: 'why' } }) } });
+      items.push({
+        create: {
+          status,
+          ...(status !== 201 && {
+            error: { type: status === 400 ? 'mapper_parsing_exception' : 'some_exception', reason: 'why' },
+          }),
+        },
+      });
     }
     const errors = items.some((item) => 'error' in (item as { create: object }).create);
     return { body: JSON.stringify({ errors, items }) };
@@ -67,6 +74,21 @@ test('ids that are too long are shortened to the same each time', async () => {
 });
 
 describe('refusals', () => {
+  test.each([
+    { type: 'index_closed_exception', reason: 'closed' },
+    { type: 'illegal_argument_exception', reason: 'this action would add [2] total shards' },
+  ])('%j is not about the event, which is kept', async (error) => {
+    receiver.answers.push({ body: JSON.stringify({ errors: true, items: [{ create: { status: 400, error } }] }) });
+    await expect(send(sampleRecords(1))).rejects.toMatchObject({ again: [0], refusedCount: 0 });
+  });
+
+  test('events whose fields do not fit the mapping are sent again as text', async () => {
+    statuses = [201, 400, 400, 400, 429, 201, 429, 400];
+    const records = sampleRecords(5, { text: '', fields: { level: 'info' } });
+    await expect(send(records)).rejects.toMatchObject({ again: [2, 4], refusedCount: 1 });
+    expect([...documents.values()].map(({ message }) => message)).toEqual([undefined, '{"level":"info"}']);
+  });
+
   test('those of single events are told apart', async () => {
     statuses = [201, 429, 400, 201, 503];
     await expect(send(sampleRecords(5))).rejects.toMatchObject({

@@ -42,3 +42,10 @@ export function ownFields({ fields, text }: LogRecord): Fields {
     Object.entries(fields).map(([name, value]) => [taken.includes(name) ? `field_${name}` : name, value]),
   );
 }
+
+/** The same event without fields: they follow its text as JSON. */
+export function asText(record: LogRecord): LogRecord {
+  const { text, fields } = record;
+  if (Object.keys(fields).length === 0) return record;
+  return { ...record, text: `${text}${text && ' '}${JSON.stringify(fields)}`, fields: {} };
+}

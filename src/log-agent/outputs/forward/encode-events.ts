@@ -4,6 +4,8 @@ import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
 import { idField, ownFields, sourceForm } from '../event/event-form.ts';
 
 const second = 1_000_000_000n;
+/** Times that the protocol cannot express are clamped. */
+const maxSeconds = 2 ** 32 - 1;
 
 /** What nearly every event has, encoded once. */
 const messageName = texts('message');
@@ -44,7 +46,7 @@ export class EventEncoder {
       nanoseconds = Number(timeNs - this.#secondNs);
     }
     writer.array(2);
-    writer.extension8(0, this.#seconds, nanoseconds);
+    writer.extension8(0, Math.min(Math.max(this.#seconds, 0), maxSeconds), Math.max(nanoseconds, 0));
     writer.map(common.entries + names.length + 1 + (text === '' ? 0 : 1) + (stream === '' ? 0 : 1));
     if (text !== '') {
       writer.raw(messageName);

@@ -23,6 +23,11 @@ export interface HttpAnswer {
   readonly retryAfterMs: number | undefined;
 }
 
+/** A web page with status 200 comes from a login form or a default site, not from a log receiver. */
+export function isSuccess({ status, body }: HttpAnswer): boolean {
+  return status >= 200 && status < 300 && !/^\s*<[!?a-z]/i.test(body.toString('utf8', 0, toldCharacters));
+}
+
 export class HttpSender {
   /** For messages: protocol and URL. */
   readonly receiver: string;
@@ -54,10 +59,10 @@ export class HttpSender {
   }
 
   /**
-   * What a status that is no success means. `passing`: statuses that may go better in a moment. A wrong name, right or path is no fault of the batch: it
-   * stays until that is in order.
+   * The error for an answer that is no success. The batch is kept unless `isAboutEvents`: a status alone proves nothing,
+   * because a proxy may have sent it.
    */
-  refusal({ status, body, retryAfterMs: asked }: HttpAnswer, passing: (status: number) => boolean): OutputError {
+  refusal({ status, body, retryAfterMs: asked }: HttpAnswer, isAboutEvents = false): OutputError {
     const said = body.toString('utf8', 0, toldCharacters).replace(/\s+/g, ' ').trim();
     const message = `${this.receiver} answered ${status}${said === '' ? '' : `: ${said}`}`;
     // The OpenTelemetry collector says it with 400, in the words of Go's library.
@@ -66,7 +71,7 @@ export class HttpSender {
     const isMisconfigured = [401, 403, 404, 405, 407].includes(status) || (status >= 300 && status < 400);
     const pauseMs = asked ?? (isMisconfigured ? misconfiguredPauseMs : undefined);
     return new OutputError(message, {
-      isTemporary: isMisconfigured || passing(status),
+      isTemporary: !isAboutEvents,
       ...(pauseMs !== undefined && { retryAfterMs: pauseMs }),
     });
   }

@@ -2,12 +2,12 @@
 import type { LogRecord } from '../../record.ts';
 import type { OutputContext } from '../context.ts';
 import { urlWith } from '../http/config.ts';
-import { HttpSender } from '../http/http-sender.ts';
+import { HttpSender, isSuccess } from '../http/http-sender.ts';
 import { type LogOutput, OutputError } from '../output.ts';
 import { sendInParts, TooLargeError } from '../send-in-parts.ts';
 import { type LokiConfig, lokiDefaults } from './config.ts';
 import { StreamsEncoder } from './encode-streams.ts';
-import { refusedCount } from './refused-count.ts';
+import { isAboutEvents, refusedCount } from './refused-count.ts';
 
 export class LokiOutput implements LogOutput {
   readonly #sender: HttpSender;
@@ -39,8 +39,8 @@ export class LokiOutput implements LogOutput {
     if (body.length > this.#maxBytes && part.length > 1)
       throw new TooLargeError(`${this.#sender.receiver}: ${body.length} bytes are too many for one request`);
     const answer = await this.#sender.post(body, 'application/json', signal);
-    if (answer.status >= 200 && answer.status < 300) return;
-    const refusal = this.#sender.refusal(answer, (status) => status === 429 || status >= 500);
+    if (isSuccess(answer)) return;
+    const refusal = this.#sender.refusal(answer);
     if (answer.status !== 400) throw refusal;
     const said = answer.body.toString();
     if (hasMetadata && /structured metadata, but this feature is disallowed/.test(said)) {
@@ -48,6 +48,7 @@ export class LokiOutput implements LogOutput {
       await this.#push(part, signal);
       return;
     }
+    if (!isAboutEvents(said)) throw refusal;
     throw new OutputError(refusal.message, { isTemporary: false, refusedCount: refusedCount(said, part) });
   }
 }

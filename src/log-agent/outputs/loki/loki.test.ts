@@ -136,3 +136,9 @@ describe('refusals', () => {
     await expect(send(records)).rejects.toMatchObject(expected);
   });
 });
+
+test('of a batch with one long line only that counts as dropped', async () => {
+  receiver.answers.push({ status: 400, body: "max entry size '100' bytes exceeded for stream '{}'" });
+  const records = [sampleRecord(0), sampleRecord(1, { text: 'x'.repeat(101) })];
+  await expect(send(records)).rejects.toMatchObject({ isTemporary: false, refusedCount: 1 });
+});

@@ -4,12 +4,19 @@
  */
 import type { LogRecord } from '../../record.ts';
 
+/** Whether the text of a 400 is one of Loki's complaints about entries, their streams or their encoding. */
+export function isAboutEvents(said: string): boolean {
+  return /total ignored|entry with timestamp|max entry size|stream:? '?\{|parsing labels|label (pair|name)|loghttp\./i.test(
+    said,
+  );
+}
+
 export function refusedCount(said: string, records: readonly LogRecord[]): number {
   let counted = 0;
   for (const [, count] of said.matchAll(/total ignored: (\d+) out of/g)) counted += Number(count);
   if (counted > 0) return Math.min(counted, records.length);
   const oldest = Date.parse(/oldest acceptable timestamp is: (\S+)/.exec(said)?.[1] ?? '');
-  const longest = Number(/max entry size (\d+) bytes exceeded/i.exec(said)?.[1] ?? Number.NaN);
+  const longest = Number(/max entry size '?(\d+)'? bytes exceeded/i.exec(said)?.[1] ?? Number.NaN);
   const isRefused = ({ timeNs, text }: LogRecord) =>
     Number(timeNs / 1_000_000n) < oldest || Buffer.byteLength(text) > longest;
   return records.filter(isRefused).length || records.length;

@@ -93,11 +93,7 @@ function writeRecord(writer: ProtoWriter, record: LogRecord, nowNs: bigint): voi
   }
   const bodyField = text === '' ? (typeof fields.message === 'string' ? 'message' : 'msg') : undefined;
   const body = bodyField === undefined ? text : fields[bodyField];
-  if (typeof body === 'string') {
-    const value = writer.open(5);
-    writer.explicitText(1, body);
-    writer.close(value);
-  }
+  if (body !== undefined) writeValue(writer, 5, body);
   writer.raw(streamAttributes[stream]);
   const idAttribute = writer.open(6);
   writer.raw(idName);

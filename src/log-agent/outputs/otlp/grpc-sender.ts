@@ -1,7 +1,7 @@
 /** Unary gRPC calls with a body that is encoded already, over one HTTP/2 connection that is made when it is needed (gRPC's `PROTOCOL-HTTP2.md`). */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2';
 import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
+import { gunzipSync, gzip } from 'node:zlib';
 import { connectStream, type StreamOptions } from '../../../lib/outgoing/index.ts';
 import { codeOfHttp, retryDelayMsOf } from './grpc-status.ts';
 
@@ -116,7 +116,11 @@ function answerOf(stream: ClientHttp2Stream): Promise<GrpcAnswer> {
         reject(Object.assign(new Error('the connection ended before an answer'), { code: 'ECONNRESET' }));
         return;
       }
-      resolve(readAnswer(headers, Buffer.concat(pieces)));
+      try {
+        resolve(readAnswer(headers, Buffer.concat(pieces)));
+      } catch (error) {
+        reject(error);
+      }
     });
   });
 }
@@ -129,7 +133,10 @@ function readAnswer(headers: IncomingHttpHeaders, body: Buffer): GrpcAnswer {
     code: status === undefined ? codeOfHttp(Number(headers[':status'])) : Number(status),
     message: status === undefined ? `HTTP status ${headers[':status']}` : decodePercents(text),
     retryDelayMs: details === undefined ? undefined : retryDelayMsOf(Buffer.from(String(details), 'base64')),
-    body: body.subarray(prefixBytes),
+    body:
+      body[0] === 1
+        ? gunzipSync(body.subarray(prefixBytes), { maxOutputLength: maxAnswerBytes })
+        : body.subarray(prefixBytes),
   };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Sends batches by OTLP, over gRPC or HTTP, and sends again what its specification allows: nothing that was accepted in part, and of refusals only those that
- * pass. An exception is made for a sign-in that fails, because waiting for its correction loses nothing.
+ * Sends batches by OTLP, over gRPC or HTTP. Events are dropped only when the receiver rejects them in a partial success
+ * or calls the request invalid. This retries more than the specification asks for: an unknown failure loses nothing.
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import {
@@ -12,17 +12,16 @@ import type { LogRecord } from '../../record.ts';
 import { trustOf } from '../config/tls.ts';
 import type { OutputContext } from '../context.ts';
 import { headersOf, urlWith } from '../http/config.ts';
-import { HttpSender } from '../http/http-sender.ts';
+import { HttpSender, isSuccess } from '../http/http-sender.ts';
 import { type LogOutput, OutputError } from '../output.ts';
 import { sendInParts, TooLargeError } from '../send-in-parts.ts';
 import { unreachable } from '../unreachable.ts';
 import { defaultMaxRequestBytes, type OtlpConfig } from './config.ts';
 import { LogsEncoder } from './encode-logs.ts';
 import { GrpcSender } from './grpc-sender.ts';
-import { isRetryable, messageOf } from './grpc-status.ts';
+import { messageOf } from './grpc-status.ts';
 
 const exportPath = '/opentelemetry.proto.collector.logs.v1.LogsService/Export';
-const passingStatuses = [429, 502, 503, 504];
 const misconfiguredPauseMs = 30_000;
 
 /** Sends one request. @throws OutputError */
@@ -73,9 +72,10 @@ async function sendByHttp(
   signal: AbortSignal,
 ): Promise<ExportLogsServiceResponse> {
   const answer = await sender.post(request, 'application/x-protobuf', signal);
-  if (answer.status >= 200 && answer.status < 300) return read(answer.body);
+  if (isSuccess(answer)) return read(answer.body);
   const said = { ...answer, body: messageOf(answer.body) };
-  throw sender.refusal(said, (status) => passingStatuses.includes(status));
+  const hasRpcStatus = said.body !== answer.body;
+  throw sender.refusal(said, answer.status === 400 && hasRpcStatus);
 }
 
 function grpcSenderOf(config: OtlpConfig, { reach }: OutputContext): GrpcSender {
@@ -109,7 +109,7 @@ async function sendByGrpc(
   const isMisconfigured = code === unauthenticated || code === permissionDenied || code === unimplemented;
   const pauseMs = retryDelayMs ?? (isMisconfigured ? misconfiguredPauseMs : undefined);
   throw new OutputError(said, {
-    isTemporary: isMisconfigured || isRetryable(code, retryDelayMs),
+    isTemporary: code !== grpcStatus.invalidArgument,
     ...(pauseMs !== undefined && { retryAfterMs: pauseMs }),
   });
 }

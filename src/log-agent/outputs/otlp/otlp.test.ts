@@ -92,6 +92,12 @@ test('an event has time, severity, text, trace and attributes; its source is the
   });
 });
 
+test('a msg that is no text is the body', () => {
+  const request = new LogsEncoder().encode(sampleRecords(1, { text: '', fields: { msg: 7 } }), 7n);
+  const { resourceLogs } = fromBinary(ExportLogsServiceRequestSchema, request);
+  expect(resourceLogs[0]!.scopeLogs[0]!.logRecords[0]!.body?.value.value).toBe(7n);
+});
+
 describe('over HTTP', () => {
   let receiver: HttpReceiver;
   beforeEach(async () => {
@@ -119,9 +125,9 @@ describe('over HTTP', () => {
       { isTemporary: true, retryAfterMs: 7_000 },
     ],
     [{ status: 503 }, { isTemporary: true }],
-    [{ status: 500 }, { isTemporary: false, refusedCount: 2 }],
+    [{ status: 500 }, { isTemporary: true, refusedCount: 0 }],
     [
-      { status: 400, body: 'bad data' },
+      { status: 400, body: '\x08\x03\x12\x08bad data' },
       { isTemporary: false, message: expect.stringMatching(/answered 400: bad data/) },
     ],
     [
@@ -206,7 +212,7 @@ describe('over gRPC', () => {
     ],
     [
       { code: 8, details: 'quota' },
-      { isTemporary: false, refusedCount: 2 },
+      { isTemporary: true, refusedCount: 0 },
     ],
     [{ code: 3, details: 'no' }, { isTemporary: false }],
     [
@@ -214,7 +220,7 @@ describe('over gRPC', () => {
       { isTemporary: true, retryAfterMs: 30_000 },
     ],
     [partial(2), { isTemporary: false, refusedCount: 2, message: expect.stringMatching(/too old/) }],
-  ])('the answer %# means what OTLP says', async (answer, expected) => {
+  ])('the answer %# keeps or drops the batch', async (answer, expected) => {
     answers.push(answer);
     await expect(send({ url }, sampleRecords(2))).rejects.toMatchObject(expected);
   });

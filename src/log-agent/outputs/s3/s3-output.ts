@@ -78,7 +78,7 @@ export class S3Output implements LogOutput {
     const signable = {
       method: 'PUT',
       host: url.host,
-      path,
+      path: decodeURIComponent(url.pathname),
       query: {},
       headers: { 'content-type': 'application/gzip', 'content-md5': createHash('md5').update(body).digest('base64') },
       bodySha256: sha256Hex(body),

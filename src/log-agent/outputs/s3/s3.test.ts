@@ -8,9 +8,9 @@ const { signal } = new AbortController();
 const hourMs = 3_600_000;
 let server: TestS3Server;
 let output: S3Output;
-function open(pauseMs: number): S3Output {
+function open(pauseMs: number, path = ''): S3Output {
   const { endpoint, region, credentials } = server;
-  const config = { type: 's3', bucket: 'bucket', endpoint, region, ...credentials } as const;
+  const config = { type: 's3', bucket: 'bucket', endpoint: endpoint + path, region, ...credentials } as const;
   return new S3Output(config, { node: 'worker 1' }, pauseMs);
 }
 
@@ -51,4 +51,10 @@ test('small batches have a pause between them, large ones do not wait', async ()
   giveUp.abort();
   await expect(small).rejects.toMatchObject({ isTemporary: true });
   expect(server.objects.size).toBe(2);
+});
+
+test("the signature covers the endpoint's path", async () => {
+  output = open(0, '/storage');
+  await output.send(sampleRecords(1), 'a', signal);
+  expect([...server.objects.keys()]).toEqual([expect.stringMatching(/^storage\/bucket\//)]);
 });

@@ -6,10 +6,13 @@
  * 32473 is the number that RFC 5612 leaves to whoever has none of his own. An event without text has its fields as JSON there instead.
  */
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
+import { asText } from '../event/event-form.ts';
 import { Timestamps } from '../event/timestamps.ts';
 import { syslogSeverity } from './severity.ts';
 
 const nothing = '-';
+/** Left for all that precedes the text. */
+const maxHeaderBytes = 8_192;
 
 export class MessageEncoder {
   readonly #facility: number;
@@ -29,6 +32,23 @@ export class MessageEncoder {
     const own = text === '' ? '' : element('fields', fields);
     const message = text === '' ? JSON.stringify(fields) : text;
     return `<${priority}>1 ${time} ${names} - [kubernetes@32473 id="${escaped(id)}"${data}]${own} ${message}`;
+  }
+
+  /** One message, or several with the ids `ID#0`, `ID#1`, … if one would be longer than `maxBytes`. */
+  encodeWithin(record: LogRecord, maxBytes: number): string[] {
+    const whole = this.encode(record);
+    if (Buffer.byteLength(whole) <= maxBytes) return [whole];
+    const bytes = Buffer.from(asText(record).text);
+    const messages: string[] = [];
+    for (let start = 0; start < bytes.length; ) {
+      let end = start + maxBytes - maxHeaderBytes;
+      // Not within a character.
+      while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
+      const text = bytes.toString('utf8', start, end);
+      messages.push(this.encode({ ...record, id: `${record.id}#${messages.length}`, text, fields: {} }));
+      start = end;
+    }
+    return messages;
   }
 
   #partsOf(source: LogSource): { readonly names: string; readonly data: string } {

@@ -17,6 +17,8 @@ import { MessageEncoder } from './encode-message.ts';
 const userFacility = 1;
 /** The most that fits into a datagram, with room for its headers; the rest of a longer message is cut off. */
 const datagramBytes = 65_000;
+/** After a frame of more than 200,000 bytes, rsyslog by default loses the framing of the whole connection. */
+const maxFrameBytes = 190_000;
 
 export class SyslogOutput implements LogOutput {
   readonly #config: SyslogConfig;
@@ -59,8 +61,8 @@ export class SyslogOutput implements LogOutput {
   async #write(records: readonly LogRecord[], signal: AbortSignal): Promise<void> {
     let all = '';
     for (const record of records) {
-      const message = this.#encoder.encode(record);
-      all += `${Buffer.byteLength(message)} ${message}`;
+      for (const message of this.#encoder.encodeWithin(record, maxFrameBytes))
+        all += `${Buffer.byteLength(message)} ${message}`;
     }
     const stream = await this.#connect(signal);
     const { promise, resolve, reject } = Promise.withResolvers<void>();

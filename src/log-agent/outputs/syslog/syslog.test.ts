@@ -93,3 +93,19 @@ test('a server that is away is told', async () => {
     message: `syslog ${ownHost}:1: nobody listens there`,
   });
 });
+
+test('a long event is split into frames that rsyslog accepts, and nothing of it is lost', async () => {
+  const text = '€😀'.repeat(30_000);
+  const pieces: Buffer[] = [];
+  const server = createServer((socket) => socket.on('data', (piece: Buffer) => pieces.push(piece)));
+  ends.push(() => server.close());
+  await once(server.listen(0, ownHost), 'listening');
+  await output((server.address() as AddressInfo).port, {}).send([sampleRecord(0, { text })], 'b', signal);
+  const received = () => Buffer.concat(pieces).toString();
+  await expect.poll(() => received().replace(/[ -~]/g, '') === text, { timeout: 30_000 }).toBe(true);
+  expect(
+    received()
+      .match(/\d+(?= <14>1 )/g)!
+      .map((length) => Number(length) < 200_000),
+  ).toEqual([true, true]);
+});
