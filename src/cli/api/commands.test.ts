@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { PodTemplate } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { type HttpHarness, startHttpHarness } from '../../apiserver/testing/http-harness.ts';
 import { HttpClient } from '../../client/http-client.ts';
@@ -65,4 +66,24 @@ describe('delete', () => {
     await deleteObjects('secret/a', ['secret/b'], { kubeconfig });
     expect(await remaining()).toEqual(['c']);
   });
+});
+
+it('apply removes what was taken out of an item of a list, and keeps the items that others added', async () => {
+  const templates = { group: '', version: 'v1', resource: 'podtemplates' };
+  const key = { namespace: 'default', name: 'web' };
+  const applyWith = (container: object, toleration: object) => {
+    const spec = { containers: [{ name: 'app', image: 'a', ...container }], tolerations: [toleration] };
+    return apply(fileOf({ apiVersion: 'v1', kind: 'PodTemplate', metadata: key, template: { spec } }));
+  };
+  const stored = async () => (await client.get<PodTemplate>(templates, key)).template!.spec!;
+  await applyWith({ securityContext: { privileged: true }, env: [{ name: 'A' }] }, { key: 'k', effect: 'NoSchedule' });
+  await applyWith({}, { key: 'k' });
+  const { containers, tolerations } = await stored();
+  expect([containers[0]!.securityContext, containers[0]!.env, tolerations![0]!.effect].filter(Boolean)).toEqual([]);
+  const sidecar = { op: 'add', path: '/template/spec/containers/0', value: { name: 'sidecar', image: 's' } };
+  await client.patch(templates, key, 'json', [sidecar]);
+  await applyWith({}, { key: 'k' });
+  expect(stdout).toHaveBeenLastCalledWith('podtemplate/web unchanged\n');
+  await applyWith({ image: 'b' }, { key: 'k' });
+  expect((await stored()).containers.map(({ image }) => image)).toEqual(['s', 'b']);
 });

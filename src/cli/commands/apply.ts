@@ -1,4 +1,6 @@
 /** `trimast apply -f FILE`: creates what is missing and changes what differs. */
+
+import { builtInSchemas } from '../../api/schema/schema.ts';
 import { isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { type ApiOptions, type ApiSession, withSession } from '../api/api-session.ts';
@@ -28,7 +30,8 @@ async function applyOne(session: ApiSession, manifest: Manifest): Promise<string
   }
   const recorded = live.metadata?.annotations?.[lastAppliedAnnotation];
   const last = recorded === undefined ? undefined : (JSON.parse(recorded) as Manifest);
-  const patch = applyPatch(last, { ...wanted }, { ...live });
+  const definition = builtInSchemas().definitionOfKind(manifest.apiVersion, manifest.kind);
+  const patch = applyPatch(last, { ...wanted }, { ...live }, definition ? { $ref: definition } : undefined);
   if (!patch) return `${label} unchanged`;
   await session.client.patch(resource, { namespace, name }, 'merge', patch);
   return `${label} configured`;
