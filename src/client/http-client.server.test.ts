@@ -1,14 +1,17 @@
 /** The HTTPS client, kubeconfig and discovery against our own API server. */
+
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ConfigMap, Pod } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
 import { type HttpHarness, startHttpHarness } from '../apiserver/testing/http-harness.ts';
 import { silentLogger } from '../lib/logger.ts';
-import { renderKubeconfig } from '../pki/kubeconfig.ts';
+import { renderKubeconfig, writeKubeconfig } from '../pki/kubeconfig.ts';
 import { discover, findKind, findResource } from './discovery.ts';
 import { HttpClient } from './http-client.ts';
 import { Informer } from './informer.ts';
 import { parseKubeconfig } from './kubeconfig.ts';
+import { connect } from './package/connect.ts';
 
 let http: HttpHarness;
 let client: HttpClient;
@@ -112,3 +115,12 @@ it.each([{ name: '' }, {}, { name: '.' }, { name: '..' }, { metadata: { name: 'k
     await client.delete(resources.configMaps, key('kept'));
   },
 );
+
+it("the package's informer rejects for a kind that is not served", async () => {
+  const kubeconfig = join(http.pki.path, 'kubeconfig');
+  const server = `https://127.0.0.1:${http.server.port}`;
+  writeKubeconfig(kubeconfig, { server, clusterName: 'c', userName: 'admin', files: http.pki.files('admin') });
+  const cluster = await connect({ kubeconfig });
+  const informer = cluster.informer({ group: 'example.com', version: 'v1', resource: 'lamps' });
+  await expect(informer.finally(() => cluster.close())).rejects.toMatchObject({ reason: 'NotFound' });
+});

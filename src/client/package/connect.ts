@@ -13,6 +13,7 @@ import type { Kind } from './kinds.ts';
 import type { Cluster, ConnectOptions, InformerOptions, Informer as PublicInformer } from './types.ts';
 
 const podFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
+const lastingStatuses = [400, 401, 403, 404, 405, 422];
 
 /** Resolves when the cluster has answered. @throws ApiError, or Error when it is not known where the cluster is */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
@@ -71,6 +72,10 @@ class ConnectedCluster extends MastersClient implements Cluster {
 
   async informer<T extends TypedObject>(kind: Kind<T>, options: InformerOptions<T> = {}): Promise<PublicInformer<T>> {
     const { onAdd, onUpdate, onDelete, ...selection } = options;
+    // The informer retries every failure. Those that retrying does not cure are the caller's to see.
+    await this.list(kind, { ...selection, limit: 1 }).catch((error: unknown) => {
+      if (error instanceof ApiError && lastingStatuses.includes(error.code)) throw error;
+    });
     const stopped = new AbortController();
     const handler = {
       ...(onAdd && { add: onAdd }),
