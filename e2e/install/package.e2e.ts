@@ -73,7 +73,12 @@ test('the Debian package brings a master and is upgraded below it; removal keeps
   await apt('install', join(out, 'next.deb'));
   expect(await master()).toContain('ActiveState=active');
 
-  await apt('purge', 'trimast');
+  const volume = '/var/lib/trimast/agent/disk/volumes/a';
+  await machine.must('mkdir', '-p', volume);
+  await machine.writeFile(`${volume}/image`, 'data');
+  expect(await apt('purge', 'trimast')).toContain('volumes and registry layers in /var/lib/trimast stay');
+  expect((await machine.must('find', '/var/lib/trimast', '-type', 'f')).trim()).toBe(`${volume}/image`);
+  await machine.must('rm', '-r', '/var/lib/trimast');
   expect(await machine.must('ls', '/etc', '/var/lib', '/var/log', '/var/cache')).not.toContain('trimast');
 });
 
