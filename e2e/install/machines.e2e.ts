@@ -108,6 +108,11 @@ test('init, two masters and two workers join, and pods find names, the API and e
   });
 });
 
+test('doctor hears every member, and finds all paths open', async () => {
+  const { stdout } = await machines.get('m1').run(...trimastCommand, 'doctor');
+  expect(stdout).toMatch(/5 members reported[\s\S]*ok +ports[\s\S]*ok +mtu[\s\S]*ok +certificates/);
+});
+
 test('mistakes are named, and the cluster stays as it is', async () => {
   const line = (await run('m1', 'token', 'create')).trim().split(' ').slice(1);
   expect(await refusal('w1', ...line)).toContain('a worker already');

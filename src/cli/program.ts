@@ -103,6 +103,10 @@ function addClusterCommands(program: Command): void {
   anywhereCommand(program, 'status', 'show components, the leader and replication progress')
     .option('-o, --output <format>', 'json')
     .action(async (_, command: Command) => (await import('./commands/status.ts')).status(command.optsWithGlobals()));
+  anywhereCommand(program, 'doctor', 'check disks, ports, MTU, clocks, firewalls, certificates and backups')
+    .option('--bundle [file]', 'also write a support archive without secrets (.tar.gz)')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await import('./commands/doctor.ts')).doctor(command.optsWithGlobals()));
   anywhereCommand(program, 'ui', 'open the dashboard in your browser, signed in, or print its address')
     .option('--no-open', 'only print the address')
     .action(async (_, command: Command) => (await import('./commands/ui.ts')).ui(command.optsWithGlobals()));

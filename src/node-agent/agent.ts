@@ -2,6 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { createInspector } from '../doctor/inspect-host.ts';
 import { systemClock } from '../lib/clock.ts';
 import { closeFolder, closeTree } from '../lib/closed-folder.ts';
 import { checkDialledIdentity, type TlsFiles } from '../lib/grpc.ts';
@@ -25,6 +26,7 @@ import { type Networking, startNetworking } from './network/networking.ts';
 import { hollowMachine, MAX_PODS, readMachine } from './node/machine.ts';
 import { reservedOf } from './node/reserved.ts';
 import { dataPaths, type NodeAgent, type NodeAgentOptions, startNodeAgent } from './node-agent.ts';
+import { nodeHost } from './node-host.ts';
 import { HostDns } from './pod/host-dns.ts';
 import { createCriRuntime } from './runtime/cri/cri-runtime.ts';
 import { createImageMounts } from './runtime/cri/image-mounts.ts';
@@ -102,6 +104,7 @@ async function startReal(
   const hostDns = new HostDns(config.resolvConf);
   await new MemoryFolder(paths.secrets, createMounter()).ensureMounted();
   let node: NodeAgent | undefined;
+  const begun = Promise.withResolvers<NodeAgent>();
   let unreachable: readonly string[] = [];
   const networking = await startNetworking({
     nodeName,
@@ -117,7 +120,9 @@ async function startReal(
     cniConfDir,
     ipamDir: paths.ipam,
     overlay: config.overlay ?? 'auto',
-    onEvent: (type, reason, message) => node?.recordEvent(type, reason, message),
+    hostFirewall: config.hostFirewall ?? 'auto',
+    port: config.port,
+    onEvent: (type, reason, message) => void begun.promise.then((agent) => agent.recordEvent(type, reason, message)),
     onUnreachable: (nodes) => {
       unreachable = nodes;
       node?.reportUnreachable(nodes);
@@ -129,7 +134,6 @@ async function startReal(
   const reserved = reservedOf(found, config, config.housekeeping?.evictionHard);
   const machine = { ...found, reserved, maxPods: config.maxPods };
   const nodeCpuMilli = machine.cpus * 1000;
-  const begun = Promise.withResolvers<NodeAgent>();
   const kubelet = new KubeletFolder(paths.kubelet);
   const mounter = createMounter();
   const cgroups = await createCgroups({ parent: cgroupParent, podPidsLimit, nodeCpuMilli });
@@ -257,6 +261,7 @@ async function startReal(
     certificates,
     pods: started.lookup,
     nodePages: started.pages,
+    hostPages: { doctor: createInspector(nodeHost(config, masters, networking)), firewall: networking.firewall },
     driver: (name) => drivers.driver(name),
     logEvents: (kind, records) => logs.take(kind, records),
     removedPods: () => logs.removedPods(),

@@ -146,6 +146,13 @@ export const agentSettingFields = {
     meaning:
       'When pod traffic uses VXLAN: only to nodes on other links (`auto`), `always` (for networks that drop unknown source addresses), or `never`.',
   },
+  hostFirewall: {
+    type: 'text',
+    values: ['auto', 'never'],
+    default: 'auto',
+    meaning:
+      'Where iptables, ufw or firewalld drop by default, the agent adds rules that accept pod traffic (`auto`), or only reports it (`never`).',
+  },
   cloudProvider: {
     type: 'text',
     values: ['external'],

@@ -56,6 +56,8 @@ export interface AgentSettings extends ReservationSettings {
    * (`always`, for networks that drop addresses which they do not know), or never.
    */
   readonly overlay?: 'auto' | 'always' | 'never';
+  /** Whether the agent adds rules for pods to iptables, ufw and firewalld where they drop by default. Default `auto`. */
+  readonly hostFirewall?: 'auto' | 'never';
   /** `external`: the machine is of a cloud, whose provider says what it is before any pod comes to it. */
   readonly cloudProvider?: 'external';
   /** Folders for volumes of the class `local`, one for each disk. Absent: one below `dataDir`; none: no such volumes here. */

@@ -108,6 +108,20 @@ export class Machine {
     rmSync(this.#disk, { recursive: true, force: true });
   }
 
+  /** For everything in the machine, until it is powered off. /proc/meminfo still shows the host's memory. */
+  limitMemory(bytes: number): void {
+    const file = machineCgroups(this.#cgroup)
+      .flatMap(({ folder }) => [join(folder, 'memory.max'), join(folder, 'memory.limit_in_bytes')])
+      .find(existsSync);
+    if (!file) throw new Error('this host has no memory cgroup controller');
+    writeFileSync(file, String(bytes));
+  }
+
+  /** A path on the host, while the machine is on. */
+  get networkNamespace(): string {
+    return `/proc/${this.#first()}/ns/net`;
+  }
+
   /** The network cable: pulled out, neither side is told by the other. */
   unplug(): Promise<void> {
     return setCable(this.#options.set, this.name, 'down');

@@ -19,7 +19,7 @@ export const joinLine = (output: string): string[] =>
   /trimast (join \S+ --token master\..*)/.exec(output)![1]!.trim().split(' ');
 
 /** What workers need, and Node.js. */
-const workerPackages = [
+export const workerPackages = [
   ...['containerd', 'runc', 'containernetworking-plugins', 'nftables', 'iproute2', 'mount', 'conntrack', 'catatonit'],
   ...['busybox-static', 'libatomic1', 'libstdc++6'],
 ];

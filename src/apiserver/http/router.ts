@@ -26,7 +26,14 @@ const maxListSeats = 10;
 export interface RouterOptions
   extends Pick<
     ApiServerOptions,
-    'api' | 'fairness' | 'aggregator' | 'machines' | 'debugStatus' | 'debugMasters' | 'debugControlPlane'
+    | 'api'
+    | 'fairness'
+    | 'aggregator'
+    | 'machines'
+    | 'debugStatus'
+    | 'debugMasters'
+    | 'debugControlPlane'
+    | 'debugDoctor'
   > {
   readonly resources: ResourceHandlerOptions;
   readonly documents: DocumentRoutes;
@@ -127,6 +134,8 @@ export class Router {
     if (info.path === '/debug/masters' && debugMasters) return exchange.sendJson(200, await debugMasters());
     if (info.path === '/debug/control-plane' && debugControlPlane)
       return exchange.sendJson(200, await debugControlPlane());
+    if (info.path === '/debug/doctor' && this.#options.debugDoctor)
+      return exchange.sendJson(200, await this.#options.debugDoctor());
     const answered = health(exchange, info.path) ?? documents(exchange, info.path);
     if (!answered) throw resourceNotServed();
     return answered;

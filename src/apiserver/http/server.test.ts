@@ -128,6 +128,7 @@ test('what is not allowed is a 403 in upstream words', async () => {
     message: 'pods is forbidden: User "eve" cannot list resource "pods" in API group "" in the namespace "default"',
   });
   expect((await http.call('GET', '/debug/status', { as: 'eve' })).status).toBe(403);
+  expect((await http.call('GET', '/debug/doctor', { as: 'eve' })).status).toBe(403);
   expect((await http.call('GET', '/version', { as: 'eve' })).status).toBe(200);
 });
 

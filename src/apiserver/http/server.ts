@@ -99,6 +99,8 @@ export interface ApiServerOptions {
   readonly debugMasters?: (() => Promise<object>) | undefined;
   /** Answer of `/debug/control-plane`, for admins. */
   readonly debugControlPlane?: (() => Promise<object>) | undefined;
+  /** Answers `/debug/doctor`: measurements of this master's host. */
+  readonly debugDoctor?: (() => Promise<object>) | undefined;
   /** A client that has not finished its TLS handshake by then is cut off. Default 10,000. */
   readonly handshakeTimeoutMs?: number | undefined;
 }

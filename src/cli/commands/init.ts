@@ -1,4 +1,5 @@
 /** `trimast init`: this machine becomes the first master of a new cluster, and says how others join. */
+
 import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
@@ -15,6 +16,7 @@ import { identityFrom } from '../machine/identity.ts';
 import { chooseRanges, networkProblem, nodeMaskSize, presentProblem, rightsProblem } from '../machine/judge.ts';
 import { MachinePaths } from '../machine/machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from '../machine/master-certificates.ts';
+import { preflight } from '../machine/preflight.ts';
 import { choosePlace, refuse, sayWhereItListens } from '../machine/prepare.ts';
 import { renderFounder } from '../machine/render-machine.ts';
 import { machineServices, type Services } from '../machine/services.ts';
@@ -89,6 +91,7 @@ export async function init(options: InitOptions): Promise<void> {
       `${backup?.clusterId ? 'Cluster' : 'New cluster'} ${clusterId}: ${place.name} at ${place.address} is its first master.`,
     );
     sayWhereItListens(chosen, roles, progress);
+    await preflight(paths.stateDir, place, roles, progress);
     const config = {
       ...old,
       ...renderFounder(paths, { clusterId, ...place, network, listen }),

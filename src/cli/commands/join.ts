@@ -1,4 +1,5 @@
 /** `trimast join ADDRESS --token T`: this machine becomes a worker or a master of a cluster that is there; the token says which. */
+
 import { mkdirSync } from 'node:fs';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
@@ -10,8 +11,9 @@ import { type Contact, contactMaster, parseTarget } from '../machine/contact.ts'
 import { readFacts, readMachineId } from '../machine/facts.ts';
 import { checkReachable } from '../machine/greeting.ts';
 import { joinAsMaster } from '../machine/join-as-master.ts';
-import { presentProblem, type Roles, rightsProblem } from '../machine/judge.ts';
+import { overlapProblem, presentProblem, type Roles, rightsProblem } from '../machine/judge.ts';
 import { MachinePaths } from '../machine/machine-paths.ts';
+import { preflight } from '../machine/preflight.ts';
 import { choosePlace, type Place, portsOf, refuse, sayWhereItListens } from '../machine/prepare.ts';
 import { nodeCertificateName } from '../machine/render-machine.ts';
 import { machineServices } from '../machine/services.ts';
@@ -48,7 +50,10 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
       `${place.name} at ${place.address} joins the cluster at ${master} as a ${asMaster ? 'master' : 'worker'}.`,
     );
     sayWhereItListens(chosen, roles, progress);
-    await checkReachable(contact, place.address, portsOf(roles));
+    await preflight(paths.stateDir, place, roles, progress, parseTarget(master));
+    const { ranges } = await checkReachable(contact, place.address, portsOf(roles));
+    // Only an agent adds routes and rules for these ranges.
+    if (ranges && roles.worker) refuse(overlapProblem(ranges, facts.occupied));
     progress.done('the cluster reaches this machine');
     if (asMaster)
       await joinAsMaster({ paths, services, contact, place, listen, progress, worker: roles.worker, settings });

@@ -1,7 +1,9 @@
 /** `trimast net explain TARGET [--from POD]`: where a packet goes, and why it is dropped. */
+
 import { explain, UnknownTargetError } from '../../network/explain/explain.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
+import { readFirewalls } from '../net/read-firewalls.ts';
 import { readView } from '../net/read-view.ts';
 
 export interface ExplainOptions extends ApiOptions {
@@ -19,8 +21,14 @@ export async function netExplain(to: string, options: ExplainOptions): Promise<v
   await withSession(options, async ({ client, namespace }) => {
     const view = await readView(client);
     try {
-      const { lines, reaches } = explain(view, { to, from: options.from, namespace, protocol });
-      process.stdout.write(`${[...lines, reaches ? 'It arrives.' : 'It does not arrive.'].join('\n')}\n`);
+      const question = { to, from: options.from, namespace, protocol };
+      // The first pass finds the nodes on the way.
+      const nodes = new Set<string>();
+      explain(view, { ...question, firewallOf: (node) => void nodes.add(node) });
+      const firewalls = await readFirewalls(client, nodes);
+      const { lines, reaches, isUncertain } = explain(view, { ...question, firewallOf: (node) => firewalls.get(node) });
+      const arrives = isUncertain ? 'It arrives only if the host firewalls named above accept it.' : 'It arrives.';
+      process.stdout.write(`${[...lines, reaches ? arrives : 'It does not arrive.'].join('\n')}\n`);
       if (!reaches) process.exitCode = 1;
     } catch (error) {
       if (error instanceof UnknownTargetError) throw new CliError(error.message, { exitCode: 2 });

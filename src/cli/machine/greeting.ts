@@ -6,15 +6,20 @@ import { CliError } from '../cli-error.ts';
 import type { Contact } from './contact.ts';
 
 /** @throws CliError that names the closed ports and who tried */
-export async function checkReachable(contact: Contact, address: string, ports: readonly number[]): Promise<void> {
+export async function checkReachable(
+  contact: Contact,
+  address: string,
+  ports: readonly number[],
+): Promise<ReachAnswer> {
   const greeting = randomBytes(16).toString('hex');
   // Masters that knew an earlier machine of this address go on speaking to it: nobody waits for them to end.
   const sockets = new Set<Socket>();
   const servers = await Promise.all(ports.map((port) => greetOn(address, port, greeting, sockets)));
   try {
-    const { from, problems } = await contact.ask<ReachAnswer>('/trimast/join/reach', { address, ports, greeting });
+    const answer = await contact.ask<ReachAnswer>('/trimast/join/reach', { address, ports, greeting });
+    const { from, problems } = answer;
     const closed = Object.entries(problems);
-    if (closed.length === 0) return;
+    if (closed.length === 0) return answer;
     const list = closed.map(([port, problem]) => `${port} (${problem})`).join(', ');
     throw new CliError(
       `the master at ${from} does not reach this machine at ${address}, port ${list}: open TCP ${closed.map(([port]) => port).join(', ')} for all machines of the cluster, or give another --address`,

@@ -109,15 +109,9 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   const { podCidr, serviceCidr, address, clusterDomain, virtualAddress, names } = request;
   const wrong = rangeProblem({ podCidr, serviceCidr, nodeCidrMaskSize: nodeMaskSize.ipv4, clusterDomain }, [address]);
   if (wrong) return `${options[wrong.field as keyof typeof options]}: ${wrong.problem}`;
-  for (const kind of ['podCidr', 'serviceCidr'] as const) {
-    for (const range of request[kind].split(',').filter((one) => !one.includes(':'))) {
-      const taken = occupied
-        .filter((one) => parseCidr(one).prefixLength > narrowestIgnoredPrefix)
-        .find((one) => overlap(parseCidr(one), parseCidr(range)));
-      if (taken)
-        return `${options[kind]} ${range} overlaps ${taken}, which this machine reaches already: choose another range`;
-    }
-  }
+  const found = findOverlap(request, occupied);
+  if (found)
+    return `${options[found.kind]} ${found.range} overlaps ${found.taken}, which this machine reaches already: choose another range`;
   if (!domainName.test(clusterDomain)) return `--cluster-domain "${clusterDomain}" is no domain such as cluster.local`;
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
     return `--virtual-address "${virtualAddress}" is no IP address`;
@@ -125,6 +119,27 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
     return `--virtual-address ${virtualAddress} is this machine's own: choose a free one of the same network, which moves to whichever master leads`;
   const noName = names.find((name) => isIP(name) === 0 && !domainName.test(name));
   return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
+}
+
+/** Of a machine that is to run pods in an existing cluster. */
+export function overlapProblem(ranges: Ranges, occupied: readonly string[]): string | undefined {
+  const found = findOverlap(ranges, occupied);
+  if (!found) return undefined;
+  return (
+    `the cluster's ${found.kind === 'podCidr' ? 'pod' : 'Service'} range ${found.range} overlaps ${found.taken}, which this machine reaches already and would lose: ` +
+    'remove or renumber that address or route ("ip route show table all" lists them)'
+  );
+}
+
+function findOverlap(ranges: Ranges, occupied: readonly string[]) {
+  const narrow = occupied.filter((one) => parseCidr(one).prefixLength > narrowestIgnoredPrefix);
+  for (const kind of ['podCidr', 'serviceCidr'] as const) {
+    for (const range of ranges[kind].split(',').filter((one) => !one.includes(':'))) {
+      const taken = narrow.find((one) => overlap(parseCidr(one), parseCidr(range)));
+      if (taken) return { kind, range, taken };
+    }
+  }
+  return undefined;
 }
 
 export function portsProblem(address: string, busy: readonly number[]): string | undefined {

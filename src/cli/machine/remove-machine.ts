@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { removeFirewallRules } from '../../network/firewall/detect.ts';
 import { routeProtocol, tunnelName } from '../../network/pods/plan.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { findProgram } from '../cluster/detect-runtime.ts';
@@ -54,6 +55,7 @@ export async function removeMachine(
   await removeLeftovers(leftovers);
   await removeCgroups(findCgroups(cgroup).filter((path) => basename(path) === cgroup));
   await removeNetwork(lentAddresses);
+  for (const problem of await removeFirewallRules()) note(`firewall rules for pods may be left: ${problem}`);
   note('programs, pods and networks removed');
   // What is mounted there is the pods' and containerd's. Disks of the administrator's are mounted at or above these folders.
   const data = findUserData(paths);

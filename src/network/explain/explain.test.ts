@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { TypedObject } from '../../api/types.ts';
+import type { FirewallStatus, Hook } from '../firewall/types.ts';
 import { type NetworkResource, NetworkView } from '../view.ts';
 import { explain } from './explain.ts';
 
@@ -116,5 +117,29 @@ describe('explain', () => {
       /rule 1 of policy b\/out\nyes$/,
     );
     expect(text('kube-system/kube-dns:53', 'b/client', [out('other')], 'udp')).toMatch(/DROPPED on node n2[\s\S]*no$/);
+  });
+});
+
+describe('explain with host firewalls', () => {
+  const behind = (status: FirewallStatus | string, to = 'web:8080') => {
+    const view = new NetworkView();
+    view.begin(true);
+    view.apply(basis, 1n);
+    return explain(view, { to, from: 'b/client', namespace: 'a', protocol: 'tcp', firewallOf: () => status });
+  };
+  const closedAt = (closed: Hook[], hasOwnRules = false): FirewallStatus => ({
+    ranges: ['10.1.0.0/23'],
+    firewalls: [{ kind: 'iptables', name: 'iptables', filters: ['input', 'forward'], closed, hasOwnRules }],
+  });
+
+  it('finds a FORWARD policy that drops', () => {
+    expect(behind(closedAt(['forward'])).reaches).toBe(false);
+    expect(behind(closedAt(['input']))).toEqual({ lines: expect.any(Array), reaches: true });
+  });
+
+  it('promises nothing where it cannot know', () => {
+    expect(behind(closedAt(['forward'], true)).isUncertain).toBe(true);
+    expect(behind(closedAt(['input']), '10.96.0.10:53').isUncertain).toBe(true);
+    expect(behind('no answer').isUncertain).toBe(true);
   });
 });

@@ -1,7 +1,10 @@
 /** Where a packet goes and why it is dropped, step by step, in words. Pure. */
+
 import { isIP } from 'node:net';
 import type { Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { closedToPods, describeClosed, dropsAllForwarded, podRemedy } from '../firewall/advice.ts';
+import type { FirewallStatus } from '../firewall/types.ts';
 import { internalAddresses, podRanges } from '../pods/plan.ts';
 import { compilePolicy, type Direction, type Policy, type PolicyPod } from '../policies/compile.ts';
 import { policyPod } from '../policies/planner.ts';
@@ -17,12 +20,16 @@ export interface Question {
   readonly namespace: string;
   /** In lower case. */
   readonly protocol: string;
+  /** The host firewall of a node on the way, or why it is unknown. Absent: firewalls are not considered. */
+  readonly firewallOf?: (node: string) => FirewallStatus | string | undefined;
 }
 
 export interface Explanation {
   readonly lines: readonly string[];
   /** Whether the packet arrives, at one backend at least. */
   readonly reaches: boolean;
+  /** A host firewall on the way is unknown, or has rules that may drop the packet. */
+  readonly isUncertain?: true;
 }
 
 export class UnknownTargetError extends Error {
@@ -44,6 +51,7 @@ class Explainer {
   readonly #question: Question;
   readonly #lines: string[] = [];
   readonly #policies: Policy[];
+  #isUncertain = false;
 
   constructor(view: NetworkView, question: Question) {
     this.#view = view;
@@ -56,7 +64,7 @@ class Explainer {
     const { name, port } = splitPort(to);
     const from = this.#from();
     const reaches = this.#toTarget(from, name, port);
-    return { lines: this.#lines, reaches };
+    return { lines: this.#lines, reaches, ...(this.#isUncertain && { isUncertain: true }) };
   }
 
   #from(): End {
@@ -179,7 +187,37 @@ class Explainer {
   #verdicts(from: End, to: End, port: number | undefined): boolean {
     const packet: Packet = { from, to, protocol: this.#question.protocol, port };
     const sent = this.#verdict('egress', packet);
-    return this.#verdict('ingress', packet) && sent;
+    const nodes = new Set([from.pod?.node, to.pod?.node].flatMap((node) => node || []));
+    const passes = [...nodes].map((node) => this.#passesFirewall(node, packet)).every(Boolean);
+    return this.#verdict('ingress', packet) && sent && passes;
+  }
+
+  #passesFirewall(node: string, { from, to }: Packet): boolean {
+    if (from.address === to.address) return true;
+    const status = this.#question.firewallOf?.(node);
+    if (status === undefined) return true;
+    const what = `  firewall of node ${node}`;
+    if (typeof status === 'string') {
+      this.#say(`${what}: unknown: ${status}`);
+      this.#isUncertain = true;
+      return true;
+    }
+    const own = this.#addressOf(node);
+    const hook = to.pod?.node === '' || to.address === own ? 'input' : from.address === own ? 'output' : 'forward';
+    const ranges = status.ranges.filter((range) => range.includes(':') === to.address.includes(':'));
+    const closed = closedToPods({ ...status, ranges }).filter((firewall) => firewall.closed.includes(hook));
+    const drops = hook === 'forward' && closed.some(dropsAllForwarded);
+    for (const firewall of closed)
+      this.#say(
+        `${what}: ${drops ? 'DROPPED' : 'may drop it'}: ${describeClosed(firewall)}. ${podRemedy(firewall, status)}`,
+      );
+    if (closed.length > 0) this.#isUncertain = true;
+    else if (status.firewalls.some(({ filters }) => filters.includes(hook))) {
+      const allowed = hook === 'input' ? "DNS, the API and the agent's port" : 'pod traffic';
+      this.#say(`${what}: Trimast's rules accept ${allowed}; the host's own rules come first`);
+      if (to.address === own) this.#isUncertain = true;
+    }
+    return !drops;
   }
 
   #verdict(direction: Direction, packet: Packet): boolean {

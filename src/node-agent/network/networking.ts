@@ -1,4 +1,5 @@
 /** Puts the parts of a node's networking together: everything that follows the {@link NetworkView}. */
+
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import type { ChannelCredentials } from '@grpc/grpc-js';
@@ -7,8 +8,10 @@ import type { Logger } from '../../lib/logger.ts';
 import { Prng } from '../../lib/prng.ts';
 import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
 import type { Claim } from '../../network/addresses/claims.ts';
+import { FirewallKeeper } from '../../network/firewall/keeper.ts';
+import type { FirewallStatus } from '../../network/firewall/types.ts';
 import { createNftCommand, Nftables } from '../../network/nftables/index.ts';
-import type { Overlay } from '../../network/pods/plan.ts';
+import type { Overlay, Route } from '../../network/pods/plan.ts';
 import { PolicyEnforcer } from '../../network/policies/index.ts';
 import { ServiceProxy, servicesTable } from '../../network/services/index.ts';
 import { NetworkView } from '../../network/view.ts';
@@ -28,6 +31,8 @@ import { Routers } from './routers.ts';
 /** Changes that come within this time are looked at together. */
 const settleMs = 50;
 const tableCheckMs = 2_000;
+/** A master on the same machine sees pods' own addresses. */
+const apiPort = 6443;
 
 export interface NetworkingOptions {
   readonly nodeName: string;
@@ -47,6 +52,9 @@ export interface NetworkingOptions {
   readonly cniConfDir: string;
   readonly ipamDir: string;
   readonly overlay: Overlay;
+  readonly hostFirewall: 'auto' | 'never';
+  /** Of the agent's HTTPS server. */
+  readonly port: number;
   /** Of the node, for people to read. */
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
   /** Neighbours that this node cannot reach, and itself while a link is down on which it should answer: all of them, when that changes. */
@@ -69,6 +77,9 @@ export interface Networking {
   readonly policies: PolicyEnforcer;
   /** Another node says who answers for addresses of load balancers; returns what is known here. */
   answerClaims(claims: readonly Claim[]): Claim[];
+  firewall(): Promise<FirewallStatus>;
+  /** To the pods of other nodes. */
+  routes(): readonly Route[];
   /** For Prometheus. */
   metrics(): Promise<string>;
   /** Leaves routes and rules as they are: existing connections go on, and the next agent adopts them. */
@@ -106,7 +117,16 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     onWord: (revision) => announcer.heardMaster(revision),
     onBgp: () => routers.check(),
   });
-  const pods = new PodNetwork({ ...options, view, nftables, onRepaired });
+  const firewall = new FirewallKeeper({
+    mode: options.hostFirewall,
+    ports: [apiPort, options.port],
+    dns: options.clusterDns,
+    onWarning: (message) => options.onEvent('Warning', 'HostFirewall', message),
+    clock,
+    logger,
+  });
+  const onRanges = (ranges: readonly string[]) => firewall.setRanges(ranges);
+  const pods = new PodNetwork({ ...options, view, nftables, onRepaired, onRanges });
   const dns = createDns(options, view, nftables, random);
   const proxy = new ServiceProxy({
     nodeName,
@@ -169,11 +189,14 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     policies,
     answerClaims: (claims) => announcer.answer(claims),
     metrics: () => metrics.text(),
+    firewall: () => firewall.status(),
+    routes: () => pods.routes,
     async stop() {
       stopMonitor();
       cancelCheck?.();
       neighbours.stop();
       proxy.stop();
+      firewall.stop();
       announcer.stop();
       routers.stop();
       policies.stop();

@@ -19,6 +19,8 @@ import {
   type PodNetworkPlan,
   parseRoutes,
   planPodNetwork,
+  podRanges,
+  type Route,
   routeArguments,
   routeChanges,
   routeProtocol,
@@ -48,6 +50,8 @@ export interface PodNetworkOptions {
   readonly logger: Logger;
   /** Something that was there is gone, and has been put back. */
   onRepaired(what: string): void;
+  /** The pod ranges of all nodes; none while another CNI plugin runs the pod network. */
+  onRanges(ranges: readonly string[]): void;
 }
 
 interface IpLink {
@@ -62,6 +66,7 @@ export class PodNetwork {
   readonly #options: PodNetworkOptions;
   /** What has been applied, as text: what is missing of it was taken away by somebody. */
   readonly #applied = new Set<string>();
+  #plan: PodNetworkPlan | undefined;
   #dirty = false;
   #running: Promise<void> | undefined;
   #stopped = false;
@@ -75,6 +80,11 @@ export class PodNetwork {
       // Half a set of nodes would take away the routes to the other half.
       if (complete && changes.some(({ resource }) => resource === 'nodes')) this.check();
     });
+  }
+
+  /** As last planned. */
+  get routes(): readonly Route[] {
+    return this.#plan?.routes ?? [];
   }
 
   /** Looks whether everything is as it should be, soon. */
@@ -131,6 +141,8 @@ export class PodNetwork {
     const links = await readLinks();
     const plan = planPodNetwork({ nodeName, nodes: view.nodes.values(), links: links.map(toLink), overlay, dns });
     if (!plan) return;
+    this.#options.onRanges([...view.nodes.values()].flatMap(podRanges));
+    this.#plan = plan;
     for (const problem of plan.problems) this.#first(`problem ${problem}`) && logger.warn({ problem }, 'pod network');
     void nftables.set(masquerade(plan.ranges, view.nodes.values()));
     const repaired = [...(await this.#tunnel(plan, links)), ...(await this.#routes(plan))];
@@ -230,6 +242,8 @@ export class PodNetwork {
   /** Somebody else's network took over: ours goes. */
   async #leave(): Promise<void> {
     const { cniConfDir, nftables } = this.#options;
+    this.#options.onRanges([]);
+    this.#plan = undefined;
     await rm(join(cniConfDir, configName), { force: true });
     if (this.#applied.size === 0) return;
     this.#applied.clear();

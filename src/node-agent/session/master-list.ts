@@ -32,6 +32,11 @@ export class MasterList {
     return [...masterOrder(this.#told, nodeName), ...masterOrder(spare, nodeName)];
   }
 
+  /** Without configured addresses of masters that have left. */
+  get current(): readonly string[] {
+    return this.#told.length > 0 ? this.#told : this.#configured;
+  }
+
   /** As a master says. */
   learn(addresses: readonly string[]): void {
     const told = addresses.toSorted();

@@ -10,6 +10,8 @@ test.each([
   ['GET', '/healthz/ping', 'get healthz|proxy'],
   ['GET', '/configz', 'get configz|proxy'],
   ['GET', '/containerLogs/a/b/c', 'get proxy'],
+  ['GET', '/doctor', 'get proxy'],
+  ['GET', '/firewall', 'get proxy'],
   ['POST', '/exec/a/b/c', 'create proxy'],
   ['GET', '/exec/a/b/c', 'create proxy'],
   ['GET', '/portForward/a/b', 'create proxy'],

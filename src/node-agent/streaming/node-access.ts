@@ -36,6 +36,7 @@ export function accessTo(route: Route, method = 'GET'): NodeAccess | undefined {
       const finer = finerThanProxy[route.what];
       return { verb, subresources: [...(finer === undefined ? [] : [finer]), 'proxy'] };
     }
+    case 'host':
     case 'logs':
       return { verb, subresources: ['proxy'] };
     default:

@@ -12,11 +12,15 @@ export type Route =
   | { readonly kind: 'removedLogs'; readonly path: RemovedLogPath; readonly query: URLSearchParams }
   | { readonly kind: 'content'; readonly digest: string }
   | { readonly kind: 'addresses' }
+  | { readonly kind: 'host'; readonly what: HostPage }
   | { readonly kind: 'node'; readonly what: NodePage; readonly query: URLSearchParams }
   | { readonly kind: 'restart'; readonly query: URLSearchParams }
   | { readonly kind: 'logs' | 'exec' | 'attach'; readonly path: ContainerPath; readonly query: URLSearchParams }
   | { readonly kind: 'connect'; readonly namespace: string; readonly pod: string; readonly port: number }
   | { readonly kind: 'portForward'; readonly namespace: string; readonly pod: string; readonly query: URLSearchParams };
+
+/** For `trimast doctor` and `trimast net explain`. */
+export type HostPage = 'doctor' | 'firewall';
 
 /** What the node tells of itself. */
 export type NodePage = (typeof nodePages)[number];
@@ -47,6 +51,7 @@ export function parseRoute(url: string): Route {
   const plain = path.replace(/^\/|\/$/g, '');
   const page = nodePages.find((one) => one === plain);
   if (page !== undefined) return { kind: 'node', what: page, query };
+  if (plain === 'doctor' || plain === 'firewall') return { kind: 'host', what: plain };
   if (plain === 'restart') return { kind: 'restart', query };
   if (plain === 'addresses') return { kind: 'addresses' };
   if (first === 'content' && namespace && pod === undefined && digestPattern.test(namespace))

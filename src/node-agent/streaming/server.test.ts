@@ -194,6 +194,9 @@ describe('callers', () => {
     expect((await get('/healthz', 'stranger')).statusCode).toBe(403));
   test('with the certificate of another node: 403', async () =>
     expect((await get('/healthz', 'node')).statusCode).toBe(403));
+  test.each(['/doctor', '/firewall'])('%s needs a known caller', async (path) =>
+    expect((await get(path, null)).statusCode).toBe(401),
+  );
   test('a master is served', async () => expect(await text(await get('/healthz'))).toBe('ok'));
   test('an unknown path is a 404', async () => expect((await get('/secrets')).statusCode).toBe(404));
   test('an upgrade without a certificate is refused with 401', async () => {

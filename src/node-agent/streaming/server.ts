@@ -8,6 +8,7 @@
  *   POST /addresses (no kubelet has it: who answers for addresses of load balancers, among nodes)
  *   /v2/… (no kubelet has it: the cluster's image registry, of which masters answer)
  *   /registry/… (no kubelet has it: blobs of the cluster's image registry, `src/registry/blobs/node-server.ts`)
+ *   GET /doctor, /firewall (no kubelet has them: measurements of this host, `src/doctor`)
  *   GET /healthz, /pods, /configz, /stats/summary, /metrics, /metrics/resource, /metrics/cadvisor, /metrics/probes
  *   GET /containerLogs/NAMESPACE/POD/CONTAINER
  *   GET, upgraded: /connect/NAMESPACE/POD/PORT (a raw TCP connection; no kubelet has it)
@@ -41,7 +42,7 @@ import { handleRegistry, isForRegistry } from './handle-registry.ts';
 import { handleRemovedLogs } from './handle-removed-logs.ts';
 import { handleRestart } from './handle-restart.ts';
 import { handleUpgrade, type StreamingBackend } from './handle-upgrade.ts';
-import { parseRoute, type Route } from './routes.ts';
+import { type HostPage, parseRoute, type Route } from './routes.ts';
 import type { TokenCallers } from './token-callers.ts';
 import { refuseUpgrade } from './upgrade.ts';
 
@@ -63,6 +64,8 @@ export interface StreamingServerOptions {
   readonly pods: PodLookup;
   /** Absent: only `/healthz` is answered. */
   readonly nodePages?: NodePages | undefined;
+  /** Absent on a hollow node. */
+  readonly hostPages?: Readonly<Record<HostPage, () => Promise<object>>> | undefined;
   /** Finds a CSI driver of this node. @throws Error when it is not there */
   readonly driver?: ((name: string) => Pick<Driver, 'call'>) | undefined;
   /** Takes what masters have for log pipelines. */
@@ -161,6 +164,10 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
         await handleContent(options.content, route.digest, request, response);
       } else if (route.kind === 'addresses') {
         await handleAddresses(options.addresses, request, response);
+      } else if (route.kind === 'host') {
+        if (!options.hostPages) throw new ApiError('NotFound', 'this node has no host of its own');
+        const body = JSON.stringify(await options.hostPages[route.what]());
+        response.writeHead(200, { 'content-type': 'application/json' }).end(body);
       } else if (route.kind === 'node') {
         await handleNodePage(options.nodePages, route.what, route.query, response);
       } else if (route.kind === 'logs') {

@@ -149,8 +149,9 @@ class Joining {
     const problems = Object.fromEntries(
       found.filter(([, problem]) => problem !== undefined),
     ) as ReachAnswer['problems'];
-    const { members, memberId } = this.#options.config;
-    return { from: splitAddress(members.find(({ id }) => id === memberId)!.apiAddress).host, problems };
+    const { members, memberId, network } = this.#options.config;
+    const ranges = { podCidr: network.podCidr, serviceCidr: network.serviceCidr };
+    return { from: splitAddress(members.find(({ id }) => id === memberId)!.apiAddress).host, problems, ranges };
   }
 
   async #worker(request: WorkerRequest): Promise<WorkerAnswer> {

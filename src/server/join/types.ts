@@ -25,6 +25,8 @@ export interface ReachAnswer {
   readonly from: string;
   /** By port; those that were reached are left out. */
   readonly problems: Readonly<Record<string, string>>;
+  /** Of the cluster. Masters of an earlier version do not send them. */
+  readonly ranges?: { readonly podCidr: string; readonly serviceCidr: string };
 }
 
 export interface JoiningMachine {

@@ -1,7 +1,8 @@
 /** The API server's port: REST, watches, streams to pods, and what is carried to other API servers. */
+
 import { readFileSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
-import type { Pod } from '../../api/generated/types/core-v1.ts';
+import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { immortalNamespaces } from '../../apiserver/admission/namespace-lifecycle.ts';
@@ -25,6 +26,7 @@ import { MetricsSource } from '../../apiserver/metrics-api/metrics-source.ts';
 import { createResourceProxy } from '../../apiserver/proxy/index.ts';
 import { createStreamingProxy } from '../../apiserver/streaming/index.ts';
 import { Tracer } from '../../apiserver/tracing/index.ts';
+import { createInspector } from '../../doctor/inspect-host.ts';
 import { ChangeMembershipRequestSchema } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
@@ -40,6 +42,7 @@ import { createJoinService } from '../join/join-service.ts';
 import { LeadershipHistory } from '../leadership-history.ts';
 import { listenBeside, listeningAt } from '../listening.ts';
 import { machineUse } from '../machine-use.ts';
+import { masterHost } from '../master-host.ts';
 import { addMasterMetrics } from '../master-metrics.ts';
 import { answerRemovedLogs, removedLogsPath } from '../removed-logs.ts';
 import { askStatus } from '../repair/ask-status.ts';
@@ -184,6 +187,9 @@ export async function startHttps(
       throw new ApiError('ServiceUnavailable', "this master has no key of the cluster's authority: ask another one");
     },
     debugStatus,
+    debugDoctor: createInspector(
+      masterHost(config, async () => (await client.list<Node>(resources.nodes, { resourceVersion: '0' })).items),
+    ),
     debugMasters: async () => describeMasters(await hear()),
     debugControlPlane: async () => describeControlPlane(await hear(), config.backup !== undefined, systemClock.nowMs()),
     logger: logger.child({ part: 'api' }),

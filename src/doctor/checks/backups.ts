@@ -1,0 +1,39 @@
+/** The age of the newest backup on any master: each leader may have written to a directory of its own. */
+import { type BackupTarget, nextDueMs, parseBackupName, parseSchedule } from '../../backup/index.ts';
+import { findingsOf } from '../findings.ts';
+import type { BackupFacts, Finding, HostReport } from '../types.ts';
+
+const { ok, warning, failure } = findingsOf('backups');
+const hourMs = 3_600_000;
+/** Time for a backup that is due to be written. */
+const graceMs = hourMs / 4;
+const maxUnscheduledAgeMs = 24 * hourMs;
+
+export async function readBackups(target: BackupTarget, clusterId: string, schedule?: string): Promise<BackupFacts> {
+  const timesMs = (await target.list())
+    .flatMap(({ name }) => parseBackupName(name) ?? [])
+    .filter((backup) => backup.clusterId === clusterId)
+    .map(({ takenAt }) => Date.parse(takenAt))
+    // A backup dated in the future would hide that no others are made.
+    .filter((takenMs) => takenMs <= Date.now() + graceMs);
+  return { place: target.description, schedule, newestMs: timesMs.sort((a, b) => b - a)[0] };
+}
+
+export function checkBackups(reports: readonly HostReport[]): Finding[] {
+  const all = reports.flatMap(({ name, backups, answeredAtMs }) =>
+    backups ? { ...backups, name, nowMs: answeredAtMs } : [],
+  );
+  const [newest] = all.sort((a, b) => (b.newestMs ?? 0) - (a.newestMs ?? 0));
+  if (!newest) return [];
+  const { name, place, schedule, newestMs, nowMs } = newest;
+  const next =
+    schedule === undefined
+      ? 'schedule backups with "backup" in master.json'
+      : 'look for "backup failed" in the leader\'s log';
+  const remedy = `Run "trimast backup create" now, and ${next}`;
+  if (newestMs === undefined) return [warning(`there is no backup in ${place}`, remedy)];
+  const message = `the newest backup is ${(Math.max(0, nowMs - newestMs) / hourMs).toFixed(1)} hours old (${place}, seen from ${name})`;
+  if (schedule === undefined) return [nowMs - newestMs > maxUnscheduledAgeMs ? warning(message, remedy) : ok(message)];
+  const isOverdue = nowMs > nextDueMs(parseSchedule(schedule), newestMs, newestMs) + graceMs;
+  return [isOverdue ? failure(`${message}, but the schedule is "${schedule}"`, remedy) : ok(message)];
+}

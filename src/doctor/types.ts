@@ -1,0 +1,74 @@
+/** Each master and agent measures its own host and its paths to the others; the command judges all reports together. */
+import type { FirewallStatus } from '../network/firewall/types.ts';
+
+export interface Finding {
+  readonly check: 'members' | 'disk' | 'ports' | 'mtu' | 'clocks' | 'firewall' | 'certificates' | 'backups';
+  readonly severity: 'ok' | 'warning' | 'failure';
+  readonly message: string;
+  /** Present unless the severity is `ok`. */
+  readonly remedy?: string;
+}
+
+export interface Member {
+  readonly role: 'master' | 'node';
+  readonly name: string;
+  /** Without a port. */
+  readonly address: string;
+}
+
+/** A TLS port of another member. */
+export interface Target {
+  readonly host: string;
+  readonly port: number;
+  /** The far end of the VXLAN tunnel to `host`. If present, the tunnel is probed instead of the port. */
+  readonly tunnelAddress?: string;
+}
+
+export interface PathProbe extends Target {
+  /** `timeout`, `silent` (connected, but no answer), or an error code such as `ECONNREFUSED`. */
+  readonly error?: string;
+  readonly roundTripMs?: number;
+  /** Present when small packets arrive and large ones do not: the largest size that did. */
+  readonly largestPacketBytes?: number;
+}
+
+export interface DiskFacts {
+  readonly directory: string;
+  readonly medianSyncMs: number;
+  readonly slowestSyncMs: number;
+  readonly freeBytes: number;
+}
+
+export interface CertificateFacts {
+  readonly file: string;
+  readonly isCa: boolean;
+  readonly validFrom: string;
+  readonly validTo: string;
+}
+
+export interface BackupFacts {
+  readonly place: string;
+  readonly schedule?: string | undefined;
+  readonly newestMs?: number | undefined;
+}
+
+/** Sent as JSON between versions: a part may be absent, and fields are only ever added. It holds no secrets. */
+export interface HostReport extends Member {
+  readonly disk?: DiskFacts | undefined;
+  readonly firewall?: FirewallStatus | undefined;
+  readonly certificates?: readonly CertificateFacts[] | undefined;
+  readonly backups?: BackupFacts | undefined;
+  readonly paths?: readonly PathProbe[] | undefined;
+  readonly link?: { readonly name: string; readonly mtu: number } | undefined;
+  /** Why a measurement failed. */
+  readonly errors: Readonly<Partial<Record<Finding['check'], string>>>;
+  /** By the member's wall clock. */
+  readonly askedAtMs: number;
+  readonly answeredAtMs: number;
+}
+
+export interface TimedReport extends HostReport {
+  /** By the command's wall clock. */
+  readonly sentAtMs: number;
+  readonly receivedAtMs: number;
+}

@@ -1,0 +1,50 @@
+/** What to tell the administrator about a host firewall. Pure. */
+import type { Firewall, FirewallStatus } from './types.ts';
+
+/** The firewalls that lack rules for this cluster's pods. */
+export function closedToPods({ firewalls, ranges }: FirewallStatus): Firewall[] {
+  const families = ranges.map((range) => (range.includes(':') ? 'ip6' : 'ip'));
+  return firewalls.filter(({ closed, family }) => closed.length > 0 && families.some((it) => it === (family ?? it)));
+}
+
+/** Otherwise the administrator's own rules decide. */
+export function dropsAllForwarded({ closed, hasOwnRules }: Firewall): boolean {
+  return closed.includes('forward') && !hasOwnRules;
+}
+
+export function describeClosed({ name, closed }: Firewall): string {
+  return `${name} drops by default (${closed.join(', ')}) and lacks Trimast's rules for pods`;
+}
+
+export function podRemedy({ kind }: Firewall, { problem }: FirewallStatus): string {
+  const byHand =
+    "accept forwarded packets from and to the cluster's pod range, and input from it to port 53 (UDP and TCP) and TCP 6443";
+  if (kind === 'nftables') return `Trimast does not edit this table. Make sure that its rules ${byHand}`;
+  return problem === undefined ? 'The agent adds them within seconds' : `${problem}. Alternatively, ${byHand}`;
+}
+
+/** The command that opens `ports` to `source`, an address or a range. */
+export function openPortsCommand(
+  firewalls: readonly Firewall[],
+  source: string,
+  ports: readonly number[],
+  protocol = 'tcp',
+): string | undefined {
+  const isIPv6 = source.includes(':');
+  const filtering = firewalls.filter(
+    ({ filters, family }) => filters.includes('input') && family !== (isIPv6 ? 'ip' : 'ip6'),
+  );
+  const commands = filtering.map(({ kind, name }) => {
+    switch (kind) {
+      case 'ufw':
+        return `ufw allow proto ${protocol} from ${source} to any port ${ports.join(',')}`;
+      case 'firewalld':
+        return `firewall-cmd --permanent ${ports.map((port) => `--add-port=${port}/${protocol}`).join(' ')} && firewall-cmd --reload`;
+      case 'iptables':
+        return `${name} -I INPUT -s ${source} -p ${protocol} -m multiport --dports ${ports.join(',')} -j ACCEPT`;
+      default:
+        return `add "${isIPv6 ? 'ip6' : 'ip'} saddr ${source} ${protocol} dport { ${ports.join(', ')} } accept" to ${name}`;
+    }
+  });
+  return commands.join('; ') || undefined;
+}

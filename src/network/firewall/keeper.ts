@@ -1,0 +1,108 @@
+/**
+ * Keeps the host's firewalls open for pods. It polls, because Docker or ufw may start, reload or flush at any time and
+ * legacy iptables sends no notifications. The rules stay when the agent stops, as pods do.
+ */
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { closedToPods, describeClosed, podRemedy } from './advice.ts';
+import { detectBackends, inspectFirewalls } from './detect.ts';
+import { mergeRanges } from './merge-ranges.ts';
+import { type FirewallBackend, type FirewallStatus, noTraffic, type PodTraffic } from './types.ts';
+
+const pollMs = 5_000;
+/** For a slow backend that has failed. */
+const pollsUntilRetry = 12;
+
+export interface FirewallKeeperOptions extends Omit<PodTraffic, 'ranges'> {
+  /** `never`: only reports, and removes rules that it added earlier. */
+  readonly mode: 'auto' | 'never';
+  readonly clock: Clock;
+  readonly logger: Logger;
+  onWarning(message: string): void;
+}
+
+export class FirewallKeeper {
+  readonly #options: FirewallKeeperOptions;
+  #ranges: readonly string[] | undefined;
+  #problem: string | undefined;
+  #warned = '';
+  /** The last call of a backend that has a fingerprint. */
+  #slowCall: { readonly key: string; readonly problem: string | undefined; polls: number } | undefined;
+  #running = false;
+  #stopped = false;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(options: FirewallKeeperOptions) {
+    this.#options = options;
+  }
+
+  /** The pod ranges of all nodes. Nothing is changed before the first call. */
+  setRanges(ranges: readonly string[]): void {
+    const merged = mergeRanges(ranges);
+    if (merged.join() === this.#ranges?.join()) return;
+    this.#ranges = merged;
+    void this.#poll();
+  }
+
+  /** Read from the kernel now. */
+  async status(backends?: readonly FirewallBackend[]): Promise<FirewallStatus> {
+    const disabled = 'Set "hostFirewall" to "auto" in the agent\'s configuration';
+    const problem = this.#options.mode === 'never' ? disabled : this.#problem;
+    return { firewalls: await inspectFirewalls(backends), ranges: this.#ranges ?? [], problem };
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#cancelTimer?.();
+  }
+
+  async #poll(): Promise<void> {
+    if (this.#running || this.#stopped) return;
+    this.#running = true;
+    this.#cancelTimer?.();
+    const ranges = this.#ranges ?? [];
+    const warning = await this.#apply(ranges).catch((error: Error) => `cannot read the firewall: ${error.message}`);
+    this.#running = false;
+    if (this.#stopped) return;
+    if (warning !== '' && warning !== this.#warned) {
+      this.#options.logger.warn({ problem: warning }, 'the host firewall may drop pod traffic');
+      this.#options.onWarning(warning);
+    }
+    this.#warned = warning;
+    this.#cancelTimer = this.#options.clock.setTimer(ranges === this.#ranges ? pollMs : 0, () => void this.#poll());
+  }
+
+  /** Returns a warning, or an empty string. */
+  async #apply(ranges: readonly string[]): Promise<string> {
+    const { mode, ports, dns } = this.#options;
+    const backends = await detectBackends();
+    const traffic = mode === 'never' ? noTraffic : { ranges, ports, dns };
+    const unresolved: FirewallBackend[] = [];
+    const problems: string[] = [];
+    for (const backend of backends) {
+      const problem = await this.#allow(backend, traffic);
+      if (problem !== undefined) problems.push(problem);
+      if (problem !== undefined || mode === 'never' || !backend.allow) unresolved.push(backend);
+    }
+    this.#problem = problems.join('; ') || undefined;
+    const status = await this.status(unresolved);
+    const warnings = closedToPods(status).map((it) => `${describeClosed(it)}. ${podRemedy(it, status)}`);
+    return (warnings.length > 0 ? warnings : problems).join('; ');
+  }
+
+  /** Returns why it failed. */
+  async #allow(backend: FirewallBackend, traffic: PodTraffic): Promise<string | undefined> {
+    const key = backend.fingerprint === undefined ? undefined : `${backend.fingerprint} ${traffic.ranges}`;
+    const last = this.#slowCall;
+    if (last && last.key === key && (last.problem === undefined || ++last.polls < pollsUntilRetry)) return last.problem;
+    let problem: string | undefined;
+    try {
+      if (await backend.allow?.(traffic))
+        this.#options.logger.info({ ranges: traffic.ranges }, 'host firewall updated');
+    } catch (error) {
+      problem = (error as Error).message;
+    }
+    if (key !== undefined) this.#slowCall = { key, problem, polls: 0 };
+    return problem;
+  }
+}

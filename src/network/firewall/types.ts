@@ -1,0 +1,47 @@
+/** What pods need from a host firewall, and what is known about one. */
+
+export interface PodTraffic {
+  /** Pod ranges of all nodes. Empty: nothing is needed, and existing rules are removed. */
+  readonly ranges: readonly string[];
+  /** TCP ports of the node that pods may connect to, besides DNS. */
+  readonly ports: readonly number[];
+  /** Addresses of the cluster's DNS, which every node answers itself. */
+  readonly dns: readonly string[];
+}
+
+export const noTraffic: PodTraffic = { ranges: [], ports: [], dns: [] };
+
+export type Hook = 'input' | 'forward' | 'output';
+
+/** A firewall that drops packets by default on at least one hook. */
+export interface Firewall {
+  readonly kind: 'iptables' | 'ufw' | 'firewalld' | 'nftables';
+  /** For messages: `ufw (iptables-nft)`, `nftables table inet filter`. */
+  readonly name: string;
+  /** Absent: both. */
+  readonly family?: 'ip' | 'ip6';
+  /** Where it drops by default. */
+  readonly filters: readonly Hook[];
+  /** Those of `filters` that lack Trimast's rules for pods. */
+  readonly closed: readonly Hook[];
+  /** Whether the administrator's own rules might accept forwarded pod traffic. They are not evaluated. */
+  readonly hasOwnRules: boolean;
+}
+
+/** The agent's answer at `/firewall`. */
+export interface FirewallStatus {
+  readonly firewalls: readonly Firewall[];
+  /** The pod ranges that must pass. Empty where another CNI plugin runs the pod network. */
+  readonly ranges: readonly string[];
+  /** Why the agent has not added its rules. */
+  readonly problem?: string | undefined;
+}
+
+export interface FirewallBackend {
+  /** Present where `allow` is slow: it need not be repeated while this value and the traffic stay the same. */
+  readonly fingerprint?: string;
+  /** Undefined: it drops nothing by default. Changes nothing. */
+  inspect(): Promise<Firewall | undefined>;
+  /** Idempotent. Returns whether anything changed. Absent: Trimast does not edit this firewall. */
+  allow?(traffic: PodTraffic): Promise<boolean>;
+}

@@ -1,0 +1,30 @@
+/** What `trimast doctor` measures on a node. It reads only local state, so it works without a master. */
+import { type Host, nodeTargets, targetAt } from '../doctor/inspect-host.ts';
+import type { Target } from '../doctor/types.ts';
+import type { AgentConfig } from './config.ts';
+import { masterApis } from './images/master-apis.ts';
+import type { Networking } from './network/networking.ts';
+import type { MasterList } from './session/master-list.ts';
+
+/** `networking`: only within a running agent. */
+export function nodeHost(config: AgentConfig, masters: MasterList, networking?: Networking): Host {
+  const { nodeName: name, address, dataDir, tls } = config;
+  return {
+    role: 'node',
+    name,
+    address,
+    dataDir,
+    certificateFiles: [tls.certFile, tls.caFile],
+    targets: async () => [...masters.current.map(targetAt), ...(networking ? peers(name, networking) : [])],
+    ...(networking && { firewall: networking.firewall }),
+  };
+}
+
+function peers(name: string, { view, routes }: Networking): Target[] {
+  const nodes = nodeTargets(view.nodes.values(), name);
+  const ends = new Map(routes().map(({ tunnelTo, gateway }) => [tunnelTo, gateway]));
+  const tunnels = nodes
+    .filter(({ host }) => ends.has(host))
+    .map((node) => ({ ...node, tunnelAddress: ends.get(node.host)! }));
+  return [...masterApis(view.endpointSlices.get('default/kubernetes')).map(targetAt), ...nodes, ...tunnels];
+}

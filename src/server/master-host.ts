@@ -1,0 +1,34 @@
+/** What `trimast doctor` measures on a master. It reads only local state, so it works without a leader. */
+import { basename, dirname, join } from 'node:path';
+import type { Node } from '../api/generated/types/core-v1.ts';
+import { openTarget } from '../backup/index.ts';
+import { readBackups } from '../doctor/checks/backups.ts';
+import { type Host, nodeTargets, targetAt } from '../doctor/inspect-host.ts';
+import { knownMembers } from './cluster/member-directory.ts';
+import type { MasterConfig } from './config.ts';
+
+export function masterHost(config: MasterConfig, nodes: () => Promise<readonly Node[]>): Host {
+  const { name, dataDir, tls, backup, clusterId, memberId } = config;
+  return {
+    role: 'master',
+    name,
+    address: targetAt(config.members.find(({ id }) => id === memberId)!.apiAddress).host,
+    dataDir,
+    certificateFiles: [tls.certFile, tls.caFile],
+    // The lifeline port is left out: it never accepts, so each probe would occupy its queue for good.
+    targets: async () => [
+      ...knownMembers(config)
+        .filter(({ id }) => id !== memberId)
+        .flatMap(({ apiAddress, grpcAddress, raftAddress }) => [apiAddress, grpcAddress, raftAddress].map(targetAt)),
+      ...nodeTargets(await nodes(), name),
+    ],
+    backups: async () =>
+      readBackups(openTarget(backup?.to ?? defaultBackupsDir(dataDir), backup?.s3), clusterId, backup?.schedule),
+  };
+}
+
+/** Where `backup create` writes: beside `master/` on a machine, and beside `data/` in a cluster of `trimast up`. */
+function defaultBackupsDir(dataDir: string): string {
+  const parent = dirname(dataDir);
+  return join(basename(parent) === 'data' ? dirname(parent) : parent, 'backups');
+}
