@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Run a local cluster': ['up', 'down', 'start', 'stop', 'restart', 'kill', 'pause', 'resume'],
   'Install and maintain hosts': ['init', 'join', 'token', 'member', 'upgrade', 'set-address', 'leave', 'reset'],
-  'Inspect and troubleshoot': ['status', 'ui', 'logs', 'explain', 'net', 'chaos', 'version'],
+  'Inspect and troubleshoot': ['status', 'doctor', 'ui', 'logs', 'explain', 'net', 'chaos', 'version'],
   'Run applications': ['kubectl', 'apply', 'get', 'delete', 'scale', 'image', 'volume'],
   'Back up and recover': ['backup', 'recover'],
   'Manage certificates and keys': ['certs', 'pki', 'encryption'],
