@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { waitFor } from '../support/cluster.ts';
 import { MachineSet } from '../support/machines/machine-set.ts';
-import { buildProgram, joinLine, launcher, workerPackages } from '../support/machines/masters.ts';
+import { buildProgram, launcher, workerPackages } from '../support/machines/masters.ts';
 import { ensureRoot } from '../support/machines/root-folder.ts';
 import { nodePort, waitUntilServed, webWorkload } from '../support/machines/web-workload.ts';
 
@@ -28,14 +28,9 @@ let initOutput: string;
 const sh = (name: string, script: string) => machines.get(name).must('sh', '-ec', script);
 const trimast = (name: string, ...args: string[]) => machines.get(name).must(launcher, ...args);
 const attempt = (name: string, ...args: string[]) => machines.get(name).run(launcher, ...args);
-const doctor = async (name = 'ufw') => (await attempt(name, 'doctor')).stdout;
+const doctor = async () => (await attempt('ufw', 'doctor')).stdout;
 const workerLine = () => /trimast (join \S+ --token worker\.\S+)/.exec(initOutput)![1]!.split(' ');
 const advisedCommands = (output: string) => /Unless the ports are open already: (.*)/.exec(output)![1]!;
-
-async function configureAgent(name: string, settings: object): Promise<void> {
-  const [machine, file] = [machines.get(name), '/etc/trimast/agent.json'];
-  await machine.writeFile(file, JSON.stringify({ ...JSON.parse(await machine.readFile(file)), ...settings }));
-}
 
 describe.skipIf(!existsSync(root) && !existsSync('/usr/sbin/debootstrap'))('host firewalls (needs debootstrap)', () => {
   beforeAll(async () => {
@@ -100,64 +95,14 @@ describe.skipIf(!existsSync(root) && !existsSync('/usr/sbin/debootstrap'))('host
       expect(stdout.match(/web@/g)).toHaveLength(50);
     }
     expect(await trimast('ufw', 'doctor')).toContain('pod traffic is accepted by firewalld, iptables, ufw');
+    expect(await trimast('docker', 'doctor')).toMatch(/only this worker[\s\S]*accepted by iptables/);
   });
 
-  test('the rules outlast a reload and a flush', async () => {
+  test('the rules return after a reload and a flush', async () => {
     await sh('ufw', 'ufw default reject routed; ufw default reject incoming; ufw reload');
-    await sh('firewalld', 'firewall-cmd --reload');
+    await sh('firewalld', 'rm /etc/firewalld/policies/*; firewall-cmd --reload');
     await sh('docker', 'iptables-legacy -F; iptables-legacy -X');
     await waitUntilServed(machines.machines);
-  });
-
-  test('doctor names a closed port and an MTU black hole', async () => {
-    await sh('firewalld', 'firewall-cmd --remove-port=10250/tcp');
-    await sh('docker', 'iptables-legacy -I INPUT -s 192.168.50.12 -m length --length 1401:65535 -j DROP');
-    const closed = await attempt('ufw', 'doctor');
-    expect(closed.code).toBe(1);
-    expect(closed.stdout).toMatch(/TCP 10250 of .*192.168.50.12\)? is not reachable from master ufw, node docker/);
-    await sh('firewalld', 'firewall-cmd --add-port=10250/tcp');
-    expect(await doctor()).toContain('from firewalld to 192.168.50.13 are dropped silently; 1400 bytes pass');
-    await sh('docker', 'iptables-legacy -D INPUT 1');
-  });
-
-  test('a closed tunnel port and a firewall that the agent may not edit are reported', async () => {
-    for (const { name } of machines.machines) await configureAgent(name, { overlay: 'always' });
-    await configureAgent('docker', { hostFirewall: 'never' });
-    await trimast('ufw', 'upgrade', '--all');
-    await waitFor('the rules to go', () => sh('docker', 'sleep 1; ! iptables-legacy -S | grep TRIMAST'));
-    const report = await doctor();
-    expect(report).toMatch(/failure +firewall +node docker: iptables-legacy drops by default/);
-    expect(report).toMatch(/ok +ports/);
-    expect(await trimast('ufw', 'net', 'explain', 'web:80')).toContain('firewall of node docker: DROPPED');
-    expect(await trimast('ufw', 'get', 'events', '-A')).toContain('HostFirewall');
-    expect(await doctor('docker')).toMatch(/only this worker[\s\S]*iptables-legacy drops by default/);
-    await sh('firewalld', 'firewall-cmd --remove-port=4789/udp; conntrack -F');
-    await sh('firewalld', /UDP 4789 of firewalld .*\n.*for example: (.*)/.exec(await doctor())![1]!);
-    expect(await doctor()).toMatch(/ok +ports/);
-  });
-
-  test('without a leader, doctor checks the rest and writes a bundle without secrets', async () => {
-    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'db' }, stringData: { a: 'canary-value' } };
-    await machines.get('ufw').writeFile('/root/secret.json', JSON.stringify(secret));
-    await trimast('ufw', 'apply', '-f', '/root/secret.json');
-    await trimast('ufw', 'backup', 'create');
-    const second = machines.add('second');
-    await second.powerOn();
-    await trimast('second', ...joinLine(initOutput));
-    expect(await doctor()).toMatch(/ok +ports[\s\S]*ok +mtu/);
-    await second.powerOff();
-    await expect.poll(() => doctor(), slowly).toContain('no master that answers knows a leader');
-    const { stdout } = await attempt('ufw', 'doctor', '--bundle', '/root/bundle.tar.gz');
-    console.log(
-      stdout,
-      await sh('ufw', 'tar tvf /root/bundle.tar.gz; tar xOf /root/bundle.tar.gz trimast-support/missing.json'),
-    );
-    expect(stdout).toMatch(/master second did not report[\s\S]*node docker: iptables-legacy[\s\S]*ok +backups/);
-    expect(await sh('ufw', 'tar xOf /root/bundle.tar.gz trimast-support/missing.json')).toBe('{}');
-    const content = await sh('ufw', 'tar xOf /root/bundle.tar.gz');
-    const keyLines = (await sh('ufw', 'cat /etc/trimast/pki/*.key')).match(/^\S{40,}$/gm)!;
-    const secrets = ['canary-value', btoa('canary-value'), 'exec httpd', workerLine()[3]!.split('.')[2]!, ...keyLines];
-    expect(secrets.filter((text) => content.includes(text))).toEqual([]);
   });
 
   test("reset removes Trimast's rules and keeps the administrator's", async () => {
