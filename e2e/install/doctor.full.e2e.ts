@@ -77,7 +77,6 @@ test('without a leader, the checks run and the bundle is complete and holds no s
   for (const name of ['m1', 'm2']) await sh(name, 'iptables -I INPUT -p tcp --dport 6445 -j DROP');
   await expect.poll(() => output('doctor'), slowly).toContain('no master that answers knows a leader');
   const stdout = await output('doctor', '--bundle', '/root/bundle.tar.gz');
-  console.log(stdout, await sh('m1', 'tar tvf /root/bundle.tar.gz'));
   expect(stdout).toMatch(/TCP 6445 of m2[\s\S]*failure +firewall +node m2[\s\S]*ok +backups/);
   expect(await sh('m1', 'tar xOf /root/bundle.tar.gz trimast-support/missing.json')).toBe('{}');
   const content = await sh('m1', 'tar xOf /root/bundle.tar.gz');
