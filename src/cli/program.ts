@@ -381,8 +381,8 @@ function addVolumeCommands(program: Command): void {
 function addProjectCommands(program: Command): void {
   const scriptCommand = (name: string, description: string) =>
     program.command(`${name} [args...]`).description(description).allowUnknownOption().passThroughOptions();
-  scriptCommand('test', 'every check and test; --unit or --e2e [FILTER] for a part').action(async (args: string[]) =>
-    (await import('./commands/test.ts')).test(args),
+  scriptCommand('test', 'run checks and tests; narrow with --unit or --e2e, or add --full').action(
+    async (args: string[]) => (await import('./commands/test.ts')).test(args),
   );
   scriptCommand('bench', 'list the benchmarks, or run one').action(async ([name, ...args]: string[]) =>
     (await import('./commands/bench.ts')).bench(name, args),

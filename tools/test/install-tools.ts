@@ -24,6 +24,7 @@ const gateTools: readonly DebianTool[] = [
 ];
 const fullTools: readonly DebianTool[] = [
   ['bird', 'bird2'],
+  ['debootstrap', 'debootstrap'],
   ['pg_ctlcluster', 'postgresql'],
   ['patroni', 'patroni'],
   ['javac', 'default-jdk-headless'],
