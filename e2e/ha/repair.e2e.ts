@@ -56,7 +56,8 @@ async function rebuilt(master: string, mark: number, reason: RegExp): Promise<vo
 
 /** In every such file: what is in one of them alone may have been written over since, and would rightly be missed by nobody. */
 function damage(master: string, pattern: RegExp, at?: number): void {
-  for (const file of matchingFiles(join(data(master), 'log'), pattern)) flipBit(file, at);
+  const directory = join(data(master), pattern.test('JOURNAL') ? 'log' : 'log/db');
+  for (const file of matchingFiles(directory, pattern)) flipBit(file, at);
 }
 
 /** A bit in every slab of the file without a name. */
@@ -78,7 +79,7 @@ function damageValues(pid: number): void {
 async function restart(master: string): Promise<void> {
   await cluster.must('stop', master);
   await cluster.must('start', master);
-  await waitFor('a table', async () => readdirSync(join(data(master), 'log')).some((name) => name.endsWith('.sst')));
+  await waitFor('a table', async () => readdirSync(join(data(master), 'log/db')).some((name) => name.endsWith('.sst')));
 }
 
 beforeAll(async () => {

@@ -15,8 +15,8 @@ import { mounted } from './mounted.ts';
 /** Small, so that some jobs do not fit. */
 const mailboxBytes = 4 << 10;
 
-export function recoverJournal(_path: string, epoch: number): { epoch: number; jobs: number } {
-  return { epoch, jobs: 0 };
+export function recoverJournal(_path: string, epoch: number): { epoch: number; changes: [] } {
+  return { epoch, changes: [] };
 }
 
 export function removeJournal(): void {}
@@ -87,7 +87,7 @@ export class LogWriter {
     this.#receiver = new MailboxReceiver(memory, futex.ofWriter, () => large.shift()!);
   }
 
-  open(): void {}
+  async open(): Promise<void> {}
 
   async discard(): Promise<void> {}
 

@@ -14,7 +14,7 @@ export interface Patch {
   readonly replace: string;
 }
 
-const rocksdb = new URL('../disk/rocksdb.ts', import.meta.url).href;
+const logDirectory = new URL('../disk/log-directory.ts', import.meta.url).href;
 const logWriter = new URL('../disk/log-writer.ts', import.meta.url).href;
 const files = new URL('../disk/files.ts', import.meta.url).href;
 const sources = new URL('../../src/', import.meta.url).href;
@@ -28,7 +28,7 @@ export function installHooks(patches: readonly Patch[] = []): void {
   registerHooks({
     resolve(specifier, context, next) {
       const production = context.parentURL?.startsWith(sources);
-      if (production && specifier === '@nxtedition/rocksdb') return { url: rocksdb, shortCircuit: true };
+      if (production && specifier === './log-directory.ts') return { url: logDirectory, shortCircuit: true };
       if (production && specifier === 'node:fs/promises') return { url: files, shortCircuit: true };
       if (production && specifier === 'node:fs') return { url: files, shortCircuit: true };
       if (production && specifier === './log-writer.ts') return { url: logWriter, shortCircuit: true };

@@ -155,6 +155,10 @@ function addBackupCommands(program: Command): void {
     .option('--from <directory>', 'start from this data, current or set aside (default: the most advanced)')
     .option('--yes', 'skip the confirmation')
     .action(async (_, command: Command) => (await import('./commands/recover.ts')).recover(command.optsWithGlobals()));
+  program
+    .command('downgrade-log <data-directory>')
+    .description("make a stopped master's log readable for the earlier version, to go back from an unfinished upgrade")
+    .action(async (dataDir: string) => (await import('./commands/downgrade-log.ts')).downgradeLogCommand(dataDir));
   const member = program.command('member').description('masters: list, add, remove, replace, promote');
   const load = () => import('./commands/member.ts');
   anywhereCommand(member, 'list', 'list masters with their role and replication lag')

@@ -12,16 +12,15 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.close());
 
-test('a member whose write-ahead log is damaged does not start, and says why', async () => {
+test('a member whose log is damaged does not start, and says why', async () => {
   const { node } = await cluster.start(1);
   for (const text of ['a', 'b', 'c']) await node.propose(Buffer.from(text));
   await cluster.stop(1);
   const log = join(cluster.dir, 'm1', 'log');
-  const wal = join(log, readdirSync(log).find((name) => name.endsWith('.log'))!);
-  const bytes = readFileSync(wal);
-  // In its first record: what comes behind it is not read any more.
+  const table = join(log, 'db', readdirSync(join(log, 'db')).find((name) => name.endsWith('.sst'))!);
+  const bytes = readFileSync(table);
   bytes[20]! ^= 8;
-  writeFileSync(wal, bytes);
+  writeFileSync(table, bytes);
   const error = await cluster.start(1).catch((found: unknown) => found);
   expect(storageErrorReason(error)).toBe('corrupt');
   expect((error as Error).message).toContain(log);

@@ -15,9 +15,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
-import { RocksLevel } from '@nxtedition/rocksdb';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Entry } from './core/types.ts';
+import { LogDatabase } from './log-database.ts';
+import { databasePath } from './log-directory.ts';
 import { type LogWrite, StorageError, type StorageErrorReason } from './log-storage.ts';
 import { RocksLogStorage } from './rocks-log-storage.ts';
 import { readSnapshot, SnapshotWriter, snapshotPath } from './snapshot-file.ts';
@@ -55,17 +56,26 @@ async function fill(): Promise<void> {
   await storage.close();
 }
 
+/** As {@link fill}, but the process dies before RocksDB turns its write-ahead log into tables. */
+async function fillWriteAheadLog(): Promise<void> {
+  mkdirSync(log);
+  const holder = new LogDatabase(databasePath(log));
+  await fill();
+  killed();
+  holder.close();
+}
+
+function databaseFile(ending: string): string {
+  const db = databasePath(log);
+  return join(db, readdirSync(db).find((name) => name.endsWith(ending))!);
+}
+
 async function changeRecord(key: Buffer, change: (value: Buffer) => Buffer | undefined): Promise<void> {
-  const raw = new RocksLevel(log, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
-  await raw.open();
+  const raw = new LogDatabase(databasePath(log));
   const [value] = await raw.getMany([key]);
   const changed = change(value!);
-  const batch = raw.batch();
-  if (changed) batch._put(key, changed);
-  else batch._del(key);
-  batch._writeSync({ sync: true });
-  batch.clear();
-  await raw.close();
+  raw.write([changed ? { key, value: changed } : { key }]);
+  raw.close();
 }
 
 /** As if it had gone on to its next round. */
@@ -79,7 +89,7 @@ function killed(into = 'killed'): void {
   log = join(dir, into);
   // Other threads may still write: what counts is how all files were at one moment.
   const stateOf = () =>
-    readdirSync(open).map((name) => {
+    readdirSync(open, { recursive: true, encoding: 'utf8' }).map((name) => {
       const { size, mtimeNs } = statSync(join(open, name), { bigint: true });
       return `${name} ${size} ${mtimeNs}`;
     });
@@ -150,9 +160,9 @@ describe('open', () => {
   });
 
   test('finds damage in the middle of the write-ahead log, where RocksDB would silently end', async () => {
-    await fill();
+    await fillWriteAheadLog();
     await forgetJournal();
-    const wal = join(log, readdirSync(log).find((name) => name.endsWith('.log'))!);
+    const wal = databaseFile('.log');
     const bytes = readFileSync(wal);
     const copy = join(dir, 'copy');
     cpSync(log, copy, { recursive: true });
@@ -167,16 +177,16 @@ describe('open', () => {
   });
 
   test('finds a write-ahead log that was cut short behind what was acknowledged', async () => {
-    await fill();
+    await fillWriteAheadLog();
     await forgetJournal();
-    const wal = join(log, readdirSync(log).find((name) => name.endsWith('.log'))!);
+    const wal = databaseFile('.log');
     writeFileSync(wal, readFileSync(wal).subarray(0, Math.floor(statSync(wal).size / 2)));
     expect((await openError()).message).toMatch(/synced|committed/);
   });
 
   test('loses no write-ahead log as long as the journal has what was in it', async () => {
-    await fill();
-    const wal = join(log, readdirSync(log).find((name) => name.endsWith('.log'))!);
+    await fillWriteAheadLog();
+    const wal = databaseFile('.log');
     writeFileSync(wal, readFileSync(wal).subarray(0, statSync(wal).size - 20));
     const storage = await RocksLogStorage.open(log, identity);
     expect([storage.firstIndex(), storage.lastIndex(), storage.hardState().vote]).toEqual([5, 10, 7]);
@@ -200,6 +210,31 @@ describe('open', () => {
     const again = await RocksLogStorage.open(log, identity);
     expect([again.firstIndex(), again.lastIndex()]).toEqual([4, 3]);
     await again.close();
+  });
+
+  test('refuses a table of a newer format, which is no corruption', async () => {
+    await fill();
+    const table = readFileSync(databaseFile('.sst'));
+    // The footer ends with the format version and a magic number of 8 bytes.
+    table.writeUInt32LE(99, table.length - 12);
+    writeFileSync(databaseFile('.sst'), table);
+    expect((await openError()).reason).toBe('format');
+  });
+
+  test.each(['.sst', '.blob', 'CURRENT'])('finds a missing %s file', async (ending) => {
+    const storage = await RocksLogStorage.open(log, identity);
+    await write(storage, { entries: [{ ...entry(1, 1), command: new Uint8Array(100_000) }] });
+    await storage.close();
+    rmSync(databaseFile(ending));
+    expect((await openError()).reason).toBe('corrupt');
+  });
+
+  test('does without an options file that cannot be read', async () => {
+    await fill();
+    writeFileSync(join(databasePath(log), 'OPTIONS-000099'), 'nonsense');
+    const storage = await RocksLogStorage.open(log, identity);
+    expect(storage.lastIndex()).toBe(10);
+    await storage.close();
   });
 
   test('refuses a newer format version and another member, in words', async () => {
@@ -304,11 +339,10 @@ describe('a process that is killed', () => {
 });
 
 describe('a log that is in use', () => {
-  test('is refused in words, with the cause', async () => {
+  test('is refused in words', async () => {
     const holder = await RocksLogStorage.open(log, identity);
     const error = await openError();
-    expect([error.reason, error.message]).toEqual(['in-use', expect.stringContaining('lock hold by current process')]);
-    expect(error.cause).toMatchObject({ code: 'LEVEL_LOCKED' });
+    expect([error.reason, error.message]).toEqual(['in-use', expect.stringContaining('this process has it open')]);
     await holder.close();
   });
 
@@ -334,19 +368,12 @@ describe('reading', () => {
     await before.close();
     const storage = await RocksLogStorage.open(log, identity);
     for (const first of storage.packs()) expect(await storage.verifyPack(first)).toBeGreaterThan(0);
-    const other = new RocksLevel(storage.handle, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
-    await other.open();
-    const [value] = await other.getMany([entryKey(7)]);
-    const batch = other.batch();
-    batch._put(entryKey(7), flip(200)(value!));
-    batch._writeSync({ sync: true });
-    batch.clear();
+    await changeRecord(entryKey(7), flip(200));
     await expect(storage.verifyPack(7)).rejects.toMatchObject({
       reason: 'corrupt',
       message: expect.stringContaining('entries from 7 on cannot be read'),
     });
     await storage.close();
-    await other.close();
   });
 });
 
@@ -410,6 +437,8 @@ test('a full disk is reported as such, and nothing that was acknowledged is gone
     expect((error as Error).message).toMatch(/Make room/);
     await storage.close();
     execFileSync('mount', ['-o', 'remount,size=64m', disk]);
+    // After a failed write the process ends: the binding would not open that path again.
+    killed();
     const again = await RocksLogStorage.open(log, identity);
     expect(again.lastIndex()).toBeGreaterThanOrEqual(acknowledged);
     expect(acknowledged).toBeGreaterThan(0);

@@ -177,7 +177,7 @@ describe('RocksLogStorage', () => {
 
   /** Files that have the text. RocksDB may remove some of them meanwhile. */
   const filesWith = (text: string) =>
-    readdirSync(dir)
+    readdirSync(dir, { recursive: true, encoding: 'utf8' })
       .map((name) => join(dir, name))
       .filter((path) => existsSync(path) && spawnSync('grep', ['-qaF', text, path]).status === 0);
 
@@ -195,7 +195,7 @@ describe('RocksLogStorage', () => {
     expect(storage.lastIndex()).toBe(5);
   });
 
-  test('what was erased is in no file any more: journal, write-ahead log and tables', async () => {
+  test('what was erased is in no file any more: journal, write-ahead log, tables and blob files', async () => {
     const large = (index: number, text: string) => ({ ...entry(index, 1), command: Buffer.from(text.repeat(20_000)) });
     await write({ entries: [{ ...entry(1, 1), command: Buffer.from('small secret') }] });
     expect(filesWith('small secret')).toEqual([join(dir, 'JOURNAL')]);
@@ -203,7 +203,7 @@ describe('RocksLogStorage', () => {
     const random = () => randomBytes(10).toString('hex');
     for (let index = 2; index < 60; index++) await write({ entries: [large(index, `large secret ${random()}`)] });
     await write({ entries: range(60, 61, 1) });
-    expect(filesWith('large secret').length).toBeGreaterThan(0);
+    expect(filesWith('large secret')).toContainEqual(expect.stringMatching(/\.blob$/));
     storage.compact({ index: 60, term: 1 }, 60);
     const erased = Promise.withResolvers<void>();
     expect(storage.erase(60, erased.resolve)).toBe(true);

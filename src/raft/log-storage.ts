@@ -76,13 +76,24 @@ export function storageErrorReason(error: unknown): StorageErrorReason | undefin
   return findStorageError(error)?.reason;
 }
 
+/** RocksDB calls these corruption, but a newer RocksDB causes them too. */
+const newerFormat =
+  /unsupported (format_version|checksum type)|Unknown Footer version|VersionEdit: (unknown tag|.*not supported)|unknown WriteBatch tag/i;
+
 /** What an error of the operating system or of RocksDB means. */
-export function reasonOf(error: unknown): 'corrupt' | 'io' | 'no-space' {
+export function reasonOf(error: unknown): StorageErrorReason {
+  if (error instanceof StorageError) return error.reason;
   const texts: string[] = [];
   for (let at = error; at instanceof Error; at = at.cause)
     texts.push(at.message, String((at as { code?: string }).code));
   const text = texts.join(' ');
   if (/ENOSPC|EDQUOT|No space left|NoSpace|quota exceeded/i.test(text)) return 'no-space';
+  if (/While lock file.*temporarily unavailable|lock hold by current process/.test(text)) return 'in-use';
+  if (newerFormat.test(text)) return 'format';
+  // RocksDB reports a missing table as corruption, but a missing blob file as an I/O error.
+  if (/\d\.blob: No such file/.test(text)) return 'corrupt';
+  // While it opens a database, it reports every table that it cannot read as corruption.
+  if (/IO error: (?!No such file)/.test(text)) return 'io';
   return /Corruption|checksum mismatch/i.test(text) ? 'corrupt' : 'io';
 }
 

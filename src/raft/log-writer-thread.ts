@@ -1,35 +1,28 @@
 /** The log's writer thread; see log-writer.ts. It sleeps until there is a job, and all it does is write. */
-import { closeSync, constants, fdatasyncSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, constants, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
-import { RocksLevel } from '@nxtedition/rocksdb';
 import { makeThreadUrgent } from '../lib/priority.ts';
+import { LogDatabase, loadBinding } from './log-database.ts';
+import { databasePath, writeLogDirectory } from './log-directory.ts';
 import { decodeJob, jobCodes } from './log-job.ts';
 import { LogJournal } from './log-journal.ts';
 import { MailboxReceiver } from './log-mailbox.ts';
 import { reasonOf, remedies, StorageError } from './log-storage.ts';
-import {
-  addJob,
-  encodeEpoch,
-  epochKey,
-  type LogWriterData,
-  type NextLog,
-  type OpenLog,
-  writerProtocol,
-} from './log-writer.ts';
+import { checkpointChanges, type LogWriterData, type NextLog, type OpenLog, writerProtocol } from './log-writer.ts';
 
 const { protocol, dir, tailPath, journalPath, port, ...memory } = workerData as LogWriterData;
 if (protocol !== writerProtocol) throw new Error('the writer of the log is of another version than this member');
 const mailbox = new MailboxReceiver(memory, Atomics, () => receiveMessageOnPort(port)!.message as SharedArrayBuffer);
+loadBinding();
 parentPort!.postMessage('loaded');
 mailbox.waitUntilOpened();
-const { handle, epoch } = receiveMessageOnPort(port)!.message as OpenLog;
-const db = new RocksLevel(handle, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
-await db.open();
+const { epoch } = receiveMessageOnPort(port)!.message as OpenLog;
+const db = orEnd(() => new LogDatabase(databasePath(dir)));
 const tail = openSync(tailPath, constants.O_RDWR | constants.O_CREAT);
 const journal = new LogJournal(journalPath, epoch);
-const batch = db.batch();
+parentPort!.postMessage('opened');
 makeThreadUrgent();
 // All code is loaded, and no timer will ever fire here.
 flushCompileCache();
@@ -51,11 +44,9 @@ function perform(job: Buffer): Buffer | undefined {
 
 /** Everything up to this job goes into RocksDB. */
 function checkpoint(job?: Buffer): void {
-  for (const earlier of journal.readBack()) addJob(batch, earlier);
-  if (job) addJob(batch, job);
-  batch._put(epochKey, encodeEpoch(journal.epoch + 1));
-  batch._writeSync({ sync: true });
-  batch.clear();
+  const jobs = journal.readBack();
+  if (job) jobs.push(job);
+  db.write(checkpointChanges(jobs, journal.epoch));
   journal.restart();
   mailbox.settle();
 }
@@ -75,18 +66,6 @@ function failed(error: unknown): StorageError {
   return new StorageError(reason, message, { cause: error });
 }
 
-/** A whole log in a folder of its own. What a crash has left there goes first. */
-async function writeNext({ dir: folder, job, mark }: NextLog): Promise<void> {
-  rmSync(folder, { recursive: true, force: true });
-  const next = new RocksLevel(folder, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
-  await next.open({ createIfMissing: true, parallelism: 1 });
-  const content = next.batch();
-  addJob(content, Buffer.from(job));
-  content._writeSync({ sync: true });
-  await next.close();
-  writeFileSync(join(folder, basename(tailPath)), mark, { flush: true });
-}
-
 for (;;) {
   const job = mailbox.take();
   if (job === 'stop') break;
@@ -103,10 +82,12 @@ orEnd(() => {
 });
 closeSync(tail);
 journal.close();
-await db.close();
 const next = receiveMessageOnPort(port)?.message as NextLog | undefined;
 if (next)
-  await writeNext(next).catch((error: unknown) => {
-    throw failed(error);
-  });
+  await writeLogDirectory(next.dir, decodeJob(Buffer.from(next.job)), { [basename(tailPath)]: next.mark }).catch(
+    (error: unknown) => {
+      throw failed(error);
+    },
+  );
+orEnd(() => db.close());
 port.close();

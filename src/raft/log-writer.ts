@@ -10,38 +10,40 @@
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
-import type { RocksBatch } from '@nxtedition/rocksdb';
+import type { Change } from './log-database.ts';
 import { decodeJob, jobCodes, type LogJob } from './log-job.ts';
 import { LogJournal, removeJournal } from './log-journal.ts';
 import { allocateMailbox, type MailboxMemory, MailboxSender, shareJob } from './log-mailbox.ts';
 import { finishRenewal, nextFolder, removeRemains, takeNext } from './log-renewal.ts';
 
-/** Of RocksDB's record of the epoch; see log-journal.ts. */
-export const epochKey: Buffer = Buffer.from('j');
-
-export function encodeEpoch(epoch: number): Buffer {
+/** RocksDB's record of the epoch; see log-journal.ts. */
+function epochRecord(epoch: number): Change {
   const bytes = Buffer.alloc(10);
   bytes.writeUIntLE(epoch, 0, 6);
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 6)), 6);
-  return bytes;
+  return { key: Buffer.from('j'), value: bytes };
 }
 
-export function addJob(batch: RocksBatch, job: Buffer): void {
-  for (const { code, key, value } of decodeJob(job)) {
-    if (code === jobCodes.put) batch._put(key, value);
-    else if (code === jobCodes.delete) batch._del(key);
+/** The batch that puts the jobs of an epoch into RocksDB and begins the next epoch. */
+export function checkpointChanges(jobs: readonly Buffer[], epoch: number): Change[] {
+  const changes: Change[] = [];
+  for (const job of jobs) {
+    for (const { code, key, value } of decodeJob(job)) {
+      if (code === jobCodes.put) changes.push({ key, value });
+      else if (code === jobCodes.delete) changes.push({ key });
+    }
   }
+  changes.push(epochRecord(epoch + 1));
+  return changes;
 }
 
-/** What the journal has and RocksDB has not, if anything, goes into the batch; the writer that is made next begins with the epoch that is returned. */
-export function recoverJournal(path: string, epoch: number, batch: RocksBatch): { epoch: number; jobs: number } {
+/** What the journal has and RocksDB has not, and the epoch with which the next writer begins once that is written. */
+export function recoverJournal(path: string, epoch: number): { epoch: number; changes: Change[] } {
   const journal = new LogJournal(path, epoch);
   const jobs = journal.read();
   journal.close();
-  if (jobs.length === 0) return { epoch, jobs: 0 };
-  for (const job of jobs) addJob(batch, job);
-  batch._put(epochKey, encodeEpoch(epoch + 1));
-  return { epoch: epoch + 1, jobs: jobs.length };
+  if (jobs.length === 0) return { epoch, changes: [] };
+  return { epoch: epoch + 1, changes: checkpointChanges(jobs, epoch) };
 }
 
 export { finishRenewal, removeJournal, removeRemains, takeNext };
@@ -50,12 +52,10 @@ export { finishRenewal, removeJournal, removeRemains, takeNext };
  * Raised with every change of what a writer and its thread say to each other. The thread's file is read again for the next log, and may be of a version that
  * was installed since: then the log stays where it is until this member begins again.
  */
-export const writerProtocol = 1;
+export const writerProtocol = 2;
 
 /** To the thread, once its code is loaded and nobody else writes the log. */
 export interface OpenLog {
-  /** Of the database. */
-  readonly handle: bigint;
   /** Of the journal. */
   readonly epoch: number;
 }
@@ -68,7 +68,7 @@ export interface LogWriterData extends MailboxMemory {
   readonly port: MessagePort;
 }
 
-/** A whole log. */
+/** A whole log: its job only puts. */
 export interface LogContent {
   readonly job: LogJob;
   /** Its tail mark. */
@@ -99,6 +99,7 @@ export class LogWriter {
   readonly #port: MessagePort;
   readonly #ended: Promise<void>;
   readonly #dir: string;
+  readonly #opened = Promise.withResolvers<void>();
   #failed = false;
   #isLoaded = false;
   #isOpen = false;
@@ -115,8 +116,9 @@ export class LogWriter {
       transferList: [port2],
       name: 'raft-log',
     });
-    this.#worker.once('message', () => {
-      this.#isLoaded = true;
+    this.#worker.on('message', (state: 'loaded' | 'opened') => {
+      if (state === 'loaded') this.#isLoaded = true;
+      else this.#opened.resolve();
     });
     this.#worker.on('error', (error: Error) => {
       this.#failed = true;
@@ -131,10 +133,12 @@ export class LogWriter {
     return this.#isLoaded;
   }
 
-  open(log: OpenLog): void {
+  /** Resolves when the thread has the database open; never if it fails. */
+  open(log: OpenLog): Promise<void> {
     this.#isOpen = true;
     this.#port.postMessage(log);
     this.#mailbox.open();
+    return this.#opened.promise;
   }
 
   /** Of one that was never told to open. */

@@ -5,12 +5,18 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { RocksLevel } from '@nxtedition/rocksdb';
 import { decodeConfiguration } from './core/configuration.ts';
 import type { Configuration, Entry, SnapshotMeta } from './core/types.ts';
+import { LogDirectory } from './log-directory.ts';
 import { finishRenewal } from './log-renewal.ts';
-import { type MemberIdentity, type StorageErrorReason, storageErrorReason } from './log-storage.ts';
-import { RocksLogStorage } from './rocks-log-storage.ts';
+import {
+  type MemberIdentity,
+  reasonOf,
+  StorageError,
+  type StorageErrorReason,
+  storageErrorReason,
+} from './log-storage.ts';
+import { RocksLogStorage, type RocksLogStorageOptions } from './rocks-log-storage.ts';
 import { readSnapshot, SnapshotWriter, snapshotPath } from './snapshot-file.ts';
 import type { StateMachine } from './types.ts';
 
@@ -123,18 +129,33 @@ export async function seedFolder(
     throw error;
   }
   await writer.finish();
-  await withLog(dataDir, identity, (log) => {
-    const hardState = { term: meta.term, vote: 0, commit: meta.index };
-    return new Promise((resolve) => log.write({ hardState, snapshot: meta, sync: true }, () => resolve(undefined)));
-  });
+  await withLog(
+    dataDir,
+    identity,
+    (log) => {
+      const hardState = { term: meta.term, vote: 0, commit: meta.index };
+      return new Promise((resolve) => log.write({ hardState, snapshot: meta, sync: true }, () => resolve(undefined)));
+    },
+    { isReadOnly: false },
+  );
+}
+
+/** Leaves the log in the layout that earlier versions read. False: there is no log. @throws StorageError */
+export async function downgradeLog(dataDir: string): Promise<boolean> {
+  const identity = await readIdentity(dataDir);
+  if (!identity) return false;
+  const log = await RocksLogStorage.open(join(dataDir, 'log'), identity, { isReadOnly: true });
+  await log.close({ downgrade: true });
+  return true;
 }
 
 async function withLog<T>(
   dataDir: string,
   identity: MemberIdentity,
   action: (log: RocksLogStorage) => Promise<T>,
+  options: RocksLogStorageOptions = { isReadOnly: true },
 ): Promise<T> {
-  const log = await RocksLogStorage.open(join(dataDir, 'log'), identity);
+  const log = await RocksLogStorage.open(join(dataDir, 'log'), identity, options);
   try {
     return await action(log);
   } finally {
@@ -155,18 +176,18 @@ async function readIdentity(dataDir: string): Promise<MemberIdentity | undefined
   const dir = join(dataDir, 'log');
   finishRenewal(dir);
   if (!existsSync(join(dir, 'CURRENT'))) return undefined;
-  const db = new RocksLevel(dir, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
+  let directory: LogDirectory | undefined;
   try {
-    await db.open({ createIfMissing: false });
-    const [owner] = await db.getMany([Buffer.from('i')]);
+    directory = new LogDirectory(dir);
+    const [owner] = await directory.db.getMany([Buffer.from('i')]);
     if (!owner) return undefined;
     // A checksum may hold any byte, a brace too; the fifth byte of a record of format 1 is the "i" of "clusterId".
     const json = owner[checksumBytes] === openingBrace ? owner.subarray(checksumBytes) : owner;
     return JSON.parse(json.toString()) as MemberIdentity;
   } catch (cause) {
-    const reason = (cause as Error).cause ?? cause;
-    throw new Error(`the Raft log in "${dir}" cannot be opened: ${(reason as Error).message}`, { cause });
+    const message = `the Raft log in "${dir}" cannot be opened: ${(cause as Error).message}`;
+    throw new StorageError(reasonOf(cause), message, { cause });
   } finally {
-    await db.close();
+    directory?.close();
   }
 }

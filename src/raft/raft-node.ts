@@ -27,6 +27,7 @@ import {
   type RaftNodeOptions,
   type RaftStatus,
   type StateMachine,
+  type StopOptions,
 } from './types.ts';
 
 const maxInflightProposals = 16_384;
@@ -335,11 +336,11 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     for (const listener of this.#memberListeners) listener(members);
   }
 
-  async stop(): Promise<void> {
+  async stop({ downgradeLog = false }: StopOptions = {}): Promise<void> {
     if (this.#stopped) return;
     const exited = new Promise<void>((resolve) => this.#worker.once('exit', () => resolve()));
     this.#end(new ProposalError('stopped', 'this member was stopped'));
-    this.#post({ type: 'stop' });
+    this.#post({ type: 'stop', downgradeLog });
     const hung = setTimeout(() => {
       this.#logger.warn({ stopTimeoutMs }, 'the Raft thread does not stop by itself; ending it');
       this.#worker.terminate().catch((error: Error) => this.#logger.error({ err: error }, 'it cannot be ended'));

@@ -1,6 +1,6 @@
 /**
  * The log in RocksDB. Recent entries and all terms are in memory too, so that replication and apply read no disk; writes go to a
- * thread of their own (log-writer.ts).
+ * thread of their own (log-writer.ts). log-directory.ts says where the files lie.
  *
  * Format, version 3 (key -> value; numbers big-endian in keys, little-endian in values; "sealed" is u32 CRC-32 of the rest, then JSON):
  *
@@ -25,11 +25,12 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { RocksLevel } from '@nxtedition/rocksdb';
 import { assert } from '../lib/assert.ts';
 import { entryBytes, limitBytes } from './core/log.ts';
 import type { Entry, HardState, SnapshotMeta } from './core/types.ts';
 import { decodeEntryV1, decodePack, encodedBytes, encodePack, packErrorReason } from './entry-codec.ts';
+import type { Change, LogDatabase, Row } from './log-database.ts';
+import { LogDirectory } from './log-directory.ts';
 import type { JobOperation, LogJob } from './log-job.ts';
 import {
   type LogStorage,
@@ -53,19 +54,8 @@ const packLimitBytes = 256 << 10;
 const readPacks = 8;
 const scanRows = 1000;
 const inUseRetryMs = 50;
-
-const openOptions = {
-  createIfMissing: true,
-  parallelism: 1,
-  // Entries are deleted soon, so they need not be sorted into levels first. Databases made with levels open like this, and the other way round.
-  compaction: 'universal',
-  // A quarter of it is a write buffer; under load there are two or three.
-  memtableMemoryBudget: 8 << 20,
-  cacheSize: 1 << 20,
-  // Nor compressed: with a dictionary that is trained each time, it took a tenth of a master's processor time and up to 60 MiB.
-  compression: false,
-  walCompression: false,
-};
+/** A command that tries to open the log of a running member holds a lock for a moment. */
+const reopenTimeoutMs = 5_000;
 
 interface SnapshotRecord {
   readonly snapshot: SnapshotMeta;
@@ -85,6 +75,8 @@ export interface RocksLogStorageOptions {
   readonly onError?: ((error: Error) => void) | undefined;
   /** How long to wait for a process that has the log open and may be ending. Default 0. */
   readonly inUseTimeoutMs?: number | undefined;
+  /** Nothing will be written, and the log of an earlier version stays readable for that version. */
+  readonly isReadOnly?: boolean | undefined;
 }
 
 const entryKey = (index: number): Buffer => {
@@ -131,7 +123,7 @@ function inPacks(entries: readonly Entry[]): (readonly Entry[])[] {
 }
 
 export class RocksLogStorage implements LogStorage {
-  #db: RocksLevel;
+  #directory!: LogDirectory;
   readonly #dir: string;
   readonly #identity: MemberIdentity;
   readonly #options: RocksLogStorageOptions;
@@ -161,7 +153,6 @@ export class RocksLogStorage implements LogStorage {
   #hasFailed = false;
 
   private constructor(dir: string, identity: MemberIdentity, options: RocksLogStorageOptions) {
-    this.#db = databaseIn(dir);
     this.#dir = dir;
     this.#identity = identity;
     this.#options = options;
@@ -183,17 +174,21 @@ export class RocksLogStorage implements LogStorage {
     try {
       await removeRemains(dir);
       await storage.#load(identity);
+      if (!options.isReadOnly) await storage.#directory.upgrade();
     } catch (error) {
-      await storage.#db.close();
-      throw error;
+      storage.#hasFailed = true;
+      storage.#closeDirectory();
+      if (error instanceof StorageError) throw error;
+      throw storage.#error(reasonOf(error), `cannot be opened: ${(error as Error).message}`, { cause: error });
     }
-    storage.#writer = storage.#startWriter();
+    storage.#writer = storage.#loadWriter();
+    // Jobs wait in the mailbox until the thread is ready.
+    void storage.#writer.open({ epoch: storage.#epoch });
     return storage;
   }
 
-  #startWriter(writer = this.#loadWriter()): LogWriter {
-    writer.open({ handle: this.#db.handle, epoch: this.#epoch });
-    return writer;
+  get #db(): LogDatabase {
+    return this.#directory.db;
   }
 
   #loadWriter(): LogWriter {
@@ -336,30 +331,41 @@ export class RocksLogStorage implements LogStorage {
     const key = entryKey(first);
     this.#forgetSettled();
     const journaled = this.#journaled.some((pack) => pack.first === first);
-    const [bytes] = await this.#db.getMany([key], { fillCache: false }).catch((error: Error) => {
+    const db = this.#db;
+    const isReplaced = () => this.#held !== undefined || this.#db !== db;
+    const [bytes] = await db.getMany([key]).catch((error: Error) => {
+      if (isReplaced()) return [];
       throw this.#error(reasonOf(error), `entries from ${first} on cannot be read: ${error.message}`, { cause: error });
     });
+    if (isReplaced()) return 0;
     if (bytes) this.#decode(bytes, first);
     else if (this.#packs.includes(first) && !journaled)
       throw this.#error('corrupt', `entries from ${first} on are missing`);
     return bytes?.length ?? 0;
   }
 
-  /** Another thread may open the same database with it, as long as this is open. */
-  get handle(): bigint {
-    return this.#db.handle;
-  }
-
-  async close(): Promise<void> {
+  /** `downgrade`: leaves the log in the layout that earlier versions read. */
+  async close({ downgrade = false }: { readonly downgrade?: boolean | undefined } = {}): Promise<void> {
     await this.#renewal;
     await Promise.all([this.#writer.close(), this.#nextWriter?.discard()]);
-    await this.#db.close().catch((error: Error) => {
-      // RocksDB is closed, and says once more that it could not write.
+    try {
+      if (downgrade && !this.#hasFailed) await this.#directory.downgrade();
+    } finally {
+      this.#closeDirectory();
+    }
+  }
+
+  #closeDirectory(): void {
+    try {
+      this.#directory.close();
+    } catch (error) {
+      // RocksDB repeats the failure that was reported already.
       if (!this.#hasFailed) throw error;
-    });
+    }
   }
 
   #submit(job: LogJob, done: (number: number) => void): void {
+    assert(!this.#options.isReadOnly, 'a read-only log is not written');
     if (this.#held) this.#held.push({ job, done, sinceMs: performance.now() });
     else this.#writer.submit(job, done);
   }
@@ -380,15 +386,16 @@ export class RocksLogStorage implements LogStorage {
     const mark = this.#mark(this.#hardState, this.#lastEntry());
     this.#packs = packs.map((pack) => pack[0]!.index);
     this.#journaled = [];
+    // The writers close last and open first, so that this thread never waits for the disk.
+    this.#directory.close();
     // One that has failed has said so, and nothing more is done here.
     if (!(await this.#writer.close({ job: { sync: true, operations }, mark }))) return await new Promise(() => {});
-    await this.#db.close();
     await takeNext(this.#dir);
-    this.#db = databaseIn(this.#dir);
-    await this.#open(0);
     this.#epoch = 0;
-    this.#writer = this.#startWriter(this.#nextWriter);
+    this.#writer = this.#nextWriter ?? this.#loadWriter();
     this.#nextWriter = undefined;
+    await this.#writer.open({ epoch: this.#epoch });
+    await this.#open(reopenTimeoutMs);
     const held = this.#held!;
     this.#held = undefined;
     for (const { job, done } of held) this.#writer.submit(job, done);
@@ -469,9 +476,9 @@ export class RocksLogStorage implements LogStorage {
     for (const entry of this.#cache.splice(0, count)) this.#cacheBytes -= entryBytes(entry);
   }
 
-  #query(gte: Buffer, lt: Buffer, limit: number): Buffer[] {
+  #query(gte: Buffer, lt: Buffer, limit: number): Row[] {
     try {
-      return this.#db.querySync({ gte, lt, limit, keyEncoding: 'buffer', valueEncoding: 'buffer' }).rows;
+      return this.#db.range(gte, lt, limit);
     } catch (error) {
       throw this.#error(reasonOf(error), `entries cannot be read: ${(error as Error).message}`, { cause: error });
     }
@@ -485,11 +492,11 @@ export class RocksLogStorage implements LogStorage {
     for (let next = low, bytes = 0; next < high && bytes < maxBytes; ) {
       const rows = this.#query(entryKey(this.#packs[position]!), entryKey(high), readPacks);
       if (rows.length === 0) throw this.#error('corrupt', `entry ${next} is missing`);
-      for (let at = 0; at < rows.length && next < high; at += 2, position++) {
-        const first = entryIndex(rows[at]!);
+      for (let at = 0; at < rows.length && next < high; at++, position++) {
+        const first = entryIndex(rows[at]!.key);
         if (first !== this.#packs[position]) throw this.#error('corrupt', `entry ${next} is missing`);
         const end = Math.min(high, this.#packs[position + 1] ?? this.#last + 1);
-        for (const entry of this.#decode(rows[at + 1]!, first)) {
+        for (const entry of this.#decode(rows[at]!.value, first)) {
           if (entry.index !== next || next >= end) continue;
           entries.push(entry);
           bytes += entryBytes(entry);
@@ -534,13 +541,12 @@ export class RocksLogStorage implements LogStorage {
   async #open(inUseTimeoutMs: number): Promise<void> {
     for (const deadlineMs = performance.now() + inUseTimeoutMs; ; ) {
       try {
-        await this.#db.open(openOptions);
+        this.#directory = new LogDirectory(this.#dir);
         return;
       } catch (error) {
-        const cause = ((error as Error).cause ?? error) as Error & { code?: string };
-        const isInUse = cause.code === 'LEVEL_LOCKED';
-        if (!isInUse || performance.now() >= deadlineMs)
-          throw this.#error(isInUse ? 'in-use' : reasonOf(error), `cannot be opened: ${cause.message}`, { cause });
+        const reason = reasonOf(error);
+        if (reason !== 'in-use' || performance.now() >= deadlineMs)
+          throw this.#error(reason, `cannot be opened: ${(error as Error).message}`, { cause: error });
       }
       await new Promise((resolve) => setTimeout(resolve, inUseRetryMs));
     }
@@ -553,8 +559,7 @@ export class RocksLogStorage implements LogStorage {
       if (owner || epoch || anyHard || anySnapshot || (mark && mark.index + mark.term > 0))
         throw this.#error('corrupt', 'its format version is missing, but it was in use');
       removeJournal(this.#journalPath);
-      const [v, i] = [seal({ version: logFormatVersion }), seal(identity)];
-      this.#db.batch().put(Buffer.from('v'), v).put(Buffer.from('i'), i)._writeSync({ sync: true });
+      this.#db.write([sealedRow('v', { version: logFormatVersion }), sealedRow('i', identity)]);
       return;
     }
     const isV1 = version.toString() === '1';
@@ -599,15 +604,12 @@ export class RocksLogStorage implements LogStorage {
 
   #recoverJournal(epoch: Buffer | undefined): void {
     const [recorded] = epoch ? this.#unpackNumbers(epoch, 1, 'epoch of the journal') : [0];
-    const batch = this.#db.batch();
     try {
-      const recovered = recoverJournal(this.#journalPath, recorded!, batch);
-      if (recovered.jobs > 0) batch._writeSync({ sync: true });
+      const recovered = recoverJournal(this.#journalPath, recorded!);
+      if (recovered.changes.length > 0) this.#db.write(recovered.changes);
       this.#epoch = recovered.epoch;
     } catch (error) {
       throw this.#error(reasonOf(error), `its journal cannot be read: ${(error as Error).message}`, { cause: error });
-    } finally {
-      batch.clear();
     }
   }
 
@@ -644,10 +646,10 @@ export class RocksLogStorage implements LogStorage {
     for (let from = 0; ; ) {
       const rows = this.#query(entryKey(from), entryKey(2 ** 48), readPacks);
       if (rows.length === 0) return;
-      for (let at = 0; at < rows.length; at += 2) {
-        const first = entryIndex(rows[at]!);
+      for (const { key, value } of rows) {
+        const first = entryIndex(key);
         if (first > this.#last + 1) throw this.#error('corrupt', `entry ${this.#last + 1} is missing`);
-        const entries = this.#decode(rows[at + 1]!, first);
+        const entries = this.#decode(value, first);
         from = first + 1;
         this.#append(entries);
       }
@@ -659,8 +661,7 @@ export class RocksLogStorage implements LogStorage {
   /** A program of version 2 would not see what is in a journal: from here on it refuses this log. */
   #beginJournal(isV1: boolean): void {
     removeJournal(this.#journalPath);
-    const version = seal({ version: logFormatVersion });
-    if (!isV1) this.#db.batch().put(Buffer.from('v'), version)._writeSync({ sync: true });
+    if (!isV1) this.#db.write([sealedRow('v', { version: logFormatVersion })]);
   }
 
   #snapshotRecordV1(bytes: Buffer): SnapshotRecord {
@@ -670,36 +671,35 @@ export class RocksLogStorage implements LogStorage {
 
   /** One batch: a crash leaves version 1 or version 2. */
   #upgradeFromV1(identity: MemberIdentity): void {
-    const batch = this.#db.batch();
+    const changes: Change[] = [];
     for (;;) {
       const rows = this.#query(entryKey(this.#last + 1), entryKey(2 ** 48), scanRows);
       if (rows.length === 0) break;
       const entries: Entry[] = [];
-      for (let at = 0; at < rows.length; at += 2) {
+      for (const { key, value } of rows) {
         const index = this.#last + 1 + entries.length;
         try {
-          entries.push(decodeEntryV1(rows[at + 1]!));
+          entries.push(decodeEntryV1(value));
         } catch (error) {
           throw this.#error('corrupt', `entry ${index} cannot be read: ${(error as Error).message}`, { cause: error });
         }
         if (entries.at(-1)!.index !== index) throw this.#error('corrupt', `entry ${index} is missing`);
-        batch.del(rows[at]!);
+        changes.push({ key });
       }
       for (const pack of inPacks(entries)) {
-        batch.put(entryKey(pack[0]!.index), encodePack(pack));
+        changes.push({ key: entryKey(pack[0]!.index), value: encodePack(pack) });
         this.#append(pack);
       }
     }
     const cut = { index: this.#cut, term: this.#terms.term(this.#cut)! };
-    batch.put(Buffer.from('s'), seal({ snapshot: this.#snapshot, cut } satisfies SnapshotRecord));
-    batch.put(Buffer.from('i'), seal(identity));
-    batch.put(Buffer.from('v'), seal({ version: logFormatVersion }));
-    batch._writeSync({ sync: true });
+    changes.push(sealedRow('s', { snapshot: this.#snapshot, cut } satisfies SnapshotRecord));
+    changes.push(sealedRow('i', identity), sealedRow('v', { version: logFormatVersion }));
+    this.#db.write(changes);
   }
 }
 
-function databaseIn(dir: string): RocksLevel {
-  return new RocksLevel(dir, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
+function sealedRow(key: string, value: unknown): Row {
+  return { key: Buffer.from(key), value: seal(value) };
 }
 
 function snapshotOperation(record: SnapshotRecord): JobOperation {

@@ -1,9 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { RocksLevel } from '@nxtedition/rocksdb';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Entry } from './core/types.ts';
+import { LogDatabase } from './log-database.ts';
+import { databasePath } from './log-directory.ts';
 import type { StorageError } from './log-storage.ts';
 import { RocksLogStorage } from './rocks-log-storage.ts';
 import { Scrubber } from './scrubber.ts';
@@ -56,17 +57,13 @@ test('reads all that is kept, round after round, and finds nothing where nothing
 });
 
 test('finds a flipped bit in an entry', async () => {
-  const other = new RocksLevel(storage.handle, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
-  await other.open();
+  const other = new LogDatabase(databasePath(join(dir, 'log')));
   const key = Buffer.from('650000000000000015', 'hex');
   const [value] = await other.getMany([key]);
   value![5_000]! ^= 32;
-  const batch = other.batch();
-  batch._put(key, value!);
-  batch._writeSync({ sync: true });
-  batch.clear();
+  other.write([{ key, value: value! }]);
+  other.close();
   expect(await damage()).toMatchObject({ reason: 'corrupt', message: expect.stringContaining('entries from 21 on') });
-  // Whoever closes it closes the database, which the storage still writes to when it ends.
 });
 
 test.each(['a flipped bit', 'a missing tail', 'a missing file'])('finds %s of the snapshot', async (kind) => {
@@ -76,4 +73,14 @@ test.each(['a flipped bit', 'a missing tail', 'a missing file'])('finds %s of th
   if (kind === 'a missing file') rmSync(path);
   else writeFileSync(path, kind === 'a flipped bit' ? bytes : readFileSync(path).subarray(0, 60_000));
   expect(await damage()).toMatchObject({ reason: 'corrupt', message: expect.stringContaining(path) });
+});
+
+test.each(['.blob', '.sst'])('finds a flipped bit in a %s file that was read before', async (ending) => {
+  for (const first of storage.packs()) await storage.verifyPack(first);
+  const db = databasePath(join(dir, 'log'));
+  const path = join(db, readdirSync(db).find((name) => name.endsWith(ending))!);
+  const bytes = readFileSync(path);
+  bytes[ending === '.sst' ? 20 : bytes.length - 5_000]! ^= 1;
+  writeFileSync(path, bytes);
+  expect(await damage()).toMatchObject({ reason: 'corrupt' });
 });

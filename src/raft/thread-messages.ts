@@ -27,7 +27,7 @@ export type ToWorker =
   | { readonly type: 'transfer'; readonly requestId: number; readonly target: number }
   | { readonly type: 'status'; readonly requestId: number }
   | { readonly type: 'pong' }
-  | { readonly type: 'stop' };
+  | { readonly type: 'stop'; readonly downgradeLog?: boolean };
 
 export type FromWorker =
   /** The log is open. `snapshot.index` 0: there is none to restore. */

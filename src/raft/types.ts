@@ -164,7 +164,7 @@ export interface RaftNode<Result> extends Proposer<Result> {
    * @throws ProposalError `stopped`
    */
   forget(index: number): Promise<void>;
-  stop(): Promise<void>;
+  stop(options?: StopOptions): Promise<void>;
 }
 
 export interface RaftNodeOptions {
@@ -218,4 +218,9 @@ export interface RaftNodeOptions {
   readonly logWriterUrl?: URL;
   /** A broken invariant or disk. Must not return to normal work; the default logs it and ends the process. */
   readonly onFatal?: (error: Error) => void;
+}
+
+export interface StopOptions {
+  /** Leaves the log in the layout that earlier versions read; see log-directory.ts. */
+  readonly downgradeLog?: boolean;
 }

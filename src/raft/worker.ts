@@ -79,18 +79,18 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
     pauseMs: options.scrubPauseMs ?? scrubPauseMs,
     onDamage: endThread,
   });
-  const stop = async () => {
+  const stop = async (downgrade: boolean | undefined) => {
     scrubber.stop();
     thread.stop();
     thread.transport.stop();
     port.close();
-    await storage.close();
+    await storage.close({ downgrade });
     // Ends this thread only; a connection that is still being made must not keep it.
     process.exit(0);
   };
 
   port.on('message', (message: ToWorker) => {
-    if (message.type === 'stop') stop().catch(endThread);
+    if (message.type === 'stop') stop(message.downgradeLog).catch(endThread);
   });
 
   await thread.transport.start(listen.host, listen.port);

@@ -3,5 +3,12 @@ import { nativePartProblem } from './native-part.ts';
 
 test('nativePartProblem: none here; one line on a machine for which there is no build', () => {
   expect(nativePartProblem()).toBeUndefined();
-  expect(nativePartProblem(undefined, 'linux-riscv64')).toMatch(/^masters do not run on linux-riscv64: .*$/);
+  expect(nativePartProblem('linux-riscv64')).toMatch(/^masters do not run on linux-riscv64: .*$/);
+});
+
+test('nativePartProblem: names the library that is too old, and the remedy', () => {
+  const load = () => {
+    throw new Error('version GLIBCXX_3.4.30 not found');
+  };
+  expect(nativePartProblem('linux-x64', load)).toMatch(/GLIBCXX_3.4.30 not found.*install Trimast's archive/);
 });

@@ -1,15 +1,25 @@
-/** RocksDB is machine code: npm's package has it for some machines only. */
-import { existsSync } from 'node:fs';
+/** RocksDB is machine code: it must exist for this machine and find the system libraries that it needs. */
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
 
 /** Why no master runs on this machine; undefined when one does. */
 export function nativePartProblem(
-  folder = dirname(createRequire(import.meta.url).resolve('@nxtedition/rocksdb')),
   machine = `${process.platform}-${process.arch}`,
+  load: (name: string) => unknown = loadBuild,
 ): string | undefined {
-  // In our own packages, of npm, built on this machine.
-  const places = ['rocksdb.node', join('prebuilds', machine), 'build/Release'];
-  if (places.some((place) => existsSync(join(folder, place)))) return undefined;
-  return `masters do not run on ${machine}: there is no RocksDB for it. Workers do; docs/start/ha-cluster.md says more`;
+  let failure: string | undefined;
+  for (const libc of ['-glibc', '-musl', '']) {
+    try {
+      load(`@harperfast/rocksdb-js-${machine}${libc}`);
+      return undefined;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') failure ??= (error as Error).message;
+    }
+  }
+  if (failure === undefined)
+    return `masters do not run on ${machine}: no build of RocksDB is installed for it. Builds exist for x64 and arm64, as optional dependencies in npm`;
+  return `RocksDB cannot be loaded: ${failure}. Masters need glibc 2.34. On RHEL 9 and its derivatives install Trimast's archive: the build from npm needs a newer libstdc++`;
+}
+
+function loadBuild(name: string): unknown {
+  return createRequire(createRequire(import.meta.url).resolve('@harperfast/rocksdb-js'))(name);
 }

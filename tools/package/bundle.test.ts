@@ -43,7 +43,7 @@ test('the built program runs where there are no sources and no packages', async 
         ([, a, b]) => a ?? b,
       );
       expect(imported).toContain('node:fs');
-      expect(imported.filter((from) => !from!.startsWith('node:') && from !== '@nxtedition/rocksdb')).toEqual([]);
+      expect(imported.filter((from) => !from!.startsWith('node:'))).toEqual([]);
       const read = [...code.matchAll(/readFileSync\(new URL\("([^"]*)/g)].map(([, file]) => file);
       expect(read.filter((file) => file !== './descriptions.json')).toEqual([]);
     }

@@ -22,8 +22,6 @@ export const repository = resolve(import.meta.dirname, '../..');
 const entries = ['src/cli/main.ts', 'src/cli/member-main.ts'];
 /** Read at run time by commands. */
 const data = ['src/chaos/shims/*.c'];
-/** Its native part lies beside it. */
-const native = /^@nxtedition\/rocksdb$/;
 
 /** Replaces what is in `folder`. `version`: that the program says it has, instead of the repository's. */
 export async function bundleProgram(folder: string, version?: string): Promise<void> {
@@ -58,7 +56,7 @@ async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[
     cwd: repository,
     input,
     platform: 'node',
-    external: [leftOut, native, /^rolldown$/, /^\.\/[\w-]+\.mjs$/],
+    external: [leftOut, /^rolldown$/, /^\.\/[\w-]+\.mjs$/],
     plugins: [
       {
         name: 'places',

@@ -7,7 +7,7 @@ import { must } from './run.ts';
 
 export const debianArchitectures: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
-/** What every machine needs: Node.js its libraries, a master with a virtual address `ip`. */
+/** What every machine needs: Node.js its libraries, a master with a virtual address `ip`. Masters check for glibc 2.34 when they start. */
 const depends = ['libc6 (>= 2.28)', 'libstdc++6', 'libgcc-s1', 'libatomic1', 'iproute2'];
 /** Of workers, and of `trimast up`; masters do without. The launcher's find_missing looks for the same. */
 const recommends = [

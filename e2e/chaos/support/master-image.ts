@@ -6,7 +6,6 @@ import {
   linkSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -65,7 +64,6 @@ function copyProgram(target: string): void {
     const filter = (source: string) => !source.startsWith(join(root, folder, 'node_modules'));
     cpSync(join(root, folder), join(target, folder), { recursive: true, filter });
   }
-  removeForeignBinaries(join(target, 'node_modules'));
 }
 
 /** Folders such as `node_modules/pino`, as the lock file has them. */
@@ -73,19 +71,12 @@ function runtimePackages(): string[] {
   const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, { dev?: boolean; optional?: boolean; devOptional?: boolean }>;
   };
+  const rocksdb = `node_modules/@harperfast/rocksdb-js-linux-${process.arch}-glibc`;
   const needed = Object.entries(packages).filter(
-    ([folder, { dev, optional, devOptional }]) => folder !== '' && !dev && !optional && !devOptional,
+    ([folder, { dev, optional, devOptional }]) =>
+      folder === rocksdb || (folder !== '' && !dev && !optional && !devOptional),
   );
   return needed.map(([folder]) => folder).filter((folder) => existsSync(join(root, folder)));
-}
-
-/** Libraries for other platforms and sources in C++ are most of the size. */
-function removeForeignBinaries(modules: string): void {
-  const rocksdb = join(modules, '@nxtedition/rocksdb');
-  const ours = `${process.platform}-${process.arch}`;
-  const foreign = readdirSync(join(rocksdb, 'prebuilds')).filter((platform) => platform !== ours);
-  for (const name of ['deps', 'prebuilds.zip', ...foreign.map((platform) => `prebuilds/${platform}`)])
-    rmSync(join(rocksdb, name), { recursive: true, force: true });
 }
 
 /** A link where that is possible: Node.js alone has 150 MB. */

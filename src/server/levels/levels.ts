@@ -13,6 +13,8 @@ export const levels = {
   storeFormat3: 2,
   /** Batches of the store's commands may be compressed. */
   compressedBatches: 3,
+  /** The Raft log stays in layout 2 when a master stops. */
+  logLayout2: 4,
 } as const;
 
 /** The highest that this program knows. */

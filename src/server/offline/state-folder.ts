@@ -8,7 +8,7 @@ import { prefixEnd } from '../../store/types.ts';
 import { type ClusterIdentity, raftClusterId } from '../cluster/cluster-identity.ts';
 import { membersPrefix } from '../cluster/member-registry.ts';
 
-export { type FolderReport, inspectFolder } from '../../raft/offline.ts';
+export { downgradeLog, type FolderReport, inspectFolder } from '../../raft/offline.ts';
 
 /** As far ahead as no lost master can have been: at 10,000 writes a second more than a day. */
 export const revisionBump = 1_000_000_000;

@@ -119,7 +119,8 @@ export async function startConsensus(
     startLeaseKeeper,
     lifelinePort: lifeline?.port,
     hasOtherVoters: () => raft.members().some(({ learner, id }) => !learner && id !== config.memberId),
-    stop: () => raft.stop(),
+    // Until every master is upgraded, the next start may be one of the earlier version.
+    stop: () => raft.stop({ downgradeLog: !hasReached(levels.logLayout2) }),
   };
 }
 

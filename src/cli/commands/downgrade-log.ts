@@ -1,0 +1,18 @@
+/** `trimast downgrade-log DATA_DIRECTORY`: the way back from an unfinished upgrade for a master that did not stop cleanly. */
+import { statSync } from 'node:fs';
+import { downgradeLog } from '../../server/offline/state-folder.ts';
+import { CliError } from '../cli-error.ts';
+
+export async function downgradeLogCommand(dataDir: string): Promise<void> {
+  const owner = statSync(dataDir, { throwIfNoEntry: false })?.uid;
+  if (owner !== undefined && owner !== process.getuid?.())
+    throw new CliError(
+      `"${dataDir}" belongs to user ${owner}: run this as that user, so that the master can read the new files`,
+    );
+  process.umask(0o077);
+  const isFound = await downgradeLog(dataDir).catch((error: Error) => {
+    throw new CliError(error.message);
+  });
+  if (!isFound) throw new CliError(`"${dataDir}" holds no Raft log: name the dataDir of the master's configuration`);
+  console.log('The earlier version can read this log again. It still refuses to start if every master was upgraded.');
+}

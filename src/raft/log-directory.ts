@@ -1,0 +1,200 @@
+/**
+ * Where the log's database lies in the log directory, and the conversion between the two layouts. The records, JOURNAL
+ * and TAIL are the same in both.
+ *
+ * ```
+ * layout 1   RocksDB's files lie in the directory itself. Trimast up to 0.2.0 uses it, with RocksDB 9.
+ * layout 2   They lie in db/. CURRENT names MANIFEST-000000, the guard.
+ * ```
+ *
+ * RocksDB 9 reports newer tables as corruption, on which those versions discard the data. So they must never see one.
+ * They find the guard instead, a manifest that makes them stop with our message and change nothing.
+ *
+ * CURRENT alone says which layout counts. It is replaced atomically, after all that it refers to is durable, so a crash
+ * at any point of a conversion leaves one complete log.
+ */
+import { closeSync, existsSync, linkSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { rename, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { encodeManifest, encodeWal, imageManifestName, imageWalName } from './database-image.ts';
+import { LogDatabase, type Row, tryLockFile } from './log-database.ts';
+import { reasonOf, StorageError } from './log-storage.ts';
+import { syncFolder } from './snapshot-file.ts';
+
+const guardName = 'MANIFEST-000000';
+const guardMessage =
+  '(This log is intact, but a newer Trimast wrote it. Start that version. To go back from an unfinished upgrade, ' +
+  'first run "trimast downgrade-log DATA_DIRECTORY" with that version.)';
+const dataFile = /^(\d+\.(sst|log)|MANIFEST-(?!000000$)\d+)$/;
+const auxiliaryFile = /^(IDENTITY|OPTIONS-.*|LOG(\.old\..*)?)$/;
+
+/** Contents by file name. */
+type Files = Record<string, string | Uint8Array | Iterable<Buffer>>;
+type Layout = 1 | 2 | 'none';
+
+export function databasePath(dir: string): string {
+  return join(dir, 'db');
+}
+
+/** Exclusive use of a log directory. */
+export class LogDirectory {
+  readonly db: LogDatabase;
+  readonly #dir: string;
+  #layout: Layout;
+  /** Set while db/ does not count, to keep others from removing it. */
+  #unlock: (() => void) | undefined;
+
+  /** Opens or creates. Before {@link upgrade}, a log of layout 1 is untouched and `db` is a temporary copy of it. */
+  constructor(dir: string) {
+    this.#dir = dir;
+    this.#unlock = lockLayout(dir);
+    try {
+      this.#layout = readLayout(dir);
+      this.db = this.#layout === 1 ? openCopy(dir) : new LogDatabase(databasePath(dir));
+      if (!this.db.claim()) {
+        this.db.close();
+        throw new StorageError('in-use', 'this process has it open');
+      }
+    } catch (error) {
+      this.#release();
+      throw error;
+    }
+    if (this.#layout === 2) this.#release();
+  }
+
+  /** Changes to layout 2, in which writes to `db` count. */
+  async upgrade(): Promise<void> {
+    const dir = this.#dir;
+    const found = this.#layout;
+    // Even if the change fails, CURRENT may name the guard: db/ must stay.
+    this.#layout = 2;
+    if (found !== 2) await switchTo(dir, guardName, { [guardName]: encodeManifest(guardMessage) });
+    // A process may have died between its rename and its sync.
+    else if (dataFiles(dir).length > 0) await syncFolder(dir);
+    if (found === 'none') await syncFolder(dirname(dir));
+    removeLayout1(dir);
+    this.#release();
+  }
+
+  /** Changes to layout 1. Nothing may be written during or after it. */
+  async downgrade(): Promise<void> {
+    if (this.#layout !== 2) return;
+    const dir = this.#dir;
+    this.#unlock = lockLayout(dir);
+    await syncFolder(dir);
+    removeLayout1(dir);
+    try {
+      await switchTo(dir, imageManifestName, imageOf(this.db.rows()));
+    } catch (error) {
+      // Half a copy must not keep a disk full.
+      if (readLayout(dir) === 2) removeLayout1(dir);
+      throw error;
+    }
+    this.#layout = 1;
+    rmSync(join(dir, guardName), { force: true });
+  }
+
+  close(): void {
+    try {
+      this.db.close();
+      if (this.#layout === 1 && this.#unlock) removeDatabase(this.#dir);
+    } finally {
+      this.#release();
+    }
+  }
+
+  #release(): void {
+    this.#unlock?.();
+    this.#unlock = undefined;
+  }
+}
+
+/**
+ * Replaces `dir` with a complete, durable log directory; not atomic. It waits for the disk twice, where creating,
+ * filling and closing a database takes about twenty fsyncs in a row.
+ */
+export async function writeLogDirectory(dir: string, rows: Iterable<Row>, otherFiles: Files): Promise<void> {
+  rmSync(dir, { recursive: true, force: true });
+  mkdirSync(databasePath(dir), { recursive: true });
+  await Promise.all([
+    writeFiles(databasePath(dir), { ...imageOf(rows), CURRENT: `${imageManifestName}\n` }),
+    writeFiles(dir, { ...otherFiles, [guardName]: encodeManifest(guardMessage), CURRENT: `${guardName}\n` }),
+  ]);
+}
+
+function readLayout(dir: string): Layout {
+  const current = join(dir, 'CURRENT');
+  if (!existsSync(current)) {
+    if (dataFiles(dir).every((name) => name.startsWith('MANIFEST-'))) return 'none';
+    throw new StorageError('corrupt', 'the file CURRENT is missing');
+  }
+  const name = readFileSync(current, 'latin1').trimEnd();
+  if (dataFiles(dir).includes(name)) return 1;
+  if (name !== guardName) throw new StorageError('corrupt', 'the file CURRENT names no manifest');
+  if (readdirSync(dir).includes('db') && readdirSync(databasePath(dir)).includes('CURRENT')) return 2;
+  throw new StorageError('corrupt', 'the file db/CURRENT is missing');
+}
+
+/**
+ * Opens hard links to the files of layout 1; RocksDB writes only to files that it creates. The link to LOCK makes this
+ * process and one of an earlier version exclude each other.
+ */
+function openCopy(dir: string): LogDatabase {
+  const path = databasePath(dir);
+  removeDatabase(dir);
+  mkdirSync(path);
+  closeSync(openSync(join(dir, 'LOCK'), 'a'));
+  const names = dataFiles(dir);
+  // The lock is taken last, so its previous holder may have added or removed files meanwhile.
+  const checkUnchanged = () => {
+    if (dataFiles(dir).join() !== names.join()) throw new StorageError('in-use', 'another process is writing to it');
+  };
+  let db: LogDatabase | undefined;
+  try {
+    for (const name of ['LOCK', 'CURRENT', ...names]) linkSync(join(dir, name), join(path, name));
+    db = new LogDatabase(path);
+    checkUnchanged();
+    return db;
+  } catch (error) {
+    db?.close();
+    removeDatabase(dir);
+    if (reasonOf(error) !== 'in-use') checkUnchanged();
+    throw error;
+  }
+}
+
+function lockLayout(dir: string): () => void {
+  const unlock = tryLockFile(join(dir, 'LAYOUT.lock'));
+  if (!unlock) throw new StorageError('in-use', 'another process or thread has it open');
+  return unlock;
+}
+
+function imageOf(rows: Iterable<Row>): Files {
+  return { [imageManifestName]: encodeManifest(), [imageWalName]: encodeWal(rows) };
+}
+
+async function switchTo(dir: string, manifestName: string, files: Files): Promise<void> {
+  await writeFiles(dir, { ...files, 'CURRENT.next': `${manifestName}\n` });
+  await rename(join(dir, 'CURRENT.next'), join(dir, 'CURRENT'));
+  await syncFolder(dir);
+}
+
+async function writeFiles(dir: string, files: Files): Promise<void> {
+  const writes = Object.entries(files).map(([name, content]) => writeFile(join(dir, name), content, { flush: true }));
+  for (const result of await Promise.allSettled(writes)) if (result.status === 'rejected') throw result.reason;
+  await syncFolder(dir);
+}
+
+function dataFiles(dir: string): string[] {
+  return readdirSync(dir)
+    .filter((name) => dataFile.test(name))
+    .sort();
+}
+
+function removeLayout1(dir: string): void {
+  for (const name of readdirSync(dir)) if (dataFile.test(name) || auxiliaryFile.test(name)) rmSync(join(dir, name));
+}
+
+function removeDatabase(dir: string): void {
+  rmSync(databasePath(dir), { recursive: true, force: true });
+}
