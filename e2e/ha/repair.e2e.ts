@@ -105,7 +105,7 @@ for (const [what, pattern, at] of [
   ['the write-ahead log', /\.log$/],
   // In its first record; most of it is zeros.
   ['the journal', /^JOURNAL$/, 40],
-  ['a table', /\.sst$/],
+  ['a table', /\.(sst|blob)$/],
 ] as const) {
   test(`a bit in ${what} of a master that is down`, async () => {
     const master = await follower();
@@ -136,7 +136,7 @@ test('a bit in a table of a master that runs', async () => {
   await restart(master);
   const before = (await masters()).find(({ name }) => name === master)!;
   const mark = logOf(master).length;
-  damage(master, /\.sst$/);
+  damage(master, /\.(sst|blob)$/);
   await rebuilt(master, mark, /this master stops serving and is rebuilt/);
   // Nobody started it again: the same process went on.
   expect((await masters()).find(({ name }) => name === master)!.pid).toBe(before.pid);

@@ -1,5 +1,5 @@
 /**
- * A cluster that the released version (commit faf274d) made, with pods and under load, becomes one of this version with one command. That version's
+ * A cluster that a released version made, with pods and under load, becomes one of this version with one command. That version's
  * sources come from the repository's history; in a clone without it there is nothing to upgrade from.
  */
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
@@ -7,7 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, syml
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import type { ConfigMap, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../src/api/types.ts';
 import { RetryingWriter } from '../chaos/support/retrying-writer.ts';
@@ -15,23 +15,29 @@ import { Cluster, waitFor } from '../support/cluster.ts';
 import { longestGapMs, tellGaps } from '../support/gaps.ts';
 import { connect } from '../support/writer.ts';
 
-const released = 'faf274d';
+const releases = [
+  { released: '8b724f9', encrypts: true },
+  { released: 'faf274d', encrypts: false },
+];
 const repository = resolve(import.meta.dirname, '../..');
 /** The launcher notes there that packages are installed. */
 const kept = '.cache/trimast';
 const settleWrites = 50;
 const secretText = 'open sesame';
 const encodedSecret = Buffer.from(secretText).toString('base64');
-const hasReleased = succeeds('git', ['-C', repository, 'cat-file', '-e', `${released}^{commit}`]);
+const hasReleased = releases.every(({ released }) =>
+  succeeds('git', ['-C', repository, 'cat-file', '-e', `${released}^{commit}`]),
+);
 
-const cluster = new Cluster();
-const old = mkdtempSync(join(tmpdir(), 'trimast-released-'));
+let cluster: Cluster;
+let old: string;
 /** Does not hold up this process, which writes meanwhile. */
 const runOld = (...args: string[]) =>
   promisify(execFile)(join(old, 'trimast'), ['--dir', cluster.dir, ...args], { maxBuffer: 2 ** 26 });
 
-beforeAll(async () => {
-  if (!hasReleased) return;
+async function startReleased(released: string): Promise<void> {
+  cluster = new Cluster();
+  old = mkdtempSync(join(tmpdir(), 'trimast-released-'));
   const archive = execFileSync('git', ['-C', repository, 'archive', released], { maxBuffer: 2 ** 28 });
   execFileSync('tar', ['x', '-C', old], { input: archive });
   // The same packages, but not what each version has made of its sources and keeps among them.
@@ -41,19 +47,21 @@ beforeAll(async () => {
   for (const name of readdirSync(from)) if (name !== '.cache') symlinkSync(join(from, name), join(to, name));
   cpSync(join(from, kept, 'node'), join(to, kept, 'node'));
   await runOld('up');
-});
-afterAll(async () => {
-  if (hasReleased) await cluster.destroy();
+}
+
+afterEach(async () => {
+  await cluster.destroy();
   rmSync(old, { recursive: true, force: true });
 });
 
-test.skipIf(!hasReleased)(
-  'upgrade under load, back half way, and on: nothing is lost, no container restarts',
-  async () => {
+test.skipIf(!hasReleased).each(releases)(
+  'upgrade from $released under load, back half way, and on: nothing is lost, no container restarts',
+  async ({ released, encrypts }) => {
+    await startReleased(released);
     const client = connect(cluster.kubeconfig);
     await cluster.kubectl('apply -f -', secretAndPods);
     await cluster.kubectl('rollout status deployment/serving --timeout=90s');
-    expect(hasPlainText()).toBe(true);
+    if (!encrypts) expect(hasPlainText()).toBe(true);
     const containers = await runningContainers();
     const writer = new RetryingWriter(cluster.kubeconfig, 'default', 'upgrade', 100);
     try {
@@ -65,7 +73,17 @@ test.skipIf(!hasReleased)(
       const mixed = acknowledged.length;
       await waitFor('writes with two versions', async () => acknowledged.length > mixed + settleWrites);
       await runOld('restart', follower.name);
+      // After a crash the released version refuses the log until it is converted.
+      const data = join(cluster.dir, 'data', follower.name);
+      const logOf = (name: string) => readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8');
+      await cluster.must('restart', follower.name);
+      await cluster.must('kill', follower.name);
+      await expect(runOld('start', follower.name)).rejects.toThrow();
+      expect(logOf(follower.name)).toContain('trimast downgrade-log');
+      await cluster.must('downgrade-log', data);
+      await runOld('start', follower.name);
       await cluster.must('upgrade');
+      expect(readdirSync(data).filter((name) => /^(corrupt-|REBUILD)/.test(name))).toEqual([]);
       const mark = acknowledged.length;
       await waitFor('writes after the upgrade', async () => acknowledged.length > mark + settleWrites);
       const history = await writer.stop();
@@ -75,7 +93,7 @@ test.skipIf(!hasReleased)(
       expect(history.failures).toEqual([]);
       // Whoever led had a successor before it ended.
       for (const { name } of (await cluster.status()).members.filter(({ kind }) => kind === 'master'))
-        expect(readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8')).not.toContain('was not taken over');
+        expect(logOf(name)).not.toContain('was not taken over');
       const { items } = await client.list<ConfigMap>(resources.configMaps, { namespace: 'default' });
       const present = new Set(items.map((item) => item.metadata?.name));
       expect(acknowledged.filter((name) => !present.has(name))).toEqual([]);

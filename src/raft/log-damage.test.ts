@@ -377,7 +377,8 @@ describe('reading', () => {
   });
 });
 
-describe.each(['v1', 'v2', 'v3'])('the fixture of %s', (version) => {
+// Commit 8b724f9 wrote v3-erased. It and v3-layout2 were erased once, and their last entries are in the journal only.
+describe.each(['v1', 'v2', 'v3', 'v3-erased', 'v3-layout2'])('the fixture of %s', (version) => {
   test('is opened, whatever the present format is', async () => {
     cpSync(join(import.meta.dirname, 'fixtures', version), dir, { recursive: true });
     const storage = await RocksLogStorage.open(log, identity);

@@ -75,7 +75,11 @@ test('acknowledged entries survive after an upgrade, a flush, an erasure and a d
     expect(existsSync(join(path, 'CURRENT'))).toBe(true);
     // Opening verifies every entry.
     const left = await RocksLogStorage.open(path, identity);
-    expect([left.firstIndex(), left.lastIndex(), left.hardState()]).toEqual([log.firstIndex(), log.lastIndex(), log.hardState()]);
+    expect([left.firstIndex(), left.lastIndex(), left.hardState()]).toEqual([
+      log.firstIndex(),
+      log.lastIndex(),
+      log.hardState(),
+    ]);
     await left.close();
   };
   await append(100_000);

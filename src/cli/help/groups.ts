@@ -6,7 +6,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Install and maintain hosts': ['init', 'join', 'token', 'member', 'upgrade', 'set-address', 'leave', 'reset'],
   'Inspect and troubleshoot': ['status', 'doctor', 'ui', 'logs', 'explain', 'net', 'chaos', 'version'],
   'Run applications': ['kubectl', 'apply', 'get', 'delete', 'scale', 'image', 'volume'],
-  'Back up and recover': ['backup', 'recover'],
+  'Back up and recover': ['backup', 'recover', 'downgrade-log'],
   'Manage certificates and keys': ['certs', 'pki', 'encryption'],
   'Run single components': ['master', 'agent', 'lb', 'run', 'controllers', 'scheduler'],
   'Develop Trimast': ['test', 'bench', 'sim', 'package'],
