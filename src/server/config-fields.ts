@@ -227,7 +227,7 @@ export const masterFields = {
     min: 16 * 2 ** 20,
     max: 2 ** 40,
     meaning:
-      'At this size of the store, history included, writes are refused; reads and deletions still work. Default: a quarter of the memory beyond 256 MiB (of the cgroup limit, if there is one), from 32 MiB to 8 GiB. Use the same value on all masters.',
+      'At this size of the store, history included, writes are refused; reads and deletions still work. Default: a quarter of the memory beyond 512 MiB (of the cgroup limit, if there is one), from 32 MiB to 8 GiB. Use the same value on all masters.',
   },
   scrubPauseMs: { ...positive, default: '600000', meaning: 'Interval between checksum scrubs of the local data.' },
   backup: { type: 'object', fields: backup, meaning: 'Scheduled backups, taken by the leader.' },

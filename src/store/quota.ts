@@ -18,8 +18,8 @@ export interface Quota {
 
 const maxDefaultQuotaBytes = 8 * 1024 ** 3;
 const minDefaultQuotaBytes = 32 * 1024 ** 2;
-/** What a master needs with an empty store. */
-const reservedBytes = 256 * 1024 ** 2;
+/** What a busy leader needs besides its store: heaps, the log's buffers, and queues for a follower that is behind. */
+const reservedBytes = 512 * 1024 ** 2;
 /**
  * Of the remaining memory. Large values stay in memory, a follower that installs a snapshot holds two states at once,
  * and garbage adds up to half of that. The rest is for requests.
