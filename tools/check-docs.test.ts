@@ -13,5 +13,5 @@ test('reports missing pages, anchors and source paths, and nothing else', () => 
   writeFileSync(join(root, page), `# One (two)\n${good}\n[c](b.md) [d](#three) \`src/b.ts\`\n`);
   writeFileSync(join(root, 'src/a.ts'), `// ${page} ../${missing} https://example.com/${missing}\n`);
   const expected = [`${page}: b.md`, `${page}: #three`, `${page}: src/b.ts`, `src/a.ts: ${missing}`];
-  expect(brokenReferences(root)).toEqual(expected.map((one) => `${one} does not exist`));
+  expect(brokenReferences(root, { sourcePaths: true })).toEqual(expected.map((one) => `${one} does not exist`));
 });

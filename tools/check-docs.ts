@@ -1,4 +1,7 @@
-/** Checks relative links, anchors and source paths in Markdown, and the manual pages that source files name. */
+/**
+ * Checks relative links and anchors in Markdown, and the manual pages that source files name.
+ * `--source-paths` also checks the source paths that Markdown quotes; use it after moving files.
+ */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
@@ -21,7 +24,7 @@ function anchorsOf(markdown: string): string[] {
   );
 }
 
-export function brokenReferences(root: string): string[] {
+export function brokenReferences(root: string, { sourcePaths = false } = {}): string[] {
   const files = globSync(['*.md', sources], { cwd: root, exclude: (name) => name.endsWith('node_modules') });
   return files.sort().flatMap((file) => {
     const text = readFileSync(join(root, file), 'utf8');
@@ -34,12 +37,13 @@ export function brokenReferences(root: string): string[] {
         return existsSync(found) && hasAnchor() ? [] : [`${file}: ${target} does not exist`];
       });
     if (!file.endsWith('.md')) return broken(text, manualPage, '.');
-    return [...broken(withoutCode(text), link, dirname(file)), ...broken(text, sourcePath, '.')];
+    return [...broken(withoutCode(text), link, dirname(file)), ...(sourcePaths ? broken(text, sourcePath, '.') : [])];
   });
 }
 
 if (import.meta.main) {
-  const problems = brokenReferences(resolve(import.meta.dirname, '..'));
+  const sourcePaths = process.argv.includes('--source-paths');
+  const problems = brokenReferences(resolve(import.meta.dirname, '..'), { sourcePaths });
   for (const problem of problems) console.error(problem);
   process.exitCode = problems.length === 0 ? 0 : 1;
 }

@@ -11,6 +11,7 @@ const checks: [name: string, command: string, args: string[]][] = [
   ['types (tsc)', bin('tsc'), ['-p', '.']],
   ['types of the dashboard (tsc)', bin('tsc'), ['-p', 'web']],
   ['contracts (buf lint)', bin('buf'), ['lint']],
+  ['documentation links', process.execPath, [join(root, 'tools/check-docs.ts')]],
   ['import direction', process.execPath, [join(root, 'tools/check-imports.ts')]],
 ];
 

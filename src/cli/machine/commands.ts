@@ -50,11 +50,9 @@ export function addMachineCommands(program: Command): void {
     .action(async (master: string, options) => (await import('../commands/join.ts')).join(master, options));
   program
     .command('leave')
-    .description(
-      'this machine leaves its cluster: pods move first, and a master goes only if the others can do without it',
-    )
-    .option('--force', 'also end pods that nobody makes again or that a disruption budget protects')
-    .option('--timeout <time>', 'for the pods to move', '5m')
+    .description('drain this host and remove it from its cluster; refused if quorum would be lost')
+    .option('--force', 'also delete pods without a controller, and override disruption budgets')
+    .option('--timeout <time>', 'time limit for the drain', '5m')
     .action(async (options) => (await import('../commands/leave.ts')).leave(options));
   program
     .command('reset')
