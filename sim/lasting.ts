@@ -35,7 +35,8 @@ export function drawLasting(seed: number): Lasting | undefined {
   const prng = new Prng(seed ^ 0x1a57);
   return {
     replicas: prng.pick([1, 3, 3, 3, 3, 5]),
-    fsyncMs: prng.pick(fsyncsMs),
+    // Beyond one second every write looks like a stall.
+    fsyncMs: prng.pick([...fsyncsMs, 1_500]),
     roundTripMs: prng.pick(roundTripsMs),
     strike: prng.pick(strikes),
     steadyMs: prng.pick([500, 4_000]),

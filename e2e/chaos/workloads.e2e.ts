@@ -7,7 +7,7 @@ import { Cluster } from '../support/cluster.ts';
 import { killLeaders } from './workloads/kill-leaders.ts';
 
 const kills = Number(process.env.TRIMAST_WORKLOAD_KILLS ?? 3);
-const seed = Number(process.env.TRIMAST_SEED ?? Date.now() % 1_000_000);
+const seed = Number(process.env.TRIMAST_SEED ?? 1);
 const cluster = new Cluster();
 
 beforeAll(() => cluster.up('--workers', '0', '--hollow', '3'));

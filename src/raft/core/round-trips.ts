@@ -25,7 +25,7 @@ export class RoundTrips {
     samples.push(ticks);
     if (samples.length > keptSamples) samples.shift();
     this.#samples.set(peer, samples);
-    this.#medians.set(peer, samples.toSorted((a, b) => a - b)[(samples.length - 1) >> 1]!);
+    this.#medians.set(peer, samples.toSorted((a, b) => a - b)[samples.length >> 1]!);
   }
 
   /** A leader is there and says what to count with: what was measured before is of the past. */
