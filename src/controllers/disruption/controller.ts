@@ -5,7 +5,8 @@ import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts
 import { selectorMatches } from '../../api/meta/label-selector.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
-import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { ControlLoop, type Reconcile, type Runnable } from '../runtime/control-loop.ts';
+import { restMsFor } from '../workloads/burst.ts';
 import { expectedReplicas, type Scalable } from './expected-replicas.ts';
 import { planBudget } from './plan.ts';
 
@@ -34,7 +35,7 @@ export function disruptionController(context: ControllerContext): Runnable {
     replicationControllers: (key) => replicationControllers.get(key),
   };
 
-  return loop.runs(workers, async (budget) => {
+  const reconcile: Reconcile<PodDisruptionBudget> = async (budget) => {
     const selected = pods.byNamespace(budget.metadata?.namespace ?? '').filter((pod) => isSelected(budget, pod));
     const expected = expectedReplicas(selected, scalable);
     const plan = planBudget({ budget, pods: selected, expected, nowMs: loop.nowMs });
@@ -45,7 +46,8 @@ export function disruptionController(context: ControllerContext): Runnable {
     // With the version that was judged: an eviction that took from it meanwhile must not be forgotten.
     await loop.writeStatus(budget, plan.status);
     return { requeueAfterMs: plan.recheckAfterMs };
-  });
+  };
+  return loop.runs(workers, reconcile, { restMs: ({ status }) => restMsFor(status?.expectedPods ?? 0) });
 }
 
 function isSelected({ spec }: PodDisruptionBudget, { metadata }: Pod): boolean {

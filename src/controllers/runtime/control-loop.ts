@@ -16,6 +16,7 @@ import type { ControllerContext } from './context.ts';
 import { gone } from './gone.ts';
 import { KeptStatuses } from './kept-statuses.ts';
 import { Owned } from './owned.ts';
+import { CpuShare } from './cpu-share.ts';
 import { PendingWrites } from './pending-writes.ts';
 
 /** Safety only: the change that makes our own writes visible wakes the object long before. */
@@ -146,7 +147,8 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     reconcile: Reconcile<T>,
     { concerns = () => true, bury, abandon, whenSynced, restMs = () => 0 }: RunOptions<T> = {},
   ): Runnable {
-    const pass = (key: string) => this.#pass(key, reconcile, restMs, bury, abandon);
+    const share = new CpuShare(this.context.clock);
+    const pass = (key: string) => share.run(() => this.#pass(key, reconcile, restMs, bury, abandon));
     const run = async () => {
       const { signal, logger } = this.context;
       if (!(await Promise.all(this.#synced)).every((synced) => synced)) return;
