@@ -13,10 +13,10 @@ import { keyOf } from '../../client/object-cache.ts';
 import type { LoopGuard } from '../../client/object-guard.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from './context.ts';
+import { CpuShare } from './cpu-share.ts';
 import { gone } from './gone.ts';
 import { KeptStatuses } from './kept-statuses.ts';
 import { Owned } from './owned.ts';
-import { CpuShare } from './cpu-share.ts';
 import { PendingWrites } from './pending-writes.ts';
 
 /** Safety only: the change that makes our own writes visible wakes the object long before. */
