@@ -6,6 +6,7 @@ import {
   machineProblem,
   type NetworkRequest,
   networkProblem,
+  overlapProblem,
   portsProblem,
   presentProblem,
   rightsProblem,
@@ -119,4 +120,11 @@ test('launcherProblem: a program that systemd would not find', () => {
   expect(launcherProblem('/tmp/trimast-0.2.0/trimast')).toMatch(/^trimast lies in \/tmp, .* \/opt$/);
   expect(launcherProblem('/var/tmp/x/trimast')).toContain('/var/tmp');
   expect(launcherProblem('/opt/tmp/trimast')).toBeUndefined();
+});
+
+test("overlapProblem: refuses a network in the cluster's ranges, but not the cluster's own DNS address", () => {
+  const ranges = { podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16' };
+  expect(overlapProblem(ranges, ['10.128.0.2/20'])).toContain('pod range');
+  expect(overlapProblem(ranges, ['10.96.0.10/24'])).toContain('Service range');
+  expect(overlapProblem(ranges, ['10.96.0.10/32', '10.96.0.10'])).toBeUndefined();
 });

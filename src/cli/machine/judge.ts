@@ -1,6 +1,7 @@
 /** What stands in the way of setting this machine up, each in one line that says what to do. Pure. */
 import { isIP, isIPv6 } from 'node:net';
 import { rangeProblem } from '../../server/check-ranges.ts';
+import { dnsService } from '../../server/dns-service.ts';
 import { nameProblem } from '../../server/join/judge-machine.ts';
 import { overlap, parseCidr } from '../cluster/cidr.ts';
 import type { MachineFacts } from './facts.ts';
@@ -123,7 +124,12 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
 
 /** Of a machine that is to run pods in an existing cluster. */
 export function overlapProblem(ranges: Ranges, occupied: readonly string[]): string | undefined {
-  const found = findOverlap(ranges, occupied);
+  // A machine that has left this cluster may still hold its DNS address on the loopback interface.
+  const own = dnsService(ranges.serviceCidr).spec!.clusterIPs!.map((address) => `${address}/32`);
+  const found = findOverlap(
+    ranges,
+    occupied.filter((range) => !own.includes(range.includes('/') ? range : `${range}/32`)),
+  );
   if (!found) return undefined;
   return (
     `the cluster's ${found.kind === 'podCidr' ? 'pod' : 'Service'} range ${found.range} overlaps ${found.taken}, which this machine reaches already and would lose: ` +
