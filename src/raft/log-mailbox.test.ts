@@ -86,7 +86,7 @@ test('with a writer thread that is delayed at random, no write is reported early
         resolve();
       });
     });
-    if (index % 250_000 !== 0 && index !== writes) continue;
+    if (index % 50_000 !== 0 && index !== writes) continue;
     await log.close();
     expect(early).toBe(0);
     log = await open();
