@@ -182,6 +182,11 @@ async function start(
     writeRebuild(config.dataDir, { ...rebuild, phase: 'discard' });
     beginAnew();
   }
+  if (rebuild?.phase === 'fill' && rebuild.address === undefined) {
+    // An operator has admitted it already. Asking again would undo a pending replacement, or promote a learner.
+    rebuild = { ...rebuild, address: self.raftAddress };
+    writeRebuild(config.dataDir, rebuild);
+  }
   if (rebuild && (rebuild.phase === 'join' || rebuild.address !== self.raftAddress)) {
     const epochs = rebuild.phase === 'join' ? followEpoch(config, logger, beginAgain) : undefined;
     if (!(await askToRejoin(rebuild))) return undefined;
