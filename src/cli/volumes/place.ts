@@ -1,0 +1,2 @@
+/** A released import path. */
+export { type Home, homeOf, homeOn, isAnswering } from '../../api/volume-binding/home.ts';
