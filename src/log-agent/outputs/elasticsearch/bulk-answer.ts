@@ -59,3 +59,9 @@ function read(text: string, receiver: string): BulkAnswer {
   }
   throw new OutputError(`${receiver} does not answer like Elasticsearch: is the URL right?`, { isTemporary: true });
 }
+
+/** A released export. @throws OutputError unless all events were accepted */
+export function judgeItems(text: string, receiver: string, count: number): void {
+  const failed = failedItems(text, receiver, count);
+  if (failed.length > 0) throw errorOf(failed, receiver, count);
+}

@@ -1,7 +1,14 @@
-/** Reads the status, message and retry delay of gRPC answers. Pure. */
+/** What OTLP says of gRPC's answers: which may be sent again, and when. Pure. */
 import { grpcStatus, ProtoReader } from '../../../lib/lean-grpc/index.ts';
 
 const retryInfo = 'type.googleapis.com/google.rpc.RetryInfo';
+
+/** `retryDelayMs`: of the answer's RetryInfo. Overload counts only with that: without it, it may be a quota that does not pass. */
+export function isRetryable(code: number, retryDelayMs: number | undefined): boolean {
+  const { cancelled, deadlineExceeded, aborted, outOfRange, unavailable, dataLoss, resourceExhausted } = grpcStatus;
+  if (code === resourceExhausted) return retryDelayMs !== undefined;
+  return ([cancelled, deadlineExceeded, aborted, outOfRange, unavailable, dataLoss] as number[]).includes(code);
+}
 
 /** gRPC's statuses for answers of something between that does not speak it (gRPC's `http-grpc-status-mapping.md`). */
 export function codeOfHttp(status: number): number {
