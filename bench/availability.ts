@@ -16,7 +16,7 @@ import { connect } from '../e2e/support/writer.ts';
 import { resources } from '../src/api/types.ts';
 import { latencies } from '../src/chaos/measures.ts';
 import { ClusterTarget } from '../src/cli/chaos/cluster-target.ts';
-import { openCluster } from '../src/cli/cluster/open-cluster.ts';
+import { openCluster } from '../src/cli/local-cluster/open-cluster.ts';
 import { mastersOf } from '../src/cli/reach/folder-cluster.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type LeaderFault, readSettings } from './availability/settings.ts';

@@ -19,7 +19,7 @@ import { resources } from '../src/api/types.ts';
 import { Informer } from '../src/client/informer.ts';
 import type { ApiClient } from '../src/client/types.ts';
 import { Maintenance } from '../src/gen/etcd/etcdserverpb/rpc_pb.ts';
-import { clientCredentials, GrpcClient } from '../src/lib/grpc.ts';
+import { clientCredentials, GrpcClient } from '../src/lib/grpc/service.ts';
 import { silentLogger } from '../src/lib/logger.ts';
 import { PkiDirectory } from '../src/pki/pki-directory.ts';
 import { machineLoad } from './node/machine-load.ts';

@@ -22,9 +22,9 @@ import { NetworkSource } from '../src/dispatcher/network/network-source.ts';
 import { NodeStatusKeeper } from '../src/dispatcher/node-status-keeper.ts';
 import { StatusWriter } from '../src/dispatcher/status-writer.ts';
 import { StatusUpdate_Kind as Kind, type StatusUpdate } from '../src/gen/trimast/dispatcher/v1/dispatcher_pb.ts';
+import { Debounce } from '../src/lib/async/debounce.ts';
 import { systemClock as clock } from '../src/lib/clock.ts';
 import { silentLogger as logger } from '../src/lib/logger.ts';
-import { Lull } from '../src/lib/lull.ts';
 import { EventRecorder } from '../src/node-agent/event-recorder.ts';
 import type { WantedPod } from '../src/node-agent/pod/types.ts';
 import { startScheduler } from '../src/scheduler/scheduler.ts';
@@ -54,7 +54,7 @@ class PlayedNode {
   readonly #name: string;
   readonly #writer: StatusWriter;
   readonly #events: EventRecorder;
-  readonly #lull: Lull;
+  readonly #lull: Debounce;
   readonly #known = new Map<string, 'starting' | 'running' | 'stopping'>();
   #updates: StatusUpdate[] = [];
   #later: StatusUpdate[] = [];
@@ -73,7 +73,7 @@ class PlayedNode {
       this.#updates.push(...this.#later.splice(0));
       void this.#send();
     };
-    this.#lull = new Lull({ clock, quietMs: eventDelayMs, mostMs: maxEventDelayMs, onLull });
+    this.#lull = new Debounce({ clock, quietMs: eventDelayMs, mostMs: maxEventDelayMs, onLull });
     source.subscribe(name, (item) => {
       const bytes = item.startsWith('pods/') ? source.resolve(name, item) : undefined;
       if (bytes) this.#see(JSON.parse(Buffer.from(bytes).toString()));

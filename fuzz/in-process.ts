@@ -12,7 +12,7 @@ import { createTestApi } from '../src/apiserver/testing/test-api.ts';
 import type { ApiClient } from '../src/client/types.ts';
 import { systemClock } from '../src/lib/clock.ts';
 import { silentLogger } from '../src/lib/logger.ts';
-import { ReloadingCertificates } from '../src/lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../src/lib/tls/reloading-certificates.ts';
 import { adminCertificate, agentCertificate, masterCertificate, userCertificate } from '../src/pki/identities.ts';
 import { PkiDirectory } from '../src/pki/pki-directory.ts';
 import { FuzzClient } from './client.ts';

@@ -19,3 +19,11 @@ test('a folder may import its own stricter part, but the part not the folder', (
   expect(check('src/raft/node.ts', `import { x } from './core/raft.ts';`)).toEqual([]);
   expect(check('src/raft/core/raft.ts', `import { x } from '../node.ts';`)).toEqual(['src/raft/node.ts']);
 });
+
+test('a forwarding module is not for our own code', () => {
+  const files = new Map([
+    ['src/lib/old.ts', '/** @deprecated A released import path. */'],
+    ['src/api/a.ts', `import { x } from '../lib/old.ts';`],
+  ]);
+  expect(checkImports(files, rules)).toEqual([{ file: 'src/api/a.ts', imports: 'src/lib/old.ts' }]);
+});

@@ -10,6 +10,17 @@ const root = resolve(import.meta.dirname, '..');
 const importPattern =
   /(?:^|\n)\s*(?:import|export)\s[^'"]*?from\s+['"](\.[^'"]+)['"]|import\(\s*['"](\.[^'"]+)['"]\s*\)|(?:^|\n)import\s+['"](\.[^'"]+)['"]/g;
 
+/** Begins a module that only keeps a released import path alive. Our own code imports the module that it names. */
+const forwardingMark = '/** @deprecated A released import path.';
+
+/** Within `src/cli`, the local cluster and the installer share only `host/`. */
+const separate: readonly (readonly [from: string, to: string])[] = [
+  ['src/cli/install', 'src/cli/local-cluster'],
+  ['src/cli/local-cluster', 'src/cli/install'],
+  ['src/cli/host', 'src/cli/local-cluster'],
+  ['src/cli/host', 'src/cli/install'],
+];
+
 export interface Violation {
   readonly file: string;
   readonly imports: string;
@@ -24,14 +35,16 @@ export function checkImports(
   const violations: Violation[] = [];
   for (const [file, text] of files) {
     const folder = folders.find((candidate) => within(file, candidate));
-    if (folder === undefined) continue;
+    if (folder === undefined || text.startsWith(forwardingMark)) continue;
     const isTest = /\.(test|e2e)\.ts$|\/testing\//.test(file);
     for (const match of text.matchAll(importPattern)) {
       const target = relative(root, resolve(root, dirname(file), (match[1] ?? match[2] ?? match[3])!));
       const allowed =
         [folder, ...rules[folder]!].some((prefix) => within(target, prefix)) && !isForeignRule(target, folder);
+      const isCrossing = !isTest && separate.some(([from, to]) => within(file, from) && within(target, to));
       const helper = isTest && (target.includes('/testing/') || within(target, 'src/pki'));
-      if (!allowed && !helper) violations.push({ file, imports: target });
+      const forwards = files.get(target)?.startsWith(forwardingMark) === true;
+      if (forwards || isCrossing || (!allowed && !helper)) violations.push({ file, imports: target });
     }
   }
   return violations;

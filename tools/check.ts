@@ -23,8 +23,13 @@ for (const release of releases) {
   const name = `contracts of release ${release} (buf breaking)`;
   const archive = join(cache, `contracts-${release}.tar`);
   const exported = spawnSync('git', ['archive', '-o', archive, release, 'buf.yaml', 'proto'], { cwd: root });
-  if (exported.status === 0) checks.push([name, bin('buf'), ['breaking', '--against', archive]]);
-  else console.log(`  skipped ${name}: git cannot export that commit; run "git fetch --unshallow"`);
+  if (exported.status !== 0) {
+    console.log(`  skipped ${name}: git cannot export that commit; run "git fetch --unshallow"`);
+    continue;
+  }
+  checks.push([name, bin('buf'), ['breaking', '--against', archive]]);
+  if (release !== releases.at(-1)) continue;
+  checks.push([`exports of release ${release}`, process.execPath, ['tools/check-released-exports.ts', release]]);
 }
 
 /** The tools' launchers ask for `node` by name: that must be this one, not an older one of the system. */

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { programEnvironment, workerOptions } from '../../src/cli/members/launch.ts';
+import { programEnvironment, workerOptions } from '../../src/cli/local-cluster/components/launch.ts';
 
 /** Runs as the agent of a node does. `output`: of its pipeline. */
 export function startAgent(folder: string, output: object): ChildProcess {

@@ -12,7 +12,7 @@ import {
   PodSandboxMetadataSchema,
   RuntimeService,
 } from '../../src/gen/runtime/v1/api_pb.ts';
-import type { GrpcClient } from '../../src/lib/grpc.ts';
+import type { GrpcClient } from '../../src/lib/grpc/service.ts';
 import { containerdClient } from '../../src/node-agent/runtime/containerd-client.ts';
 
 const deadlineMs = 120_000;

@@ -7,7 +7,7 @@ import { status as grpcStatus } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Status } from '../../src/api/status.ts';
 import { RaftService } from '../../src/gen/trimast/raft/v1/raft_pb.ts';
-import { clientCredentials, GrpcClient } from '../../src/lib/grpc.ts';
+import { clientCredentials, GrpcClient } from '../../src/lib/grpc/service.ts';
 import { Cluster, type ClusterStatus } from '../support/cluster.ts';
 
 const cluster = new Cluster();

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster as ClusterService, KV, Maintenance } from '../../src/gen/etcd/etcdserverpb/rpc_pb.ts';
-import { clientCredentials, GrpcClient } from '../../src/lib/grpc.ts';
+import { clientCredentials, GrpcClient } from '../../src/lib/grpc/service.ts';
 import { sharedCluster } from '../support/shared-cluster.ts';
 
 interface EtcdAccess {

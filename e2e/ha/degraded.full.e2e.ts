@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClusterTarget } from '../../src/cli/chaos/cluster-target.ts';
-import { openCluster } from '../../src/cli/cluster/open-cluster.ts';
+import { openCluster } from '../../src/cli/local-cluster/open-cluster.ts';
 import { Cluster, type Member, waitFor } from '../support/cluster.ts';
 
 const cluster = new Cluster();

@@ -18,7 +18,7 @@ let machine: Machine;
 
 beforeAll(async () => {
   // In the machine the repository is read-only: what members run from is made before.
-  const program = join(repository, 'src/cli/members/member-program.ts');
+  const program = join(repository, 'src/cli/host/member-program.ts');
   const build = `import(${JSON.stringify(program)}).then((it) => it.memberProgram())`;
   await promisify(execFile)(process.execPath, ['-e', build]);
   const root = join(folder, 'root');

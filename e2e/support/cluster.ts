@@ -85,7 +85,7 @@ export class Cluster {
 
   /** The members as `status` reports them, but asked from this process: use it for polling. */
   async members(): Promise<readonly Member[]> {
-    const { openCluster } = await import('../../src/cli/cluster/open-cluster.ts');
+    const { openCluster } = await import('../../src/cli/local-cluster/open-cluster.ts');
     const { clusterStatus } = await import('../../src/cli/commands/status.ts');
     const { cluster, paths } = openCluster({ dir: this.dir });
     return (await clusterStatus(cluster, paths)).members.map((member) => ({ pid: undefined, ...member }));

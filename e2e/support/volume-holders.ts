@@ -1,6 +1,6 @@
 /** Which workers of a cluster on this machine have a folder mounted, as the kernel says: for a node itself, or for a process in one of its pods. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { parseMounts } from '../../src/lib/mountinfo.ts';
+import { parseMounts } from '../../src/lib/fs/mountinfo.ts';
 
 export function holdersOf(folder: string): Set<string> {
   const holders = new Set<string>();

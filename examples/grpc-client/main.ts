@@ -6,7 +6,7 @@
 import { parseArgs } from 'node:util';
 import { status as grpcStatus, type ServiceError } from '@grpc/grpc-js';
 import { EventType, type ResourceObject, ResourceService } from '../../src/gen/trimast/resource/v1/resource_pb.ts';
-import { clientCredentials, GrpcClient } from '../../src/lib/grpc.ts';
+import { clientCredentials, GrpcClient } from '../../src/lib/grpc/service.ts';
 
 /** The fields that are read here; the object has more. */
 interface Deployment {

@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { KvService, StreamRequestSchema, StreamResponseSchema } from '../../src/gen/trimast/kv/v1/kv_pb.ts';
-import { clientCredentials } from '../../src/lib/grpc.ts';
+import { clientCredentials } from '../../src/lib/grpc/service.ts';
 
 const { values } = parseArgs({
   options: {

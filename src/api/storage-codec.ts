@@ -7,7 +7,7 @@
  * spliced in right after `"metadata":{` when bytes go out: get, list and watch copy bytes and parse nothing.
  */
 import { assert } from '../lib/assert.ts';
-import { Generations } from '../lib/generations.ts';
+import { GenerationalCache } from '../lib/cache/generational-cache.ts';
 import { canonicalJson, KnownJson, sortedKeys } from './canonical-json.ts';
 import type { ManagedFieldsEntry } from './generated/types/meta-v1.ts';
 import type { KubernetesObject } from './types.ts';
@@ -129,7 +129,7 @@ function textWithoutManagedFields(stored: Buffer, length: number): string {
 }
 
 /** By their text: objects that were made together have the same, and are changed together. */
-const knownManagedFields = new Generations<string, ManagedFieldsEntry[]>(128 * 1024);
+const knownManagedFields = new GenerationalCache<string, ManagedFieldsEntry[]>(128 * 1024);
 
 /** What {@link decodeWithoutManagedFields} leaves out. Shared with other readers: never change it. */
 export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | undefined {

@@ -7,7 +7,7 @@ import type { ResourceDefinition } from '../api/definition.ts';
 import { encodeChanged, encodeForStorage } from '../api/storage-codec.ts';
 import { storedValue } from '../api/stored-value.ts';
 import type { KubernetesObject } from '../api/types.ts';
-import { KeyedTurns } from '../lib/keyed-turns.ts';
+import { KeyedSemaphore } from '../lib/async/keyed-semaphore.ts';
 import type { Compare, KeyValue, Operation, TransactionResult } from '../store/types.ts';
 import type { Charge, TransactionPart } from './admission/types.ts';
 import type { ApiCore } from './core.ts';
@@ -24,7 +24,7 @@ import type { RequestContext } from './types.ts';
 const retryForMs = 34_000;
 /** Attempts before a writer queues for its object. One writer wins each round, so n racing ones would log n² entries. */
 const unqueuedAttempts = 2;
-const contended = new KeyedTurns();
+const contended = new KeyedSemaphore();
 
 /** `keep`: nothing to write. */
 export type Change =

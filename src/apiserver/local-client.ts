@@ -19,7 +19,7 @@ import type {
   PatchType,
   WatchEvent,
 } from '../client/types.ts';
-import { Slices } from '../lib/slices.ts';
+import { Slices } from '../lib/async/time-slices.ts';
 import type { ObjectStore } from '../store/types.ts';
 import type { WriteRequestOptions } from './body.ts';
 import { objectKey, resourcePrefix } from './keys.ts';

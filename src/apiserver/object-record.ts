@@ -8,9 +8,9 @@ import {
   withResourceVersion,
 } from '../api/storage-codec.ts';
 import type { KubernetesObject } from '../api/types.ts';
-import { ByteShelf } from '../lib/byte-shelf.ts';
-import { Generations } from '../lib/generations.ts';
-import { WeakGenerations } from '../lib/weak-generations.ts';
+import { GenerationalCache } from '../lib/cache/generational-cache.ts';
+import { WeakGenerationalCache } from '../lib/cache/weak-generational-cache.ts';
+import { BufferArena } from '../lib/runtime-tuning/buffer-arena.ts';
 import type { KeyValue } from '../store/types.ts';
 
 export interface ObjectRecord {
@@ -33,7 +33,7 @@ const largeBudgetBytes = 8 * 1024 * 1024;
  * memory.
  */
 const small = new WeakMap<Uint8Array, KubernetesObject>();
-const large = new Generations<Uint8Array, KubernetesObject>(largeBudgetBytes);
+const large = new GenerationalCache<Uint8Array, KubernetesObject>(largeBudgetBytes);
 
 const decoded = {
   get: (value: Uint8Array) => (value.length > maxSmallBytes ? large : small).get(value),
@@ -44,11 +44,11 @@ const decoded = {
 };
 
 /** With them: who changes an object reads it several times. */
-const whole = new WeakGenerations<Uint8Array, KubernetesObject>(2 * 1024 * 1024);
+const whole = new WeakGenerationalCache<Uint8Array, KubernetesObject>(2 * 1024 * 1024);
 
 /** What this process has written lately, by key: its writer has other bytes than those who hear of it from the store, and one reading is enough. */
-const written = new Generations<string, Written>(2 * 1024 * 1024);
-const writtenShelf = new ByteShelf();
+const written = new GenerationalCache<string, Written>(2 * 1024 * 1024);
+const writtenShelf = new BufferArena();
 
 interface Written {
   readonly value: Uint8Array;

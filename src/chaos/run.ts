@@ -1,6 +1,6 @@
 /** A chaos run: clients work, the cluster is broken and healed by a plan, and in the end everything that was seen must fit together. */
 import { arch, availableParallelism, release, type } from 'node:os';
-import { programVersion } from '../lib/program.ts';
+import { programVersion } from '../lib/process/program.ts';
 import { checkAvailability } from './checks/check-availability.ts';
 import { type CheckResult, checkHistory } from './checks/check-history.ts';
 import { History } from './history.ts';

@@ -1,5 +1,5 @@
 import { flushCompileCache } from 'node:module';
-import { keepMallocTrimmed } from '../lib/malloc-trim.ts';
+import { keepMallocTrimmed } from '../lib/runtime-tuning/malloc-trim.ts';
 
 /** Long enough for everything that a start loads to have been loaded. */
 const delayMs = 5_000;

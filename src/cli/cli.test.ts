@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { describeError } from './cli-error.ts';
-import { ClusterPaths, mainScript } from './cluster/paths.ts';
-import { planCluster } from './cluster/topology.ts';
 import { renderStatus } from './commands/status.ts';
 import { readConfigFile } from './config-file.ts';
-import { lastLines } from './members/log-tail.ts';
-import { readable } from './members/member-failure.ts';
+import { lastLines, readable } from './host/log-tail.ts';
+import { mainScript } from './host/program-paths.ts';
+import { ClusterPaths } from './local-cluster/paths.ts';
+import { planCluster } from './local-cluster/topology.ts';
 
 let folder: string;
 beforeAll(() => {

@@ -1,7 +1,7 @@
 /** Entry of `./trimast`. Exit codes: 0 fine, 1 failure, 2 wrong usage; `kubectl` and `test` pass on those of what they run. */
 import { CommanderError } from 'commander';
 import { ConfigError } from '../lib/config/config-error.ts';
-import { applyRuntimeFlags } from '../lib/runtime-flags.ts';
+import { applyRuntimeFlags } from '../lib/runtime-tuning/runtime-flags.ts';
 import { CliError, describeError } from './cli-error.ts';
 import { createProgram } from './program.ts';
 

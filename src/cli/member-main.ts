@@ -1,5 +1,5 @@
 /** `KIND --config FILE`, as `trimast up` starts members: `members/member-program.ts` makes one program of this and all that it needs. */
-import { applyRuntimeFlags } from '../lib/runtime-flags.ts';
+import { applyRuntimeFlags } from '../lib/runtime-tuning/runtime-flags.ts';
 import { describeError } from './cli-error.ts';
 
 const [kind, , config = ''] = process.argv.slice(2);

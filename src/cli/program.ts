@@ -2,8 +2,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { ownVersion, version } from './commands/version.ts';
 import { groupCommands } from './help/groups.ts';
+import { addMachineCommands } from './install/commands.ts';
 import { addLoopCommands } from './loops/commands.ts';
-import { addMachineCommands } from './machine/commands.ts';
 import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from './recovery/recover-after.ts';
 
 const memberHelp = 'a component by name, "leader" or "all-masters"';

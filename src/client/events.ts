@@ -7,12 +7,12 @@ import type { Event, ObjectReference } from '../api/generated/types/core-v1.ts';
 import { timestampOf } from '../api/meta/timestamp.ts';
 import { isReason } from '../api/status.ts';
 import { resources, type TypedObject } from '../api/types.ts';
+import { Debounce } from '../lib/async/debounce.ts';
+import { Semaphore } from '../lib/async/semaphore.ts';
+import { GenerationalCache } from '../lib/cache/generational-cache.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { EventIds } from '../lib/event-id.ts';
-import { Generations } from '../lib/generations.ts';
 import type { Logger } from '../lib/logger.ts';
-import { Lull } from '../lib/lull.ts';
-import { Turns } from '../lib/turns.ts';
 import { eventWith, type Occurrence } from './occurrence.ts';
 import type { ApiClient } from './types.ts';
 
@@ -77,22 +77,22 @@ interface Remembered {
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #clock: Clock;
-  readonly #remembered = new Generations<string, Remembered>(maxRemembered);
-  readonly #similar = new Generations<string, Similar>(maxRemembered);
+  readonly #remembered = new GenerationalCache<string, Remembered>(maxRemembered);
+  readonly #similar = new GenerationalCache<string, Similar>(maxRemembered);
   readonly #pending = { delayed: 0, prompt: 0 };
   readonly #ids = new EventIds();
-  readonly #lull: Lull;
+  readonly #lull: Debounce;
   /** Those that wait for it. */
   readonly #waiting: Remembered[] = [];
-  readonly #turns = new Turns(writtenAtOnce);
-  readonly #bulkTurns = new Turns(bulksAtOnce);
+  readonly #turns = new Semaphore(writtenAtOnce);
+  readonly #bulkTurns = new Semaphore(bulksAtOnce);
 
   constructor(options: EventRecorderOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     const quietMs = options.delayMs ?? defaultDelayMs;
     const onLull = () => this.#release();
-    this.#lull = new Lull({
+    this.#lull = new Debounce({
       clock: this.#clock,
       quietMs,
       mostMs: Math.max(quietMs, maxDelayMs),

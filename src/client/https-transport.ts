@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { ApiError, type Status } from '../api/status.ts';
-import { programVersion } from '../lib/program.ts';
+import { programVersion } from '../lib/process/program.ts';
 import { explained } from '../lib/tls/explain-connection.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 

@@ -7,9 +7,9 @@
  */
 import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
+import { Slices } from '../lib/async/time-slices.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { Slices } from '../lib/slices.ts';
 import { backoffMs, delay } from './backoff.ts';
 import { type Indexer, keyOf, ObjectCache } from './object-cache.ts';
 import { handlersLoop, LoopGuard, type ObjectGuard } from './object-guard.ts';

@@ -11,7 +11,7 @@ import { snapshotResources } from '../api/volume-snapshots/types.ts';
 import type { FakeApiClient } from '../client/testing/fake-api-client.ts';
 import type { ApiClient } from '../client/types.ts';
 import { ControllerServiceCapability_RPC_Type as ControllerCan } from '../gen/csi/v1/csi_pb.ts';
-import { RpcError } from '../lib/rpc-error.ts';
+import { RpcError } from '../lib/grpc/rpc-error.ts';
 import { readYaml } from '../lib/yaml/index.ts';
 import { type ControllerOptions, controllerNames, startControllers } from './index.ts';
 import { harness, ManualClock } from './testing/harness.ts';

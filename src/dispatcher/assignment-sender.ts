@@ -4,7 +4,7 @@
  */
 import { status } from '@grpc/grpc-js';
 import { Assignment_Action as Action, type Assignment } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { backlogsDone } from '../lib/slices.ts';
+import { backlogsDone } from '../lib/async/time-slices.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import { DispatchError } from './dispatch-error.ts';
 import { type Item, parseItem } from './items.ts';

@@ -21,9 +21,9 @@ import { type GroupVersionResource, resources, type TypedObject } from '../api/t
 import { delay } from '../client/backoff.ts';
 import { Informer, type InformerHandler } from '../client/informer.ts';
 import type { ApiClient, ObjectKey } from '../client/types.ts';
-import { ByteShelf } from '../lib/byte-shelf.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { BufferArena } from '../lib/runtime-tuning/buffer-arena.ts';
 import { AssignmentIndex } from './assignment-index.ts';
 import { type AssignedResource, type Item, itemOf, parseItem } from './items.ts';
 import { bookmarkIntervalMs, maxTouchedLogs, maxTouchedPerNode } from './limits.ts';
@@ -67,7 +67,7 @@ export class AssignmentSource {
   readonly #ownNodes = new Map<string, Node>();
   /** Of what many nodes are told. */
   readonly #encoded = new WeakMap<TypedObject, Uint8Array>();
-  readonly #shelf = new ByteShelf();
+  readonly #shelf = new BufferArena();
   readonly #informers: readonly Informer<TypedObject>[];
   /** Resources whose list is under way: what a list finds missing has no revision of its own. */
   readonly #listing: Set<Informer<TypedObject>>;

@@ -8,7 +8,7 @@ import { resources } from '../api/types.ts';
 import { createTestApi, namespace, pod } from '../apiserver/testing/test-api.ts';
 import type { UserInfo } from '../apiserver/types.ts';
 import { StatusUpdate_Kind as Kind } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { serverCredentials, type TlsFiles } from '../lib/grpc.ts';
+import { serverCredentials, type TlsFiles } from '../lib/grpc/service.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { createDispatcher } from './index.ts';
 import { TestAgent } from './testing/test-agent.ts';

@@ -8,7 +8,7 @@ import type { UserInfo } from '../apiserver/types.ts';
 import { FakeApiClient } from '../client/testing/fake-api-client.ts';
 import { DispatcherService, StatusUpdate_Kind as Kind } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { systemClock } from '../lib/clock.ts';
-import { clientCredentials, GrpcClient, serverCredentials, type TlsFiles } from '../lib/grpc.ts';
+import { clientCredentials, GrpcClient, serverCredentials, type TlsFiles } from '../lib/grpc/service.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { recordAnnotation } from '../volume-lease/record.ts';
 import {

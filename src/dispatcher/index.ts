@@ -21,10 +21,10 @@ import {
   type VolumeLeaseAsk,
 } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { NetworkService } from '../gen/trimast/network/v1/network_pb.ts';
+import { Throttle } from '../lib/async/throttle.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
-import { addService, peerSubject } from '../lib/grpc.ts';
+import { addService, peerSubject } from '../lib/grpc/service.ts';
 import type { Logger } from '../lib/logger.ts';
-import { Pace } from '../lib/pace.ts';
 import { neighbourOf } from '../network/neighbours.ts';
 import { AssignmentSource, type FindObject } from './assignment-source.ts';
 import { CatchUp } from './catch-up.ts';
@@ -117,7 +117,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const lastSeen = new LastSeen(clock);
   const leases = new LeaseRenewer({ client: systemClient, source, lastSeen, clock, logger });
   const all = new Set<Session>();
-  const pace = new Pace(clock, busyPaceMs);
+  const pace = new Throttle(clock, busyPaceMs);
   const network = new NetworkSource({ client: systemClient, clock, logger, signal });
   const networkStreams = new Set<NetworkStream>();
   const byNode = new Map<string, Session>();

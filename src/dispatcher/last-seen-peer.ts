@@ -1,7 +1,7 @@
 /** Another master, asked whom it has heard. */
 import type * as grpc from '@grpc/grpc-js';
 import { DispatcherService } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { GrpcClient } from '../lib/grpc.ts';
+import { GrpcClient } from '../lib/grpc/service.ts';
 import { peerTimeoutMs } from './limits.ts';
 
 export interface LastSeenPeer {

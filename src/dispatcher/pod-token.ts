@@ -1,7 +1,7 @@
 /** Tokens that nodes ask for on behalf of their pods. Which accounts a node may speak for is decided where every token is asked for. */
 import type { UserInfo } from '../apiserver/types.ts';
 import type { IssueTokenRequest } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { peerSubject } from '../lib/grpc.ts';
+import { peerSubject } from '../lib/grpc/service.ts';
 import { nodeUser, requireNode } from './identity.ts';
 
 export interface PodTokenRequest {

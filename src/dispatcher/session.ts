@@ -13,9 +13,9 @@ import type {
   SessionResponseSchema,
   StatusBatch,
 } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
+import type { Throttle } from '../lib/async/throttle.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { Pace } from '../lib/pace.ts';
 import { AssignmentSender } from './assignment-sender.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import type { CatchUp } from './catch-up.ts';
@@ -46,7 +46,7 @@ export interface SessionOptions {
   /** Whether this master has better things to do than to write events. */
   isBusy(): boolean;
   /** Of all sessions of this master, for when it is busy. */
-  readonly pace: Pace;
+  readonly pace: Throttle;
   /** Addresses for agents; none: nothing is known. */
   masters(): readonly string[];
   onClose(session: Session): void;

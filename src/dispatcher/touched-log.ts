@@ -2,7 +2,7 @@
  * Which items changed after a revision: what an agent that was away has to be told. It remembers names and revisions, not contents,
  * each item once, and a bounded number of them. Invariant: nothing that changed after `completeAfter` is missing.
  */
-import { makeRoom } from '../lib/make-room.ts';
+import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import type { Item } from './items.ts';
 
 export class TouchedLog {
@@ -19,7 +19,7 @@ export class TouchedLog {
     // Deleted first, so that the map's order is that of the last change.
     this.#revisions.delete(item);
     this.#revisions.set(item, latest);
-    makeRoom(this.#revisions, this.#capacity, this.#forgets);
+    evictOldest(this.#revisions, this.#capacity, this.#forgets);
   }
 
   readonly #forgets = (item: Item): void => {

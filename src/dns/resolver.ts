@@ -4,7 +4,7 @@
  */
 
 import packet from 'dns-packet';
-import { makeRoom } from '../lib/make-room.ts';
+import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import type { NetworkChange } from '../network/view.ts';
 import type { ClusterZone, ZoneAnswer } from './cluster-zone.ts';
 import type { Forwarder } from './forward/forwarder.ts';
@@ -200,7 +200,7 @@ export class Resolver {
 
   #keep(key: string, bytes: Buffer): void {
     this.#ready.set(key, bytes);
-    makeRoom(this.#ready, maxReadyAnswers);
+    evictOldest(this.#ready, maxReadyAnswers);
   }
 }
 

@@ -2,7 +2,7 @@
 import type * as grpc from '@grpc/grpc-js';
 import { ApiError } from '../api/status.ts';
 import { identities, type UserInfo } from '../apiserver/types.ts';
-import { peerSubject } from '../lib/grpc.ts';
+import { peerSubject } from '../lib/grpc/service.ts';
 
 /** @throws ApiError `Unauthorized` without a certificate that names a user. */
 export function callerOf(call: Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getAuthContext'>): UserInfo {

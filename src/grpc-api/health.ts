@@ -1,7 +1,7 @@
 /** The standard health service (grpc.health.v1), tied to a readiness function. */
 import * as grpc from '@grpc/grpc-js';
 import { Health, HealthCheckResponse_ServingStatus as Status } from '../gen/grpc/health/v1/health_pb.ts';
-import { addService } from '../lib/grpc.ts';
+import { addService } from '../lib/grpc/service.ts';
 
 /** How old an answer may be. */
 const refreshIntervalMs = 500;

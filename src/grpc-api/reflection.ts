@@ -7,8 +7,8 @@ import {
   type ServerReflectionRequest,
   type ServerReflectionResponseSchema,
 } from '../gen/grpc/reflection/v1/reflection_pb.ts';
-import { methodDefinition } from '../lib/grpc.ts';
-import { ReflectionIndex, withImports } from '../lib/grpc-reflection.ts';
+import { ReflectionIndex, withImports } from '../lib/grpc/reflection.ts';
+import { methodDefinition } from '../lib/grpc/service.ts';
 
 type Call = grpc.ServerDuplexStream<ServerReflectionRequest, MessageInitShape<typeof ServerReflectionResponseSchema>>;
 

@@ -17,7 +17,7 @@ import {
   ResourceService,
   type WatchResponse,
 } from '../gen/trimast/resource/v1/resource_pb.ts';
-import { clientCredentials, GrpcClient, serverCredentials } from '../lib/grpc.ts';
+import { clientCredentials, GrpcClient, serverCredentials } from '../lib/grpc/service.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { adminCertificate, masterCertificate } from '../pki/identities.ts';
 import { PkiDirectory } from '../pki/pki-directory.ts';

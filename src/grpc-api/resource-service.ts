@@ -14,7 +14,7 @@ import {
   type Resource,
   ResourceService,
 } from '../gen/trimast/resource/v1/resource_pb.ts';
-import { addService } from '../lib/grpc.ts';
+import { addService } from '../lib/grpc/service.ts';
 import type { Logger } from '../lib/logger.ts';
 import { serverStream, unary } from './call-runner.ts';
 import { callerOf } from './caller.ts';

@@ -4,17 +4,17 @@
  */
 import { Agent, request } from 'node:https';
 import type { Socket } from 'node:net';
-import { lifelineHeader } from '../lib/lifeline.ts';
-import { type KnownMasters, mastersHeader, parseMasters } from '../lib/masters-header.ts';
-import type { IdentityPems, ReloadingCertificates } from '../lib/reloading-certificates.ts';
+import { lifelineHeader } from '../lib/cluster-protocol/lifeline.ts';
+import { type KnownMasters, mastersHeader, parseMasters } from '../lib/cluster-protocol/masters-header.ts';
 import { isCertificateError } from '../lib/tls/certificate-problem.ts';
 import { explainConnection } from '../lib/tls/explain-connection.ts';
+import type { IdentityPems, ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 
 /** ready: 200. unready: it answered something else. unreachable: no answer at all. */
 export interface Health {
   readonly state: 'ready' | 'unready' | 'unreachable';
   readonly reason: string;
-  /** Of the backend, if it told one; see src/lib/lifeline.ts. */
+  /** Of the backend, if it told one; see src/lib/cluster-protocol/lifeline.ts. */
   readonly lifelinePort?: number;
   /** Who is a master, if the backend told it. */
   readonly masters?: KnownMasters | undefined;

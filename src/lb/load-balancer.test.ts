@@ -4,10 +4,10 @@ import { type AddressInfo, connect, createServer as createTcpServer, type Socket
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { readKept } from '../lib/kept-file.ts';
-import { holdLifeline, type Lifeline, lifelineHeader } from '../lib/lifeline.ts';
+import { holdLifeline, type Lifeline, lifelineHeader } from '../lib/cluster-protocol/lifeline.ts';
+import { formatMasters, type KnownMasters, mastersHeader } from '../lib/cluster-protocol/masters-header.ts';
+import { readKept } from '../lib/fs/state-file.ts';
 import { silentLogger } from '../lib/logger.ts';
-import { formatMasters, type KnownMasters, mastersHeader } from '../lib/masters-header.ts';
 import { freePort } from '../lib/testing/free-port.ts';
 import { ownHost } from '../lib/testing/own-host.ts';
 import { adminCertificate, masterCertificate } from '../pki/identities.ts';

@@ -5,13 +5,13 @@
  */
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { LifelineWatch } from '../lib/lifeline.ts';
+import { LifelineWatch } from '../lib/cluster-protocol/lifeline.ts';
 import type { Logger } from '../lib/logger.ts';
-import { ReloadingCertificates } from '../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 import { keepCertificates } from '../pki/renewal/keeper.ts';
 import { type BackendState, Balancer } from './balancer.ts';
 import type { LoadBalancerConfig } from './config.ts';
-import { Conversations } from './conversations.ts';
+import { Connections } from './connections.ts';
 import { type Health, startHealthCheck } from './health-check.ts';
 import { MasterNews } from './master-news.ts';
 import { mergeBackends } from './merge-backends.ts';
@@ -72,7 +72,7 @@ export async function startLoadBalancer(
   const backends = new Map<string, Backend>();
   const certificates = new ReloadingCertificates(config.tls, (problem) => logger.error({ problem }, 'certificates'));
   const forgetCertificates = certificates.onChange(() => logger.info('masters are asked with a new certificate'));
-  const conversations = new Conversations();
+  const conversations = new Connections();
   const firstReady = Promise.withResolvers<void>();
   const news = new MasterNews(config.mastersFile, logger);
   let configured = config.backends;

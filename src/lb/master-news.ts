@@ -1,7 +1,8 @@
 /** What masters said of who is a master, each with its last answer. The newest word of those that are ready counts, and is kept over restarts. */
-import { readKept, writeKept } from '../lib/kept-file.ts';
+
+import type { KnownMasters, NamedMaster } from '../lib/cluster-protocol/masters-header.ts';
+import { readKept, writeKept } from '../lib/fs/state-file.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { KnownMasters, NamedMaster } from '../lib/masters-header.ts';
 
 export class MasterNews {
   readonly #file: string | undefined;

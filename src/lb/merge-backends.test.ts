@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { formatMasters, parseMasters } from '../lib/cluster-protocol/masters-header.ts';
 import { silentLogger } from '../lib/logger.ts';
-import { formatMasters, parseMasters } from '../lib/masters-header.ts';
 import { MasterNews } from './master-news.ts';
 import { mergeBackends } from './merge-backends.ts';
 

@@ -1,5 +1,5 @@
 /** Which masters a load balancer uses: those that masters name, and behind them what the configuration names. Pure. */
-import type { NamedMaster } from '../lib/masters-header.ts';
+import type { NamedMaster } from '../lib/cluster-protocol/masters-header.ts';
 
 export interface Target extends NamedMaster {
   /** Gets connections only while none of the others is ready: it is an older address of a master, another name for it, or one that has left. */

@@ -1,23 +1,4 @@
-/**
- * From then on, what this process has loaded can be imported again when its file is gone: Node.js keeps modules, but looks for the file of each new place that
- * names one.
- */
-import { type ResolveFnOutput, registerHooks } from 'node:module';
+/** @deprecated A released import path. Use src/lib/process/cached-resolution.ts. */
 
-export function findModulesAgain(): void {
-  const packages = new Map<string, ResolveFnOutput>();
-  registerHooks({
-    resolve(specifier, context, nextResolve) {
-      const isFile = /^(\.|file:)/.test(specifier);
-      try {
-        const found = nextResolve(specifier, context);
-        if (!isFile) packages.set(specifier, found);
-        return found;
-      } catch (error) {
-        const known = isFile ? { url: new URL(specifier, context.parentURL).href } : packages.get(specifier);
-        if (!known) throw error;
-        return { ...known, shortCircuit: true };
-      }
-    },
-  });
-}
+export * from './process/cached-resolution.ts';
+export { cacheModuleResolution as findModulesAgain } from './process/cached-resolution.ts';

@@ -1,23 +1,4 @@
-import { Turns } from './turns.ts';
+/** @deprecated A released import path. Use src/lib/async/keyed-semaphore.ts. */
 
-/** For each key one piece of work at a time, or as many as are said; those of other keys go on beside it. */
-export class KeyedTurns {
-  readonly #turns = new Map<string, { readonly turns: Turns; users: number }>();
-  readonly #atOnce: number;
-
-  constructor(atOnce = 1) {
-    this.#atOnce = atOnce;
-  }
-
-  /** @throws what `work` throws, or the signal's reason when it aborts before the turn has come */
-  async run<T>(key: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const entry = this.#turns.get(key) ?? { turns: new Turns(this.#atOnce), users: 0 };
-    this.#turns.set(key, entry);
-    entry.users++;
-    try {
-      return await entry.turns.run(work, signal);
-    } finally {
-      if (--entry.users === 0) this.#turns.delete(key);
-    }
-  }
-}
+export * from './async/keyed-semaphore.ts';
+export { KeyedSemaphore as KeyedTurns } from './async/keyed-semaphore.ts';

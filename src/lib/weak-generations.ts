@@ -1,45 +1,4 @@
-interface Kept<V> {
-  value: V | undefined;
-  readonly bytes: number;
-  isYoung: boolean;
-}
+/** @deprecated A released import path. Use src/lib/cache/weak-generational-cache.ts. */
 
-/** As {@link Generations}, but a key does not stay for being one: with it, its value goes. */
-export class WeakGenerations<K extends WeakKey, V> {
-  readonly #budgetBytes: number;
-  readonly #entries = new WeakMap<K, Kept<V>>();
-  #younger: Kept<V>[] = [];
-  #older: Kept<V>[] = [];
-  #youngerBytes = 0;
-
-  constructor(budgetBytes: number) {
-    this.#budgetBytes = budgetBytes;
-  }
-
-  get(key: K): V | undefined {
-    const kept = this.#entries.get(key);
-    if (kept?.value === undefined || kept.isYoung) return kept?.value;
-    const { value, bytes } = kept;
-    this.set(key, value, bytes);
-    return value;
-  }
-
-  /** `bytes`: what it counts for. */
-  set(key: K, value: V, bytes: number): void {
-    if (this.#youngerBytes >= this.#budgetBytes / 2) this.#age();
-    const before = this.#entries.get(key);
-    if (before) before.value = undefined;
-    const kept = { value, bytes, isYoung: true };
-    this.#entries.set(key, kept);
-    this.#younger.push(kept);
-    this.#youngerBytes += bytes;
-  }
-
-  #age(): void {
-    for (const kept of this.#older) kept.value = undefined;
-    for (const kept of this.#younger) kept.isYoung = false;
-    this.#older = this.#younger;
-    this.#younger = [];
-    this.#youngerBytes = 0;
-  }
-}
+export * from './cache/weak-generational-cache.ts';
+export { WeakGenerationalCache as WeakGenerations } from './cache/weak-generational-cache.ts';

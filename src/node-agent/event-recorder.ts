@@ -4,8 +4,8 @@
  */
 
 import type { KubernetesObject } from '../api/types.ts';
+import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import { EventIds } from '../lib/event-id.ts';
-import { makeRoom } from '../lib/make-room.ts';
 import type { WantedPod } from './pod/types.ts';
 
 /** Kubernetes' own cache has 4096 entries. */
@@ -71,7 +71,7 @@ export class EventRecorder {
     };
     this.#known.delete(key);
     this.#known.set(key, entry);
-    makeRoom(this.#known, MAX_REMEMBERED);
+    evictOldest(this.#known, MAX_REMEMBERED);
     if ((entry.count & (entry.count - 1)) !== 0) return;
     this.#send({
       apiVersion: 'v1',

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { clientCredentials, GrpcClient, type TlsFiles } from '../lib/grpc.ts';
-import { type GrpcListener, listenForGrpc } from '../lib/grpc-listener.ts';
+import { type GrpcListener, listenForGrpc } from '../lib/grpc/listener.ts';
+import { clientCredentials, GrpcClient, type TlsFiles } from '../lib/grpc/service.ts';
 import { ClientStream, LeanServer } from '../lib/lean-grpc/index.ts';
-import { ReloadingCertificates } from '../lib/reloading-certificates.ts';
 import { RefusalLog } from '../lib/tls/admit-client.ts';
+import { ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 import { type CertificateAuthority, createCa, issueCertificate } from './certificate-authority.ts';
 import { agentCertificate, masterCertificate } from './identities.ts';
 

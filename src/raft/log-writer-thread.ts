@@ -3,7 +3,7 @@ import { closeSync, constants, fdatasyncSync, openSync, writeSync } from 'node:f
 import { flushCompileCache } from 'node:module';
 import { basename } from 'node:path';
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
-import { makeThreadUrgent } from '../lib/priority.ts';
+import { makeThreadUrgent } from '../lib/runtime-tuning/thread-priority.ts';
 import { LogDatabase, loadBinding } from './log-database.ts';
 import { databasePath, writeLogDirectory } from './log-directory.ts';
 import { decodeJob, jobCodes } from './log-job.ts';

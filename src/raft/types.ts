@@ -5,7 +5,7 @@
  * entries come to the state machine in log order, exactly once per process life; the promise of a local `propose` settles
  * with what `apply` returned for that entry, so a proposer never reads before its write.
  */
-import type { LifelineEnd } from '../lib/lifeline.ts';
+import type { LifelineEnd } from '../lib/cluster-protocol/lifeline.ts';
 import type { MembershipChange, Peer } from './core/types.ts';
 
 export type { MembershipChange, Peer as RaftPeer } from './core/types.ts';

@@ -8,7 +8,6 @@ import { Cluster } from './cluster/cluster.ts';
 import type { Profile } from './configuration/read.ts';
 import { Advice, extenderPlugin, type Said } from './extenders/advice.ts';
 import type { Extenders } from './extenders/extenders.ts';
-import { Followers } from './followers.ts';
 import { Decider } from './framework/decider.ts';
 import { type Diagnosis, explainRefusal, needsOtherNodes, refusingPlugins } from './framework/diagnosis.ts';
 import { Framework } from './framework/framework.ts';
@@ -16,6 +15,7 @@ import { KnownRefusals } from './framework/known-refusals.ts';
 import { Nominations } from './framework/nominations.ts';
 import type { ClusterEvent, Placement, Rescued, Way } from './framework/plugin.ts';
 import { type Gang, Gangs, gangOf, incompleteGang } from './gangs.ts';
+import { NominatedDependents } from './nominated-dependents.ts';
 import type { Hopeless } from './parked.ts';
 import { SchedulingQueue } from './queue.ts';
 import type { Labels, NodeFacts, NodeInfo, PodInfo } from './types.ts';
@@ -77,7 +77,7 @@ export class SchedulingCore {
     set: (pod, nodeName) => this.cluster.expect(pod, nodeName),
     ended: (pod, nodeName) => this.#nominationEnded(pod, nodeName),
   });
-  readonly #followers = new Followers();
+  readonly #followers = new NominatedDependents();
   readonly #wake: () => void;
   /** Those that are not bound. */
   readonly #waiting = new Map<string, PodInfo>();

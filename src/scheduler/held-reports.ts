@@ -2,8 +2,9 @@
  * Why pods wait is told after the pods that can have a node have got it: each report is a write, and of a pod that is
  * placed meanwhile none is needed.
  */
+
+import { Debounce } from '../lib/async/debounce.ts';
 import type { Clock } from '../lib/clock.ts';
-import { Lull } from '../lib/lull.ts';
 
 const lookAgainMs = 100;
 /** They are told then, however much there is to do. */
@@ -15,14 +16,14 @@ export class HeldReports {
   /** The last one of each pod, by key. */
   readonly #held = new Map<string, () => Promise<void>>();
   readonly #isPressed: () => boolean;
-  readonly #lull: Lull;
+  readonly #lull: Debounce;
   #isTelling = false;
 
   /** `isPressed`: pods are waiting to be decided or bound. */
   constructor(clock: Clock, isPressed: () => boolean) {
     this.#isPressed = isPressed;
     const onLull = () => void this.#tellAll();
-    this.#lull = new Lull({ clock, quietMs: lookAgainMs, mostMs: longestHoldMs, isBusy: isPressed, onLull });
+    this.#lull = new Debounce({ clock, quietMs: lookAgainMs, mostMs: longestHoldMs, isBusy: isPressed, onLull });
   }
 
   /** In place of what is held of that pod. `tell` never rejects. */

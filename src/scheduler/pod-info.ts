@@ -4,7 +4,7 @@ import type { Node, Pod } from '../api/generated/types/core-v1.ts';
 import { deviceClaimsOf } from '../api/meta/device-claims.ts';
 import { toResources } from '../api/meta/pod-resources.ts';
 import { sameLabels } from '../api/meta/same-labels.ts';
-import { makeRoom } from '../lib/make-room.ts';
+import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import { toAmounts } from './cluster/amounts.ts';
 import { claimsOf, readShape, relabelled } from './pod-shape.ts';
 import type { NodeFacts, PodInfo, PodShape } from './types.ts';
@@ -66,7 +66,7 @@ export class PodReader {
     if (!shape) {
       shape = make();
       this.#shapes.set(id, shape);
-      makeRoom(this.#shapes, maxShapes);
+      evictOldest(this.#shapes, maxShapes);
     }
     return shape;
   }

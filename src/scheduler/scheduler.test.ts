@@ -4,9 +4,9 @@ import { ApiError } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import { InformerSet } from '../client/informer-set.ts';
 import { FakeApiClient } from '../client/testing/fake-api-client.ts';
+import { Slices } from '../lib/async/time-slices.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
-import { Slices } from '../lib/slices.ts';
 import { KnownCluster } from './known-cluster.ts';
 import { startScheduler } from './scheduler.ts';
 

@@ -7,10 +7,10 @@ import { isReason } from '../api/status.ts';
 import { type GroupVersionResource, resources } from '../api/types.ts';
 import { type LoopGuard, schedulerLoop } from '../client/object-guard.ts';
 import type { LeaderContext } from '../client/types.ts';
+import { Throttle } from '../lib/async/throttle.ts';
+import { backlogsDone, Slices } from '../lib/async/time-slices.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { Pace } from '../lib/pace.ts';
-import { backlogsDone, Slices } from '../lib/slices.ts';
 import { Binder } from './binder.ts';
 import { type Attempt, isQuestion, type Outcome, type SchedulingCore, type Unplaced } from './core.ts';
 import { Consultations } from './extenders/consultations.ts';
@@ -84,7 +84,7 @@ class Scheduler {
   #wake: (() => void) | undefined;
   #isGathering = false;
   readonly #hurriesUntilMs: number;
-  readonly #pace: Pace;
+  readonly #pace: Throttle;
 
   constructor(context: LeaderContext, options: SchedulerOptions, logger: Logger) {
     this.#context = context;
@@ -97,7 +97,7 @@ class Scheduler {
       const pod = core.waitingPod(key);
       if (pod?.gates.length === 0) core.queue.add(pod);
     });
-    this.#pace = new Pace(options.clock ?? systemClock, busyPaceMs);
+    this.#pace = new Throttle(options.clock ?? systemClock, busyPaceMs);
     this.#reports = new Reports(context, options.clock ?? systemClock, logger);
     this.#held = new HeldReports(
       options.clock ?? systemClock,

@@ -6,7 +6,7 @@ import { ApiError } from '../api/status.ts';
 import { nodeEndpoint } from '../apiserver/streaming/agent-endpoint.ts';
 import type { AgentClient } from '../apiserver/streaming/index.ts';
 import type { CallDriver } from '../controllers/index.ts';
-import { RpcError } from '../lib/rpc-error.ts';
+import { RpcError } from '../lib/grpc/rpc-error.ts';
 
 /** The agent gives up before. */
 const answerTimeoutMs = 130_000;

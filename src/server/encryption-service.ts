@@ -3,7 +3,7 @@ import * as grpc from '@grpc/grpc-js';
 import type { Encryption } from '../apiserver/encryption/index.ts';
 import { identities } from '../apiserver/types.ts';
 import { EncryptionService } from '../gen/trimast/encryption/v1/encryption_pb.ts';
-import { addService, peerSubject } from '../lib/grpc.ts';
+import { addService, peerSubject } from '../lib/grpc/service.ts';
 
 export function addEncryptionService(server: grpc.Server, encryption: Pick<Encryption, 'status' | 'rotate'>): void {
   addService(server, EncryptionService, {

@@ -8,7 +8,7 @@ import { registryName, registryResources } from '../api/image-registry/types.ts'
 import { resources } from '../api/types.ts';
 import { systemClock } from '../lib/clock.ts';
 import { silentLogger } from '../lib/logger.ts';
-import { ReloadingCertificates } from '../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 import { Upkeep } from '../registry/index.ts';
 import { CacheClient } from '../registry/sharing/index.ts';
 import { startTestRegistry } from './testing/registry.ts';

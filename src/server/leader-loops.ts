@@ -7,9 +7,9 @@
  */
 import { delay } from '../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../client/types.ts';
+import { Slices } from '../lib/async/time-slices.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { Slices } from '../lib/slices.ts';
 import type { Leadership, Proposer } from '../raft/types.ts';
 
 /** For what clients have waited with. */

@@ -6,9 +6,9 @@
  * an unknown format are none of these.
  */
 
-import { closeFolder, closeTree } from '../lib/closed-folder.ts';
+import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
 import { createLogger, type Logger, lastWords } from '../lib/logger.ts';
-import { beginAnew } from '../lib/program.ts';
+import { beginAnew } from '../lib/process/program.ts';
 import { watchValidity } from './certificates/validity-watch.ts';
 import { CopyError } from './cluster/copy-verdicts.ts';
 import { readEpoch, writeEpoch } from './cluster/epoch-file.ts';

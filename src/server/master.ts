@@ -2,8 +2,9 @@
  * A master is a list of parts (`parts/`), the only place that knows all of them. From the bottom up: store and Raft, who the masters are, the generic
  * API path over the store, the ports over the API, and the loops that run while this replica leads.
  */
+
+import { LoopLoad } from '../lib/async/loop-load.ts';
 import type { Logger } from '../lib/logger.ts';
-import { LoopLoad } from '../lib/loop-load.ts';
 import type { SnapshotSource } from './cluster/snapshot-source.ts';
 import type { MasterConfig } from './config.ts';
 import { createApi } from './parts/api.ts';

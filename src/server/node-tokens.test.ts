@@ -8,7 +8,7 @@ import { resources } from '../api/types.ts';
 import { admin, createTestApi } from '../apiserver/testing/test-api.ts';
 import { addResourceService } from '../grpc-api/index.ts';
 import { systemClock } from '../lib/clock.ts';
-import { clientCredentials, serverCredentials } from '../lib/grpc.ts';
+import { clientCredentials, serverCredentials } from '../lib/grpc/service.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { Session } from '../node-agent/session/session.ts';
 import { WantedSet } from '../node-agent/session/wanted-set.ts';

@@ -1,5 +1,5 @@
-/** By which peers and load balancers notice at once that this master's process has ended; see src/lib/lifeline.ts. */
-import { holdLifeline, type Lifeline } from '../lib/lifeline.ts';
+/** By which peers and load balancers notice at once that this master's process has ended; see src/lib/cluster-protocol/lifeline.ts. */
+import { holdLifeline, type Lifeline } from '../lib/cluster-protocol/lifeline.ts';
 import type { Logger } from '../lib/logger.ts';
 
 /** Undefined, with a warning, where it cannot be held: they notice it a little later. */

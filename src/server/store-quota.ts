@@ -1,5 +1,5 @@
 import type { Logger } from '../lib/logger.ts';
-import { memoryLimitBytes } from '../lib/memory-limit.ts';
+import { memoryLimitBytes } from '../lib/process/memory-limit.ts';
 import { defaultQuota, type Quota } from '../store/quota.ts';
 import type { MasterConfig } from './config.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { getHeapStatistics } from 'node:v8';
-import { memoryLimitBytes } from '../lib/memory-limit.ts';
+import { memoryLimitBytes } from '../lib/process/memory-limit.ts';
 import { leaseOverheadBytes } from './lease-table.ts';
 import type { State } from './state.ts';
 import type { StoreUsage } from './types.ts';

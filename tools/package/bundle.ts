@@ -15,7 +15,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { type OutputChunk, rolldown } from 'rolldown';
 import { packDescriptions } from '../../src/api/openapi/descriptions.ts';
 import { buildPages } from '../../src/cli/dashboard/build-pages.ts';
-import { leftOut, narrow } from '../../src/cli/members/member-program.ts';
+import { leftOut, narrow } from '../../src/cli/host/member-program.ts';
 import { collectLicenses } from './licenses.ts';
 
 export const repository = resolve(import.meta.dirname, '../..');

@@ -6,7 +6,7 @@ import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { Address_Type, CloudService, Machine_State, Part } from '../../../src/gen/trimast/cloud/v1/cloud_pb.ts';
-import { addService, type ServiceHandlers } from '../../../src/lib/grpc.ts';
+import { addService, type ServiceHandlers } from '../../../src/lib/grpc/service.ts';
 import type { Machine } from './machine.ts';
 import type { MachineSet } from './machine-set.ts';
 import { trimastCommand } from './masters.ts';

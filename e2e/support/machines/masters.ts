@@ -30,7 +30,7 @@ export const makeWorkerRoot = (folder: string): Promise<void> => makeHostRoot(fo
 /** In the machines the repository is read-only: what the launcher finds out on its first use, and what members run from, is made before. */
 export async function buildProgram(): Promise<void> {
   await promisify(execFile)(launcher, ['version']);
-  const program = join(repository, 'src/cli/members/member-program.ts');
+  const program = join(repository, 'src/cli/host/member-program.ts');
   const build = `import(${JSON.stringify(program)}).then((it) => it.memberProgram())`;
   await promisify(execFile)(process.execPath, ['-e', build]);
 }

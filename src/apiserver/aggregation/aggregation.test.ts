@@ -12,7 +12,7 @@ import { createKindRegistry } from '../../api/registry.ts';
 import { resources } from '../../api/types.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
-import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { frontProxyCertificate } from '../../pki/identities.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { MetricsClient } from '../metrics-api/metrics-client.ts';

@@ -6,8 +6,8 @@
 import { randomUUID } from 'node:crypto';
 import { type JWTPayload, jwtVerify, SignJWT } from 'jose';
 import { resources } from '../../api/types.ts';
+import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { makeRoom } from '../../lib/make-room.ts';
 import type { Store } from '../../store/types.ts';
 import { objectKey } from '../keys.ts';
 import { decodeShared, recordOf } from '../object-record.ts';
@@ -173,7 +173,7 @@ export class ServiceAccountTokens {
         { issuer: [issuer, legacyIssuer], clockTolerance: clockToleranceSeconds, currentDate: new Date(clock.nowMs()) },
       );
       this.#verified.set(token, payload);
-      makeRoom(this.#verified, maxCached);
+      evictOldest(this.#verified, maxCached);
       return payload;
     } catch (error) {
       throw new TokenError((error as Error).message, { cause: error });

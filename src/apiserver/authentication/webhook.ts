@@ -1,7 +1,7 @@
 /** Asks a webhook who sent a token: a TokenReview, whose answer is kept for a while (Kubernetes, "Webhook Token Authentication"). */
 import { createHash } from 'node:crypto';
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
 import { type EndpointConfig, HttpsEndpoint } from '../outgoing/https-endpoint.ts';
 import { identities } from '../types.ts';
 import type { TokenAuthenticator } from './index.ts';

@@ -1,6 +1,7 @@
 /** Asks a webhook what somebody may do: a SubjectAccessReview, whose answer is kept for a while (Kubernetes, "Webhook Mode"). */
+
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type EndpointConfig, HttpsEndpoint } from '../outgoing/https-endpoint.ts';
 import type { Attributes, Authorizer, Decision } from '../types.ts';

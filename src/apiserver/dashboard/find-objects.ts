@@ -3,7 +3,7 @@
  * kinds and namespaces that the user may list.
  */
 import type { ResourceDefinition } from '../../api/definition.ts';
-import { Slices } from '../../lib/slices.ts';
+import { Slices } from '../../lib/async/time-slices.ts';
 import type { Store } from '../../store/types.ts';
 import { collectionRange } from '../keys.ts';
 import type { ResourceApi } from '../resource-api.ts';

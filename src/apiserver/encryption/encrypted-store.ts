@@ -3,8 +3,9 @@
  * them. Log, snapshots, backups, the file of values and etcd's clients know only what is closed, and all replicas have the same bytes. Of other kinds
  * nothing is touched.
  */
-import { ByteShelf } from '../../lib/byte-shelf.ts';
-import { Generations } from '../../lib/generations.ts';
+
+import { GenerationalCache } from '../../lib/cache/generational-cache.ts';
+import { BufferArena } from '../../lib/runtime-tuning/buffer-arena.ts';
 import {
   allocateEncodingSlot,
   type CallOptions,
@@ -41,8 +42,8 @@ export class EncryptedStore implements ObjectStore {
   readonly #kinds: EncryptedKinds;
   readonly #transactions: SealedTransactions;
   /** By revision and key: a version itself would keep the memory around its value alive. */
-  readonly #opened = new Generations<string, Uint8Array>(openedBudgetBytes);
-  readonly #shelf = new ByteShelf();
+  readonly #opened = new GenerationalCache<string, Uint8Array>(openedBudgetBytes);
+  readonly #shelf = new BufferArena();
 
   readonly #learner: KeyLearner;
 

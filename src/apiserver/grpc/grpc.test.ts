@@ -12,7 +12,7 @@ import { resources } from '../../api/types.ts';
 import { Health } from '../../gen/grpc/health/v1/health_pb.ts';
 import { ServerReflection } from '../../gen/grpc/reflection/v1/reflection_pb.ts';
 import { systemClock } from '../../lib/clock.ts';
-import { methodDefinition } from '../../lib/grpc.ts';
+import { methodDefinition } from '../../lib/grpc/service.ts';
 import { SpdySession } from '../../lib/spdy/index.ts';
 import { Auditor } from '../audit/index.ts';
 import { parsePolicy } from '../audit/policy.ts';

@@ -18,7 +18,7 @@ import {
   ServerReflectionResponseSchema,
 } from '../../gen/grpc/reflection/v1/reflection_pb.ts';
 import { file_trimast_call_v1_call } from '../../gen/trimast/call/v1/call_pb.ts';
-import { ReflectionIndex, withImports } from '../../lib/grpc-reflection.ts';
+import { ReflectionIndex, withImports } from '../../lib/grpc/reflection.ts';
 import type { Call } from './call.ts';
 import { contractFiles } from './contract.ts';
 import { descriptorOf } from './descriptors.ts';

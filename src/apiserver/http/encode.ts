@@ -22,8 +22,8 @@ import {
   toTableRow,
 } from '../../api/table/table.ts';
 import { apiVersionOf, type KubernetesObject } from '../../api/types.ts';
-import { ByteShelf } from '../../lib/byte-shelf.ts';
-import { WeakGenerations } from '../../lib/weak-generations.ts';
+import { WeakGenerationalCache } from '../../lib/cache/weak-generational-cache.ts';
+import { BufferArena } from '../../lib/runtime-tuning/buffer-arena.ts';
 import { writeYaml } from '../../lib/yaml/index.ts';
 import { decodePassing, decodeShared, encodeRecord, type ObjectRecord } from '../object-record.ts';
 import type { ListedObjects } from '../verbs/list.ts';
@@ -338,10 +338,10 @@ const lastBatches = new Map<
 
 /** Watchers are told of an event within a few turns of each other. */
 const recentBudgetBytes = 2 * 1024 * 1024;
-const recentProtobuf = new WeakGenerations<Uint8Array, { readonly revision: number; readonly bytes: Buffer }>(
+const recentProtobuf = new WeakGenerationalCache<Uint8Array, { readonly revision: number; readonly bytes: Buffer }>(
   recentBudgetBytes,
 );
-const protobufShelf = new ByteShelf();
+const protobufShelf = new BufferArena();
 
 /** Of a recent event it is made once, whoever watches. */
 export function sharedProtobuf(message: string, record: ObjectRecord): Uint8Array {

@@ -1,6 +1,6 @@
 /** `/livez`, `/readyz`, `/healthz`: named checks, in upstream's text form (`?verbose`, `?exclude=NAME`, `/readyz/NAME`); `/metrics/slis`: the same as numbers. */
-import { lifelineHeader } from '../../lib/lifeline.ts';
-import { formatMasters, type KnownMasters, mastersHeader } from '../../lib/masters-header.ts';
+import { lifelineHeader } from '../../lib/cluster-protocol/lifeline.ts';
+import { formatMasters, type KnownMasters, mastersHeader } from '../../lib/cluster-protocol/masters-header.ts';
 import { HealthMetrics } from '../../lib/metrics/health-metrics.ts';
 import { textContentType } from '../../lib/metrics/registry.ts';
 import { identities } from '../types.ts';
@@ -16,9 +16,9 @@ export interface HealthOptions {
   readonly livez: HealthChecks;
   /** Send it requests. */
   readonly readyz: HealthChecks;
-  /** Told with the answers; see src/lib/lifeline.ts. */
+  /** Told with the answers; see src/lib/cluster-protocol/lifeline.ts. */
   readonly lifelinePort?: number | undefined;
-  /** Told to load balancers with the answers; see src/lib/masters-header.ts. */
+  /** Told to load balancers with the answers; see src/lib/cluster-protocol/masters-header.ts. */
   readonly masters?: (() => KnownMasters) | undefined;
 }
 

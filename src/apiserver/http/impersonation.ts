@@ -1,6 +1,6 @@
 /** `Impersonate-User` and its kin: one who may, acts as somebody else. Never passed over in silence: that would act as the caller. */
 import { ApiError } from '../../api/status.ts';
-import { headerValues } from '../../lib/header-text.ts';
+import { headerValues } from '../../lib/http/header-text.ts';
 import { anonymousUser } from '../authentication/index.ts';
 import { serviceAccountUser } from '../authentication/service-account-tokens.ts';
 import { type Authorizer, identities, type UserInfo } from '../types.ts';

@@ -6,7 +6,7 @@ import type { ResourceDefinition, TimedCell } from '../../api/definition.ts';
 import type { ObjectMeta } from '../../api/generated/types/meta-v1.ts';
 import { splitStored } from '../../api/stored-parts.ts';
 import type { MetaVersion } from '../../api/table/table.ts';
-import { Generations } from '../../lib/generations.ts';
+import { GenerationalCache } from '../../lib/cache/generational-cache.ts';
 import type { ObjectRecord } from '../object-record.ts';
 
 const budgetBytes = 32 * 1024 * 1024;
@@ -26,7 +26,7 @@ interface Row extends RowForm {
   readonly parts: readonly (string | TimedCell)[];
 }
 
-const rows = new Generations<Uint8Array, Row>(budgetBytes);
+const rows = new GenerationalCache<Uint8Array, Row>(budgetBytes);
 let forgetting: NodeJS.Timeout | undefined;
 
 export function rowText(definition: ResourceDefinition, record: ObjectRecord, form: RowForm, nowMs: number): string {

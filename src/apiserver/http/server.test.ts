@@ -5,7 +5,7 @@ import { connect as connectTcp } from 'node:net';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { mastersHeader } from '../../lib/masters-header.ts';
+import { mastersHeader } from '../../lib/cluster-protocol/masters-header.ts';
 import { loadBalancerCertificate } from '../../pki/identities.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
 import { configMap, pod } from '../testing/test-api.ts';

@@ -14,10 +14,10 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
-import type { TlsFiles } from '../../lib/grpc.ts';
-import { http2SessionLimits } from '../../lib/http2-limits.ts';
+import type { KnownMasters } from '../../lib/cluster-protocol/masters-header.ts';
+import type { TlsFiles } from '../../lib/grpc/service.ts';
+import { http2SessionLimits } from '../../lib/http/http2-limits.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { KnownMasters } from '../../lib/masters-header.ts';
 import { clientProblem, RefusalLog } from '../../lib/tls/admit-client.ts';
 import type { Aggregator } from '../aggregation/aggregator.ts';
 import type { Auditor } from '../audit/index.ts';
@@ -79,9 +79,9 @@ export interface ApiServerOptions {
   readonly fairness?: Fairness | undefined;
   /** Absent: there are no aggregated API servers. */
   readonly aggregator?: Aggregator | undefined;
-  /** At this host; told with `/readyz` for load balancers. See src/lib/lifeline.ts. */
+  /** At this host; told with `/readyz` for load balancers. See src/lib/cluster-protocol/lifeline.ts. */
   readonly lifelinePort?: number | undefined;
-  /** Told to load balancers; see src/lib/masters-header.ts. */
+  /** Told to load balancers; see src/lib/cluster-protocol/masters-header.ts. */
   readonly masters?: (() => KnownMasters) | undefined;
   /** Checks of `/readyz`, besides that this server is not closing. */
   readonly readiness?: HealthChecks | undefined;

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
-import { STATUS_CODES } from '../../lib/node-http.ts';
+import { STATUS_CODES } from '../../lib/http/node-http.ts';
 import { resourceNotServed } from '../errors.ts';
 import type { UpgradeSubresource } from '../streaming-types.ts';
 import type { RequestContext } from '../types.ts';

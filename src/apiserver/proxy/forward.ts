@@ -5,8 +5,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { joinDuplexes } from '../../lib/join-duplexes.ts';
-import { request as httpRequest, STATUS_CODES } from '../../lib/node-http.ts';
+import { request as httpRequest, STATUS_CODES } from '../../lib/http/node-http.ts';
+import { joinDuplexes } from '../../lib/net/join-duplexes.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
 import { unreachable } from './pod-dialer.ts';
 

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { resources } from '../../api/types.ts';
-import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { AgentClient } from '../streaming/index.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
 import type { createTestApi } from '../testing/test-api.ts';

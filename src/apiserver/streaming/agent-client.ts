@@ -4,8 +4,8 @@ import { type RequestOptions, request } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
 import { ApiError, type Status } from '../../api/status.ts';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
 import { explained } from '../../lib/tls/explain-connection.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { AgentEndpoint } from './agent-endpoint.ts';
 
 const connectTimeoutMs = 10_000;

@@ -19,7 +19,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { WebSocket } from 'ws';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
-import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { agentCertificate, masterCertificate } from '../../pki/identities.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import type { StreamingProxy, UpgradeSubresource } from '../streaming-types.ts';

@@ -7,7 +7,7 @@ import { type Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
-import { joinDuplexes } from '../../lib/join-duplexes.ts';
+import { joinDuplexes } from '../../lib/net/join-duplexes.ts';
 import type { HttpRequest, StreamingProxy, UpgradeSubresource } from '../streaming-types.ts';
 import type { RequestContext } from '../types.ts';
 import type { AgentClient } from './agent-client.ts';

@@ -1,5 +1,5 @@
 /** Chaos over etcd's v3 interface: a prefix of its own, clients on every master. */
-import { clientCredentials, type TlsFiles } from '../../lib/grpc.ts';
+import { clientCredentials, type TlsFiles } from '../../lib/grpc/service.ts';
 import type { StoreAccess } from '../types.ts';
 import { EtcdStore } from './etcd-store.ts';
 

@@ -17,7 +17,7 @@ import {
   Watch,
 } from '../../gen/etcd/etcdserverpb/rpc_pb.ts';
 import { Event_EventType } from '../../gen/etcd/mvccpb/kv_pb.ts';
-import { GrpcClient } from '../../lib/grpc.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 import {
   type Held,
   type Listing,

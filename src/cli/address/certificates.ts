@@ -9,7 +9,7 @@ import { lifeDays } from '../../server/certificates/life-days.ts';
 import { SigningAuthority } from '../../server/certificates/signing-authority.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { CliError } from '../cli-error.ts';
-import { waitFor } from '../machine/wait.ts';
+import { waitFor } from '../install/wait.ts';
 import type { Move } from './plan.ts';
 
 const lockTimeoutMs = 60_000;

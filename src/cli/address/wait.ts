@@ -3,8 +3,8 @@ import type { Node } from '../../api/generated/types/core-v1.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import type { MasterConfig } from '../../server/config.ts';
-import type { Services } from '../machine/services.ts';
-import { waitFor } from '../machine/wait.ts';
+import type { Services } from '../install/services.ts';
+import { waitFor } from '../install/wait.ts';
 import { identityOf } from '../reach/folder-cluster.ts';
 import { MasterQuestions } from '../reach/master-questions.ts';
 

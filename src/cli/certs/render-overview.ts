@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commonName } from '../../lib/tls/certificate-problem.ts';
 import { parseCertificates } from '../../lib/tls/pem.ts';
-import type { CertificateOverview } from '../../server/certificates/office.ts';
+import type { CertificateOverview } from '../../server/certificates/certificate-api.ts';
 import { renderTable } from '../render-table.ts';
 
 const dayMs = 86_400_000;

@@ -1,8 +1,8 @@
 /** Network faults between the masters of a local cluster, applied inside each master's network namespace. */
 import type { Link, LinkShape } from '../../chaos/types.ts';
-import type { Member } from '../cluster/topology.ts';
-import { namespacePath } from '../host/network.ts';
+import { namespacePath } from '../host/namespaces.ts';
 import { run } from '../host/run.ts';
+import type { Member } from '../local-cluster/topology.ts';
 import { delayLink, type LinkDelay } from './link-delay.ts';
 import { type DroppedSource, renderLinkRules } from './link-rules.ts';
 

@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CliError } from '../cli-error.ts';
-import { findProgram } from '../cluster/detect-runtime.ts';
-import { repositoryRoot } from '../cluster/paths.ts';
+import { findProgram } from '../host/detect-runtime.ts';
+import { repositoryRoot } from '../host/program-paths.ts';
 import { tryRun } from '../host/run.ts';
 
 const sources = join(repositoryRoot, 'src/chaos/shims');

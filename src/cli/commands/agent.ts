@@ -1,13 +1,13 @@
 /** `trimast agent --config F`: the agent of a node, until SIGTERM. Pods go on without it. */
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { createLogger, flushLog } from '../../lib/logger.ts';
-import { beginAnew } from '../../lib/program.ts';
-import { quietCollector } from '../../lib/quiet-collector.ts';
+import { beginAnew } from '../../lib/process/program.ts';
+import { quietCollector } from '../../lib/runtime-tuning/idle-gc.ts';
 import { startAgent } from '../../node-agent/agent.ts';
 import { tidyUpAfterStart } from '../after-start.ts';
 import { readAgentConfig } from '../config-file.ts';
-import { catchUp } from '../machine/catch-up.ts';
-import { loadLateParts } from '../members/late-parts.ts';
+import { loadLateParts } from '../host/late-parts.ts';
+import { catchUp } from '../install/catch-up.ts';
 import { watchConfig } from '../watch-config.ts';
 
 /** Whoever asked for a restart has the answer by then. */

@@ -13,8 +13,8 @@ import {
 import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
 import { writeBackup } from '../../server/cluster/write-backup.ts';
 import { CliError } from '../cli-error.ts';
-import { clusterExists } from '../cluster/cluster-file.ts';
-import { clusterPaths, type DirOption } from '../cluster/open-cluster.ts';
+import { clusterExists } from '../local-cluster/cluster-file.ts';
+import { clusterPaths, type DirOption } from '../local-cluster/open-cluster.ts';
 import { Progress } from '../progress.ts';
 import { callMaster } from '../reach/call-master.ts';
 import { type ReachedCluster, reachCluster } from '../reach/index.ts';

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { CliError } from '../cli-error.ts';
-import { repositoryRoot } from '../cluster/paths.ts';
+import { repositoryRoot } from '../host/program-paths.ts';
 import { runScript } from './run-script.ts';
 
 export async function bench(name: string | undefined, args: readonly string[]): Promise<void> {

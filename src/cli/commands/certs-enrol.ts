@@ -9,9 +9,9 @@ import type { AgentConfig } from '../../node-agent/config.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { keyPurpose, type WorkerAnswer } from '../../server/join/types.ts';
 import { readAgentConfig } from '../config-file.ts';
-import { contactMaster, parseTarget } from '../machine/contact.ts';
-import { readMachineId } from '../machine/facts.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
+import { contactMaster, parseTarget } from '../install/contact.ts';
+import { readMachineId } from '../install/facts.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
 
 const lockPauseMs = 100;
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { certificatesPath } from '../../pki/renewal/messages.ts';
-import type { AuthorityOrder, CertificateOverview } from '../../server/certificates/office.ts';
+import type { AuthorityOrder, CertificateOverview } from '../../server/certificates/certificate-api.ts';
 import { filesOverview, renderOverview } from '../certs/render-overview.ts';
 import { CliError, describeError } from '../cli-error.ts';
 import { type ClusterOptions, type ReachedCluster, reachCluster } from '../reach/index.ts';

@@ -19,7 +19,7 @@ import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts'
 import { ClusterTarget, shimFaults } from '../chaos/cluster-target.ts';
 import { MachinesTarget } from '../chaos/machines-target.ts';
 import { CliError } from '../cli-error.ts';
-import { type DirOption, requireRights } from '../cluster/open-cluster.ts';
+import { type DirOption, requireRights } from '../local-cluster/open-cluster.ts';
 import { Progress } from '../progress.ts';
 import { type ReachedCluster, type ReachedMaster, reachCluster } from '../reach/index.ts';
 

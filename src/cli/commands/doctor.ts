@@ -6,7 +6,7 @@ import { CliError } from '../cli-error.ts';
 import { createBundle, type LocalMember } from '../doctor/bundle.ts';
 import { Survey } from '../doctor/survey.ts';
 import { machineMembers } from '../doctor/this-machine.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
 import { type ClusterOptions, type ReachedCluster, reachCluster } from '../reach/index.ts';
 
 const { warning, failure } = findingsOf('members');

@@ -2,17 +2,17 @@
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describeError } from '../cli-error.ts';
-import { clusterExists, loadCluster } from '../cluster/cluster-file.ts';
-import { withLock } from '../cluster/lock.ts';
-import { clusterPaths, type DirOption, requireRights } from '../cluster/open-cluster.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import { type Cluster, type Member, membersOfKind } from '../cluster/topology.ts';
 import { findCgroups, removeCgroups } from '../host/cgroups.ts';
+import { findLeftovers, removeLeftovers } from '../host/leftovers.ts';
 import { removeMounts } from '../host/mounts.ts';
-import { removeNetwork } from '../host/network.ts';
-import { findLeftovers, removeLeftovers } from '../members/leftovers.ts';
-import { removePidFile, runningProcess } from '../members/pid-file.ts';
-import { endMember } from '../members/stop-member.ts';
+import { removePidFile, runningProcess } from '../host/pid-file.ts';
+import { clusterExists, loadCluster } from '../local-cluster/cluster-file.ts';
+import { endMember } from '../local-cluster/components/stop-member.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { removeNetwork } from '../local-cluster/network.ts';
+import { clusterPaths, type DirOption, requireRights } from '../local-cluster/open-cluster.ts';
+import type { ClusterPaths } from '../local-cluster/paths.ts';
+import { type Cluster, type Member, membersOfKind } from '../local-cluster/topology.ts';
 import { Progress } from '../progress.ts';
 
 const graceMs = 8_000;
@@ -58,7 +58,7 @@ async function endMembers(cluster: Cluster, paths: ClusterPaths, progress: Progr
 }
 
 async function endWorker(containerd: Member, paths: ClusterPaths, progress: Progress): Promise<void> {
-  const pods = await import('../members/remove-pods.ts');
+  const pods = await import('../host/remove-pods.ts');
   const worker = containerd.worker!;
   const leftovers = findLeftovers(paths, worker);
   if (runningProcess(paths.runDir, containerd.name)?.state === 'running') {

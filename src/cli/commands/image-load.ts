@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { importImage } from '../../node-agent/images/index.ts';
 import { CliError } from '../cli-error.ts';
-import { type DirOption, openCluster, requireRights } from '../cluster/open-cluster.ts';
-import { membersOfKind } from '../cluster/topology.ts';
-import { runningProcess } from '../members/pid-file.ts';
+import { runningProcess } from '../host/pid-file.ts';
+import { type DirOption, openCluster, requireRights } from '../local-cluster/open-cluster.ts';
+import { membersOfKind } from '../local-cluster/topology.ts';
 
 export async function imageLoad(
   file: string,

@@ -7,7 +7,7 @@ import { destinationOf, usualName } from '../images/push/destination.ts';
 import type { Descriptor, ImageSource } from '../images/push/image-source.ts';
 import { type PushProgress, pushImage } from '../images/push/push-image.ts';
 import { RegistryClient } from '../images/push/registry-client.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
 import { Progress } from '../progress.ts';
 import { reachCluster } from '../reach/index.ts';
 

@@ -9,22 +9,28 @@ import { cloudFields } from '../../server/config-fields.ts';
 import { dnsService } from '../../server/dns-service.ts';
 import { type JoinRole, joinRoles } from '../../server/join/join-token.ts';
 import { at, machinePorts } from '../../server/join/machine-ports.ts';
-import { withLock } from '../cluster/lock.ts';
-import { readAgentSettings, readPart } from '../cluster/read-part.ts';
-import { readFacts } from '../machine/facts.ts';
-import { identityFrom } from '../machine/identity.ts';
-import { chooseRanges, networkProblem, nodeMaskSize, presentProblem, rightsProblem } from '../machine/judge.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
-import { issueMasterCertificates, issueNodeCertificate } from '../machine/master-certificates.ts';
-import { preflight } from '../machine/preflight.ts';
-import { choosePlace, refuse, sayWhereItListens } from '../machine/prepare.ts';
-import { renderFounder } from '../machine/render-machine.ts';
-import { machineServices, type Services } from '../machine/services.ts';
-import { setUpWorker, waitForNode } from '../machine/set-up-worker.ts';
-import { createToken } from '../machine/token-client.ts';
-import { tokenLifeMs } from '../machine/token-life.ts';
-import { undoOnFailure, undoWorkerOnFailure } from '../machine/undo.ts';
-import { waitFor } from '../machine/wait.ts';
+import { readFacts } from '../install/facts.ts';
+import { identityFrom } from '../install/identity.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
+import { issueMasterCertificates, issueNodeCertificate } from '../install/master-certificates.ts';
+import { preflight } from '../install/preflight.ts';
+import {
+  chooseRanges,
+  networkProblem,
+  nodeMaskSize,
+  presentProblem,
+  rightsProblem,
+} from '../install/preflight-rules.ts';
+import { choosePlace, refuse, sayWhereItListens } from '../install/prepare.ts';
+import { renderFounder } from '../install/render-machine.ts';
+import { machineServices, type Services } from '../install/services.ts';
+import { setUpWorker, waitForNode } from '../install/set-up-worker.ts';
+import { createToken } from '../install/token-client.ts';
+import { tokenLifeMs } from '../install/token-life.ts';
+import { undoOnFailure, undoWorkerOnFailure } from '../install/undo.ts';
+import { waitFor } from '../install/wait.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { readAgentSettings, readPart } from '../local-cluster/read-part.ts';
 import { Progress } from '../progress.ts';
 import { readFromBackup } from '../recovery/from-backup.ts';
 

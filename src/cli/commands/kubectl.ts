@@ -1,8 +1,8 @@
 /** `trimast kubectl …`: the kubectl on PATH with this cluster's kubeconfig; without one, our own few commands. */
 import { spawn } from 'node:child_process';
 import { CliError } from '../cli-error.ts';
-import { findProgram } from '../cluster/detect-runtime.ts';
-import type { DirOption } from '../cluster/open-cluster.ts';
+import { findProgram } from '../host/detect-runtime.ts';
+import type { DirOption } from '../local-cluster/open-cluster.ts';
 import { reachCluster } from '../reach/index.ts';
 
 const howToGet =

@@ -3,7 +3,7 @@ import { startLoadBalancer } from '../../lb/load-balancer.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { tidyUpAfterStart } from '../after-start.ts';
 import { readLoadBalancerConfig } from '../config-file.ts';
-import { predecessorsEnd } from '../members/predecessor.ts';
+import { predecessorsEnd } from '../host/predecessor.ts';
 import { watchConfig } from '../watch-config.ts';
 
 export async function lb(options: { config: string }): Promise<void> {

@@ -1,8 +1,8 @@
 /** `trimast logs NAME`: a member's own log, or, when no member has that name, the log of a pod. Without a name: those of many pods. */
 import { createReadStream, existsSync, statSync, watch } from 'node:fs';
 import { CliError } from '../cli-error.ts';
-import type { DirOption } from '../cluster/open-cluster.ts';
-import { readable } from '../members/member-failure.ts';
+import { readable } from '../host/log-tail.ts';
+import type { DirOption } from '../local-cluster/open-cluster.ts';
 import { reachCluster } from '../reach/index.ts';
 
 export interface LogsOptions extends DirOption {
@@ -44,7 +44,7 @@ export async function logs(name?: string, pipeline?: string, options: LogsOption
 }
 
 async function printLog(file: string, options: LogsOptions): Promise<void> {
-  const { lastLines } = await import('../members/log-tail.ts');
+  const { lastLines } = await import('../host/log-tail.ts');
   const show = (line: string) => process.stdout.write(`${options.pretty ? readable(line) : line}\n`);
   let offset = statSync(file).size;
   if (options.tail !== undefined) lastLines(file, options.tail).forEach(show);

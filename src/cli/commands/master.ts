@@ -1,6 +1,7 @@
 /** `trimast master --config F`: one control-plane replica, until SIGTERM. */
-import { useSmallPools } from '../../lib/buffer-pool.ts';
+
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
+import { useSmallPools } from '../../lib/runtime-tuning/buffer-pool.ts';
 import { checkMasterConfig } from '../../server/check-config.ts';
 import { disableProblem } from '../../server/disable.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
@@ -9,7 +10,7 @@ import { nativePartProblem } from '../../server/native-part.ts';
 import { tidyUpAfterStart } from '../after-start.ts';
 import { CliError } from '../cli-error.ts';
 import { warnOfUnknownField } from '../config-file.ts';
-import { loadLateParts } from '../members/late-parts.ts';
+import { loadLateParts } from '../host/late-parts.ts';
 
 /** `disable`: as in the configuration, in addition to what it says. */
 export async function master(options: { config: string; disable?: readonly string[] }): Promise<void> {

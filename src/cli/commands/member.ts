@@ -1,12 +1,12 @@
 /** `trimast member list|add|remove|replace|promote`: who is a master. */
 import { Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { CliError } from '../cli-error.ts';
-import { findMember } from '../cluster/cluster-file.ts';
-import { withLock } from '../cluster/lock.ts';
-import { type DirOption, openCluster, requireRights } from '../cluster/open-cluster.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import { type Cluster, limits, type Member, membersOfKind } from '../cluster/topology.ts';
-import { addMaster, changeMembership, listMembers, removeMaster } from '../members/change-masters.ts';
+import { findMember } from '../local-cluster/cluster-file.ts';
+import { addMaster, changeMembership, listMembers, removeMaster } from '../local-cluster/components/change-masters.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { type DirOption, openCluster, requireRights } from '../local-cluster/open-cluster.ts';
+import type { ClusterPaths } from '../local-cluster/paths.ts';
+import { type Cluster, limits, type Member, membersOfKind } from '../local-cluster/topology.ts';
 import { Progress } from '../progress.ts';
 import { getCluster } from '../reach/call-master.ts';
 import { type MachineCluster, type RemoteCluster, reachCluster } from '../reach/index.ts';
@@ -43,7 +43,7 @@ export async function memberList(options: DirOption & { output?: string | undefi
 
 export async function memberAdd(name: string | undefined, options: DirOption): Promise<void> {
   const elsewhere = onMachines(options);
-  if (elsewhere) return (await import('../members/remote-members.ts')).addRemote(elsewhere, name);
+  if (elsewhere) return (await import('../install/remote-members.ts')).addRemote(elsewhere, name);
   await change(options, async (cluster, paths, progress) => {
     const count = membersOfKind(cluster, 'master').length;
     if (count >= limits.masters)
@@ -54,7 +54,7 @@ export async function memberAdd(name: string | undefined, options: DirOption): P
 
 export async function memberRemove(name: string, options: DirOption): Promise<void> {
   const elsewhere = onMachines(options);
-  if (elsewhere) return (await import('../members/remote-members.ts')).removeRemote(elsewhere, name);
+  if (elsewhere) return (await import('../install/remote-members.ts')).removeRemote(elsewhere, name);
   await change(options, async (cluster, paths, progress) => {
     await removeMaster(cluster, paths, progress, requireMaster(cluster, name));
   });
@@ -62,7 +62,7 @@ export async function memberRemove(name: string, options: DirOption): Promise<vo
 
 export async function memberReplace(name: string, options: DirOption & { by?: string | undefined }): Promise<void> {
   const elsewhere = onMachines(options);
-  if (elsewhere) return (await import('../members/remote-members.ts')).replaceRemote(elsewhere, name, options.by);
+  if (elsewhere) return (await import('../install/remote-members.ts')).replaceRemote(elsewhere, name, options.by);
   await change(options, async (cluster, paths, progress) => {
     const old = requireMaster(cluster, name);
     const grown = await addMaster(cluster, paths, progress, { name: options.by, replaces: old });
@@ -73,7 +73,7 @@ export async function memberReplace(name: string, options: DirOption & { by?: st
 
 export async function memberPromote(name: string, options: DirOption): Promise<void> {
   const elsewhere = onMachines(options);
-  if (elsewhere) return (await import('../members/remote-members.ts')).promoteRemote(elsewhere, name);
+  if (elsewhere) return (await import('../install/remote-members.ts')).promoteRemote(elsewhere, name);
   await change(options, async (cluster, paths, progress) => {
     const master = requireMaster(cluster, name);
     await changeMembership(cluster, paths, { case: 'promote', value: BigInt(master.memberId!) });

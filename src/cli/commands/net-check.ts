@@ -2,11 +2,11 @@
 import type { NetworkView } from '../../network/view.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
-import { requireRights } from '../cluster/open-cluster.ts';
-import { cgroupName } from '../cluster/render-configs.ts';
-import { type Cluster, type Member, membersOfKind } from '../cluster/topology.ts';
 import { findCgroups, processesOfPod } from '../host/cgroups.ts';
-import { namespacePath } from '../host/network.ts';
+import { namespacePath } from '../host/namespaces.ts';
+import { requireRights } from '../local-cluster/open-cluster.ts';
+import { cgroupName } from '../local-cluster/render-configs.ts';
+import { type Cluster, type Member, membersOfKind } from '../local-cluster/topology.ts';
 import { judge, type Place, podOn, printMatrix, probeFrom, probesOf } from '../net/matrix.ts';
 import { readView } from '../net/read-view.ts';
 import { reachCluster } from '../reach/index.ts';

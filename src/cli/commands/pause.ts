@@ -1,9 +1,9 @@
 /** `trimast pause MEMBER` and `resume`: SIGSTOP and SIGCONT. A paused process keeps its connections and answers nothing. */
 import { CliError } from '../cli-error.ts';
-import { type DirOption, openCluster, requireRights } from '../cluster/open-cluster.ts';
+import { runningProcess } from '../host/pid-file.ts';
 import { signalProcess } from '../host/processes.ts';
-import { runningProcess } from '../members/pid-file.ts';
-import { resolveMembers } from '../members/resolve-members.ts';
+import { resolveMembers } from '../local-cluster/components/resolve-members.ts';
+import { type DirOption, openCluster, requireRights } from '../local-cluster/open-cluster.ts';
 
 export async function pause(name: string, options: DirOption): Promise<void> {
   await signalMembers(name, options, 'SIGSTOP', 'paused');

@@ -1,7 +1,8 @@
 /** `trimast pki renew`: new certificates for every member of a cluster on this machine. All take them up while they run. */
-import { withLock } from '../cluster/lock.ts';
-import { type DirOption, openCluster } from '../cluster/open-cluster.ts';
-import { ensureCertificates } from '../members/ensure-certificates.ts';
+
+import { ensureCertificates } from '../local-cluster/components/ensure-certificates.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { type DirOption, openCluster } from '../local-cluster/open-cluster.ts';
 
 export async function pkiRenew(options: DirOption): Promise<void> {
   const { cluster, paths } = openCluster(options);

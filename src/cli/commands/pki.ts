@@ -7,7 +7,7 @@ import { agentCertificate, loadBalancerCertificate, masterCertificate, userCerti
 import { writeKubeconfig } from '../../pki/kubeconfig.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { CliError } from '../cli-error.ts';
-import { hostAt } from '../cluster/cidr.ts';
+import { hostAt } from '../host/cidr.ts';
 
 const maxNodeName = 253;
 

@@ -1,13 +1,13 @@
 /** `trimast reset`: removes what `init` and `join` made on this machine, except backups and users' data. */
 import { existsSync } from 'node:fs';
 import { loadMasterConfig } from '../../server/load-config.ts';
-import { withLock } from '../cluster/lock.ts';
-import { wasRemoved } from '../machine/call-masters.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
-import { refuse } from '../machine/prepare.ts';
-import { removeMachine } from '../machine/remove-machine.ts';
-import { machineServices } from '../machine/services.ts';
-import { describeUserData, findUserData } from '../machine/user-data.ts';
+import { wasRemoved } from '../install/call-masters.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
+import { refuse } from '../install/prepare.ts';
+import { removeMachine } from '../install/remove-machine.ts';
+import { machineServices } from '../install/services.ts';
+import { describeUserData, findUserData } from '../install/user-data.ts';
+import { withLock } from '../local-cluster/lock.ts';
 import { Progress } from '../progress.ts';
 
 export interface ResetOptions {

@@ -4,18 +4,18 @@
  */
 import { connect } from 'node:net';
 import { CliError } from '../cli-error.ts';
-import { withLock } from '../cluster/lock.ts';
-import { type DirOption, openCluster, requireRights } from '../cluster/open-cluster.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import { type Cluster, type Member, membersOfKind } from '../cluster/topology.ts';
-import { checkConfig } from '../members/check-config.ts';
-import { ensureMember } from '../members/ensure-member.ts';
-import { prepareProgram } from '../members/launch.ts';
-import { leaderOf, MasterStatusClient } from '../members/master-status.ts';
-import { memberFailure } from '../members/member-failure.ts';
-import { replaceBalancer } from '../members/replace-balancer.ts';
-import { resolveMembers } from '../members/resolve-members.ts';
-import { stopMember } from '../members/stop-member.ts';
+import { prepareProgram } from '../host/program-command.ts';
+import { checkConfig } from '../local-cluster/components/check-config.ts';
+import { ensureMember } from '../local-cluster/components/ensure-member.ts';
+import { leaderOf, MasterStatusClient } from '../local-cluster/components/master-status.ts';
+import { memberFailure } from '../local-cluster/components/member-failure.ts';
+import { replaceBalancer } from '../local-cluster/components/replace-balancer.ts';
+import { resolveMembers } from '../local-cluster/components/resolve-members.ts';
+import { stopMember } from '../local-cluster/components/stop-member.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { type DirOption, openCluster, requireRights } from '../local-cluster/open-cluster.ts';
+import type { ClusterPaths } from '../local-cluster/paths.ts';
+import { type Cluster, type Member, membersOfKind } from '../local-cluster/topology.ts';
 import type { FolderCluster } from '../reach/index.ts';
 import { leaderLast } from '../upgrade/order.ts';
 

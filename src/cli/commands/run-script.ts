@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CliError } from '../cli-error.ts';
-import { repositoryRoot } from '../cluster/paths.ts';
+import { repositoryRoot } from '../host/program-paths.ts';
 
 export async function runScript(script: string, args: readonly string[]): Promise<void> {
   const path = join(repositoryRoot, script);

@@ -1,10 +1,10 @@
 /** `trimast run`: the programs of this machine, for machines without systemd. Stays until SIGTERM. */
 import { existsSync } from 'node:fs';
-import { beginAnew, programState } from '../../lib/program.ts';
+import { beginAnew, programState } from '../../lib/process/program.ts';
 import { CliError } from '../cli-error.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
-import { configOf, supervise } from '../machine/supervisor.ts';
-import { serviceNames } from '../machine/systemd-units.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
+import { configOf, supervise } from '../install/supervisor.ts';
+import { serviceNames } from '../install/systemd-units.ts';
 
 const lookMs = 5_000;
 

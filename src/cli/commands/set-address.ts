@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
-import { lacksAddress } from '../../lib/own-address.ts';
+import { lacksAddress } from '../../lib/net/own-address.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
 import { MasterList } from '../../node-agent/session/master-list.ts';
@@ -18,12 +18,12 @@ import { coversAddress, reissue } from '../address/certificates.ts';
 import { configuredAddresses, type Move, moveAgent, moveKubeconfig, moveMaster } from '../address/plan.ts';
 import { waitForMovedMaster, waitForMovedNode } from '../address/wait.ts';
 import { CliError, describeError } from '../cli-error.ts';
-import { withLock } from '../cluster/lock.ts';
 import { readAgentConfig } from '../config-file.ts';
-import { ownAddresses } from '../machine/addresses.ts';
-import { parseTarget } from '../machine/contact.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
-import { machineServices } from '../machine/services.ts';
+import { ownAddresses } from '../install/addresses.ts';
+import { parseTarget } from '../install/contact.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
+import { machineServices } from '../install/services.ts';
+import { withLock } from '../local-cluster/lock.ts';
 import { Progress } from '../progress.ts';
 import { enrolNode } from './certs-enrol.ts';
 

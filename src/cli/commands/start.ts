@@ -1,17 +1,17 @@
 /** `trimast start MEMBER`: starts what is not running, and waits until a master answers. */
 import { CliError } from '../cli-error.ts';
-import { withLock } from '../cluster/lock.ts';
-import { type DirOption, openCluster, requireRights } from '../cluster/open-cluster.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import type { Cluster } from '../cluster/topology.ts';
-import { ensureNetwork } from '../host/network.ts';
 import { isAlive } from '../host/processes.ts';
-import { ensureCertificates } from '../members/ensure-certificates.ts';
-import { type EnsuredMember, ensureMember } from '../members/ensure-member.ts';
-import { MasterStatusClient } from '../members/master-status.ts';
-import { memberFailure } from '../members/member-failure.ts';
-import { resolveMembers } from '../members/resolve-members.ts';
-import { waitForSocket } from '../members/wait-until-ready.ts';
+import { ensureCertificates } from '../local-cluster/components/ensure-certificates.ts';
+import { type EnsuredMember, ensureMember } from '../local-cluster/components/ensure-member.ts';
+import { MasterStatusClient } from '../local-cluster/components/master-status.ts';
+import { memberFailure } from '../local-cluster/components/member-failure.ts';
+import { resolveMembers } from '../local-cluster/components/resolve-members.ts';
+import { waitForSocket } from '../local-cluster/components/wait-until-ready.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { ensureNetwork } from '../local-cluster/network.ts';
+import { type DirOption, openCluster, requireRights } from '../local-cluster/open-cluster.ts';
+import type { ClusterPaths } from '../local-cluster/paths.ts';
+import type { Cluster } from '../local-cluster/topology.ts';
 
 const answerTimeoutMs = 30_000;
 const pollMs = 30;

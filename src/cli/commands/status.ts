@@ -1,11 +1,11 @@
 /** `trimast status`: who runs, who leads, how far each replica is. A master that does not answer is down, not an error. */
 import { PkiDirectory } from '../../pki/pki-directory.ts';
-import type { DirOption } from '../cluster/open-cluster.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import { type Cluster, endpoint, type Member, type MemberKind, membersOfKind } from '../cluster/topology.ts';
 import { dashboardAddress } from '../dashboard/address.ts';
-import { leaderOf, type MasterStatus, MasterStatusClient } from '../members/master-status.ts';
-import { runningProcess } from '../members/pid-file.ts';
+import { runningProcess } from '../host/pid-file.ts';
+import { leaderOf, type MasterStatus, MasterStatusClient } from '../local-cluster/components/master-status.ts';
+import type { DirOption } from '../local-cluster/open-cluster.ts';
+import type { ClusterPaths } from '../local-cluster/paths.ts';
+import { type Cluster, endpoint, type Member, type MemberKind, membersOfKind } from '../local-cluster/topology.ts';
 import { reachCluster } from '../reach/index.ts';
 import { type RegistryLogin, registryLogin } from '../reach/registry-access.ts';
 import { renderTable } from '../render-table.ts';

@@ -1,8 +1,9 @@
 /** `trimast stop MEMBER`: SIGTERM, and waits until it has ended. */
-import { withLock } from '../cluster/lock.ts';
-import { type DirOption, openCluster, requireRights } from '../cluster/open-cluster.ts';
-import { resolveMembers } from '../members/resolve-members.ts';
-import { stopMember } from '../members/stop-member.ts';
+
+import { resolveMembers } from '../local-cluster/components/resolve-members.ts';
+import { stopMember } from '../local-cluster/components/stop-member.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { type DirOption, openCluster, requireRights } from '../local-cluster/open-cluster.ts';
 
 export async function stop(name: string, options: DirOption): Promise<void> {
   await end(name, options, 'SIGTERM');

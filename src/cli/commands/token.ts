@@ -1,8 +1,8 @@
 /** `trimast token create|list|revoke`: what lets further machines in. */
 import type { JoinRole } from '../../server/join/join-token.ts';
 import { CliError } from '../cli-error.ts';
-import { createToken, joinCommand, listTokens, meetingPlace, revokeToken } from '../machine/token-client.ts';
-import { parseLife, tokenLifeMs } from '../machine/token-life.ts';
+import { createToken, joinCommand, listTokens, meetingPlace, revokeToken } from '../install/token-client.ts';
+import { parseLife, tokenLifeMs } from '../install/token-life.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
 import { renderTable } from '../render-table.ts';
 

@@ -1,19 +1,20 @@
 /** `trimast up`: everything that is not running is started, all at once, from what is on disk. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { saveCluster } from '../cluster/cluster-file.ts';
-import { findProgram } from '../cluster/detect-runtime.ts';
-import { withLock } from '../cluster/lock.ts';
-import { type ClusterRequest, type MadeCluster, makeCluster } from '../cluster/make-cluster.ts';
-import { clusterPaths, type DirOption, requireRights } from '../cluster/open-cluster.ts';
-import { type ClusterPaths, defaultDir, isPackage } from '../cluster/paths.ts';
-import { type Cluster, membersOfKind, nodeNames } from '../cluster/topology.ts';
-import { ensureNetwork } from '../host/network.ts';
+import { findProgram } from '../host/detect-runtime.ts';
+import { runningProcess } from '../host/pid-file.ts';
 import { signalProcess } from '../host/processes.ts';
-import { ensureCertificates } from '../members/ensure-certificates.ts';
-import { type EnsuredMember, ensureMember } from '../members/ensure-member.ts';
-import { runningProcess } from '../members/pid-file.ts';
-import { waitForMasters, waitForNodes, waitForSocket } from '../members/wait-until-ready.ts';
+import { isPackage } from '../host/program-paths.ts';
+import { saveCluster } from '../local-cluster/cluster-file.ts';
+import { ensureCertificates } from '../local-cluster/components/ensure-certificates.ts';
+import { type EnsuredMember, ensureMember } from '../local-cluster/components/ensure-member.ts';
+import { waitForMasters, waitForNodes, waitForSocket } from '../local-cluster/components/wait-until-ready.ts';
+import { withLock } from '../local-cluster/lock.ts';
+import { type ClusterRequest, type MadeCluster, makeCluster } from '../local-cluster/make-cluster.ts';
+import { ensureNetwork } from '../local-cluster/network.ts';
+import { clusterPaths, type DirOption, requireRights } from '../local-cluster/open-cluster.ts';
+import { type ClusterPaths, defaultDir } from '../local-cluster/paths.ts';
+import { type Cluster, membersOfKind, nodeNames } from '../local-cluster/topology.ts';
 import { Progress } from '../progress.ts';
 
 export async function up(options: ClusterRequest & DirOption): Promise<void> {

@@ -3,7 +3,7 @@
  * one after the other. It stops at the first sign of trouble.
  */
 import { CliError } from '../cli-error.ts';
-import { parseLife } from '../machine/token-life.ts';
+import { parseLife } from '../install/token-life.ts';
 import { Progress } from '../progress.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
 

@@ -1,7 +1,7 @@
 /** `trimast version`: our own version, and what we run on. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { repositoryRoot } from '../cluster/paths.ts';
+import { repositoryRoot } from '../host/program-paths.ts';
 
 export function ownVersion(): string {
   const { version } = JSON.parse(readFileSync(join(repositoryRoot, 'package.json'), 'utf8')) as { version: string };

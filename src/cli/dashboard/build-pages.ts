@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import type { BuiltFile, BuiltPages } from '../../apiserver/dashboard/pages.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
-import { repositoryRoot } from '../cluster/paths.ts';
+import { repositoryRoot } from '../host/program-paths.ts';
 
 const web = join(repositoryRoot, 'web');
 const built = join(repositoryRoot, 'src/apiserver/dashboard/pages.json');

@@ -1,6 +1,6 @@
 /** Hands an address to the browser of whoever sits at this machine. */
 import { spawn } from 'node:child_process';
-import { findProgram } from '../cluster/detect-runtime.ts';
+import { findProgram } from '../host/detect-runtime.ts';
 
 /** A desktop's opener that has not failed by then has found a browser. */
 const settledMs = 1_500;

@@ -8,8 +8,8 @@ import { gzipSync } from 'node:zlib';
 import type { Event, Pod } from '../../api/generated/types/core-v1.ts';
 import { redactLog, redactValue } from '../../doctor/redact.ts';
 import type { Finding } from '../../doctor/types.ts';
-import { programVersion } from '../../lib/program.ts';
-import { runTool } from '../../lib/run-tool.ts';
+import { programVersion } from '../../lib/process/program.ts';
+import { runTool } from '../../lib/process/run-tool.ts';
 import { writeTar } from '../../node-agent/images/tar-writer.ts';
 import { getJson, getText, type Survey } from './survey.ts';
 

@@ -1,6 +1,6 @@
 /** The members of this machine, read from their files: they can be checked while they are down. */
 import type { Host } from '../../doctor/inspect-host.ts';
-import { readKept } from '../../lib/kept-file.ts';
+import { readKept } from '../../lib/fs/state-file.ts';
 import { inspectFirewalls } from '../../network/firewall/detect.ts';
 import { podRanges } from '../../network/pods/plan.ts';
 import type { NetworkState } from '../../network/view.ts';
@@ -10,8 +10,8 @@ import { MasterList } from '../../node-agent/session/master-list.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { masterHost } from '../../server/master-host.ts';
 import { readAgentConfig } from '../config-file.ts';
-import type { MachinePaths } from '../machine/machine-paths.ts';
-import { unitName } from '../machine/systemd-units.ts';
+import type { MachinePaths } from '../install/machine-paths.ts';
+import { unitName } from '../install/systemd-units.ts';
 import type { LocalMember } from './bundle.ts';
 
 export interface MachineMember extends LocalMember {

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withLock } from '../cluster/lock.ts';
-import { removePidFile, runningProcess, writePidFile } from '../members/pid-file.ts';
+import { withLock } from '../local-cluster/lock.ts';
 import { mountsBelow } from './mounts.ts';
+import { removePidFile, runningProcess, writePidFile } from './pid-file.ts';
 import { findProcesses, inspectProcess, isAlive, parseProcStat, signalProcess, waitForExit } from './processes.ts';
 
 let folder: string;

@@ -1,6 +1,6 @@
 /** Removes a folder without ever entering another file system: a disk, a share or a pod's volume that is mounted below stays as it is. */
 import { existsSync, lstatSync, readdirSync, readFileSync, rmdirSync, unlinkSync } from 'node:fs';
-import { type BytePath, joinBytes } from '../../lib/byte-path.ts';
+import { type BytePath, joinBytes } from '../../lib/fs/byte-path.ts';
 import { mountsBelow } from './mounts.ts';
 
 /** `spared`: paths that stay, too. Returns the mount points below that were left alone, with the folders on the way to them. */

@@ -8,9 +8,9 @@ import { countedClient } from '../../client/counted-client.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { Turns } from '../../lib/turns.ts';
 import { ServiceAccountToken } from './service-account-token.ts';
 
 /** Requests at once, of all loops together; a stock API server takes 200 writes and 400 reads from everybody. */
@@ -40,7 +40,7 @@ export class LoopClients {
   readonly #options: LoopClientsOptions;
   readonly #root: HttpClient;
   readonly #accounts = new Map<string, HttpClient>();
-  readonly #turns = new Turns(requestsAtOnce);
+  readonly #turns = new Semaphore(requestsAtOnce);
   readonly #writes = new Set<Promise<unknown>>();
   readonly #host: string;
   readonly #told = new Set<string>();

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import type { TokenReview } from '../../api/generated/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../../api/generated/types/authorization-v1.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import { systemClock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
 
 const tokenReviews = { group: 'authentication.k8s.io', version: 'v1', resource: 'tokenreviews' } as const;
 const accessReviews = { group: 'authorization.k8s.io', version: 'v1', resource: 'subjectaccessreviews' } as const;

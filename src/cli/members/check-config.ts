@@ -1,20 +1,2 @@
-import { CliError } from '../cli-error.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import type { Cluster, Member } from '../cluster/topology.ts';
-import { readAgentConfig, readLoadBalancerConfig } from '../config-file.ts';
-import { writeConfig } from './ensure-member.ts';
-
-/** Writes the member's configuration as its next start does, and reads it as that does. @throws CliError with what it would refuse */
-export async function checkConfig(cluster: Cluster, member: Member, paths: ClusterPaths): Promise<void> {
-  if (member.kind === 'containerd') return;
-  writeConfig(cluster, member, paths);
-  const file = paths.configFile(member.name);
-  try {
-    if (member.kind === 'master') (await import('../../server/check-config.ts')).checkMasterConfig(file);
-    else if (member.kind === 'agent') readAgentConfig(file);
-    else readLoadBalancerConfig(file);
-  } catch (cause) {
-    const message = `${member.name} would not start again, so nothing was stopped: ${(cause as Error).message}`;
-    throw new CliError(message, { cause, exitCode: 2 });
-  }
-}
+/** @deprecated A released import path. Use src/cli/local-cluster/components/check-config.ts. */
+export * from '../local-cluster/components/check-config.ts';

@@ -1,19 +1,2 @@
-/** `trimast.cluster.v1` of a cluster of `trimast up`. */
-import type { ClusterPaths } from '../cluster/paths.ts';
-import { type Cluster, type Member, membersOfKind } from '../cluster/topology.ts';
-import { type ClusterClient, callMaster, type Preference } from '../reach/call-master.ts';
-import { folderCluster } from '../reach/folder-cluster.ts';
-
-export type { ClusterClient, Preference } from '../reach/call-master.ts';
-
-/** Runs `action` against one master that is up. @throws CliError with the reason that the master gave */
-export function withClusterClient<T>(
-  cluster: Cluster,
-  paths: ClusterPaths,
-  preference: Preference,
-  action: (client: ClusterClient, master: Member) => Promise<T>,
-): Promise<T> {
-  return callMaster(folderCluster(cluster, paths), preference, (client, { name }) =>
-    action(client, membersOfKind(cluster, 'master').find((master) => master.name === name)!),
-  );
-}
+/** @deprecated A released import path. Use src/cli/local-cluster/components/cluster-client.ts. */
+export * from '../local-cluster/components/cluster-client.ts';

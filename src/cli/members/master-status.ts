@@ -1,14 +1,2 @@
-/** The masters of a cluster of `trimast up`, asked how they are. */
-import { PkiDirectory } from '../../pki/pki-directory.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import type { Cluster } from '../cluster/topology.ts';
-import { identityOf, mastersOf } from '../reach/folder-cluster.ts';
-import { MasterQuestions } from '../reach/master-questions.ts';
-
-export { leaderOf, type MasterStatus } from '../reach/master-questions.ts';
-
-export class MasterStatusClient extends MasterQuestions {
-  constructor(cluster: Cluster, paths: ClusterPaths) {
-    super(mastersOf(cluster), identityOf(new PkiDirectory(paths.pkiDir).files('admin')));
-  }
-}
+/** @deprecated A released import path. Use src/cli/local-cluster/components/master-status.ts. */
+export * from '../local-cluster/components/master-status.ts';

@@ -9,7 +9,7 @@ import type { NetworkView } from '../../network/view.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { CliError } from '../cli-error.ts';
 import { findCgroups, processesOfPod } from '../host/cgroups.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
 import { explainFailure } from '../reach/explain-failure.ts';
 import type { MachineCluster, ReachedMaster, RemoteCluster } from '../reach/reached-cluster.ts';
 import { type CheckedNode, judge, type Place, podOn, printMatrix, probeFrom, probesOf } from './matrix.ts';

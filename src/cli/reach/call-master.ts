@@ -1,7 +1,7 @@
 /** `trimast.cluster.v1` of whichever master answers, as the cluster's administrator. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
-import { checkDialledIdentity, GrpcClient } from '../../lib/grpc.ts';
+import { checkDialledIdentity, GrpcClient } from '../../lib/grpc/service.ts';
 import { CliError } from '../cli-error.ts';
 import { leaderOf, MasterQuestions, type MasterStatus } from './master-questions.ts';
 import type { Identity, ReachedCluster, ReachedMaster } from './reached-cluster.ts';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { loadKubeconfig } from '../../client/kubeconfig.ts';
 import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import { type Cluster, endpoint, membersOfKind } from '../cluster/topology.ts';
+import type { ClusterPaths } from '../local-cluster/paths.ts';
+import { type Cluster, endpoint, membersOfKind } from '../local-cluster/topology.ts';
 import type { FolderCluster, Identity, ReachedMaster } from './reached-cluster.ts';
 
 export function folderCluster(cluster: Cluster, paths: ClusterPaths): FolderCluster {

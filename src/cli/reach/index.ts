@@ -2,9 +2,9 @@
 
 import { accessSync, constants, existsSync } from 'node:fs';
 import { masterAddressProblem } from '../../server/repair/address-watch.ts';
-import { loadCluster } from '../cluster/cluster-file.ts';
-import { ClusterPaths, defaultDir } from '../cluster/paths.ts';
-import { MachinePaths } from '../machine/machine-paths.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
+import { loadCluster } from '../local-cluster/cluster-file.ts';
+import { ClusterPaths, defaultDir } from '../local-cluster/paths.ts';
 import { type ClusterOptions, chooseCluster, type Surroundings } from './choose-cluster.ts';
 import { folderCluster } from './folder-cluster.ts';
 import { machineCluster } from './machine-cluster.ts';

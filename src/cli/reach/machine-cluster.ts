@@ -2,7 +2,7 @@
 
 import { knownMembers } from '../../server/cluster/member-directory.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
-import type { MachinePaths } from '../machine/machine-paths.ts';
+import type { MachinePaths } from '../install/machine-paths.ts';
 import { identityOf } from './folder-cluster.ts';
 import { MasterQuestions } from './master-questions.ts';
 import type { MachineCluster, ReachedMaster } from './reached-cluster.ts';

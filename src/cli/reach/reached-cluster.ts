@@ -4,9 +4,9 @@
  */
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import type { BackupConfig, MasterConfig } from '../../server/config.ts';
-import type { ClusterPaths } from '../cluster/paths.ts';
-import type { Cluster } from '../cluster/topology.ts';
-import type { MachinePaths } from '../machine/machine-paths.ts';
+import type { MachinePaths } from '../install/machine-paths.ts';
+import type { ClusterPaths } from '../local-cluster/paths.ts';
+import type { Cluster } from '../local-cluster/topology.ts';
 
 /** Each address is host:port. */
 export interface ReachedMaster {

@@ -4,7 +4,7 @@ import type { MasterConfig } from '../../server/config.ts';
 import { adoptDataKeys, MissingKeyError, requireDataKeys } from '../../server/offline/data-keys.ts';
 import type { OfflineState } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
-import { defaultDir } from '../cluster/paths.ts';
+import { defaultDir } from '../local-cluster/paths.ts';
 import type { Progress } from '../progress.ts';
 
 const keyName = 'pki/service-account.key';

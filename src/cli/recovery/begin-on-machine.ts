@@ -2,8 +2,8 @@
 import { beginAlone } from '../../server/offline/begin-alone.ts';
 import type { OfflineState } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
-import type { Services } from '../machine/services.ts';
-import { joinLine } from '../members/remote-members.ts';
+import { joinLine } from '../install/remote-members.ts';
+import type { Services } from '../install/services.ts';
 import type { Progress } from '../progress.ts';
 import { MasterQuestions } from '../reach/master-questions.ts';
 import type { MachineCluster } from '../reach/reached-cluster.ts';

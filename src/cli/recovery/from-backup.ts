@@ -6,7 +6,7 @@ import { beginAlone } from '../../server/offline/begin-alone.ts';
 import { laterEpoch } from '../../server/offline/later-than-all.ts';
 import { serviceCidrOf } from '../../server/offline/state-facts.ts';
 import { readBackup } from '../commands/backup-restore.ts';
-import type { MachinePaths } from '../machine/machine-paths.ts';
+import type { MachinePaths } from '../install/machine-paths.ts';
 import type { Progress } from '../progress.ts';
 import { adoptKeys, requireKeys } from './adopt-keys.ts';
 import { type KeysFile, placeKeys, readKeys } from './keys-file.ts';

@@ -11,7 +11,7 @@ import { sharedConfiguration } from '../../server/join/shared-configuration.ts';
 import type { SharedFile } from '../../server/join/types.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { CliError } from '../cli-error.ts';
-import { membersOfKind } from '../cluster/topology.ts';
+import { membersOfKind } from '../local-cluster/topology.ts';
 import type { ReachedCluster } from '../reach/reached-cluster.ts';
 
 export interface KeysFile {

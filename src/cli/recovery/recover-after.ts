@@ -1,6 +1,6 @@
 /** `--recover-after`, of `init` and `up`: `recoverAfterMs` in the masters' configuration. */
 import { InvalidArgumentError } from 'commander';
-import { parseLife } from '../machine/token-life.ts';
+import { parseLife } from '../install/token-life.ts';
 
 export const recoverAfterFlag = '--recover-after <time>';
 export const recoverAfterHelp =

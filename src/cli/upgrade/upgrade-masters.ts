@@ -1,6 +1,6 @@
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService, type RestartResponse } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
-import { GrpcClient } from '../../lib/grpc.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 import { CliError, describeError } from '../cli-error.ts';
 import type { Progress } from '../progress.ts';
 import { credentialsOf } from '../reach/call-master.ts';

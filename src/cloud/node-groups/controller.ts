@@ -11,7 +11,7 @@ import { type NodeData, readNodeData } from '../../client/node-data.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import type { Runnable } from '../../controllers/runtime/control-loop.ts';
-import { Slices } from '../../lib/slices.ts';
+import { Slices } from '../../lib/async/time-slices.ts';
 import { KnownVolumes } from '../../scheduler/plugins/volume-binding/known-volumes.ts';
 import { isFinished } from '../../scheduler/pod-info.ts';
 import type { MachineFinder, WholeNodeGroups } from '../cloud.ts';

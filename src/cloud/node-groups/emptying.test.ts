@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
-import { Slices } from '../../lib/slices.ts';
+import { Slices } from '../../lib/async/time-slices.ts';
 import { isLittleUsed, nextToLeave, planEmptying } from './emptying.ts';
 
 const nowMs = Date.parse('2026-01-01T00:10:00Z');

@@ -8,7 +8,7 @@ import { selectorMatches } from '../../api/meta/label-selector.ts';
 import { podRequests, toResources } from '../../api/meta/pod-resources.ts';
 import { controllerOf, isDeleting } from '../../controllers/shared/owners.ts';
 import { isFinished, isReady } from '../../controllers/shared/pods.ts';
-import type { Slices } from '../../lib/slices.ts';
+import type { Slices } from '../../lib/async/time-slices.ts';
 import { podKey } from '../../scheduler/pod-info.ts';
 import { Forecast, type Surroundings } from './forecast.ts';
 import { isOfNode, waitsForRoom } from './pods.ts';

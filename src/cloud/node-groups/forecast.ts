@@ -2,8 +2,8 @@
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Namespace, Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { type Placement, placementOf } from '../../controllers/daemon-set/placement.ts';
+import type { Slices } from '../../lib/async/time-slices.ts';
 import { ManualClock } from '../../lib/clock.ts';
-import type { Slices } from '../../lib/slices.ts';
 import { defaultProfiles, type Profile } from '../../scheduler/configuration/read.ts';
 import { isQuestion, SchedulingCore } from '../../scheduler/core.ts';
 import { explainRefusal } from '../../scheduler/framework/diagnosis.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Node, Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
-import { Slices } from '../../lib/slices.ts';
+import { Slices } from '../../lib/async/time-slices.ts';
 import type { Surroundings } from './forecast.ts';
 import { type KnownGroup, planGrowth } from './plan.ts';
 

@@ -1,6 +1,6 @@
 /** How many machines waiting pods need, by the scheduler's own rules. Pure, but that others have their turn in between. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
-import type { Slices } from '../../lib/slices.ts';
+import type { Slices } from '../../lib/async/time-slices.ts';
 import { podKey } from '../../scheduler/pod-info.ts';
 import type { NodeGroup } from '../provider.ts';
 import { Forecast, type Surroundings } from './forecast.ts';

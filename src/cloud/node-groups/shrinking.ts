@@ -10,7 +10,7 @@ import type { EventRecorder } from '../../client/events.ts';
 import type { NodeData } from '../../client/node-data.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import { gone } from '../../controllers/runtime/gone.ts';
-import type { Slices } from '../../lib/slices.ts';
+import type { Slices } from '../../lib/async/time-slices.ts';
 import type { WholeNodeGroups } from '../cloud.ts';
 import { leavingTaint } from '../leaving-taint.ts';
 import type { NodeGroup } from '../provider.ts';

@@ -2,7 +2,7 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { credentials, status } from '@grpc/grpc-js';
 import { CloudService, Part } from '../../gen/trimast/cloud/v1/cloud_pb.ts';
-import { clientCredentials, GrpcClient, type TlsFiles } from '../../lib/grpc.ts';
+import { clientCredentials, GrpcClient, type TlsFiles } from '../../lib/grpc/service.ts';
 import { takesTraffic } from '../load-balancers/plan.ts';
 import { CloudError, type CloudProvider } from '../provider.ts';
 import { fromIngress, fromMachine, fromRoute, toBalancer, toIdentity, toRoute, toService } from './messages.ts';

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { CloudService, Part } from '../../gen/trimast/cloud/v1/cloud_pb.ts';
-import { addService, type ServiceHandlers } from '../../lib/grpc.ts';
+import { addService, type ServiceHandlers } from '../../lib/grpc/service.ts';
 import type { CloudProvider } from '../provider.ts';
 import { RemoteCloud } from './provider.ts';
 

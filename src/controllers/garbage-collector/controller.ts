@@ -12,7 +12,7 @@ import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { LoopGuard } from '../../client/object-guard.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
-import { makeRoom } from '../../lib/make-room.ts';
+import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { CustomResources } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
@@ -164,7 +164,7 @@ export class GarbageCollector {
 
   #noteAbsent(uid: string): void {
     this.#absent.add(uid);
-    makeRoom(this.#absent, maxAbsentOwners);
+    evictOldest(this.#absent, maxAbsentOwners);
   }
 
   async #execute({ resource, object }: GraphNode, action: GarbageAction): Promise<void> {

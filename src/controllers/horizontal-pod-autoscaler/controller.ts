@@ -12,7 +12,7 @@ import { delay } from '../../client/backoff.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { LoopGuard } from '../../client/object-guard.ts';
-import { Slices } from '../../lib/slices.ts';
+import { Slices } from '../../lib/async/time-slices.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
 import type { Past } from './behavior.ts';

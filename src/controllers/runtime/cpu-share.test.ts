@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { runWorkers, WorkQueue } from '../../client/work-queue.ts';
+import { Slices } from '../../lib/async/time-slices.ts';
 import { systemClock } from '../../lib/clock.ts';
-import { Slices } from '../../lib/slices.ts';
 import { CpuShare } from './cpu-share.ts';
 
 test('a backlog of changes that wake expensive passes is delivered in bulk, and every key gets its pass', async () => {

@@ -2,8 +2,9 @@
  * Keeps a loop's passes from starving the informers. A pass that reads a whole namespace uses up the informers' time
  * slice, so they would deliver one change per pass, and each change would ask for the next pass.
  */
+
+import { backlogsDone } from '../../lib/async/time-slices.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { backlogsDone } from '../../lib/slices.ts';
 
 /** A loop yields after it has computed for this long. */
 const quantumMs = 4;

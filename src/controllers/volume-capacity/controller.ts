@@ -7,7 +7,7 @@ import type { CSIStorageCapacity, StorageClass } from '../../api/generated/types
 import { resources } from '../../api/types.ts';
 import { volumeClass } from '../../api/volume-binding/facts.ts';
 import { Controller } from '../../gen/csi/v1/csi_pb.ts';
-import { Turns } from '../../lib/turns.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
@@ -35,7 +35,7 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
   loop.watches<PersistentVolume>(resources.persistentVolumes, ({ object, old, isGone }) =>
     old === undefined || isGone ? [volumeClass(object)] : [],
   );
-  const turns = new Turns(questionsAtOnce);
+  const turns = new Semaphore(questionsAtOnce);
   const known = (className: string) => capacities.byIndex('class', className).filter(isOurs);
   const remove = async (those: readonly CSIStorageCapacity[]) => {
     for (const { metadata } of those)

@@ -6,7 +6,7 @@ import { resources } from '../../api/types.ts';
 import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
 import { Assignment_Action as Action, DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
-import { clientCredentials, GrpcClient, serverCredentials, type TlsFiles } from '../../lib/grpc.ts';
+import { clientCredentials, GrpcClient, serverCredentials, type TlsFiles } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { createDispatcher } from '../index.ts';
 import { createTestPki, type TestPki } from '../testing/test-pki.ts';

@@ -3,8 +3,8 @@
  * then looks for itself until that is over. Every master hears the same heartbeats and tells its own agents; nothing is written.
  */
 import type { Clock } from '../../lib/clock.ts';
-import { hostAnswers } from '../../lib/host-answers.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { hostAnswers } from '../../lib/net/host-reachable.ts';
 import { type Neighbour, Ring, watchedByEach } from '../../network/neighbours.ts';
 import { heartbeatIntervalMs, maxDoubts, reportLifeMs, suspicionProbeMs } from '../limits.ts';
 import { cutOff, type Doubt, suspects } from './judge.ts';

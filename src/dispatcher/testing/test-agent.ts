@@ -11,7 +11,7 @@ import {
   type StatusUpdate,
   type Welcome,
 } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { clientCredentials, GrpcClient, type TlsFiles } from '../../lib/grpc.ts';
+import { clientCredentials, GrpcClient, type TlsFiles } from '../../lib/grpc/service.ts';
 
 type Stream = grpc.ClientDuplexStream<MessageInitShape<typeof SessionRequestSchema>, SessionResponse>;
 

@@ -1,7 +1,7 @@
 /** Paths that silently drop large packets, and machines whose interfaces differ in MTU. */
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
-import { isMissingTool, runTool } from '../../lib/run-tool.ts';
+import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';
 import { findingsOf } from '../findings.ts';
 import type { Finding, HostReport } from '../types.ts';
 

@@ -24,7 +24,7 @@ import { Election } from '../../gen/etcd/v3electionpb/v3election_pb.ts';
 import { Lock } from '../../gen/etcd/v3lockpb/v3lock_pb.ts';
 import { Health, HealthCheckResponse_ServingStatus } from '../../gen/grpc/health/v1/health_pb.ts';
 import { KvService, Operator, Reason, type Result, type StreamResponse } from '../../gen/trimast/kv/v1/kv_pb.ts';
-import { GrpcClient } from '../../lib/grpc.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 import type { LeanServer } from '../../lib/lean-grpc/index.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { type MembershipChange, ProposalError, type RaftMember } from '../../raft/types.ts';

@@ -1,5 +1,5 @@
 /** Whoever is told to begin again ends first, and with a mistake in its configuration would not come back: so that is looked for before. */
-import { programState } from '../program.ts';
+import { programState } from '../process/program.ts';
 import { readConfigObject } from './read-config.ts';
 
 /**

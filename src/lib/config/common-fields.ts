@@ -1,5 +1,5 @@
 /** Fields that several configuration files have. */
-import type { TlsFiles } from '../grpc.ts';
+import type { TlsFiles } from '../grpc/service.ts';
 import type { FieldsOf } from './fields.ts';
 
 export const clientTlsFields = {

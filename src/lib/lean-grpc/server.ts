@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket, type Server as TlsServer } from 'node:tls';
-import { createServer as createHttpServer } from '../node-http.ts';
+import { createServer as createHttpServer } from '../http/node-http.ts';
 import { admission, admitClient, RefusalLog } from '../tls/admit-client.ts';
 import { notesProtocol } from '../tls/handshake-notes.ts';
 import type { Method, PeerIdentity } from './call.ts';

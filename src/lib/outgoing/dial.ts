@@ -2,7 +2,7 @@
 import { type BlockList, connect as connectTcp, type LookupFunction } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
-import { request } from '../node-http.ts';
+import { request } from '../http/node-http.ts';
 import { trustContext } from './trust.ts';
 
 /** What names mean and what may be reached, where that is not what the machine says. */

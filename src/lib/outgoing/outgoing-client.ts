@@ -6,8 +6,8 @@ import type { Agent as AgentType, ClientRequest, IncomingMessage } from 'node:ht
 import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContext } from 'node:tls';
-import { writeHeaderText } from '../header-text.ts';
-import { Agent, request } from '../node-http.ts';
+import { writeHeaderText } from '../http/header-text.ts';
+import { Agent, request } from '../http/node-http.ts';
 import { dial, proxyAuthorization, type Reach, secure } from './dial.ts';
 import { proxyOf } from './proxy-of.ts';
 import { type Trust, trustContext } from './trust.ts';

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type CertificateAuthority, createCa, issueCertificate } from '../../pki/certificate-authority.ts';
-import { readHeaderText, writeHeaderText } from '../header-text.ts';
+import { readHeaderText, writeHeaderText } from '../http/header-text.ts';
 import { cleanPath } from './clean-path.ts';
 import { machineRoots } from './machine-roots.ts';
 import { bodyOf, OutgoingClient, type OutgoingOptions } from './outgoing-client.ts';

@@ -1,6 +1,6 @@
 /** Finds the firewalls of this network namespace by what is loaded in the kernel, whatever is installed. */
 import { readFile } from 'node:fs/promises';
-import { isMissingTool, runTool } from '../../lib/run-tool.ts';
+import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';
 import { deleteFirewalldPolicies, firewalldBackend } from './firewalld.ts';
 import { iptablesBackend } from './iptables.ts';
 import { type Firewall, type FirewallBackend, type Hook, noTraffic } from './types.ts';

@@ -5,7 +5,7 @@
 
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import { runTool } from '../../lib/run-tool.ts';
+import { runTool } from '../../lib/process/run-tool.ts';
 import type { FirewallBackend, PodTraffic } from './types.ts';
 
 const policies = [

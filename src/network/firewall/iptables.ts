@@ -1,5 +1,5 @@
 /** One iptables filter table: IPv4 or IPv6, on nftables or legacy. A machine can use all four at once. */
-import { runTool } from '../../lib/run-tool.ts';
+import { runTool } from '../../lib/process/run-tool.ts';
 import { describeFilterTable, parseFilterTable, planFilterTable } from './iptables-plan.ts';
 import type { FirewallBackend } from './types.ts';
 

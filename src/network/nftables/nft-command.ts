@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { access, constants, mkdir, rm, symlink } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { spawnDependent } from '../../lib/dependent-process.ts';
+import { spawnDependent } from '../../lib/process/dependent-process.ts';
 import { loadNftLibrary } from './nft-library.ts';
 import { QuickScripts } from './quick-scripts.ts';
 

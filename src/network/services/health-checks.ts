@@ -1,7 +1,7 @@
 /** Answers load balancers on health-check node ports: 200 where this node has ready endpoints of the Service, else 503. */
 import type { Server } from 'node:http';
+import { createServer } from '../../lib/http/node-http.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { createServer } from '../../lib/node-http.ts';
 import type { HealthCheck } from './planner.ts';
 
 const requestTimeoutMs = 5_000;

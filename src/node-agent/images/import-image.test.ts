@@ -8,7 +8,7 @@ import { Content } from '../../gen/containerd/services/content/v1/content_pb.ts'
 import { Images } from '../../gen/containerd/services/images/v1/images_pb.ts';
 import { Leases } from '../../gen/containerd/services/leases/v1/leases_pb.ts';
 import { ImageService } from '../../gen/runtime/v1/api_pb.ts';
-import { methodDefinition } from '../../lib/grpc.ts';
+import { methodDefinition } from '../../lib/grpc/service.ts';
 import { buildImage } from './build-image.ts';
 import { importImage } from './import-image.ts';
 

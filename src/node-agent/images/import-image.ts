@@ -8,7 +8,7 @@ import { Content, WriteAction } from '../../gen/containerd/services/content/v1/c
 import { Images } from '../../gen/containerd/services/images/v1/images_pb.ts';
 import { Leases } from '../../gen/containerd/services/leases/v1/leases_pb.ts';
 import { ImageService } from '../../gen/runtime/v1/api_pb.ts';
-import type { GrpcClient } from '../../lib/grpc.ts';
+import type { GrpcClient } from '../../lib/grpc/service.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import { type Blob, type Descriptor, type ImageArchive, openImageArchive } from './image-archive.ts';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { BlobFolder, NodeClient, NodeServer } from '../../registry/index.ts';
 import type { RegistrySettings } from '../config.ts';
 

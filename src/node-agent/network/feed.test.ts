@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Assignment_Action as Action } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
 import { type Clock, ManualClock, systemClock } from '../../lib/clock.ts';
-import { addService } from '../../lib/grpc.ts';
+import { addService } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { NetworkView } from '../../network/view.ts';
 import { NetworkFeed } from './feed.ts';

@@ -7,7 +7,7 @@ import type { TypedObject } from '../../api/types.ts';
 import { Assignment_Action } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { NetworkService, type WatchNetworkResponse } from '../../gen/trimast/network/v1/network_pb.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { GrpcClient } from '../../lib/grpc.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type NetworkState, type NetworkView, networkResources, type ToldObject } from '../../network/view.ts';
 import { REACH_TIMEOUT_MS } from '../session/master-channel.ts';

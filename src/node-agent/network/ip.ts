@@ -3,8 +3,8 @@ import { execFile, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { Clock } from '../../lib/clock.ts';
-import { spawnDependent } from '../../lib/dependent-process.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { spawnDependent } from '../../lib/process/dependent-process.ts';
 
 const commandTimeoutMs = 5_000;
 const maxOutputBytes = 64 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /** Watches the few nodes that this one has to, and says which of them it cannot reach. What becomes of that is the masters' to judge. */
 import type { Clock } from '../../lib/clock.ts';
-import { hostAnswers } from '../../lib/host-answers.ts';
+import { hostAnswers } from '../../lib/net/host-reachable.ts';
 import { type Neighbour, neighbourOf, Ring } from '../../network/neighbours.ts';
 import type { NetworkView } from '../../network/view.ts';
 

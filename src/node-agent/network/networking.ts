@@ -6,7 +6,7 @@ import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Prng } from '../../lib/prng.ts';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { Claim } from '../../network/addresses/claims.ts';
 import { FirewallKeeper } from '../../network/firewall/keeper.ts';
 import type { FirewallStatus } from '../../network/firewall/types.ts';

@@ -3,8 +3,8 @@
  * same image with the same credentials are one pull; no more than a few go on at a time.
  */
 import type { Container, Secret } from '../../api/generated/types/core-v1.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
 import { isLatest, normalizeReference } from '../../lib/image-reference.ts';
-import { Turns } from '../../lib/turns.ts';
 import type { CredentialProviders } from '../images/credential-providers.ts';
 import type { ImageRecords } from '../images/image-records.ts';
 import type { PodAccounts } from '../images/pod-accounts.ts';
@@ -62,11 +62,11 @@ export interface ImagePullerOptions {
 export class ImagePuller {
   readonly #options: ImagePullerOptions;
   readonly #pulls = new Map<string, Promise<RegistryAnswer | undefined>>();
-  readonly #turns: Turns;
+  readonly #turns: Semaphore;
 
   constructor(options: ImagePullerOptions) {
     this.#options = options;
-    this.#turns = new Turns(Math.max(1, options.maxParallelPulls ?? DEFAULT_PARALLEL_PULLS));
+    this.#turns = new Semaphore(Math.max(1, options.maxParallelPulls ?? DEFAULT_PARALLEL_PULLS));
   }
 
   /** Whether a pod with these secrets can have the image, which is on the node, without asking the registry. */

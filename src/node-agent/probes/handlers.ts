@@ -4,7 +4,7 @@ import { connect, isIPv6 } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import type { Container, GRPCAction, HTTPGetAction, TCPSocketAction } from '../../api/generated/types/core-v1.ts';
 import { Health, HealthCheckResponse_ServingStatus } from '../../gen/grpc/health/v1/health_pb.ts';
-import { GrpcClient } from '../../lib/grpc.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 import { type Runtime, RuntimeError } from '../runtime/runtime.ts';
 import { type HttpQuestion, httpStatus } from './http-status.ts';
 

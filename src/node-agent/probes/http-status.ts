@@ -3,7 +3,7 @@
  * which counts with a hundred pods on a node.
  */
 import { connect, isIPv6 } from 'node:net';
-import { validateHeaderName, validateHeaderValue } from '../../lib/node-http.ts';
+import { validateHeaderName, validateHeaderValue } from '../../lib/http/node-http.ts';
 
 export interface HttpQuestion {
   readonly host: string;

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { Health, HealthCheckResponse_ServingStatus } from '../../gen/grpc/health/v1/health_pb.ts';
 import { ManualClock } from '../../lib/clock.ts';
-import { addService } from '../../lib/grpc.ts';
+import { addService } from '../../lib/grpc/service.ts';
 import { freePort } from '../../lib/testing/free-port.ts';
 import { ownHost } from '../../lib/testing/own-host.ts';
 import { RuntimeError } from '../runtime/runtime.ts';

@@ -1,7 +1,7 @@
 /** Channels to containerd's unix socket: every call carries the namespace, and the lease that keeps new content from collection. */
 import type { DescService } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
-import { GrpcClient } from '../../lib/grpc.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 
 /** The namespace in which containerd's CRI service keeps its containers and images. */
 export const CRI_NAMESPACE = 'k8s.io';

@@ -8,9 +8,9 @@
  */
 import * as grpc from '@grpc/grpc-js';
 import { DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { GrpcClient } from '../../lib/grpc.ts';
-import { Turns } from '../../lib/turns.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 import { reach } from './reach.ts';
 
 export type DispatcherClient = GrpcClient<typeof DispatcherService>;
@@ -20,7 +20,7 @@ export const REACH_TIMEOUT_MS = 2_000;
 const HANDSHAKE_TIMEOUT_MS = 5_000;
 const HANDSHAKES_AT_ONCE = 40;
 /** Of all nodes in this process, by the master's address. */
-const handshakes = new Map<string, Turns>();
+const handshakes = new Map<string, Semaphore>();
 
 /** Finds a master that vanished without a word within about 8 s. */
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
@@ -68,7 +68,7 @@ export class MasterChannel {
   async #connect(): Promise<DispatcherClient> {
     if (this.#client?.state === grpc.connectivityState.READY) return this.#client;
     const address = this.#address;
-    const turns = handshakes.get(address) ?? new Turns(HANDSHAKES_AT_ONCE);
+    const turns = handshakes.get(address) ?? new Semaphore(HANDSHAKES_AT_ONCE);
     handshakes.set(address, turns);
     const patience = new AbortController();
     const cancel = this.#clock.setTimer(HANDSHAKE_TIMEOUT_MS, () =>

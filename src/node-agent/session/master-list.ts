@@ -3,7 +3,7 @@
  * move without anybody's doing, and an agent whose list has become wrong still has the addresses that somebody wrote down.
  */
 import { createHash } from 'node:crypto';
-import { readKept, writeKept } from '../../lib/kept-file.ts';
+import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 export class MasterList {

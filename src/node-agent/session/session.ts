@@ -16,9 +16,9 @@ import {
   StatusUpdate_Kind,
   type Welcome,
 } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
+import { Debounce } from '../../lib/async/debounce.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { Lull } from '../../lib/lull.ts';
 import { countCall } from '../../lib/metrics/client-metrics.ts';
 import { isLeased } from '../../volume-lease/terms.ts';
 import type { RegistryAnswer } from '../images/registry-answer.ts';
@@ -120,7 +120,7 @@ export class Session {
   #stopped = false;
   #cancelRetry: (() => void) | undefined;
   #flushing: NodeJS.Immediate | undefined;
-  readonly #rest: Lull;
+  readonly #rest: Debounce;
   #isRestDue = false;
   #cancelWatchdog: (() => void) | undefined;
   #cancelReturn: (() => void) | undefined;
@@ -142,7 +142,7 @@ export class Session {
       options.volumeLeases,
       options.registryAnswers,
     );
-    this.#rest = new Lull({
+    this.#rest = new Debounce({
       clock: options.clock,
       quietMs: REST_DELAY_MS,
       mostMs: MAX_REST_DELAY_MS,

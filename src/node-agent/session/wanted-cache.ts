@@ -4,10 +4,10 @@
  */
 import { type FileHandle, mkdir, open, readFile, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { Slices } from '../../lib/async/time-slices.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { jsonPieces } from '../../lib/json-pieces.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { Slices } from '../../lib/slices.ts';
 import type { WantedState } from './wanted-set.ts';
 
 /** A change is written this much later, with those that come meanwhile. */

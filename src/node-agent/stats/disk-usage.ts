@@ -1,6 +1,6 @@
 /** How much a folder holds, as `du` counts it: blocks, each file once, without going into other file systems. */
 import { lstat, opendir, statfs } from 'node:fs/promises';
-import { type BytePath, joinBytes } from '../../lib/byte-path.ts';
+import { type BytePath, joinBytes } from '../../lib/fs/byte-path.ts';
 
 export interface DiskUsage {
   readonly bytes: number;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLogger } from '../../lib/logger.ts';
-import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { agentCertificate, userCertificate } from '../../pki/identities.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { PeerClient } from '../../registry/sharing/peer-client.ts';

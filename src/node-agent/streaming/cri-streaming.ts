@@ -6,8 +6,8 @@ import type { ClientRequest } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
-import type { GrpcClient } from '../../lib/grpc.ts';
-import { request } from '../../lib/node-http.ts';
+import type { GrpcClient } from '../../lib/grpc/service.ts';
+import { request } from '../../lib/http/node-http.ts';
 import { containerdClient } from '../runtime/containerd-client.ts';
 import type { StreamSelection } from './process-streams.ts';
 

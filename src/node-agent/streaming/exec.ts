@@ -10,7 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError, type Status } from '../../api/status.ts';
 import { Containers } from '../../gen/containerd/services/containers/v1/containers_pb.ts';
 import { Tasks } from '../../gen/containerd/services/tasks/v1/tasks_pb.ts';
-import type { GrpcClient } from '../../lib/grpc.ts';
+import type { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { containerdClient } from '../runtime/containerd-client.ts';
 import { closeAfterWrites, createFifos, type Fifos } from './fifos.ts';

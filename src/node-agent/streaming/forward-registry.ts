@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import { request as ask } from 'node:https';
 import { pipeline } from 'node:stream/promises';
 import type { Clock } from '../../lib/clock.ts';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { RegistryError } from '../../registry/index.ts';
 import { reach } from '../session/reach.ts';
 

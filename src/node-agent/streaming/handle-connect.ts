@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:net';
 import { ApiError } from '../../api/status.ts';
-import { joinDuplexes } from '../../lib/join-duplexes.ts';
+import { joinDuplexes } from '../../lib/net/join-duplexes.ts';
 import type { PodTarget } from '../pod-lookup.ts';
 import type { UpgradeRequest } from './upgrade.ts';
 

@@ -6,7 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { create, type DescMethodUnary, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { ApiError } from '../../api/status.ts';
 import { Controller, Identity } from '../../gen/csi/v1/csi_pb.ts';
-import { RpcError } from '../../lib/rpc-error.ts';
+import { RpcError } from '../../lib/grpc/rpc-error.ts';
 import type { Driver } from '../volumes/csi/driver.ts';
 
 const maxRequestBytes = 4 * 1024 * 1024;

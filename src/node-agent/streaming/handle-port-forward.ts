@@ -7,7 +7,7 @@
  *   WebSocket channels, `?ports=N`, v4.channel  client libraries
  */
 import { ApiError } from '../../api/status.ts';
-import { joinDuplexes } from '../../lib/join-duplexes.ts';
+import { joinDuplexes } from '../../lib/net/join-duplexes.ts';
 import type { RuntimeStreaming } from './cri-streaming.ts';
 import {
   acceptPortForward,

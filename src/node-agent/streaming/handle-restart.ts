@@ -1,7 +1,7 @@
 /** An upgrade ends the agent, and begins it again as the program that was installed meanwhile. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
-import { programState } from '../../lib/program.ts';
+import { programState } from '../../lib/process/program.ts';
 
 /** As JSON; `trimast upgrade` reads it. */
 export interface RestartAnswer {

@@ -21,7 +21,7 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { RemovedPod } from '../../log-agent/index.ts';
 import type { Claim } from '../../network/addresses/claims.ts';
 import type { NodeServer } from '../../registry/index.ts';

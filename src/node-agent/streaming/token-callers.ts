@@ -7,9 +7,9 @@ import type { TokenReview, UserInfo } from '../../api/generated/types/authentica
 import type { SubjectAccessReview } from '../../api/generated/types/authorization-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
-import { Turns } from '../../lib/turns.ts';
 import type { NodeAccess } from './node-access.ts';
 
 const tokenLifeMs = 120_000;
@@ -34,7 +34,7 @@ export class TokenCallers {
   readonly #ask: AskMasters;
   readonly #users: ExpiringCache<UserInfo | null>;
   readonly #decisions: ExpiringCache<boolean>;
-  readonly #turns = new Turns(reviewsAtOnce);
+  readonly #turns = new Semaphore(reviewsAtOnce);
 
   constructor(nodeName: string, ask: AskMasters, clock: Clock) {
     this.#nodeName = nodeName;

@@ -8,7 +8,7 @@ import {
   type StatusUpdate,
   StatusUpdate_Kind,
 } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { addService } from '../../lib/grpc.ts';
+import { addService } from '../../lib/grpc/service.ts';
 import { freePort } from '../../lib/testing/free-port.ts';
 import { ownHost } from '../../lib/testing/own-host.ts';
 

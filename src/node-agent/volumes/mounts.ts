@@ -1,7 +1,7 @@
 /** Mounts that the agent makes for pods: tmpfs volumes, and the places that subPaths stand for. */
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, sep } from 'node:path';
-import { parseMounts } from '../../lib/mountinfo.ts';
+import { parseMounts } from '../../lib/fs/mountinfo.ts';
 import { runWithin, TimeoutError } from './run-within.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;

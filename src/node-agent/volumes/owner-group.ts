@@ -1,6 +1,6 @@
 /** `fsGroup`: everything in a volume belongs to a group that may read and write it, and what is made in it later does too. */
 import { chmod, lchown, lstat, readdir } from 'node:fs/promises';
-import { type BytePath, joinBytes } from '../../lib/byte-path.ts';
+import { type BytePath, joinBytes } from '../../lib/fs/byte-path.ts';
 
 const SET_GROUP = 0o2000;
 const FOLDER_BITS = SET_GROUP | 0o770;

@@ -5,7 +5,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open, readdir, readFile, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { type BytePath, joinBytes } from '../../lib/byte-path.ts';
+import { type BytePath, joinBytes } from '../../lib/fs/byte-path.ts';
 import { descriptorPath, O_PATH } from './safe-open.ts';
 
 const FOLDER = O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW;

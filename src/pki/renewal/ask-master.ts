@@ -1,8 +1,8 @@
 /** One question to a master, with the certificate that this member has now. Rare, so each has a connection of its own, and no library stays in memory for it. */
 import { request } from 'node:https';
-import type { IdentityPems } from '../../lib/reloading-certificates.ts';
 import { isCertificateError } from '../../lib/tls/certificate-problem.ts';
 import { explainConnection } from '../../lib/tls/explain-connection.ts';
+import type { IdentityPems } from '../../lib/tls/reloading-certificates.ts';
 
 const timeoutMs = 10_000;
 const maxAnswerBytes = 1 << 20;

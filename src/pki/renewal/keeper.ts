@@ -4,11 +4,11 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { TlsFiles } from '../../lib/grpc.ts';
+import type { TlsFiles } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { IdentityPems } from '../../lib/reloading-certificates.ts';
 import { commonName } from '../../lib/tls/certificate-problem.ts';
 import { replacePair, settlePair } from '../../lib/tls/pair-files.ts';
+import type { IdentityPems } from '../../lib/tls/reloading-certificates.ts';
 import { fingerprintsOf, updateAuthorities } from '../../lib/tls/trusted-authorities.ts';
 import { createKey, proveKey } from '../new-key.ts';
 import { askMaster } from './ask-master.ts';

@@ -3,9 +3,9 @@
  * was signed while clocks were ahead is refused once they are corrected. The previous one can then request another.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import type { TlsFiles } from '../../lib/grpc.ts';
-import type { IdentityPems } from '../../lib/reloading-certificates.ts';
+import type { TlsFiles } from '../../lib/grpc/service.ts';
 import { writeDurably } from '../../lib/tls/pair-files.ts';
+import type { IdentityPems } from '../../lib/tls/reloading-certificates.ts';
 
 const fileOf = ({ keyFile }: TlsFiles) => `${keyFile}.previous`;
 

@@ -1,7 +1,7 @@
 /** How masters connect to each other: mutual TLS where the organization in the certificate, not the host name, says who may speak. */
 import type { PeerCertificate } from 'node:tls';
 import type { Hello } from '../../gen/trimast/raft/v1/raft_pb.ts';
-import type { TlsFiles } from '../../lib/grpc.ts';
+import type { TlsFiles } from '../../lib/grpc/service.ts';
 import type { Certainty } from '../core/introduction.ts';
 
 export type PeerTls = TlsFiles & { readonly peerOrganization: string };
@@ -36,7 +36,7 @@ export interface Self {
   readonly address: string;
   /** Log index of the newest configuration that is known to be committed here. */
   configurationIndex: number;
-  /** See src/lib/lifeline.ts; 0: there is none. */
+  /** See src/lib/cluster-protocol/lifeline.ts; 0: there is none. */
   readonly lifelinePort: number;
   /** Marks its data folder; see {@link RaftNodeOptions.disk}. */
   readonly disk?: string;

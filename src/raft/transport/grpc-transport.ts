@@ -4,7 +4,7 @@
  */
 import type { PeerCertificate } from 'node:tls';
 import { type ClientTls, GrpcError, grpcStatus } from '../../lib/lean-grpc/index.ts';
-import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { type Caller, judgeCaller } from '../caller.ts';
 import type { Certainty } from '../core/introduction.ts';
 import type { Message, SnapshotMeta } from '../core/types.ts';

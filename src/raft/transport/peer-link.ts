@@ -3,8 +3,9 @@
  * a peer that does not read; what is small and keeps the cluster alive (heartbeats, votes, acknowledgements) never waits behind them.
  * Raft allows the lanes to overtake each other; appends stay in order among themselves.
  */
+
+import { LifelineWatch } from '../../lib/cluster-protocol/lifeline.ts';
 import { type ClientTls, splitTarget } from '../../lib/lean-grpc/index.ts';
-import { LifelineWatch } from '../../lib/lifeline.ts';
 import type { Certainty } from '../core/introduction.ts';
 import type { Message } from '../core/types.ts';
 import { encodedBytes } from '../entry-codec.ts';

@@ -24,8 +24,8 @@ import {
   type Method,
   type PeerIdentity,
 } from '../../lib/lean-grpc/index.ts';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
 import { RefusalLog } from '../../lib/tls/admit-client.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { Caller } from '../caller.ts';
 import type { Certainty } from '../core/introduction.ts';
 import type { Message } from '../core/types.ts';

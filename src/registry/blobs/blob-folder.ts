@@ -11,8 +11,8 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat, statfs, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { KeyedTurns } from '../../lib/keyed-turns.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { algorithmOf, type Digest, hexOf, isDigest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
@@ -52,7 +52,7 @@ export interface Space {
 export class BlobFolder {
   readonly #options: BlobFolderOptions;
   readonly #uploads = new Map<string, Upload>();
-  readonly #turns = new KeyedTurns();
+  readonly #turns = new KeyedSemaphore();
   #usedBytes = 0;
 
   private constructor(options: BlobFolderOptions) {

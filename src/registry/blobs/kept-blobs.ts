@@ -3,8 +3,8 @@
  * there. Which nodes have a blob is the caller's to remember. While a blob is read another copy goes on where one fails.
  */
 import { randomUUID } from 'node:crypto';
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Digest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';

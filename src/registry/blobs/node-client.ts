@@ -4,7 +4,7 @@ import { Agent, request } from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { checkServerIdentity } from 'node:tls';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { Digest } from '../digest.ts';
 import { RegistryError, type RegistryErrorCode } from '../registry-error.ts';
 import type { Space, StoredBlob } from './blob-folder.ts';

@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
 import { OutgoingClient } from '../../lib/outgoing/index.ts';
 import type { DockerLogin } from '../docker-config.ts';
 import type { OriginName } from './cached-name.ts';

@@ -8,8 +8,8 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { Turns } from '../../lib/turns.ts';
 import type { RegistryAccess } from '../access.ts';
 import type { ImageCache } from '../cache/image-cache.ts';
 import { isDigest } from '../digest.ts';
@@ -41,7 +41,7 @@ export interface RegistryServerOptions {
 
 export class RegistryServer {
   readonly #options: RegistryServerOptions;
-  readonly #turns = new Turns(requestsAtOnce);
+  readonly #turns = new Semaphore(requestsAtOnce);
 
   constructor(options: RegistryServerOptions) {
     this.#options = options;

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { buffer } from 'node:stream/consumers';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { SourceAnswer } from './download.ts';
 
 export const earlierHeaders = { at: 'trimast-answered-at', reason: 'trimast-registry-away' } as const;

@@ -1,6 +1,7 @@
 /** Where blobs come from: other nodes first, then what the cluster caches of other registries. */
+
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import { systemClock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
 import type { CacheClient, CachedImage } from './cache-client.ts';
 import type { Peers, Source, SourceAnswer } from './download.ts';
 

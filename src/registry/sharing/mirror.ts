@@ -8,8 +8,8 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { createServer } from '../../lib/http/node-http.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { createServer } from '../../lib/node-http.ts';
 import { answerBlob } from './answer-blob.ts';
 import { type Blob, digestPattern } from './blob.ts';
 import type { CachedImage } from './cache-client.ts';

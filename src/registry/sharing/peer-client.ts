@@ -1,5 +1,5 @@
 /** Asks other nodes' agents for blobs, with this node's certificate. */
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { Source, SourceAnswer } from './download.ts';
 import { leanGet } from './lean-get.ts';
 

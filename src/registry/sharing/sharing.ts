@@ -3,7 +3,7 @@
  * members' own TLS; masters say who has what.
  */
 import type { Logger } from '../../lib/logger.ts';
-import type { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { Blob } from './blob.ts';
 import type { CacheClient } from './cache-client.ts';
 import { CachedSources } from './cached-sources.ts';

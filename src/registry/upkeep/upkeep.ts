@@ -10,9 +10,9 @@ import { registryResources } from '../../api/image-registry/types.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { Turns } from '../../lib/turns.ts';
 import { pinMs } from '../blobs/blob-folder.ts';
 import type { KeptBlobs } from '../blobs/kept-blobs.ts';
 import type { NodeAddress, NodeStore } from '../blobs/node-store.ts';
@@ -48,7 +48,7 @@ export interface UpkeepOptions {
 export class Upkeep {
   readonly #options: UpkeepOptions;
   readonly #catalog: Catalog;
-  readonly #copying = new Turns(copiesAtOnce);
+  readonly #copying = new Semaphore(copiesAtOnce);
   #cancelTimer: (() => void) | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #nextAuditMs = 0;

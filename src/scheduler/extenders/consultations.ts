@@ -3,7 +3,7 @@
  * decided meanwhile.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
-import { Turns } from '../../lib/turns.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
 import { isQuestion, type Outcome, type Question, type SchedulingCore, type Unplaced } from '../core.ts';
 import type { Placement, Way } from '../framework/plugin.ts';
 import type { PodInfo } from '../types.ts';
@@ -20,7 +20,7 @@ export interface ConsultationsOptions {
 
 export class Consultations {
   readonly #options: ConsultationsOptions;
-  readonly #turns = new Turns(1);
+  readonly #turns = new Semaphore(1);
 
   constructor(options: ConsultationsOptions) {
     this.#options = options;

@@ -5,11 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-
-import type { TlsFiles } from '../../lib/grpc.ts';
-import { type GrpcListener, listenForGrpc } from '../../lib/grpc-listener.ts';
+import { type GrpcListener, listenForGrpc } from '../../lib/grpc/listener.ts';
+import type { TlsFiles } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
-import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { fingerprintsOf } from '../../lib/tls/trusted-authorities.ts';
 import {
   agentCertificate,
@@ -25,10 +24,10 @@ import { certificatesPath, type RenewAnswer, type ReportAnswer, renewalPurpose }
 import { savePreviousIdentity } from '../../pki/renewal/previous-identity.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { nextStep, waitingFor } from './authority-change.ts';
-import { Caretaker } from './caretaker.ts';
+import { type AuthorityOrder, CertificateApi } from './certificate-api.ts';
 import { CertificateRegistry } from './certificate-registry.ts';
 import { createCertificateServer } from './http-answers.ts';
-import { type AuthorityOrder, CertificateOffice } from './office.ts';
+import { CertificateRenewer } from './renewer.ts';
 import { frontProxyAuthority, SigningAuthority } from './signing-authority.ts';
 import { reissueInvalid } from './validity-watch.ts';
 
@@ -41,7 +40,7 @@ const everybody = ['trimast:master:one', 'trimast:master:two'];
 let registry: CertificateRegistry;
 let listener: GrpcListener;
 let shown: ReloadingCertificates;
-let masters: { one: Caretaker; two: Caretaker };
+let masters: { one: CertificateRenewer; two: CertificateRenewer };
 
 beforeAll(async () => {
   await pki.init('test');
@@ -58,7 +57,7 @@ beforeAll(async () => {
     const signing = new SigningAuthority({ certFile: folder.caFile, keyFile: join(folder.path, 'ca.key') });
     const others = () => [`127.0.0.1:${listener.port}`];
     const frontProxy = frontOf(folder).files('front-proxy');
-    const caretaker = new Caretaker({
+    const caretaker = new CertificateRenewer({
       config: { tls, frontProxy },
       names: name === 'two' ? ['two.example', '10.0.0.2', 'fd00::2'] : [],
       signing,
@@ -71,7 +70,7 @@ beforeAll(async () => {
   };
   const [one, two] = [care(pki, 'one'), care(other, 'two')];
   masters = { one: one.caretaker, two: two.caretaker };
-  const office = new CertificateOffice({
+  const office = new CertificateApi({
     ...{ clusterId: 'test', caFile: pki.caFile, signing: one.signing, registry, days: 30, logger: silentLogger },
     frontProxy: frontProxyAuthority(frontOf(pki)),
     expected: async () => everybody,

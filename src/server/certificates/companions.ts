@@ -1,7 +1,7 @@
 /** The client certificates that are stored beside a master's own, and which that master renews. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { TlsFiles } from '../../lib/grpc.ts';
+import type { TlsFiles } from '../../lib/grpc/service.ts';
 import { type PairFiles, pairFits } from '../../lib/tls/pair-files.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { refreshKubeconfig } from '../../pki/renewal/refresh-kubeconfig.ts';

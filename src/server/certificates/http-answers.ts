@@ -4,14 +4,14 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
 import type { Exchange } from '../../apiserver/http/exchange.ts';
-import { createServer } from '../../lib/node-http.ts';
-import type { CertificateOffice } from './office.ts';
+import { createServer } from '../../lib/http/node-http.ts';
+import type { CertificateApi } from './certificate-api.ts';
 
 const maxBodyBytes = 256 * 1024;
 const requestTimeoutMs = 10_000;
 
 /** On the API's port; who asks was found out there, and may have a token instead of a certificate. @throws ApiError */
-export async function answerExchange(office: CertificateOffice, exchange: Exchange): Promise<void> {
+export async function answerExchange(office: CertificateApi, exchange: Exchange): Promise<void> {
   const { request, url, context } = exchange;
   const session = (request as { stream?: { session?: { socket: TLSSocket } } }).stream?.session;
   const socket = session?.socket ?? (request.socket as TLSSocket);
@@ -29,7 +29,7 @@ export async function answerExchange(office: CertificateOffice, exchange: Exchan
 }
 
 /** For connections whose client certificate was accepted. Does not listen: they are handed over with `emit('connection')`. */
-export function createCertificateServer(office: CertificateOffice): Server {
+export function createCertificateServer(office: CertificateApi): Server {
   const server = createServer({ requestTimeout: requestTimeoutMs }, (request, response) => {
     const send = (code: number, answer: object) => {
       const text = JSON.stringify(answer);

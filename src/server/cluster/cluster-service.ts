@@ -2,13 +2,13 @@
 import * as grpc from '@grpc/grpc-js';
 import { identities } from '../../apiserver/types.ts';
 import { ClusterService, Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
-import { addService, peerSubject, type ServiceHandlers } from '../../lib/grpc.ts';
+import { addService, peerSubject, type ServiceHandlers } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { programState, programVersion } from '../../lib/program.ts';
+import { programState, programVersion } from '../../lib/process/program.ts';
 import type { RaftNode } from '../../raft/types.ts';
 import type { Store } from '../../store/types.ts';
-import type { ClusterLevel } from '../levels/cluster-level.ts';
-import { knownLevel } from '../levels/levels.ts';
+import type { ClusterLevel } from '../cluster-version/cluster-level.ts';
+import { knownLevel } from '../cluster-version/levels.ts';
 import { ClusterCallError, toServiceError } from './cluster-call-error.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import { fromWire, toWire } from './member-record.ts';

@@ -1,7 +1,7 @@
 /** Clients of other masters' cluster service, one per address, kept open. */
 import type * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
-import { GrpcClient } from '../../lib/grpc.ts';
+import { GrpcClient } from '../../lib/grpc/service.ts';
 
 export type PeerClient = GrpcClient<typeof ClusterService>;
 

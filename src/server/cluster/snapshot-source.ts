@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { crc32 } from 'node:zlib';
 import type * as grpc from '@grpc/grpc-js';
 import { ClusterService, type SnapshotResponse_Header } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
-import type { GrpcClient } from '../../lib/grpc.ts';
-import { programVersion } from '../../lib/program.ts';
+import type { GrpcClient } from '../../lib/grpc/service.ts';
+import { programVersion } from '../../lib/process/program.ts';
 import type { Store } from '../../store/types.ts';
 import type { ClusterIdentity } from './cluster-identity.ts';
 

@@ -5,13 +5,13 @@ import type { ApiClient } from '../../client/types.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { keepCertificates } from '../../pki/renewal/keeper.ts';
-import { Caretaker } from '../certificates/caretaker.ts';
+import { CertificateApi } from '../certificates/certificate-api.ts';
 import { addCertificateMetrics } from '../certificates/certificate-metrics.ts';
 import { CertificateRegistry } from '../certificates/certificate-registry.ts';
 import { expectedMembers, masterPrefix } from '../certificates/expected-members.ts';
 import { CertificateLoop } from '../certificates/leader-loop.ts';
 import { lifeDays } from '../certificates/life-days.ts';
-import { CertificateOffice } from '../certificates/office.ts';
+import { CertificateRenewer } from '../certificates/renewer.ts';
 import { frontProxyAuthority, SigningAuthority } from '../certificates/signing-authority.ts';
 import type { LeaderLoop } from '../leader-loops.ts';
 import { splitAddress } from '../load-config.ts';
@@ -27,7 +27,7 @@ const quietPauseMs = 30_000;
 const looks = 40;
 
 export interface CertificateCare extends Part {
-  readonly office: CertificateOffice;
+  readonly office: CertificateApi;
   /** Begins to look after this master's own files. */
   start(): void;
   readonly loop: LeaderLoop;
@@ -53,7 +53,7 @@ export function careForCertificates(
     ...(config.apiNames ?? []),
     ...(virtualAddress === undefined ? [] : [virtualAddress]),
   ];
-  const caretaker = signing && new Caretaker({ config, signing, names, registry, days, others, logger });
+  const caretaker = signing && new CertificateRenewer({ config, signing, names, registry, days, others, logger });
   const expected = (asked: ApiClient) => expectedMembers(asked, directory, registry.list(), Date.now());
   addCertificateMetrics(metrics, registry, config.tls.caFile);
 
@@ -68,7 +68,7 @@ export function careForCertificates(
   };
   return {
     name: 'certificate-care',
-    office: new CertificateOffice({
+    office: new CertificateApi({
       ...{ clusterId: config.clusterId, caFile: config.tls.caFile, signing, registry, days, logger },
       frontProxy: front,
       expected: () => expected(client),

@@ -1,8 +1,8 @@
 /** What this master shows to others, followed on disk: a changed file counts for new connections, as server and as client. */
 import type * as grpc from '@grpc/grpc-js';
-import { checkDialledIdentity, type TlsFiles } from '../../lib/grpc.ts';
-import { ReloadingCertificates } from '../../lib/reloading-certificates.ts';
-import { reloadingClientCredentials } from '../../lib/reloading-credentials.ts';
+import { checkDialledIdentity, type TlsFiles } from '../../lib/grpc/service.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import { reloadingClientCredentials } from '../../lib/tls/reloading-credentials.ts';
 import type { MasterContext, Part } from './part.ts';
 
 export interface Certificates extends Part {

@@ -8,8 +8,8 @@ import { EncryptionService } from '../../gen/trimast/encryption/v1/encryption_pb
 import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
 import { ResourceService } from '../../gen/trimast/resource/v1/resource_pb.ts';
 import { addHealthService, addReflectionService, addResourceService } from '../../grpc-api/index.ts';
-import { listenForGrpc } from '../../lib/grpc-listener.ts';
-import { createGrpcServer } from '../../lib/grpc-server.ts';
+import { listenForGrpc } from '../../lib/grpc/listener.ts';
+import { createGrpcServer } from '../../lib/grpc/server.ts';
 import { createCertificateServer } from '../certificates/http-answers.ts';
 import { addClusterService } from '../cluster/cluster-service.ts';
 import { LastSeenPeers } from '../cluster/last-seen-peers.ts';

@@ -7,7 +7,7 @@ import { createMemberDirectory, type MemberDirectory } from '../cluster/member-d
 import { MemberRegistry } from '../cluster/member-registry.ts';
 import { createMembership, type Membership } from '../cluster/membership.ts';
 import { PeerClients } from '../cluster/peer-clients.ts';
-import { ClusterLevel } from '../levels/cluster-level.ts';
+import { ClusterLevel } from '../cluster-version/cluster-level.ts';
 import { askPresence } from '../repair/ask-presence.ts';
 import { askStatus, holdingOf } from '../repair/ask-status.ts';
 import { type HashWatch, startHashWatch } from '../repair/hash-watch.ts';

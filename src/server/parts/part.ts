@@ -2,8 +2,9 @@
  * A master is made of parts. Each starts on top of those before it, and they end in reverse order: first all are drained, so that clients go elsewhere
  * while this master still answers, then all are stopped.
  */
+
+import type { LoopLoad } from '../../lib/async/loop-load.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { LoopLoad } from '../../lib/loop-load.ts';
 import type { MasterConfig, MasterMember } from '../config.ts';
 
 export interface Part {

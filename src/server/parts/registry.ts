@@ -6,8 +6,8 @@ import type { Seal } from '../../apiserver/dashboard/seal.ts';
 import type { ImageRegistry } from '../../apiserver/http/server.ts';
 import { nodeEndpoint } from '../../apiserver/streaming/agent-endpoint.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import { systemClock } from '../../lib/clock.ts';
-import { ExpiringCache } from '../../lib/expiring-cache.ts';
 import type { Logger } from '../../lib/logger.ts';
 import {
   Catalog,

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
-import { readKept, writeKept } from '../../lib/kept-file.ts';
+import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import { fromConfigMap, type QuarantineRecord, recordName, toConfigMap } from './record.ts';
 
 const fileOf = (directory: string, record: QuarantineRecord) => join(directory, `${recordName(record)}.json`);

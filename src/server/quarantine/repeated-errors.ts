@@ -1,6 +1,6 @@
 /** Finds objects whose passes keep hitting a bug. Refused writes and unreachable services never count. Pure. */
 import { AssertionError } from '../../lib/assert.ts';
-import { makeRoom } from '../../lib/make-room.ts';
+import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 
 /** In a row, and over this long: a cache that is briefly behind must not be enough. */
 const maxErrors = 5;
@@ -30,7 +30,7 @@ export class RepeatedErrors {
   add(key: string, nowMs: number): boolean {
     const series = this.#series.get(key) ?? { sinceMs: nowMs, count: 0 };
     this.#series.set(key, series);
-    makeRoom(this.#series, maxTracked);
+    evictOldest(this.#series, maxTracked);
     return ++series.count >= maxErrors && nowMs - series.sinceMs >= minSpanMs && this.#series.delete(key);
   }
 

@@ -10,7 +10,7 @@ import { once } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import { type Logger, lastWords } from '../../lib/logger.ts';
-import { beginAnew } from '../../lib/program.ts';
+import { beginAnew } from '../../lib/process/program.ts';
 import { isCorrupt } from '../repair/is-corrupt.ts';
 import { interruptName } from './activity.ts';
 import type { QuarantineRecord } from './record.ts';

@@ -1,6 +1,6 @@
 /** Logs when the machine lacks the master's address. The master keeps running: it may be reached through NAT. */
 import type { Logger } from '../../lib/logger.ts';
-import { missingAddressProblem } from '../../lib/own-address.ts';
+import { missingAddressProblem } from '../../lib/net/own-address.ts';
 import type { MasterConfig } from '../config.ts';
 import { splitAddress } from '../load-config.ts';
 

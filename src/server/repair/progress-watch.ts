@@ -8,6 +8,8 @@ import type { RaftNode, RaftStatus } from '../../raft/types.ts';
 
 export const notReadyAfterMs = 15_000;
 export const restartAfterMs = 60_000;
+/** @deprecated A released name of {@link restartAfterMs}. */
+export const rebuildAfterMs = restartAfterMs;
 
 export interface ProgressWatch {
   /** Why this master is not ready; undefined while it is. */

@@ -1,7 +1,7 @@
 /** An empty master asks the others to take it in again, until one of them has done so. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
-import { clientCredentials, GrpcClient } from '../../lib/grpc.ts';
+import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { CopyVerdicts } from '../cluster/copy-verdicts.ts';
 import { addressesToAsk, configured } from '../cluster/member-directory.ts';

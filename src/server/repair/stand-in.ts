@@ -1,7 +1,7 @@
 /** Answers on a master's API address while it has no state: 503 with the reason, so that nobody is served and everybody can see why. */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
-import type { TlsFiles } from '../../lib/grpc.ts';
+import type { TlsFiles } from '../../lib/grpc/service.ts';
 
 export interface StandIn {
   close(): Promise<void>;

@@ -7,8 +7,8 @@ import { basename, dirname } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { Controller, Identity, Node } from '../../gen/csi/v1/csi_pb.ts';
 import { Registration } from '../../gen/kubernetes/pluginregistration/v1/api_pb.ts';
-import { createGrpcServer } from '../../lib/grpc-server.ts';
-import { KeyedTurns } from '../../lib/keyed-turns.ts';
+import { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
+import { createGrpcServer } from '../../lib/grpc/server.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { controllerService } from './controller-service.ts';
 import { driverName, identityService } from './identity-service.ts';
@@ -49,7 +49,7 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
   const pool = new Pool(options);
   // Calls that need a disk wait for it.
   void pool.open();
-  const turns = new KeyedTurns();
+  const turns = new KeyedSemaphore();
   const volumes = new Volumes(pool, turns);
   const snapshots = new Snapshots(pool, volumes, turns);
   const mounting = new Mounting(volumes, turns);

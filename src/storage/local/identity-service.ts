@@ -3,7 +3,7 @@ import {
   PluginCapability_Service_Type as Service,
   PluginCapability_VolumeExpansion_Type as VolumeExpansion,
 } from '../../gen/csi/v1/csi_pb.ts';
-import { programVersion } from '../../lib/program.ts';
+import { programVersion } from '../../lib/process/program.ts';
 import type { UnaryMethods } from './serve-unary.ts';
 
 export const driverName = 'local.trimast.io';

@@ -1,7 +1,7 @@
 /** The kernel's devices that show an image, and where they can be seen. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
-import type { MountPoint } from '../../lib/mountinfo.ts';
+import type { MountPoint } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 
 export interface LoopDevice {

@@ -6,9 +6,9 @@
  */
 import { mkdir, open, realpath, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { KeyedTurns } from '../../lib/keyed-turns.ts';
+import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
+import { readMounts } from '../../lib/fs/mountinfo.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
-import { readMounts } from '../../lib/mountinfo.ts';
 import { run } from './commands.ts';
 import { growFileSystem, growUnmounted, mountImage } from './file-system.ts';
 import { growImage } from './images.ts';
@@ -28,9 +28,9 @@ export interface PublishRequest {
 
 export class Mounting {
   readonly #volumes: Volumes;
-  readonly #turns: KeyedTurns;
+  readonly #turns: KeyedSemaphore;
 
-  constructor(volumes: Volumes, turns: KeyedTurns) {
+  constructor(volumes: Volumes, turns: KeyedSemaphore) {
     this.#volumes = volumes;
     this.#turns = turns;
   }

@@ -1,9 +1,9 @@
 /** All disks of the node. A volume goes where there is most room, one that is made of another's data best to where that lies. */
 import { stat } from 'node:fs/promises';
-import { writeKept } from '../../lib/kept-file.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
+import { writeKept } from '../../lib/fs/state-file.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { Turns } from '../../lib/turns.ts';
 import { Disk } from './disk.ts';
 import { allocatedBytes, allocateImage } from './images.ts';
 import type { SnapshotRecord, VolumeRecord } from './records.ts';
@@ -33,7 +33,7 @@ export class Pool {
   /** Not there yet: a disk that is mounted late must not be taken for an empty one. */
   #missing: readonly string[];
   #isComplete = false;
-  readonly #deciding = new Turns(1);
+  readonly #deciding = new Semaphore(1);
 
   constructor(options: PoolOptions) {
     this.#options = options;

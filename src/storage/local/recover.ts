@@ -1,5 +1,5 @@
 /** Puts right what was half done on a disk when the driver ended: nothing of it is left. */
-import { readMounts } from '../../lib/mountinfo.ts';
+import { readMounts } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 import type { Disk } from './disk.ts';
 import { loopDevicesOf, placesOf } from './loop-devices.ts';

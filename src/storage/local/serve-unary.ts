@@ -1,7 +1,7 @@
 /** Serves methods with one request and one answer: a promise, or a GrpcError. */
 import type { DescMethodUnary, DescService, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import type { Server, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
-import { addService, type ServiceHandlers } from '../../lib/grpc.ts';
+import { addService, type ServiceHandlers } from '../../lib/grpc/service.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import type { Logger } from '../../lib/logger.ts';
 

@@ -1,6 +1,6 @@
 /** Makes and removes snapshots: copies of a volume's image on the same disk, of one moment. */
 import { randomUUID } from 'node:crypto';
-import type { KeyedTurns } from '../../lib/keyed-turns.ts';
+import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import { allocatedBytes, copyImage, writtenBytes } from './images.ts';
 import type { Pool } from './pool.ts';
@@ -10,9 +10,9 @@ import type { Volumes } from './volumes.ts';
 export class Snapshots {
   readonly #pool: Pool;
   readonly #volumes: Volumes;
-  readonly #turns: KeyedTurns;
+  readonly #turns: KeyedSemaphore;
 
-  constructor(pool: Pool, volumes: Volumes, turns: KeyedTurns) {
+  constructor(pool: Pool, volumes: Volumes, turns: KeyedSemaphore) {
     this.#pool = pool;
     this.#volumes = volumes;
     this.#turns = turns;

@@ -1,7 +1,7 @@
 /** `used-disks.json` in the driver's state directory: a list of all directories that it has used as disks. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { readKept } from '../../lib/kept-file.ts';
+import { readKept } from '../../lib/fs/state-file.ts';
 
 export function usedDisksFile(stateFolder: string): string {
   return join(stateFolder, 'used-disks.json');

@@ -1,8 +1,8 @@
 /** Makes, grows and removes volumes. Asking twice for the same does it once. */
 import { randomUUID } from 'node:crypto';
-import type { KeyedTurns } from '../../lib/keyed-turns.ts';
+import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
+import { readMounts } from '../../lib/fs/mountinfo.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
-import { readMounts } from '../../lib/mountinfo.ts';
 import type { Disk } from './disk.ts';
 import { formatImage } from './file-system.ts';
 import { allocatedBytes, allocateImage, copyImage, growImage, makeImage } from './images.ts';
@@ -29,10 +29,10 @@ interface Content {
 
 export class Volumes {
   readonly #pool: Pool;
-  readonly #turns: KeyedTurns;
+  readonly #turns: KeyedSemaphore;
 
   /** `turns`: by the id of a volume or snapshot; who has one may read and change its image. */
-  constructor(pool: Pool, turns: KeyedTurns) {
+  constructor(pool: Pool, turns: KeyedSemaphore) {
     this.#pool = pool;
     this.#turns = turns;
   }

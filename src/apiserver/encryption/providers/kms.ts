@@ -13,7 +13,7 @@ import {
   KeyManagementService,
 } from '../../../gen/kubernetes/kms/v2/kms_pb.ts';
 import type { Clock } from '../../../lib/clock.ts';
-import { GrpcClient } from '../../../lib/grpc.ts';
+import { GrpcClient } from '../../../lib/grpc/service.ts';
 import type { Cipher } from '../cipher.ts';
 import type { KmsProvider } from '../configuration.ts';
 import { openGcm, sealGcm } from './aes.ts';

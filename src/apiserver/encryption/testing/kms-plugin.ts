@@ -2,7 +2,7 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
 import { KeyManagementService } from '../../../gen/kubernetes/kms/v2/kms_pb.ts';
-import { addService } from '../../../lib/grpc.ts';
+import { addService } from '../../../lib/grpc/service.ts';
 
 export class KmsPlugin {
   keyId = 'key-1';

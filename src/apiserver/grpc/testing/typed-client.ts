@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createFileRegistry, type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
 import { type FileDescriptorSet, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import * as grpc from '@grpc/grpc-js';
-import { clientCredentials, methodDefinition } from '../../../lib/grpc.ts';
+import { clientCredentials, methodDefinition } from '../../../lib/grpc/service.ts';
 import type { HttpHarness } from '../../testing/http-harness.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: tests look into answers freely

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { maxManifestBytes } from '../../../api/image-registry/types.ts';
-import { Turns } from '../../../lib/turns.ts';
+import { Semaphore } from '../../../lib/async/semaphore.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Descriptor, ImageSource } from './image-source.ts';
 import type { RegistryClient } from './registry-client.ts';
@@ -37,7 +37,7 @@ export async function pushImage(
   client: Pick<RegistryClient, 'pushBlob' | 'putManifest'>,
   progress: PushProgress,
 ): Promise<string> {
-  const turns = new Turns(blobsAtOnce);
+  const turns = new Semaphore(blobsAtOnce);
   const pushed = new Map<string, Promise<void>>();
 
   const pushBlob = (blob: Descriptor): Promise<void> => {

@@ -7,9 +7,9 @@ import type { PodDisruptionBudget } from '../../../api/generated/types/policy-v1
 import { selectorMatches } from '../../../api/meta/label-selector.ts';
 import { ApiError } from '../../../api/status.ts';
 import type { ObjectKey } from '../../../client/types.ts';
+import { Slices } from '../../../lib/async/time-slices.ts';
 import { ManualClock } from '../../../lib/clock.ts';
 import { silentLogger } from '../../../lib/logger.ts';
-import { Slices } from '../../../lib/slices.ts';
 import { defaultProfiles } from '../../../scheduler/configuration/read.ts';
 import { SchedulingCore } from '../../../scheduler/core.ts';
 import { PodReader, podKey, toNodeFacts } from '../../../scheduler/pod-info.ts';

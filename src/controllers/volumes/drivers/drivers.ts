@@ -12,7 +12,7 @@ import {
   Identity,
   PluginCapability_Service_Type as PluginCan,
 } from '../../../gen/csi/v1/csi_pb.ts';
-import { RpcError } from '../../../lib/rpc-error.ts';
+import { RpcError } from '../../../lib/grpc/rpc-error.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import type { ControlLoop, Woken } from '../../runtime/control-loop.ts';
 import type { CallDriver } from './call-driver.ts';

@@ -4,7 +4,7 @@
  */
 import type { TypedObject } from '../../../api/types.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
-import { KeyedTurns } from '../../../lib/keyed-turns.ts';
+import { KeyedSemaphore } from '../../../lib/async/keyed-semaphore.ts';
 import type { ControlLoop } from '../../runtime/control-loop.ts';
 import { type DriverPlace, isAway } from './drivers.ts';
 import { Retries } from './retries.ts';
@@ -31,7 +31,7 @@ export interface Errand {
 
 export class Errands {
   readonly #loop: Pick<ControlLoop<TypedObject>, 'context' | 'wake'>;
-  readonly #turns = new KeyedTurns(atOnce);
+  readonly #turns = new KeyedSemaphore(atOnce);
   /** By uid: whether the object has changed since. */
   readonly #underWay = new Map<string, boolean>();
   readonly #retries: Retries;

@@ -7,7 +7,7 @@ import {
   ControllerServiceCapability_RPC_Type as ControllerCan,
   PluginCapability_Service_Type as PluginCan,
 } from '../../../gen/csi/v1/csi_pb.ts';
-import { RpcError } from '../../../lib/rpc-error.ts';
+import { RpcError } from '../../../lib/grpc/rpc-error.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 
 export const driverName = 'disks.example.com';

@@ -8,7 +8,7 @@ import {
   ExportLogsServiceResponseSchema,
   LogsService,
 } from '../../../gen/opentelemetry/proto/collector/logs/v1/logs_service_pb.ts';
-import { addService } from '../../../lib/grpc.ts';
+import { addService } from '../../../lib/grpc/service.ts';
 import { ProtoWriter } from '../../../lib/lean-grpc/index.ts';
 import { ownHost } from '../../../lib/testing/own-host.ts';
 import type { LogRecord } from '../../record.ts';

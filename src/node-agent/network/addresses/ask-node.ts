@@ -1,7 +1,7 @@
 /** Tells another node who answers for addresses by the newest word known here, and hears what is known there: `POST /addresses` of its agent. */
 import { request } from 'node:https';
 import { bodyOf } from '../../../lib/outgoing/index.ts';
-import type { ReloadingCertificates } from '../../../lib/reloading-certificates.ts';
+import type { ReloadingCertificates } from '../../../lib/tls/reloading-certificates.ts';
 import type { Claim } from '../../../network/addresses/claims.ts';
 import type { Neighbour } from '../../../network/neighbours.ts';
 

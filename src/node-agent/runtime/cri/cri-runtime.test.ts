@@ -6,7 +6,7 @@ import * as grpc from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Events } from '../../../gen/containerd/services/events/v1/events_pb.ts';
 import { ImageService, RuntimeService } from '../../../gen/runtime/v1/api_pb.ts';
-import { methodDefinition } from '../../../lib/grpc.ts';
+import { methodDefinition } from '../../../lib/grpc/service.ts';
 import { silentLogger } from '../../../lib/logger.ts';
 import type { Runtime, RuntimeEvent } from '../runtime.ts';
 import { createCriRuntime } from './cri-runtime.ts';

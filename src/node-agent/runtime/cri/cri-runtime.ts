@@ -7,7 +7,7 @@ import {
   type PodSandboxFilterSchema,
   RuntimeService,
 } from '../../../gen/runtime/v1/api_pb.ts';
-import type { GrpcClient } from '../../../lib/grpc.ts';
+import type { GrpcClient } from '../../../lib/grpc/service.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { countRuntimeCall } from '../../stats/agent-metrics.ts';
 import { containerdClient, grpcCode } from '../containerd-client.ts';

@@ -4,8 +4,8 @@ import { basename, dirname, join } from 'node:path';
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { Identity } from '../../../gen/csi/v1/csi_pb.ts';
-import { GrpcClient } from '../../../lib/grpc.ts';
-import { asRpcError, RpcError } from '../../../lib/rpc-error.ts';
+import { asRpcError, RpcError } from '../../../lib/grpc/rpc-error.ts';
+import { GrpcClient } from '../../../lib/grpc/service.ts';
 
 /** As kubelet has it: making a file system on a large disk takes its time. */
 export const CALL_TIMEOUT_MS = 120_000;

@@ -4,8 +4,8 @@
  */
 import { status } from '@grpc/grpc-js';
 import { Node } from '../../../gen/csi/v1/csi_pb.ts';
-import { KeyedTurns } from '../../../lib/keyed-turns.ts';
-import { RpcError } from '../../../lib/rpc-error.ts';
+import { KeyedSemaphore } from '../../../lib/async/keyed-semaphore.ts';
+import { RpcError } from '../../../lib/grpc/rpc-error.ts';
 import type { Mounter } from '../mounts.ts';
 import type { Texts } from '../volume-secret.ts';
 import { type Driver, NodeCapability } from './driver.ts';
@@ -44,7 +44,7 @@ export interface MountLease {
 export class Mounting {
   readonly #volumes: PublishedVolumes;
   readonly #mounter: Mounter;
-  readonly #turns = new KeyedTurns();
+  readonly #turns = new KeyedSemaphore();
   /** By this agent. One that begins anew stages again, which changes nothing. */
   readonly #staged = new Set<string>();
 

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
-import { readKept, writeKept } from '../../../lib/kept-file.ts';
+import { readKept, writeKept } from '../../../lib/fs/state-file.ts';
 import type { KubeletFolder } from '../kubelet-folder.ts';
 import { removeTree } from '../remove-tree.ts';
 

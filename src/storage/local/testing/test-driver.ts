@@ -11,9 +11,9 @@ import {
   Node,
   type VolumeCapabilitySchema,
 } from '../../../gen/csi/v1/csi_pb.ts';
-import { GrpcClient } from '../../../lib/grpc.ts';
+import { readMounts } from '../../../lib/fs/mountinfo.ts';
+import { GrpcClient } from '../../../lib/grpc/service.ts';
 import { silentLogger } from '../../../lib/logger.ts';
-import { readMounts } from '../../../lib/mountinfo.ts';
 import { run } from '../commands.ts';
 import { type LocalStorage, type LocalStorageOptions, startLocalStorage } from '../driver.ts';
 

@@ -219,7 +219,7 @@ export type GetClusterResponse = Message<"trimast.cluster.v1.GetClusterResponse"
   version: string;
 
   /**
-   * The highest level that it knows; see src/server/levels/levels.ts.
+   * The highest level that it knows; see src/server/cluster-version/levels.ts.
    *
    * @generated from field: uint32 known_level = 9;
    */

@@ -150,7 +150,7 @@ export type Hello = Message<"trimast.raft.v1.Hello"> & {
   configurationIndex: bigint;
 
   /**
-   * At the speaker's host; a connection there breaks as soon as the speaker's process ends (src/lib/lifeline.ts). 0: there is none.
+   * At the speaker's host; a connection there breaks as soon as the speaker's process ends (src/lib/cluster-protocol/lifeline.ts). 0: there is none.
    *
    * @generated from field: uint32 lifeline_port = 8;
    */

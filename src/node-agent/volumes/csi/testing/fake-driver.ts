@@ -27,7 +27,7 @@ import {
 } from '../../../../gen/csi/v1/csi_pb.ts';
 import { NodeGetVolumeStatsConditionSchema } from '../../../../gen/csi/v1/volume_condition_pb.ts';
 import { Registration } from '../../../../gen/kubernetes/pluginregistration/v1/api_pb.ts';
-import { addService, type ServiceHandlers } from '../../../../lib/grpc.ts';
+import { addService, type ServiceHandlers } from '../../../../lib/grpc/service.ts';
 
 const run = promisify(execFile);
 

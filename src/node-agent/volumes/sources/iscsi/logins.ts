@@ -4,8 +4,8 @@
  */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readKept, writeKept } from '../../../../lib/kept-file.ts';
-import { KeyedTurns } from '../../../../lib/keyed-turns.ts';
+import { KeyedSemaphore } from '../../../../lib/async/keyed-semaphore.ts';
+import { readKept, writeKept } from '../../../../lib/fs/state-file.ts';
 import type { Initiator } from './initiator.ts';
 import { isSame, type Login, readSessions, type Session, sessionOf } from './sessions.ts';
 import type { Target } from './target.ts';
@@ -36,7 +36,7 @@ export class Logins {
   readonly #sys: string;
   readonly #hasMultipath: () => Promise<boolean>;
   /** By target. */
-  readonly #turns = new KeyedTurns();
+  readonly #turns = new KeyedSemaphore();
 
   /** `sys`: /sys, or what stands for it. `hasMultipath`: somebody makes one disk of several ways to it. */
   constructor(podsRoot: string, initiator: Initiator, sys: string, hasMultipath: () => Promise<boolean>) {

@@ -1,0 +1,38 @@
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+
+const tailBytes = 64 * 1024;
+
+/** The last lines of a log, without reading all of it; empty when there is no log. `from` skips what was there before. */
+export function lastLines(file: string, count: number, from = 0): string[] {
+  let descriptor: number;
+  try {
+    descriptor = openSync(file, 'r');
+  } catch {
+    return [];
+  }
+  try {
+    const { size } = fstatSync(descriptor);
+    const start = Math.max(from, size - tailBytes, 0);
+    const buffer = Buffer.alloc(Math.max(0, size - start));
+    const length = readSync(descriptor, buffer, 0, buffer.length, start);
+    return buffer.toString('utf8', 0, length).split('\n').filter(Boolean).slice(-count);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+const levels: Record<number, string> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
+
+/** A pino line as `12:00:00.000 error text {"more":1}`; any other line as it is. */
+export function readable(line: string): string {
+  if (!line.startsWith('{')) return line;
+  try {
+    const { time, level, msg, component, ...rest } = JSON.parse(line) as Record<string, unknown>;
+    if (typeof time !== 'number' || typeof level !== 'number') return line;
+    const clock = new Date(time).toISOString().slice(11, 23);
+    const more = Object.keys(rest).length > 0 ? ` ${JSON.stringify(rest)}` : '';
+    return `${clock} ${levels[level] ?? level} ${component ?? ''}: ${msg ?? ''}${more}`;
+  } catch {
+    return line;
+  }
+}

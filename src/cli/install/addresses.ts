@@ -1,0 +1,46 @@
+/** Under which addresses this machine is reached, and which of them is meant when nobody says. */
+import { isIPv4, isIPv6 } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { tryRun } from '../host/run.ts';
+
+export interface OwnAddress {
+  readonly address: string;
+  readonly device: string;
+}
+
+/** Without loopback and link-local ones. */
+export function ownAddresses(interfaces = networkInterfaces()): OwnAddress[] {
+  return Object.entries(interfaces).flatMap(([device, infos = []]) =>
+    infos
+      .filter(({ internal, address }) => !internal && !/^(fe[89ab]|169\.254\.)/i.test(address))
+      .map(({ address }) => ({ address, device })),
+  );
+}
+
+/** That of the way out, IPv4 first; without a way out the first one. */
+export async function mainAddress(own: readonly OwnAddress[]): Promise<string | undefined> {
+  for (const family of ['-4', '-6'] as const) {
+    const { stdout } = await tryRun('ip', [family, '-j', 'route', 'show', 'default']).catch(() => ({ stdout: '' }));
+    const found = addressOfRoute(stdout, own, family === '-4' ? isIPv4 : isIPv6);
+    if (found !== undefined) return found;
+  }
+  return (own.find(({ address }) => isIPv4(address)) ?? own[0])?.address;
+}
+
+/** `routes`: as `ip -j route show default` prints them. */
+export function addressOfRoute(
+  routes: string,
+  own: readonly OwnAddress[],
+  isFamily: (address: string) => boolean,
+): string | undefined {
+  interface Route {
+    readonly dev?: string;
+    readonly prefsrc?: string;
+    readonly metric?: number;
+  }
+  const all = JSON.parse(routes.trim() || '[]') as Route[];
+  const [best] = all.sort((a, b) => (a.metric ?? 0) - (b.metric ?? 0));
+  if (!best) return undefined;
+  const candidates = own.filter(({ device, address }) => device === best.dev && isFamily(address));
+  return (candidates.find(({ address }) => address === best.prefsrc) ?? candidates[0])?.address;
+}

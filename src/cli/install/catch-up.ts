@@ -1,0 +1,61 @@
+/**
+ * A node that an earlier version has set up with `init` or `join` has a containerd that knows nothing of other nodes' images. Its agent makes up for that
+ * when it first begins as a version that shares them; pods go on while containerd begins anew.
+ */
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Logger } from '../../lib/logger.ts';
+import type { AgentConfig } from '../../node-agent/config.ts';
+import { dataPaths } from '../../node-agent/data-paths.ts';
+import { writeAtomically } from '../../pki/pki-directory.ts';
+import { describeError } from '../cli-error.ts';
+import { restartContainerd } from './end-program.ts';
+import { MachinePaths } from './machine-paths.ts';
+
+const section = '[plugins."io.containerd.grpc.v1.cri".registry]';
+
+/** True: something was changed, also in the agent's own file. What cannot be is told in the log, with what to do. */
+export async function catchUp(
+  configFile: string,
+  { runtime, dataDir }: AgentConfig,
+  logger: Pick<Logger, 'warn'>,
+  paths = new MachinePaths(),
+  restart = restartContainerd,
+): Promise<boolean> {
+  // Only what "init" and "join" have written is ours to change.
+  if (resolve(configFile) !== paths.agentConfig || runtime.kind !== 'containerd') return false;
+  if (runtime.registriesDir !== undefined || runtime.socket !== paths.containerdSocket) return false;
+  const folder = dataPaths(dataDir).registries;
+  try {
+    const before = readFileSync(paths.containerdConfig, 'utf8');
+    const after = withRegistries(before, paths.registriesDir, folder);
+    if (after === undefined) throw new Error(`${paths.containerdConfig} has settings of its own for registries`);
+    mkdirSync(paths.registriesDir, { recursive: true, mode: 0o700 });
+    if (after !== before) {
+      writeAtomically(paths.containerdConfig, after, 0o600);
+      // Without a file in it containerd asks registries themselves until the agent runs.
+      if (!existsSync(folder)) mkdirSync(folder, { recursive: true, mode: 0o700 });
+      await restart(paths);
+    }
+    const config = JSON.parse(readFileSync(configFile, 'utf8')) as AgentConfig;
+    const more = { ...config, runtime: { ...config.runtime, registriesDir: paths.registriesDir } };
+    writeAtomically(configFile, `${JSON.stringify(more, undefined, 2)}\n`, 0o600);
+    return true;
+  } catch (error) {
+    logger.warn(
+      { reason: describeError(error) },
+      `this node gets no images from other nodes. Set config_path = "${folder}" in ${section} of ${paths.containerdConfig}, and ` +
+        `"registriesDir": "${paths.registriesDir}" in "runtime" of ${configFile}; then restart trimast-containerd and trimast-agent`,
+    );
+    return false;
+  }
+}
+
+/** containerd's configuration with this `config_path`. Undefined: somebody has set up registries in another way. Pure. */
+export function withRegistries(text: string, oldFolder: string, folder: string): string | undefined {
+  const line = (path: string) => `config_path = ${JSON.stringify(path)}`;
+  if (text.includes(line(folder))) return text;
+  if (text.includes(line(oldFolder))) return text.replace(line(oldFolder), line(folder));
+  if (/^\s*config_path\s*=|cri"?\.registry/m.test(text)) return undefined;
+  return `${text.trimEnd()}\n\n${section}\n${line(folder)}\n`;
+}

@@ -1,0 +1,99 @@
+/** Commands for clusters on machines of their own, as `../program.ts` has the others. */
+import { type Command, Option } from 'commander';
+import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recovery/recover-after.ts';
+
+const collect = (value: string, before: string[] = []): string[] => [...before, value];
+const nameHelp = ['--name <name>', 'name in the cluster (default: the host name)'] as const;
+const addressHelp = ['--address <ip>', 'address that other hosts use to reach this one (default: detected)'] as const;
+const agentConfigHelp = [
+  '--agent-config <file>',
+  'evictions, logs, images, cloud of the worker, as JSON (docs/reference/configuration.md)',
+] as const;
+const foregroundHelp = [
+  '--foreground',
+  'run the components in the foreground, for containers and other supervisors',
+] as const;
+
+export function addMachineCommands(program: Command): void {
+  program
+    .command('init')
+    .description('create a cluster with this host as its first master, and print the join commands')
+    .option(...nameHelp)
+    .option(...addressHelp)
+    .option('--worker', 'run pods here, too')
+    .option(...agentConfigHelp)
+    .option('--cloud-config <file>', 'cloud provider settings, as JSON (docs/integrate/clouds.md)')
+    .option('--pod-cidr <range>', 'addresses of pods (default 10.128.0.0/16, or a free range)')
+    .option('--service-cidr <range>', 'addresses of Services (default 10.96.0.0/16, or a free range)')
+    .option('--cluster-domain <domain>', 'DNS domain of the cluster (default cluster.local)')
+    .option('--virtual-address <ip>', "virtual IP held by the leader: a free address in the masters' subnet")
+    .option('--san <name>', 'another name or address of the API, for its certificates; once for each', collect)
+    .option(recoverAfterFlag, recoverAfterHelp, parseRecoverAfter)
+    .option('--from-backup <file>', 'restore a backup: a file, or s3://bucket/prefix/NAME')
+    .option('--key <file>', "service-account.key of the backup's cluster, for its Secrets (default: looked for)")
+    .option(...foregroundHelp)
+    .action(async (options) => (await import('../commands/init.ts')).init(options));
+  program
+    .command('join <master>')
+    .description('join this host to a cluster as a worker or master, depending on the token')
+    // From the environment where command lines are seen by others, or kept.
+    .addOption(
+      new Option('--token <token>', 'printed by "trimast init" and "trimast token create"')
+        .env('TRIMAST_TOKEN')
+        .makeOptionMandatory(),
+    )
+    .option(...nameHelp)
+    .option(...addressHelp)
+    .option('--worker', 'a master that runs pods, too')
+    .option(...agentConfigHelp)
+    .option(...foregroundHelp)
+    .action(async (master: string, options) => (await import('../commands/join.ts')).join(master, options));
+  program
+    .command('leave')
+    .description('drain this host and remove it from its cluster; refused if quorum would be lost')
+    .option('--force', 'also delete pods without a controller, and override disruption budgets')
+    .option('--timeout <time>', 'time limit for the drain', '5m')
+    .action(async (options) => (await import('../commands/leave.ts')).leave(options));
+  program
+    .command('reset')
+    .description('remove all that "init" and "join" made on this machine, except backups, volumes and registry layers')
+    .option('--force', 'also on a master that has not left')
+    .option('--delete-data', "also delete this machine's volumes, snapshots and registry layers")
+    .action(async (options) => (await import('../commands/reset.ts')).reset(options));
+  program
+    .command('set-address [ip]')
+    .description("after this machine's IP address has changed: update its configuration and certificates, and restart")
+    .addOption(
+      new Option('--token <token>', 'on a worker that is no master: from "trimast token create"').env('TRIMAST_TOKEN'),
+    )
+    .option('--master <address>', 'on a worker: where a master is now, if all that it knows have moved')
+    .action(async (ip: string | undefined, options) =>
+      (await import('../commands/set-address.ts')).setAddress(ip, options),
+    );
+  program
+    .command('run')
+    .description('supervise the components of this host until SIGTERM, without systemd')
+    .action(async () => (await import('../commands/run.ts')).run());
+  addTokenCommands(program);
+}
+
+function addTokenCommands(program: Command): void {
+  const token = program.command('token').description('join tokens: create, list, revoke');
+  const load = () => import('../commands/token.ts');
+  const command = (nameAndArgs: string, description: string) =>
+    token
+      .command(nameAndArgs)
+      .description(description)
+      .option('--kubeconfig <file>', "an administrator's (default: that of this master, else $KUBECONFIG)");
+  command('create', 'create a token and print the join command')
+    .option('--worker', 'for a worker (default)')
+    .option('--master', 'for a master; this token grants full control of the cluster')
+    .option('--ttl <time>', 'lifetime: 90m, 24h, 7d (default 24h, for a master 2h)')
+    .action(async (_, own: Command) => (await load()).tokenCreate(own.optsWithGlobals()));
+  command('list', 'list valid tokens')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, own: Command) => (await load()).tokenList(own.optsWithGlobals()));
+  command('revoke <token>', 'revoke by ID or whole token').action(async (id: string, _, own: Command) =>
+    (await load()).tokenRevoke(id, own.optsWithGlobals()),
+  );
+}

@@ -1,0 +1,172 @@
+/**
+ * A machine without a certificate speaks to a master. First it asks for the authority without trusting anybody, compares that with its token, and only then
+ * sends what is secret, over a connection that this authority vouches for.
+ */
+import { type RequestOptions, request } from 'node:https';
+import { isIP } from 'node:net';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
+import { parseCertificates } from '../../lib/tls/pem.ts';
+import { authorityHash, parseJoinToken } from '../../server/join/join-token.ts';
+import { machinePorts } from '../../server/join/machine-ports.ts';
+import type { Introduction } from '../../server/join/types.ts';
+import { CliError } from '../cli-error.ts';
+
+const timeoutMs = 30_000;
+const connectTimeoutMs = 10_000;
+/** Certificates are valid from five minutes before they were made. */
+const allowedClockDifferenceMs = 4 * 60_000;
+const mastersOrganization = 'trimast:masters';
+
+export interface Target {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** `10.0.0.11`, `master.example:6443`, `[fd00::1]:6443`, `https://…`. @throws CliError */
+export function parseTarget(text: string): Target {
+  const bare = text.replace(/^https:\/\//, '').replace(/\/$/, '');
+  if (isIP(bare) !== 0) return { host: bare, port: machinePorts.api };
+  const [, bracketed, plain, port] = /^(?:\[([0-9a-fA-F:.]+)\]|([\w.-]+))(?::(\d+))?$/.exec(bare) ?? [];
+  const host = bracketed ?? plain;
+  if (host === undefined || Number(port ?? 1) > 65_535)
+    throw new CliError(`"${text}" is no address of a master, such as 10.0.0.11 or master-1.example:6443`, {
+      exitCode: 2,
+    });
+  return { host, port: Number(port ?? machinePorts.api) };
+}
+
+export interface Contact {
+  /** By which address of this machine the master was reached. */
+  readonly localAddress: string;
+  readonly authorities: string;
+  /** @throws CliError with what the master said */
+  ask<T>(path: string, body: object): Promise<T>;
+}
+
+/** @throws CliError that says what is wrong and what to do */
+export async function contactMaster(target: Target, tokenText: string, nowMs = Date.now()): Promise<Contact> {
+  const token = parseJoinToken(tokenText.trim());
+  if (!token)
+    throw new CliError(
+      'this is no whole token: it begins with "worker." or "master." and has four parts; copy it again, or make one on a master with "trimast token create"',
+      { exitCode: 2 },
+    );
+  const { value, localAddress } = await send<Partial<Introduction>>(target, 'GET', '/trimast/join', undefined, {
+    rejectUnauthorized: false,
+  });
+  if (typeof value.authorities !== 'string' || typeof value.nowMs !== 'number')
+    throw new CliError(`${nameOf(target)} answers, but is no master that machines can join: check address and port`);
+  const authority = parseCertificates(value.authorities).find((one) => authorityHash(one) === token.authority);
+  if (!authority)
+    throw new CliError(
+      `the token is not of the cluster at ${nameOf(target)}: use one that a master there made ("trimast token create"). Nothing secret was sent`,
+    );
+  checkClock(value.nowMs, nowMs, nameOf(target));
+  const trust: RequestOptions = {
+    ca: authority.toString(),
+    ...({ allowPartialTrustChain: true } as RequestOptions),
+    // Whatever the address is called: nobody but a master has this organization.
+    checkServerIdentity: (_host: string, certificate: PeerCertificate) => masterProblem(certificate),
+  };
+  return {
+    localAddress,
+    authorities: value.authorities,
+    ask: async <T>(path: string, body: object) =>
+      (await send<T>(target, 'POST', path, { ...body, token: tokenText.trim() }, trust)).value,
+  };
+}
+
+function checkClock(theirsMs: number, oursMs: number, master: string): void {
+  if (Math.abs(theirsMs - oursMs) <= allowedClockDifferenceMs) return;
+  const text = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');
+  throw new CliError(
+    `the clocks differ: it is ${text(oursMs)} here and ${text(theirsMs)} at ${master}. Certificates would not be valid: set the clock that is wrong ("timedatectl set-ntp true")`,
+  );
+}
+
+function masterProblem(certificate: PeerCertificate): Error | undefined {
+  const { O: organizations } = certificate.subject as { readonly O?: string | readonly string[] };
+  if ([organizations].flat().includes(mastersOrganization)) return undefined;
+  return new Error('its certificate is not that of a master');
+}
+
+const nameOf = ({ host, port }: Target) => `${host.includes(':') ? `[${host}]` : host}:${port}`;
+
+function send<T>(
+  target: Target,
+  method: string,
+  path: string,
+  body: object | undefined,
+  options: RequestOptions,
+): Promise<{ value: T; localAddress: string }> {
+  return new Promise((resolve, reject) => {
+    const fail = (error: Error) => reject(error instanceof CliError ? error : explainConnection(target, error));
+    const text = body && JSON.stringify(body);
+    const outgoing = request({
+      host: target.host,
+      port: target.port,
+      method,
+      path,
+      agent: false,
+      headers: { accept: 'application/json', ...(text && { 'content-type': 'application/json' }) },
+      timeout: timeoutMs,
+      ...options,
+    });
+    const connecting = setTimeout(() => outgoing.destroy(codedError('ETIMEDOUT')), connectTimeoutMs);
+    let localAddress = '';
+    outgoing.once('socket', (socket) => {
+      socket.once('secureConnect', () => {
+        clearTimeout(connecting);
+        localAddress = ((socket as TLSSocket).localAddress ?? '').replace(/^::ffff:/, '');
+      });
+    });
+    outgoing.once('timeout', () => outgoing.destroy(codedError('ETIMEDOUT')));
+    outgoing.once('close', () => clearTimeout(connecting));
+    outgoing.once('error', fail);
+    outgoing.once('response', async (response) => {
+      try {
+        const chunks: Buffer[] = [];
+        for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
+        const answer = parse(Buffer.concat(chunks).toString('utf8'));
+        const { statusCode = 500 } = response;
+        if (answer === undefined || statusCode === 404)
+          throw new CliError(
+            `${nameOf(target)} answers, but is no master that machines can join: check address and port`,
+          );
+        if (statusCode >= 300)
+          throw new CliError(String((answer as { message?: string }).message ?? `the master answered ${statusCode}`));
+        resolve({ value: answer as T, localAddress });
+      } catch (error) {
+        fail(error as Error);
+      }
+    });
+    outgoing.end(text);
+  });
+}
+
+function parse(text: string): object | undefined {
+  try {
+    return JSON.parse(text) as object;
+  } catch {
+    return undefined;
+  }
+}
+
+function codedError(code: string): Error {
+  return Object.assign(new Error(code), { code });
+}
+
+export function explainConnection(target: Target, cause: Error): CliError {
+  const { host, port } = target;
+  const code = (cause as NodeJS.ErrnoException).code ?? '';
+  const reasons: Readonly<Record<string, string>> = {
+    ENOTFOUND: `the name ${host} is not known here: give the master's IP address, or put the name into DNS or /etc/hosts`,
+    EAI_AGAIN: `no name server answers for ${host}: give the master's IP address`,
+    ECONNREFUSED: `nobody listens on port ${port} of ${host}: check the address, and on that machine that the master runs`,
+    ETIMEDOUT: `no answer from port ${port} of ${host}: is it switched on, and does a firewall let this machine in?`,
+    EHOSTUNREACH: `${host} is not reached from here: check address and network`,
+    ENETUNREACH: `there is no route from here to ${host}: check address and network`,
+    EPROTO: `port ${port} of ${host} does not speak TLS: it is no master's API`,
+  };
+  return new CliError(reasons[code] ?? `${nameOf(target)}: ${cause.message}`, { cause: undefined });
+}

@@ -1,0 +1,36 @@
+/** Ends a machine's programs, and has containerd begin anew. Without what starts them: the agent needs this, too. */
+import { existsSync } from 'node:fs';
+import { removePidFile, runningProcess } from '../host/pid-file.ts';
+import { signalProcess, waitForExit } from '../host/processes.ts';
+import { run } from '../host/run.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import { type ServiceName, unitName } from './systemd-units.ts';
+
+const stopTimeoutMs = 30_000;
+const killTimeoutMs = 10_000;
+
+export const supervisorName = 'supervisor';
+
+/** Its own documentation names this folder as the sign that it runs (sd_booted(3)). */
+export function hasSystemd(): boolean {
+  return existsSync('/run/systemd/system');
+}
+
+export async function endProgram(paths: MachinePaths, service: ServiceName | typeof supervisorName): Promise<void> {
+  const running = runningProcess(paths.runDir, service);
+  if (running) {
+    signalProcess(running, 'SIGTERM');
+    if (!(await waitForExit(running, stopTimeoutMs))) {
+      signalProcess(running, 'SIGKILL');
+      await waitForExit(running, killTimeoutMs);
+    }
+  }
+  removePidFile(paths.runDir, service);
+}
+
+/** @throws Error when nobody would start it again */
+export async function restartContainerd(paths: MachinePaths): Promise<void> {
+  if (hasSystemd()) await run('systemctl', ['restart', unitName('containerd')]);
+  else if (runningProcess(paths.runDir, supervisorName)) await endProgram(paths, 'containerd');
+  else throw new Error('"trimast run" does not run, which would start containerd again');
+}

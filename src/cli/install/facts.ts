@@ -1,0 +1,102 @@
+/** What this machine is like: read once, before anything is changed. `judge.ts` says what of it stands in the way. */
+import { existsSync, readFileSync, statfsSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { hostname } from 'node:os';
+import { dirname } from 'node:path';
+import { at, machinePorts } from '../../server/join/machine-ports.ts';
+import { listeningAt } from '../../server/listening.ts';
+import { findProgram } from '../host/detect-runtime.ts';
+import { occupiedRanges } from '../host/namespaces.ts';
+import { type OwnAddress, ownAddresses } from './addresses.ts';
+import type { MachinePaths } from './machine-paths.ts';
+
+export interface MachineFacts {
+  readonly platform: string;
+  readonly isRoot: boolean;
+  readonly hostName: string;
+  readonly addresses: readonly OwnAddress[];
+  /** Ranges that its addresses and routes cover. */
+  readonly occupied: readonly string[];
+  readonly isMaster: boolean;
+  readonly isWorker: boolean;
+  /** Where data goes. */
+  readonly freeBytes: number;
+  readonly stateDir: string;
+  /** By program: the Debian package that has it. */
+  readonly missing: Readonly<Record<string, string>>;
+}
+
+/** What a worker needs, by program. The CNI plugins lie outside of PATH. */
+const workerPrograms = {
+  containerd: 'containerd',
+  runc: 'runc',
+  nft: 'nftables',
+  ip: 'iproute2',
+  nsenter: 'util-linux',
+  mount: 'mount',
+  conntrack: 'conntrack',
+  catatonit: 'catatonit',
+} as const;
+const cniFolders = ['/usr/lib/cni', '/opt/cni/bin'];
+
+export const cniBinDir = (): string => cniFolders.find((folder) => existsSync(`${folder}/ptp`)) ?? cniFolders[0]!;
+
+export async function readFacts(paths: MachinePaths): Promise<MachineFacts> {
+  const isRoot = process.getuid?.() === 0;
+  return {
+    platform: process.platform,
+    isRoot,
+    hostName: hostname(),
+    addresses: ownAddresses(),
+    occupied: findProgram('ip') ? await occupiedRanges() : [],
+    // Whoever may not look into the folder is told about that first.
+    isMaster: isRoot && paths.isMaster,
+    isWorker: isRoot && paths.isWorker,
+    freeBytes: freeBytes(paths.stateDir),
+    stateDir: paths.stateDir,
+    missing: missingPrograms(),
+  };
+}
+
+function missingPrograms(): Record<string, string> {
+  const missing: Record<string, string> = {};
+  for (const [program, debian] of Object.entries(workerPrograms)) if (!findProgram(program)) missing[program] = debian;
+  if (!existsSync(`${cniBinDir()}/ptp`)) missing['the CNI plugins'] = 'containernetworking-plugins';
+  // A dynamic busybox would not run in an image of its own.
+  if (existsSync('/var/lib/dpkg/info') && !existsSync('/var/lib/dpkg/info/busybox-static.list'))
+    missing['a static busybox'] = 'busybox-static';
+  return missing;
+}
+
+function freeBytes(folder: string): number {
+  if (!existsSync(folder)) return freeBytes(dirname(folder));
+  const { bavail, bsize } = statfsSync(folder);
+  return bavail * bsize;
+}
+
+/** Those on which somebody listens already. `listen`: where a master is to have its ports, as its configuration names it. */
+export async function busyPorts(address: string, ports: readonly number[], listen: string): Promise<number[]> {
+  const found = await Promise.all(
+    ports.map(async (port) => {
+      const { host } = listeningAt(port === machinePorts.agent ? address : listen, at(address, port));
+      return (await canListen(host, port)) ? [] : [port];
+    }),
+  );
+  return found.flat();
+}
+
+function canListen(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(true)));
+  });
+}
+
+export function readMachineId(): string {
+  try {
+    return readFileSync('/etc/machine-id', 'utf8').trim();
+  } catch {
+    return '';
+  }
+}

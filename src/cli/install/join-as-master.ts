@@ -1,0 +1,105 @@
+/** One master more: it gets what all masters have, is taken in as a learner, and votes when it has caught up. */
+import { mkdirSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import type { AgentSettings } from '../../node-agent/config.ts';
+import { writeAtomically } from '../../pki/pki-directory.ts';
+import type { MasterConfig } from '../../server/config.ts';
+import { dnsService } from '../../server/dns-service.ts';
+import type { MasterAnswer } from '../../server/join/types.ts';
+import { CliError } from '../cli-error.ts';
+import type { Progress } from '../progress.ts';
+import { listMembers } from './call-masters.ts';
+import type { Contact } from './contact.ts';
+import { readMachineId } from './facts.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import { issueMasterCertificates, issueNodeCertificate } from './master-certificates.ts';
+import type { Place } from './prepare.ts';
+import { placesOf } from './render-machine.ts';
+import type { Services } from './services.ts';
+import { setUpWorker, waitForNode } from './set-up-worker.ts';
+import { undoOnFailure, undoWorkerOnFailure } from './undo.ts';
+import { waitFor } from './wait.ts';
+
+const voteTimeoutMs = 180_000;
+
+export interface NewMaster {
+  readonly paths: MachinePaths;
+  readonly services: Services;
+  readonly contact: Contact;
+  readonly place: Place;
+  /** As in the configuration. */
+  readonly listen: string;
+  readonly progress: Progress;
+  readonly worker: boolean;
+  /** Of the worker. */
+  readonly settings?: AgentSettings | undefined;
+}
+
+export async function joinAsMaster(request: NewMaster): Promise<void> {
+  const { paths, services, contact, place, listen, progress, worker, settings } = request;
+  const { name, address } = place;
+  let config: MasterConfig | undefined;
+  await undoOnFailure(paths, services, async () => {
+    const answer = await contact.ask<MasterAnswer>('/trimast/join/master', { ...place, machineId: readMachineId() });
+    for (const file of answer.elsewhere)
+      progress.line(
+        `  Copy ${file} from another master: its configuration names it, and it lies outside of ${paths.configDir}.`,
+      );
+    writeFiles(paths, answer);
+    config = configOf(paths, answer, listen);
+    const { clusterId, network, apiNames = [] } = config;
+    await issueMasterCertificates(paths, { clusterId, name, address, network, apiNames });
+    writeAtomically(paths.masterConfig, `${JSON.stringify(config, undefined, 2)}\n`, 0o600);
+    progress.done('certificates and configuration');
+  });
+  await services.start('master');
+  const voters = await waitForVote(config!, services);
+  progress.done(`${name} has caught up and votes`);
+  if (voters % 2 === 0)
+    progress.line(`  ${voters} masters survive no more losses than ${voters - 1}: let one more join.`);
+  if (!worker) return;
+  await issueNodeCertificate(paths, name, [address]);
+  const { network, members } = config!;
+  const node = {
+    ...place,
+    masters: members.map(({ grpcAddress }) => grpcAddress),
+    apiServers: members.map(({ apiAddress }) => apiAddress),
+    clusterDomain: network.clusterDomain,
+    clusterDns: dnsService(network.serviceCidr).spec!.clusterIPs!,
+    settings,
+  };
+  await undoWorkerOnFailure(services, () => setUpWorker(paths, node, services, progress));
+  await waitForNode(paths, node, services, progress);
+}
+
+function configOf(paths: MachinePaths, { config, member }: MasterAnswer, listen: string): MasterConfig {
+  const shared = config as unknown as MasterConfig;
+  return { ...shared, name: member.name, memberId: member.id, join: true, ...placesOf(paths, member.name, listen) };
+}
+
+function writeFiles(paths: MachinePaths, { files }: MasterAnswer): void {
+  mkdirSync(paths.masterData, { recursive: true, mode: 0o700 });
+  for (const { path, content } of files) {
+    const file = resolve(paths.configDir, path);
+    if (!file.startsWith(`${paths.configDir}/`))
+      throw new CliError(`the master sent a file for ${file}: it was not written`);
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    writeAtomically(file, Buffer.from(content, 'base64').toString('utf8'), file.endsWith('.crt') ? 0o644 : 0o600);
+  }
+}
+
+/** Returns how many vote then. */
+async function waitForVote(config: MasterConfig, services: Services): Promise<number> {
+  return waitFor(
+    async () => {
+      const members = await listMembers(config);
+      const own = members.find(({ record }) => record?.id === BigInt(config.memberId));
+      if (own?.role === Member_Role.VOTER) return members.filter(({ role }) => role === Member_Role.VOTER).length;
+      throw new Error(own ? 'it is still catching up' : 'it was not taken in yet');
+    },
+    voteTimeoutMs,
+    async (reason) =>
+      `${config.name} does not vote after ${voteTimeoutMs / 1000} s: ${reason}. It goes on by itself: see "trimast member list". ${await services.lastWords('master')}`,
+  );
+}

@@ -1,0 +1,57 @@
+/** Certificates of a machine that has the authority's key: its own, the administrator's, that of etcd's clients, and the kubeconfig. */
+import { isIP } from 'node:net';
+import {
+  adminCertificate,
+  agentCertificate,
+  etcdClientCertificate,
+  frontProxyCertificate,
+  masterCertificate,
+} from '../../pki/identities.ts';
+import { writeKubeconfig } from '../../pki/kubeconfig.ts';
+import { PkiDirectory } from '../../pki/pki-directory.ts';
+import type { MasterConfig } from '../../server/config.ts';
+import { at, machinePorts } from '../../server/join/machine-ports.ts';
+import { hostAt } from '../host/cidr.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import { nodeCertificateName } from './render-machine.ts';
+
+export interface MasterIdentity {
+  readonly clusterId: string;
+  readonly name: string;
+  readonly address: string;
+  readonly network: MasterConfig['network'];
+  readonly apiNames: readonly string[];
+}
+
+export async function issueMasterCertificates(paths: MachinePaths, master: MasterIdentity): Promise<void> {
+  const { name, address, clusterId, network, apiNames } = master;
+  const pki = new PkiDirectory(paths.pkiDir);
+  // Pods reach the API at the first address of the range for Services.
+  const serviceAddresses = network.serviceCidr.split(',').map((range) => hostAt(range.trim(), 1));
+  const virtual = network.virtualAddress === undefined ? [] : [network.virtualAddress];
+  const request = masterCertificate({
+    name,
+    addresses: [address, ...serviceAddresses, ...virtual, ...apiNames.filter((one) => isIP(one) !== 0)],
+    dnsNames: apiNames.filter((one) => isIP(one) === 0),
+    clusterDomain: network.clusterDomain,
+  });
+  await pki.ensure(name, request);
+  await new PkiDirectory(paths.frontProxyDir).ensure('front-proxy', frontProxyCertificate);
+  await pki.ensure('etcd-client', etcdClientCertificate);
+  await pki.ensure('admin', adminCertificate);
+  writeKubeconfig(paths.kubeconfig, {
+    server: `https://${at(network.virtualAddress ?? address, machinePorts.api)}`,
+    clusterName: clusterId,
+    userName: 'kubernetes-admin',
+    files: pki.files('admin'),
+  });
+}
+
+/** A master signs that of its own node, too. */
+export async function issueNodeCertificate(
+  paths: MachinePaths,
+  name: string,
+  addresses: readonly string[],
+): Promise<void> {
+  await new PkiDirectory(paths.pkiDir).ensure(nodeCertificateName(name), agentCertificate(name, addresses));
+}

@@ -1,0 +1,130 @@
+import { describe, expect, test } from 'vitest';
+import type { MachineFacts } from './facts.ts';
+import {
+  chooseRanges,
+  launcherProblem,
+  machineProblem,
+  type NetworkRequest,
+  networkProblem,
+  overlapProblem,
+  portsProblem,
+  presentProblem,
+  rightsProblem,
+} from './preflight-rules.ts';
+
+const gib = 2 ** 30;
+const good: MachineFacts = {
+  platform: 'linux',
+  isRoot: true,
+  hostName: 'm1',
+  addresses: [{ address: '10.0.0.11', device: 'eth0' }],
+  occupied: ['10.0.0.0/24'],
+  isMaster: false,
+  isWorker: false,
+  freeBytes: 20 * gib,
+  stateDir: '/var/lib/trimast',
+  missing: {},
+};
+const [master, worker, both] = [
+  { master: true, worker: false },
+  { master: false, worker: true },
+  { master: true, worker: true },
+];
+const network: NetworkRequest = {
+  podCidr: '10.128.0.0/16',
+  serviceCidr: '10.96.0.0/16',
+  address: '10.0.0.11',
+  clusterDomain: 'cluster.local',
+  virtualAddress: undefined,
+  names: [],
+};
+
+const machine = (
+  facts: Partial<MachineFacts>,
+  roles = master,
+  name = 'm1',
+  address: string | undefined = '10.0.0.11',
+) => machineProblem({ ...good, ...facts }, roles, name, address);
+const net = (change: Partial<NetworkRequest>, occupied = good.occupied) =>
+  networkProblem({ ...network, ...change }, occupied);
+
+describe('each mistake is one line that says what to do', () => {
+  test.each<[string, string | undefined, RegExp]>([
+    ['no root', rightsProblem({ platform: 'linux', isRoot: false }, 'init'), /sudo trimast init/],
+    ['no Linux', rightsProblem({ platform: 'darwin', isRoot: true }, 'init'), /run Linux.*trimast up/],
+    [
+      'init on a master',
+      presentProblem({ isMaster: true, isWorker: false }, master),
+      /a master already.*trimast reset/,
+    ],
+    ['joining twice', presentProblem({ isMaster: false, isWorker: true }, worker), /a worker already.*trimast leave/],
+    ['a worker that is to be a master', presentProblem({ isMaster: false, isWorker: true }, master), /free it first/],
+    [
+      "another machine's address",
+      machine({}, master, 'm1', '10.0.0.12'),
+      /10\.0\.0\.12 is not an address.*has 10\.0\.0\.11.*--address/,
+    ],
+    ['no network', machineProblem({ ...good, addresses: [] }, master, 'm1', undefined), /connect it to a network/],
+    ['a name with capitals', machine({}, worker, 'Worker_3'), /"Worker_3".*lower-case.*--name/],
+    ['a full disk', machine({ freeBytes: gib }), /1\.0 GiB free.*2\.0 are needed: make room/],
+    ['a disk for one of two roles', machine({ freeBytes: 5 * gib }, both), /at least 6\.0 are needed/],
+    [
+      'a missing tool',
+      machine({ missing: { runc: 'runc', nft: 'nftables' } }, worker),
+      /apt-get install .*runc nftables/,
+    ],
+    ['ports in use', portsProblem('10.0.0.11', [2379, 6443]), /ports 2379, 6443 of 10\.0\.0\.11 are in use.*ss -ltnp/],
+    ['a range that is none', net({ podCidr: '10.128.0.0' }), /--pod-cidr.*no range such as/],
+    ['ranges that overlap', net({ serviceCidr: '10.128.4.0/24' }), /--service-cidr.*overlaps/],
+    ['the range of the machine', net({ podCidr: '10.0.0.0/16' }), /--pod-cidr.*holds the address/],
+    [
+      'a range that is in use',
+      net({ podCidr: '172.17.0.0/16' }, ['172.17.0.0/16']),
+      /overlaps 172\.17\.0\.0\/16.*choose another/,
+    ],
+    ['a domain that is none', net({ clusterDomain: 'Cluster local' }), /--cluster-domain/],
+    ['a virtual address that is none', net({ virtualAddress: 'auto' }), /--virtual-address "auto" is no IP/],
+    ['the own address as the virtual one', net({ virtualAddress: '10.0.0.11' }), /this machine's own.*free one/],
+    ['a name for certificates that is none', net({ names: ['api.example', 'a b'] }), /--san "a b"/],
+  ])('%s', (_, problem, expected) => {
+    expect(problem).toMatch(expected);
+    expect(problem).not.toContain('\n');
+  });
+
+  test('nothing is wrong with a good machine', () => {
+    expect(rightsProblem(good, 'init')).toBeUndefined();
+    expect(presentProblem(good, both)).toBeUndefined();
+    expect(machine({}, both)).toBeUndefined();
+    expect(portsProblem('10.0.0.11', [])).toBeUndefined();
+    expect(net({ virtualAddress: '10.0.0.10', names: ['api.example', '192.0.2.1'] })).toBeUndefined();
+    // A master may become a worker, too.
+    expect(presentProblem({ isMaster: true, isWorker: false }, worker)).toBeUndefined();
+    // A master needs none of a worker's tools.
+    expect(machine({ missing: { runc: 'runc' } }, master)).toBeUndefined();
+  });
+});
+
+test('ranges are the usual ones, those that were asked for, or others where the usual are in use', () => {
+  expect(chooseRanges([], {}, '10.0.0.1')).toEqual({ podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16' });
+  expect(chooseRanges(['10.128.7.0/24', '10.0.0.0/8'], { serviceCidr: '10.9.0.0/16' }, '10.0.0.1')).toEqual({
+    podCidr: '10.244.0.0/16',
+    serviceCidr: '10.9.0.0/16',
+  });
+  expect(chooseRanges([], { podCidr: 'fd01::/48' }, 'fd00::1')).toEqual({
+    podCidr: 'fd01::/48',
+    serviceCidr: 'fd00:10:96::/112',
+  });
+});
+
+test('launcherProblem: a program that systemd would not find', () => {
+  expect(launcherProblem('/tmp/trimast-0.2.0/trimast')).toMatch(/^trimast lies in \/tmp, .* \/opt$/);
+  expect(launcherProblem('/var/tmp/x/trimast')).toContain('/var/tmp');
+  expect(launcherProblem('/opt/tmp/trimast')).toBeUndefined();
+});
+
+test("overlapProblem: refuses a network in the cluster's ranges, but not the cluster's own DNS address", () => {
+  const ranges = { podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16' };
+  expect(overlapProblem(ranges, ['10.128.0.2/20'])).toContain('pod range');
+  expect(overlapProblem(ranges, ['10.96.0.10/24'])).toContain('Service range');
+  expect(overlapProblem(ranges, ['10.96.0.10/32', '10.96.0.10'])).toBeUndefined();
+});

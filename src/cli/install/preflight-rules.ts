@@ -1,0 +1,155 @@
+/** What stands in the way of setting this machine up, each in one line that says what to do. Pure. */
+import { isIP, isIPv6 } from 'node:net';
+import { rangeProblem } from '../../server/check-ranges.ts';
+import { dnsService } from '../../server/dns-service.ts';
+import { nameProblem } from '../../server/join/judge-machine.ts';
+import { overlap, parseCidr } from '../host/cidr.ts';
+import type { MachineFacts } from './facts.ts';
+
+const gib = 2 ** 30;
+/** Log, snapshots and values of a small cluster; images and writable layers. */
+const neededBytes = { master: 2 * gib, worker: 4 * gib } as const;
+export const nodeMaskSize = { ipv4: 24 } as const;
+
+export interface Roles {
+  readonly master: boolean;
+  readonly worker: boolean;
+}
+
+/** For every command that changes the machine. */
+export function rightsProblem({ platform, isRoot }: Pick<MachineFacts, 'platform' | 'isRoot'>, command: string) {
+  if (platform !== 'linux')
+    return `this is ${platform}: machines of a cluster run Linux; "trimast up" makes a cluster for trying out here`;
+  return isRoot ? undefined : `only root may set up a machine: sudo trimast ${command}`;
+}
+
+/** `launcher`: what systemd is to start. */
+export function launcherProblem(launcher: string): string | undefined {
+  const [, folder] = /^((?:\/var)?\/tmp)\//.exec(launcher) ?? [];
+  return (
+    folder && `trimast lies in ${folder}, which services do not see and which is emptied: move it, for example to /opt`
+  );
+}
+
+export function presentProblem({ isMaster, isWorker }: Pick<MachineFacts, 'isMaster' | 'isWorker'>, roles: Roles) {
+  if (isMaster && roles.master)
+    return 'this machine is a master already: see "trimast status"; "trimast leave" and "trimast reset" free it for another cluster';
+  if (isWorker && roles.worker)
+    return 'this machine is a worker already; "trimast leave" and "trimast reset" free it for another cluster';
+  if (isWorker && roles.master)
+    return 'this machine is a worker of a cluster: free it first, with "trimast leave" and "trimast reset"';
+  return undefined;
+}
+
+/** Of the machine as it is, for these roles at this address. */
+export function machineProblem(facts: MachineFacts, roles: Roles, name: string, address: string | undefined) {
+  const wrongName = nameProblem(name);
+  if (wrongName !== undefined) return wrongName;
+  const own = facts.addresses.map((one) => one.address);
+  if (address === undefined)
+    return 'this machine has no address but loopback: connect it to a network, or give --address';
+  if (!own.includes(address))
+    return `${address} is not an address of this machine, which has ${own.join(', ') || 'none'}: give one of these with --address`;
+  const needed = (roles.master ? neededBytes.master : 0) + (roles.worker ? neededBytes.worker : 0);
+  if (facts.freeBytes < needed)
+    return `${facts.stateDir} has ${inGib(facts.freeBytes)} GiB free, and at least ${inGib(needed)} are needed: make room, or mount a larger disk there`;
+  return roles.worker ? toolsProblem(facts) : undefined;
+}
+
+function toolsProblem({ missing }: Pick<MachineFacts, 'missing'>): string | undefined {
+  const programs = Object.keys(missing);
+  if (programs.length === 0) return undefined;
+  const packages = [...new Set(Object.values(missing))].join(' ');
+  return `a worker needs ${programs.join(', ')}: apt-get install --no-install-recommends ${packages}`;
+}
+
+const inGib = (bytes: number) => (bytes / gib).toFixed(1);
+
+export interface Ranges {
+  readonly podCidr: string;
+  readonly serviceCidr: string;
+}
+
+const usual = { podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16' } as const;
+/** Where the usual ones are in use on this machine's network. */
+const others = {
+  podCidr: ['10.244.0.0/16', '10.160.0.0/16', '172.20.0.0/16', '192.168.0.0/17'],
+  serviceCidr: ['10.97.0.0/16', '10.161.0.0/16', '172.21.0.0/16', '192.168.128.0/17'],
+} as const;
+/** For machines that are reached over IPv6. */
+const usual6 = { podCidr: 'fd00:10:128::/48', serviceCidr: 'fd00:10:96::/112' } as const;
+/** A wider route (a VPN's 10.0.0.0/8) may stay: our range is more specific and wins. */
+const narrowestIgnoredPrefix = 15;
+
+/** What was asked for, else what nobody uses here, of the family of the machine's address. */
+export function chooseRanges(
+  occupied: readonly string[],
+  asked: { readonly [Kind in keyof Ranges]?: string | undefined },
+  address: string,
+): Ranges {
+  if (isIPv6(address))
+    return { podCidr: asked.podCidr ?? usual6.podCidr, serviceCidr: asked.serviceCidr ?? usual6.serviceCidr };
+  const used = occupied.map(parseCidr).filter(({ prefixLength }) => prefixLength > narrowestIgnoredPrefix);
+  const isFree = (range: string) => !used.some((one) => overlap(one, parseCidr(range)));
+  const choose = (kind: keyof Ranges) => asked[kind] ?? [usual[kind], ...others[kind]].find(isFree) ?? usual[kind];
+  return { podCidr: choose('podCidr'), serviceCidr: choose('serviceCidr') };
+}
+
+export interface NetworkRequest extends Ranges {
+  readonly address: string;
+  readonly clusterDomain: string;
+  readonly virtualAddress: string | undefined;
+  readonly names: readonly string[];
+}
+
+const options = { podCidr: '--pod-cidr', serviceCidr: '--service-cidr', nodeCidrMaskSize: '--pod-cidr' } as const;
+const domainName = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/;
+
+/** Of a new cluster. */
+export function networkProblem(request: NetworkRequest, occupied: readonly string[]): string | undefined {
+  const { podCidr, serviceCidr, address, clusterDomain, virtualAddress, names } = request;
+  const wrong = rangeProblem({ podCidr, serviceCidr, nodeCidrMaskSize: nodeMaskSize.ipv4, clusterDomain }, [address]);
+  if (wrong) return `${options[wrong.field as keyof typeof options]}: ${wrong.problem}`;
+  const found = findOverlap(request, occupied);
+  if (found)
+    return `${options[found.kind]} ${found.range} overlaps ${found.taken}, which this machine reaches already: choose another range`;
+  if (!domainName.test(clusterDomain)) return `--cluster-domain "${clusterDomain}" is no domain such as cluster.local`;
+  if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
+    return `--virtual-address "${virtualAddress}" is no IP address`;
+  if (virtualAddress === address)
+    return `--virtual-address ${virtualAddress} is this machine's own: choose a free one of the same network, which moves to whichever master leads`;
+  const noName = names.find((name) => isIP(name) === 0 && !domainName.test(name));
+  return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
+}
+
+/** Of a machine that is to run pods in an existing cluster. */
+export function overlapProblem(ranges: Ranges, occupied: readonly string[]): string | undefined {
+  // A machine that has left this cluster may still hold its DNS address on the loopback interface.
+  const own = dnsService(ranges.serviceCidr).spec!.clusterIPs!.map((address) => `${address}/32`);
+  const found = findOverlap(
+    ranges,
+    occupied.filter((range) => !own.includes(range.includes('/') ? range : `${range}/32`)),
+  );
+  if (!found) return undefined;
+  return (
+    `the cluster's ${found.kind === 'podCidr' ? 'pod' : 'Service'} range ${found.range} overlaps ${found.taken}, which this machine reaches already and would lose: ` +
+    'remove or renumber that address or route ("ip route show table all" lists them)'
+  );
+}
+
+function findOverlap(ranges: Ranges, occupied: readonly string[]) {
+  const narrow = occupied.filter((one) => parseCidr(one).prefixLength > narrowestIgnoredPrefix);
+  for (const kind of ['podCidr', 'serviceCidr'] as const) {
+    for (const range of ranges[kind].split(',').filter((one) => !one.includes(':'))) {
+      const taken = narrow.find((one) => overlap(parseCidr(one), parseCidr(range)));
+      if (taken) return { kind, range, taken };
+    }
+  }
+  return undefined;
+}
+
+export function portsProblem(address: string, busy: readonly number[]): string | undefined {
+  if (busy.length === 0) return undefined;
+  const ports = busy.length === 1 ? `port ${busy[0]}` : `ports ${busy.join(', ')}`;
+  return `${ports} of ${address} ${busy.length === 1 ? 'is' : 'are'} in use: see who listens there with "ss -ltnp", and end it (another Kubernetes or etcd?)`;
+}

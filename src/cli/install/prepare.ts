@@ -1,0 +1,55 @@
+/** What `init` and `join` have in common: this machine is looked at, and refused with one line before anything is changed. */
+import { machinePorts } from '../../server/join/machine-ports.ts';
+import { CliError } from '../cli-error.ts';
+import type { Progress } from '../progress.ts';
+import { mainAddress, ownAddresses } from './addresses.ts';
+import { busyPorts, type MachineFacts } from './facts.ts';
+import { machineProblem, portsProblem, type Roles } from './preflight-rules.ts';
+
+export interface Place {
+  readonly name: string;
+  readonly address: string;
+  /** The first one of the other family. */
+  readonly moreAddresses: readonly string[];
+}
+
+export interface ChosenPlace {
+  readonly place: Place;
+  /** Of a master's configuration: every address, or only its own, for at others somebody has its ports, such as a load balancer. */
+  readonly listen: string;
+}
+
+const everywhere = '::';
+
+export function refuse(problem: string | undefined): void {
+  if (problem !== undefined) throw new CliError(problem);
+}
+
+export function portsOf({ master, worker }: Roles): number[] {
+  const { agent, ...ports } = machinePorts;
+  return [...(master ? Object.values(ports) : []), ...(worker ? [agent] : [])];
+}
+
+/** `found`: by which address the cluster was reached. @throws CliError */
+export async function choosePlace(
+  facts: MachineFacts,
+  roles: Roles,
+  asked: { readonly name?: string | undefined; readonly address?: string | undefined },
+  found?: string,
+): Promise<ChosenPlace> {
+  const name = asked.name ?? facts.hostName.toLowerCase();
+  const own = facts.addresses.map((one) => one.address);
+  const address = asked.address ?? (found && own.includes(found) ? found : await mainAddress(ownAddresses()));
+  refuse(machineProblem(facts, roles, name, address));
+  const busy = (listen: string) => busyPorts(address!, portsOf(roles), listen);
+  const listen = (await busy(everywhere)).length === 0 ? everywhere : address!;
+  if (listen !== everywhere) refuse(portsProblem(address!, await busy(listen)));
+  return { place: { name, address: address!, moreAddresses: [] }, listen };
+}
+
+export function sayWhereItListens({ place, listen }: ChosenPlace, { master }: Roles, progress: Progress): void {
+  if (master && listen !== everywhere)
+    progress.line(
+      `  Somebody listens on a master's ports at another address of this machine: this master listens at ${place.address} only.`,
+    );
+}

@@ -1,0 +1,68 @@
+/** `trimast member …` where masters are machines of their own: consensus is told here, programs are started and removed there. */
+import { type Member, Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import { CliError } from '../cli-error.ts';
+import { changeMembership, getCluster } from '../reach/call-master.ts';
+import type { MachineCluster, RemoteCluster } from '../reach/reached-cluster.ts';
+import { createToken, joinCommand, meetingPlace } from './token-client.ts';
+import { tokenLifeMs } from './token-life.ts';
+
+type Elsewhere = MachineCluster | RemoteCluster;
+
+const say = (text: string) => process.stdout.write(`${text}\n`);
+
+export async function addRemote(cluster: Elsewhere, name: string | undefined): Promise<void> {
+  const { members } = await getCluster(cluster);
+  const taken = members.find(({ record }) => record?.name === name);
+  if (taken)
+    throw new CliError(
+      `"${name}" is taken by member ${taken.record!.id}: choose another name, or see "trimast member replace --help"`,
+      { exitCode: 2 },
+    );
+  say('Run this on the new machine, as root. It votes as soon as it has caught up:');
+  say(await joinLine(cluster, name));
+}
+
+export async function removeRemote(cluster: Elsewhere, name: string): Promise<void> {
+  const { record, active } = await findMember(cluster, name);
+  await changeMembership(cluster, { case: 'remove', value: record!.id });
+  say(`${record!.name} is no member any more.`);
+  if (active) say('Its machine goes on without serving: "trimast reset" frees it.');
+}
+
+/** Whoever joins under the name of a master that does not answer takes its place in one step. */
+export async function replaceRemote(cluster: Elsewhere, name: string, by: string | undefined): Promise<void> {
+  const { record, active } = await findMember(cluster, name);
+  if (active)
+    throw new CliError(
+      `${record!.name} answers, so its place is not free: "trimast leave" on its machine, then "trimast member add"`,
+    );
+  if (by !== undefined && by !== record!.name) {
+    await changeMembership(cluster, { case: 'remove', value: record!.id });
+    say(`${record!.name} is no member any more.`);
+  }
+  say('Run this on the new machine, as root. It takes the place as soon as it has caught up:');
+  say(await joinLine(cluster, by ?? record!.name));
+}
+
+export async function promoteRemote(cluster: Elsewhere, name: string): Promise<void> {
+  const { record, role } = await findMember(cluster, name);
+  if (role === Member_Role.VOTER) throw new CliError(`${record!.name} votes already`);
+  await changeMembership(cluster, { case: 'promote', value: record!.id });
+  say(`${record!.name} votes.`);
+}
+
+/** By name or id. @throws CliError that lists the members */
+async function findMember(cluster: Elsewhere, wanted: string): Promise<Member> {
+  const { members } = await getCluster(cluster);
+  const found = members.find(({ record }) => record?.name === wanted || String(record?.id) === wanted);
+  if (found) return found;
+  const names = members.map(({ record }) => record?.name || String(record?.id)).join(', ');
+  throw new CliError(`no master is named "${wanted}". Masters: ${names}`, { exitCode: 2 });
+}
+
+/** For the shell of the machine that is to be a master. */
+export async function joinLine(cluster: Elsewhere, name: string | undefined): Promise<string> {
+  const access = await cluster.api();
+  const { token } = await createToken(access, 'master', tokenLifeMs.master);
+  return `\n  ${joinCommand(meetingPlace(cluster, access), token, name)}\n`;
+}

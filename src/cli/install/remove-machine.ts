@@ -1,0 +1,108 @@
+/**
+ * Removes what `init` and `join` made on this machine, whether it works or not: programs, pods, networks, mounts, files.
+ * Backups stay. Users' data stays unless `deleteData` is set.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { removeFirewallRules } from '../../network/firewall/detect.ts';
+import { routeProtocol, tunnelName } from '../../network/pods/plan.ts';
+import type { AgentConfig } from '../../node-agent/config.ts';
+import { findCgroups, removeCgroups } from '../host/cgroups.ts';
+import { findProgram } from '../host/detect-runtime.ts';
+import { findLeftovers, removeLeftovers } from '../host/leftovers.ts';
+import { removeMounts } from '../host/mounts.ts';
+import { removeTree } from '../host/remove-tree.ts';
+import { run, tryRun } from '../host/run.ts';
+import { acceptsConnections } from '../host/unix-socket.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import { removeState } from './remove-state.ts';
+import type { Services } from './services.ts';
+import { findUserData } from './user-data.ts';
+
+const cgroup = 'trimast';
+/** Of every nftables table that an agent makes. */
+const tablePrefix = 'trimast-';
+
+export interface RemoveOptions {
+  readonly note?: (step: string) => void;
+  /** Files of the configuration that stay. */
+  readonly spared?: ReadonlySet<string>;
+  /** Also deletes volumes, snapshots and the registry's layers. */
+  readonly deleteData?: boolean | undefined;
+}
+
+/** Returns what was left alone: mount points that are not ours. @throws Error for what cannot be removed */
+export async function removeMachine(
+  paths: MachinePaths,
+  services: Services,
+  { note = () => undefined, spared, deleteData }: RemoveOptions = {},
+): Promise<readonly string[]> {
+  const own = { containerdState: () => paths.containerdState, containerdSocket: () => paths.containerdSocket };
+  const leftovers = findLeftovers(own, '');
+  const lentAddresses = dnsAddresses(paths);
+  const podIds = subfolders(join(paths.agentData, 'pods')).map((path) => basename(path));
+  await services.remove('agent');
+  if (await acceptsConnections(paths.containerdSocket)) {
+    const { removeSandboxes } = await import('../host/remove-pods.ts');
+    await removeSandboxes(paths.containerdSocket).then(
+      (count) => note(`${count} ${count === 1 ? 'pod' : 'pods'} removed`),
+      (error: Error) => note(`containerd could not remove its pods (${error.message}): they are removed by force`),
+    );
+  }
+  await services.stop();
+  const { killStrays } = await import('../host/remove-pods.ts');
+  await killStrays(own, '');
+  await removeLeftovers(leftovers);
+  await removeCgroups(findCgroups(cgroup).filter((path) => basename(path) === cgroup));
+  await removeNetwork(lentAddresses);
+  for (const problem of await removeFirewallRules()) note(`firewall rules for pods may be left: ${problem}`);
+  note('programs, pods and networks removed');
+  // What is mounted there is the pods' and containerd's. Disks of the administrator's are mounted at or above these folders.
+  const data = findUserData(paths);
+  const holdsNoData = (folder: string) => !data.some(({ directory }) => `${directory}/`.startsWith(`${folder}/`));
+  await removeMounts([
+    paths.runDir,
+    ...[paths.agentData, paths.containerdData].flatMap(subfolders).filter(holdsNoData),
+  ]);
+  // Others may write there, too: `NAMESPACE_NAME_UID`.
+  for (const folder of subfolders(paths.podLogsDir))
+    if (podIds.includes(folder.slice(folder.lastIndexOf('_') + 1))) removeTree(folder);
+  // Before the configuration, which says where data lies.
+  const kept = removeState(paths, { deleteData });
+  for (const folder of [paths.runDir, paths.configDir, paths.logsDir])
+    kept.push(...removeTree(folder, undefined, spared));
+  note(`files removed${existsSync(paths.backupsDir) ? `, but for the backups in ${paths.backupsDir}` : ''}`);
+  return kept;
+}
+
+function subfolders(folder: string): string[] {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map((entry) => join(folder, entry.name));
+}
+
+/** At which the agent answers for the cluster's names. */
+function dnsAddresses(paths: MachinePaths): readonly string[] {
+  try {
+    return (JSON.parse(readFileSync(paths.agentConfig, 'utf8')) as Partial<AgentConfig>).clusterDns ?? [];
+  } catch {
+    // No worker, or one that was half set up.
+    return [];
+  }
+}
+
+/** By the names and marks that only our agent gives. */
+async function removeNetwork(loopbackAddresses: readonly string[]): Promise<void> {
+  if (findProgram('ip')) {
+    for (const address of loopbackAddresses)
+      await tryRun('ip', ['address', 'delete', `${address}/${address.includes(':') ? 128 : 32}`, 'dev', 'lo']);
+    for (const family of ['-4', '-6'])
+      await tryRun('ip', [family, 'route', 'flush', 'table', 'all', 'proto', String(routeProtocol)]);
+    if (existsSync(`/sys/class/net/${tunnelName}`)) await run('ip', ['link', 'delete', tunnelName]);
+  }
+  if (!findProgram('nft')) return;
+  const { stdout } = await tryRun('nft', ['list', 'tables']);
+  for (const [, family, name] of stdout.matchAll(/^table (\S+) (\S+)$/gm))
+    if (name!.startsWith(tablePrefix)) await run('nft', ['delete', 'table', family!, name!]);
+}

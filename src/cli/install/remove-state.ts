@@ -1,0 +1,39 @@
+/** Empties a machine's state directory, except for backups and users' data. Nothing of pods is mounted any more. */
+
+import { existsSync, lstatSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { writeKept } from '../../lib/fs/state-file.ts';
+import { holdsVolumes, readUsedDisks, usedDisksFile } from '../../storage/local/used-disks.ts';
+import { removeTree } from '../host/remove-tree.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import { findUserData } from './user-data.ts';
+
+/** Returns the mount points that were left alone. */
+export function removeState(
+  paths: MachinePaths,
+  { deleteData = false }: { readonly deleteData?: boolean | undefined } = {},
+): string[] {
+  if (!existsSync(paths.stateDir)) return [];
+  if (deleteData) for (const part of findUserData(paths).flatMap(({ parts }) => parts)) removeTree(part);
+  const spared = new Set([paths.backupsDir]);
+  for (const { directory } of findUserData(paths)) {
+    spared.add(directory);
+    for (let above = directory; above.startsWith(`${paths.stateDir}/`); above = dirname(above))
+      if (lstatSync(above).isSymbolicLink()) spared.add(above);
+  }
+  // The next agent finds volumes outside the default directory by this list.
+  const disks = readUsedDisks(paths.agentData).filter(
+    (disk) => disk !== join(paths.agentData, 'disk') && holdsVolumes(disk),
+  );
+  if (disks.length > 0) {
+    writeKept(usedDisksFile(paths.agentData), disks);
+    spared.add(usedDisksFile(paths.agentData));
+  }
+  // Each by itself, because each may be a file system of its own, which is emptied.
+  const kept = readdirSync(paths.stateDir, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => join(paths.stateDir, name))
+    .flatMap((directory) => (spared.has(directory) ? [] : removeTree(directory, undefined, spared)));
+  if (!existsSync(paths.backupsDir)) kept.push(...removeTree(paths.stateDir, undefined, spared));
+  return [...new Set(kept)];
+}

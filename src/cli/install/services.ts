@@ -1,0 +1,147 @@
+/** A machine's programs as services: systemd's where it runs, else those of `trimast run`, which is started in the background. */
+import { spawn } from 'node:child_process';
+import { closeSync, existsSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { writeAtomically } from '../../pki/pki-directory.ts';
+import { CliError } from '../cli-error.ts';
+import { findProgram } from '../host/detect-runtime.ts';
+import { lastLines, readable } from '../host/log-tail.ts';
+import { runningProcess, writePidFile } from '../host/pid-file.ts';
+import { inspectProcess } from '../host/processes.ts';
+import { launcher, mainScript } from '../host/program-paths.ts';
+import { run, tryRun } from '../host/run.ts';
+import { endProgram, hasSystemd, supervisorName } from './end-program.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import { launcherProblem } from './preflight-rules.ts';
+import { configOf, logOf, pauseFileOf, supervise } from './supervisor.ts';
+import { renderUnit, type ServiceName, serviceNames, unitName } from './systemd-units.ts';
+
+const shownLines = 12;
+
+export interface Services {
+  /** Its configuration is there. It runs from now on, also after a reboot where the machine's init sees to that. */
+  start(service: ServiceName): Promise<void>;
+  /** Until its next start. */
+  end(service: ServiceName): Promise<void>;
+  /** Ends it and takes its configuration away, so that nobody starts it again. */
+  remove(service: ServiceName): Promise<void>;
+  /** Everything, for good. */
+  stop(): Promise<void>;
+  /** Resolves when the programs of this very process have ended: at once where others run them. */
+  hold(): Promise<void>;
+  isRunning(service: ServiceName): Promise<boolean>;
+  /** What it said last, for people. */
+  lastWords(service: ServiceName): Promise<string>;
+  /** Why the programs could not be started; undefined: nothing is in the way. */
+  readonly problem?: string | undefined;
+  /** Where somebody looks further. */
+  readonly hint: string | undefined;
+}
+
+/** `foreground`: this process runs them and stays. */
+export function machineServices(
+  paths: MachinePaths,
+  { foreground = false }: { readonly foreground?: boolean | undefined } = {},
+): Services {
+  return hasSystemd() && !foreground ? systemdServices(paths) : plainServices(paths, foreground);
+}
+
+function systemdServices(paths: MachinePaths): Services {
+  const file = (service: ServiceName) => join('/etc/systemd/system', unitName(service));
+  return {
+    problem: launcherProblem(launcher),
+    hint: undefined,
+    async start(service) {
+      const containerd = findProgram('containerd') ?? '/usr/bin/containerd';
+      writeAtomically(file(service), renderUnit(service, paths, { trimast: launcher, containerd }), 0o644);
+      await run('systemctl', ['daemon-reload']);
+      await run('systemctl', ['enable', '--quiet', unitName(service)]);
+      await run('systemctl', ['restart', unitName(service)]);
+    },
+    async stop() {
+      for (const service of serviceNames.toReversed()) {
+        if (!existsSync(file(service))) continue;
+        await tryRun('systemctl', ['disable', '--now', '--quiet', unitName(service)]);
+        rmSync(file(service), { force: true });
+      }
+      await run('systemctl', ['daemon-reload']);
+    },
+    async end(service) {
+      if (existsSync(file(service))) await run('systemctl', ['stop', unitName(service)]);
+    },
+    async remove(service) {
+      if (existsSync(file(service))) await run('systemctl', ['disable', '--now', '--quiet', unitName(service)]);
+      for (const path of [file(service), configOf(paths, service)]) rmSync(path, { force: true });
+    },
+    hold: async () => undefined,
+    async isRunning(service) {
+      return (await tryRun('systemctl', ['is-active', '--quiet', unitName(service)])).exitCode === 0;
+    },
+    async lastWords(service) {
+      const { stdout } = await tryRun('journalctl', ['-u', unitName(service), '-n', String(shownLines), '-o', 'cat']);
+      return described(`journalctl -u ${unitName(service)}`, stdout.split('\n').filter(Boolean));
+    },
+  };
+}
+
+function plainServices(paths: MachinePaths, foreground: boolean): Services {
+  let own: { readonly ending: AbortController; readonly ended: Promise<void> } | undefined;
+  return {
+    hint: foreground
+      ? undefined
+      : 'There is no systemd: the programs run in the background. Have "trimast run" started at boot by whatever starts programs here.',
+    async start(service) {
+      rmSync(pauseFileOf(paths, service), { force: true });
+      if (own || runningProcess(paths.runDir, supervisorName)) return;
+      if (foreground) {
+        const ending = new AbortController();
+        for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => ending.abort());
+        own = { ending, ended: supervise(paths, ending.signal, (line) => process.stdout.write(`${line}\n`)) };
+        return;
+      }
+      mkdirSync(paths.logsDir, { recursive: true, mode: 0o700 });
+      const log = openSync(logOf(paths, supervisorName), 'a', 0o600);
+      try {
+        const args = [...process.execArgv, mainScript, 'run'];
+        const child = spawn(process.execPath, args, { cwd: '/', detached: true, stdio: ['ignore', log, log] });
+        await new Promise<void>((resolve, reject) => {
+          child.once('spawn', resolve);
+          child.once('error', (cause) => reject(new CliError(`start trimast run: ${cause.message}`, { cause })));
+        });
+        child.unref();
+        // It writes the same itself; until then nobody starts a second one.
+        const identity = inspectProcess(child.pid!);
+        if (identity) writePidFile(paths.runDir, supervisorName, identity);
+      } finally {
+        closeSync(log);
+      }
+    },
+    async end(service) {
+      writeAtomically(pauseFileOf(paths, service), '', 0o600);
+      await endProgram(paths, service);
+    },
+    async remove(service) {
+      // Its supervisor sees that, and ends it, too.
+      rmSync(configOf(paths, service), { force: true });
+      await endProgram(paths, service);
+    },
+    hold: async () => own?.ended,
+    async stop() {
+      own?.ending.abort();
+      await own?.ended;
+      own = undefined;
+      await endProgram(paths, supervisorName);
+      for (const service of serviceNames.toReversed()) await endProgram(paths, service);
+    },
+    isRunning: async (service) => runningProcess(paths.runDir, service) !== undefined,
+    async lastWords(service) {
+      const file = logOf(paths, service);
+      return described(file, lastLines(file, shownLines));
+    },
+  };
+}
+
+function described(where: string, lines: readonly string[]): string {
+  if (lines.length === 0) return `See ${where}.`;
+  return `Last lines of ${where}:\n${lines.map((line) => `    ${readable(line)}`).join('\n')}`;
+}

@@ -1,0 +1,94 @@
+/** This machine becomes a node: a containerd of its own, beside one that the machine may have, and the agent. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Node } from '../../api/generated/types/core-v1.ts';
+import { resources } from '../../api/types.ts';
+import { HttpClient } from '../../client/http-client.ts';
+import { writeAtomically } from '../../pki/pki-directory.ts';
+import { acceptsConnections } from '../host/unix-socket.ts';
+import type { Progress } from '../progress.ts';
+import { cniBinDir } from './facts.ts';
+import { identityFrom } from './identity.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import {
+  nodeCertificateName,
+  renderMachineContainerd,
+  renderWorker,
+  type WorkerDescription,
+} from './render-machine.ts';
+import type { Services } from './services.ts';
+import { waitFor } from './wait.ts';
+
+const containerdTimeoutMs = 60_000;
+const readyTimeoutMs = 120_000;
+
+export interface JoinedWorker extends WorkerDescription {
+  /** host:port of the masters' APIs. */
+  readonly apiServers: readonly string[];
+}
+
+/** The node's certificate and the authority's are in place. @throws CliError with what a program said last */
+export async function setUpWorker(
+  paths: MachinePaths,
+  worker: JoinedWorker,
+  services: Services,
+  progress: Progress,
+): Promise<void> {
+  for (const folder of [paths.cniConfDir, paths.registriesDir, paths.manifestsDir])
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+  for (const folder of [paths.agentData, paths.containerdData]) mkdirSync(folder, { recursive: true, mode: 0o700 });
+  // Pods with users of their own pass through it to their files.
+  mkdirSync(paths.containerdState, { recursive: true, mode: 0o711 });
+  writeAtomically(paths.containerdConfig, renderMachineContainerd(paths, cniBinDir()), 0o600);
+  const [archives] = await Promise.all([buildImages(paths), services.start('containerd')]);
+  await waitFor(
+    async () => (await acceptsConnections(paths.containerdSocket)) || undefined,
+    containerdTimeoutMs,
+    async () => `containerd does not listen at ${paths.containerdSocket}. ${await services.lastWords('containerd')}`,
+  );
+  const { importImage } = await import('../../node-agent/images/index.ts');
+  await Promise.all(archives.map((archive) => importImage(paths.containerdSocket, archive)));
+  progress.done('containerd runs');
+  writeAtomically(
+    paths.agentConfig,
+    `${JSON.stringify({ ...renderWorker(paths, worker), imageRegistries: worker.apiServers }, undefined, 2)}\n`,
+    0o600,
+  );
+  await services.start('agent');
+}
+
+/** That of every sandbox, and a small one for trying out; no registry is needed for them. */
+async function buildImages(paths: MachinePaths): Promise<string[]> {
+  const { buildBaseImages } = await import('../../node-agent/images/index.ts');
+  const { pause, busybox } = await buildBaseImages(join(paths.stateDir, 'images'));
+  return [pause, busybox];
+}
+
+/** Asked as the node itself, of whichever master answers. @throws CliError when it takes long; what was set up stays */
+export async function waitForNode(
+  paths: MachinePaths,
+  worker: JoinedWorker,
+  services: Services,
+  progress: Progress,
+): Promise<void> {
+  const identity = identityFrom(paths, nodeCertificateName(worker.name));
+  const servers = worker.apiServers.map((address) => `https://${address}`);
+  let turn = 0;
+  await waitFor(
+    async () => {
+      const client = new HttpClient({ ...identity, server: servers[turn++ % servers.length]!, namespace: 'default' });
+      try {
+        const node = await client.get<Node>(resources.nodes, { name: worker.name });
+        const ready = node.status?.conditions?.find(({ type }) => type === 'Ready');
+        if (ready?.status === 'True') return true;
+        throw new Error(ready?.message ?? 'it has not reported yet');
+      } finally {
+        client.close();
+      }
+    },
+    readyTimeoutMs,
+    async (reason) =>
+      `node ${worker.name} is not Ready after ${readyTimeoutMs / 1000} s: ${reason}. The agent goes on trying. ${await services.lastWords('agent')}`,
+  );
+  progress.done(`node ${worker.name} is Ready`);
+}

@@ -1,0 +1,120 @@
+/**
+ * Runs a machine's programs where no systemd does: whichever has a configuration is started, and started again when it ends. What runs already, from a
+ * supervisor that was killed, is taken over. Pods are children of containerd's shims and go on whatever ends here.
+ */
+import { spawn } from 'node:child_process';
+import { closeSync, copyFileSync, existsSync, mkdirSync, openSync, statSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { runtimeEnvironment } from '../../lib/runtime-tuning/runtime-flags.ts';
+import { CliError } from '../cli-error.ts';
+import { removePidFile, runningProcess, writePidFile } from '../host/pid-file.ts';
+import { inspectProcess } from '../host/processes.ts';
+import { programCommand } from '../host/program-command.ts';
+import { endProgram, supervisorName } from './end-program.ts';
+import type { MachinePaths } from './machine-paths.ts';
+import { type ServiceName, serviceNames } from './systemd-units.ts';
+
+const lookMs = 200;
+const firstPauseMs = 1_000;
+const longestPauseMs = 15_000;
+/** What ran for so long was not a failure to start. */
+const settledMs = 60_000;
+const rotateBytes = 64 * 2 ** 20;
+
+export function configOf(paths: MachinePaths, service: ServiceName): string {
+  return { containerd: paths.containerdConfig, master: paths.masterConfig, agent: paths.agentConfig }[service];
+}
+
+/** There while somebody wants the program not to run, though it has a configuration. */
+export function pauseFileOf(paths: MachinePaths, service: ServiceName): string {
+  return join(paths.runDir, `${service}.ended`);
+}
+
+export function logOf(paths: MachinePaths, service: ServiceName | typeof supervisorName): string {
+  return join(paths.logsDir, `${service}.log`);
+}
+
+interface Attempt {
+  startedMs: number;
+  pauseMs: number;
+}
+
+/** Until `signal` aborts; then everything is ended, the agent first. */
+export async function supervise(
+  paths: MachinePaths,
+  signal: AbortSignal,
+  report: (line: string) => void,
+): Promise<void> {
+  mkdirSync(paths.logsDir, { recursive: true, mode: 0o700 });
+  mkdirSync(paths.runDir, { recursive: true, mode: 0o711 });
+  const other = runningProcess(paths.runDir, supervisorName);
+  if (other && other.pid !== process.pid)
+    throw new CliError(`the programs of this machine are run by process ${other.pid} already`);
+  writePidFile(paths.runDir, supervisorName, inspectProcess(process.pid)!);
+  const attempts = new Map<ServiceName, Attempt>();
+  while (!signal.aborted) {
+    for (const service of serviceNames) {
+      const running = runningProcess(paths.runDir, service);
+      if (!existsSync(configOf(paths, service)) || existsSync(pauseFileOf(paths, service))) {
+        if (running) await endProgram(paths, service);
+      } else if (running) keepLogShort(logOf(paths, service));
+      else await startWhenDue(paths, service, attempts, report);
+    }
+    await setTimeout(lookMs, undefined, { signal }).catch(() => undefined);
+  }
+  for (const service of serviceNames.toReversed()) await endProgram(paths, service);
+  removePidFile(paths.runDir, supervisorName);
+}
+
+async function startWhenDue(
+  paths: MachinePaths,
+  service: ServiceName,
+  attempts: Map<ServiceName, Attempt>,
+  report: (line: string) => void,
+): Promise<void> {
+  const nowMs = performance.now();
+  const last = attempts.get(service);
+  if (last && nowMs - last.startedMs < last.pauseMs) return;
+  const isSettled = !last || nowMs - last.startedMs > settledMs;
+  const pauseMs = isSettled ? firstPauseMs : Math.min(longestPauseMs, last.pauseMs * 2);
+  if (last) report(`${service} has ended and is started again; see ${logOf(paths, service)}`);
+  attempts.set(service, { startedMs: nowMs, pauseMs });
+  try {
+    await start(paths, service);
+  } catch (error) {
+    report(`${service} cannot be started: ${(error as Error).message}`);
+  }
+}
+
+async function start(paths: MachinePaths, service: ServiceName): Promise<void> {
+  const [program, ...args] =
+    service === 'containerd'
+      ? ['containerd', '--config', paths.containerdConfig]
+      : await programCommand(service, configOf(paths, service));
+  const log = openSync(logOf(paths, service), 'a', 0o600);
+  try {
+    const child = spawn(program!, args, {
+      cwd: '/',
+      detached: true,
+      stdio: ['ignore', log, log],
+      env: { ...process.env, ...(service !== 'containerd' && runtimeEnvironment(service)) },
+    });
+    await new Promise<void>((resolve, reject) => {
+      child.once('spawn', resolve);
+      child.once('error', reject);
+    });
+    child.unref();
+    const identity = inspectProcess(child.pid!);
+    if (identity) writePidFile(paths.runDir, service, identity);
+  } finally {
+    closeSync(log);
+  }
+}
+
+/** The program goes on writing at its end: the file is emptied, not replaced. */
+function keepLogShort(file: string): void {
+  if ((statSync(file, { throwIfNoEntry: false })?.size ?? 0) < rotateBytes) return;
+  copyFileSync(file, `${file}.1`);
+  truncateSync(file);
+}

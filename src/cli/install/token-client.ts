@@ -1,0 +1,50 @@
+/** Tokens by whichever master the administrator's kubeconfig names. */
+import { HttpsTransport } from '../../client/https-transport.ts';
+import type { ClusterAccess } from '../../client/kubeconfig.ts';
+import type { JoinRole } from '../../server/join/join-token.ts';
+import { at } from '../../server/join/machine-ports.ts';
+import type { TokenDescription } from '../../server/join/types.ts';
+import type { ReachedCluster } from '../reach/reached-cluster.ts';
+
+const path = '/trimast/tokens';
+
+export async function createToken(
+  access: ClusterAccess,
+  role: JoinRole,
+  lifeMs: number,
+): Promise<TokenDescription & { readonly token: string }> {
+  return call(access, 'POST', path, { role, lifeMs });
+}
+
+/** Where further machines find the cluster: at the virtual address, if it has one, for that stays when a master goes. */
+export function meetingPlace(cluster: ReachedCluster, access: ClusterAccess): Pick<ClusterAccess, 'server'> {
+  const address = cluster.kind === 'machine' ? cluster.config.network.virtualAddress : undefined;
+  return address === undefined
+    ? access
+    : { server: `https://${at(address, Number(new URL(access.server).port || 443))}` };
+}
+
+/** What the bearer types on the new machine. */
+export function joinCommand({ server }: Pick<ClusterAccess, 'server'>, token: string, name?: string): string {
+  const { hostname, port } = new URL(server);
+  const address = port === '6443' ? hostname.replace(/^\[(.*)\]$/, '$1') : `${hostname}:${port}`;
+  return `trimast join ${address} --token ${token}${name === undefined ? '' : ` --name ${name}`}`;
+}
+
+export async function listTokens(access: ClusterAccess): Promise<readonly TokenDescription[]> {
+  return (await call<{ tokens: TokenDescription[] }>(access, 'GET', path)).tokens;
+}
+
+export async function revokeToken(access: ClusterAccess, id: string): Promise<void> {
+  await call(access, 'DELETE', `${path}/${encodeURIComponent(id)}`);
+}
+
+async function call<T>(access: ClusterAccess, method: string, where: string, body?: object): Promise<T> {
+  const transport = new HttpsTransport(access);
+  try {
+    const answer = await transport.send({ method, path: where, ...(body && { body: JSON.stringify(body) }) });
+    return JSON.parse(answer.toString('utf8')) as T;
+  } finally {
+    transport.close();
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * What would be lost with this machine, according to its disks: volumes, snapshots and layers of the cluster's registry.
+ * Directories are recognized by their layout, because the cluster and the configuration may both be gone. The package's
+ * `postrm` recognizes the same layout.
+ */
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { readKept } from '../../lib/fs/state-file.ts';
+import type { AgentConfig } from '../../node-agent/config.ts';
+import { dataPaths } from '../../node-agent/data-paths.ts';
+import { readUsedDisks } from '../../storage/local/used-disks.ts';
+import type { MachinePaths } from './machine-paths.ts';
+
+/** Levels below the state directory that are searched for directories which no configuration names. */
+const maxDepth = 4;
+
+export interface UserData {
+  readonly directory: string;
+  /** Its subdirectories that hold the data. */
+  readonly parts: readonly string[];
+  /** One description for each volume and snapshot, and one for all layers. */
+  readonly items: readonly string[];
+}
+
+/** @throws Error when a directory cannot be read: unknown does not mean empty */
+export function findUserData(paths: MachinePaths): UserData[] {
+  const { pods, kubelet, secrets, logs } = dataPaths(paths.agentData);
+  const skipped = new Set([pods, kubelet, secrets, logs, paths.containerdData, paths.masterData, paths.backupsDir]);
+  const found = new Map<string, UserData>();
+  const search = (directory: string, depth: number): void => {
+    if (skipped.has(directory) || found.has(directory)) return;
+    const data = inspect(directory);
+    if (data.items.length > 0) found.set(directory, data);
+    else if (depth < maxDepth) for (const child of directoriesIn(directory)) search(child, depth + 1);
+  };
+  for (const directory of directoriesIn(paths.stateDir)) search(directory, 1);
+  const config = (readKept(paths.agentConfig) ?? readKept(`${paths.agentConfig}.left`)) as
+    | Partial<AgentConfig>
+    | undefined;
+  for (const directory of [...readUsedDisks(paths.agentData), config?.registry?.folder])
+    if (directory) search(directory, maxDepth);
+  return [...found.values()];
+}
+
+export function describeUserData(data: readonly UserData[]): string {
+  return data.flatMap(({ directory, items }) => [`  ${directory}`, ...items.map((item) => `    ${item}`)]).join('\n');
+}
+
+function inspect(directory: string): UserData {
+  const parts: string[] = [];
+  const items: string[] = [];
+  for (const kind of ['volume', 'snapshot']) {
+    const part = join(directory, `${kind}s`);
+    const entries = directoriesIn(part).filter((entry) => existsSync(join(entry, 'image')));
+    if (entries.length > 0) parts.push(part);
+    for (const entry of entries) {
+      const record = readKept(join(entry, 'record.json')) as { name?: string } | undefined;
+      const sizeMib = Math.ceil(statSync(join(entry, 'image')).size / 1024 ** 2);
+      items.push(`${kind} ${record?.name ?? basename(entry)} (${sizeMib} MiB)`);
+    }
+  }
+  const blobs = join(directory, 'blobs');
+  const files = directoriesIn(blobs)
+    .flatMap(directoriesIn)
+    .flatMap((prefix) => readdirSync(prefix));
+  const layers = files.filter((name) => !name.includes('.')).length;
+  if (layers > 0) {
+    parts.push(blobs);
+    items.push(`image layers of the cluster's registry (${layers})`);
+  }
+  return { directory, parts, items };
+}
+
+/** Follows links, which may lead to a larger disk. */
+function directoriesIn(directory: string): string[] {
+  const isDirectory = (path: string) => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  return isDirectory(directory)
+    ? readdirSync(directory)
+        .map((name) => join(directory, name))
+        .filter(isDirectory)
+    : [];
+}

@@ -1,0 +1,58 @@
+/** `cluster.json`: the topology, written once when the cluster is made and never changed. */
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
+import { readEpoch } from '../../server/cluster/epoch-file.ts';
+import { CliError } from '../cli-error.ts';
+import type { ClusterPaths } from './paths.ts';
+import { type Cluster, type Member, membersOfKind } from './topology.ts';
+
+export function clusterExists(paths: ClusterPaths): boolean {
+  return existsSync(paths.clusterFile);
+}
+
+/** @throws CliError when there is no cluster in the folder, or its file is of another kind. */
+export function loadCluster(paths: ClusterPaths): Cluster {
+  if (!clusterExists(paths)) {
+    throw new CliError(`no cluster in ${paths.dir}: make one with "trimast up", or name its folder with --dir`);
+  }
+  let cluster: Cluster;
+  try {
+    cluster = JSON.parse(readFileSync(paths.clusterFile, 'utf8')) as Cluster;
+  } catch (cause) {
+    throw new CliError(`read ${paths.clusterFile}: it is damaged; restore it from a copy`, { cause });
+  }
+  if (cluster.version !== 1) {
+    throw new CliError(`${paths.clusterFile} has version ${cluster.version}; this trimast knows version 1`);
+  }
+  const id = paths.hash.slice(0, 6);
+  if (cluster.id !== id) {
+    throw new CliError(
+      `the cluster in ${paths.dir} was made in another folder: its id is ${cluster.id}, the folder's ${id}. Move it back.`,
+    );
+  }
+  const epoch = latestEpoch(cluster, paths);
+  return epoch === (cluster.epoch ?? 1) ? cluster : { ...cluster, epoch };
+}
+
+/** A master may have begun one by itself. */
+function latestEpoch(cluster: Cluster, paths: ClusterPaths): number {
+  const { id: clusterId, epoch = 1 } = cluster;
+  const pki = new PkiDirectory(paths.pkiDir);
+  const known = membersOfKind(cluster, 'master').map(
+    ({ name }) => readEpoch({ name, clusterId, epoch, tls: pki.files(name) }).epoch,
+  );
+  return Math.max(epoch, ...known);
+}
+
+export function saveCluster(paths: ClusterPaths, cluster: Cluster): void {
+  mkdirSync(paths.dir, { recursive: true, mode: 0o700 });
+  writeAtomically(paths.clusterFile, `${JSON.stringify(cluster, undefined, 2)}\n`, 0o600);
+}
+
+/** @throws CliError that lists the members when none has this name. */
+export function findMember(cluster: Cluster, name: string): Member {
+  const member = cluster.members.find((candidate) => candidate.name === name);
+  if (member) return member;
+  const names = cluster.members.map((candidate) => candidate.name).join(', ');
+  throw new CliError(`no member is named "${name}". Members: ${names}`, { exitCode: 2 });
+}

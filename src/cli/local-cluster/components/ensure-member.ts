@@ -1,0 +1,93 @@
+/** Brings one member up: its configuration is written, its process runs. What runs already is left alone. */
+import { existsSync, mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { closeFolder } from '../../../lib/fs/private-directory.ts';
+import { dataPaths } from '../../../node-agent/data-paths.ts';
+import { PkiDirectory, writeAtomically } from '../../../pki/pki-directory.ts';
+import { CliError } from '../../cli-error.ts';
+import { renderContainerdConfig } from '../../host/containerd-config.ts';
+import { findLeftovers, removeDeadSockets } from '../../host/leftovers.ts';
+import { namespaceExists } from '../../host/namespaces.ts';
+import { runningProcess, writePidFile } from '../../host/pid-file.ts';
+import { type ProcessIdentity, waitForExit } from '../../host/processes.ts';
+import { closeClusterFolders, openForPassage } from '../close-folders.ts';
+import type { ClusterPaths } from '../paths.ts';
+import { renderAgent, renderLoadBalancer, renderMaster } from '../render-configs.ts';
+import type { Cluster, Member } from '../topology.ts';
+import { findUnrecorded, launch } from './launch.ts';
+
+/** What containerd starts sandboxes with; `up` imports it under this name. */
+export const sandboxImage = 'trimast.local/pause:latest';
+
+/** A killed process ends when its disk has answered. */
+const endTimeoutMs = 30_000;
+
+export interface EnsuredMember {
+  readonly member: Member;
+  readonly identity: ProcessIdentity;
+  /** False when it ran already. */
+  readonly started: boolean;
+}
+
+export async function ensureMember(
+  cluster: Cluster,
+  member: Member,
+  paths: ClusterPaths,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<EnsuredMember> {
+  const running = runningProcess(paths.runDir, member.name);
+  if (running && running.state !== 'ending') return { member, identity: running, started: false };
+  if (running && !(await waitForExit(running, endTimeoutMs)))
+    throw new CliError(
+      `start ${member.name}: process ${running.pid} was killed, but has not ended after ${endTimeoutMs} ms: ` +
+        'it waits for its disk, and holds its files until then',
+    );
+  const unrecorded = findUnrecorded(member, paths);
+  if (unrecorded) {
+    writePidFile(paths.runDir, member.name, unrecorded);
+    return { member, identity: unrecorded, started: false };
+  }
+  if (member.namespace && !namespaceExists(member.namespace)) {
+    throw new CliError(`start ${member.name}: its network is missing; run "trimast up"`);
+  }
+  if (member.kind === 'containerd') await removeDeadSockets(findLeftovers(paths, member.worker!));
+  writeConfig(cluster, member, paths);
+  for (const problem of closeClusterFolders(paths)) process.stderr.write(`trimast: open to other users: ${problem}\n`);
+  return { member, identity: await launch(member, paths, environment), started: true };
+}
+
+export function writeConfig(cluster: Cluster, member: Member, paths: ClusterPaths): void {
+  mkdirSync(paths.configDir, { recursive: true });
+  closeFolder(paths.memberData(member.name));
+  if (member.kind === 'containerd') {
+    writeAtomically(paths.configFile(member.name, 'toml'), containerdConfig(member, paths), 0o600);
+    return;
+  }
+  const pki = new PkiDirectory(paths.pkiDir);
+  const files = (name: string) => pki.files(name);
+  const config =
+    member.kind === 'master'
+      ? renderMaster(cluster, member, paths, files, pki.serviceAccountKeyFile)
+      : member.kind === 'agent'
+        ? renderAgent(cluster, member, paths, files)
+        : renderLoadBalancer(cluster, member, files);
+  writeAtomically(paths.configFile(member.name), `${JSON.stringify(config, undefined, 2)}\n`, 0o600);
+}
+
+function containerdConfig(member: Member, paths: ClusterPaths): string {
+  const worker = member.worker!;
+  const socket = paths.containerdSocket(worker);
+  for (const dir of [paths.runtimeDir, paths.containerdState(worker)]) openForPassage(dir);
+  for (const dir of [dirname(socket), paths.cniConfDir(worker), paths.registriesDir]) {
+    mkdirSync(dir, { recursive: true });
+  }
+  return renderContainerdConfig({
+    root: paths.memberData(member.name),
+    state: paths.containerdState(worker),
+    socket,
+    cniConfDir: paths.cniConfDir(worker),
+    cniBinDir: existsSync('/usr/lib/cni/ptp') ? '/usr/lib/cni' : '/opt/cni/bin',
+    sandboxImage,
+    registryConfigDir: dataPaths(paths.memberData(worker)).registries,
+  });
+}

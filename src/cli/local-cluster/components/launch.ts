@@ -1,0 +1,94 @@
+/** Starts a member as a process of its own: detached, in its network namespace, with its output in its log. */
+
+import { spawn } from 'node:child_process';
+import { closeSync, mkdirSync, openSync, renameSync, statSync } from 'node:fs';
+import {
+  allocatorEnvironment,
+  type RuntimeProfile,
+  runtimeEnvironment,
+  runtimeFlags,
+} from '../../../lib/runtime-tuning/runtime-flags.ts';
+import { namespacePath } from '../../host/namespaces.ts';
+import { writePidFile } from '../../host/pid-file.ts';
+import { findProcesses, inspectProcess, type ProcessIdentity } from '../../host/processes.ts';
+import { programOf } from '../../host/program-command.ts';
+import { mainScript } from '../../host/program-paths.ts';
+import type { ClusterPaths } from '../paths.ts';
+import type { Member } from '../topology.ts';
+
+/** A log larger than this becomes `MEMBER.log.1` at the member's next start. */
+const rotateBytes = 16 * 1024 * 1024;
+
+export const workerOptions = runtimeFlags('agent');
+export const programEnvironment = allocatorEnvironment;
+
+function profileOf(kind: Exclude<Member['kind'], 'containerd'>, { worker }: Member): RuntimeProfile {
+  return kind === 'agent' && worker === undefined ? 'hollow' : kind;
+}
+
+/** `program`: of the member, where it is not that of the command line. */
+export function memberCommand(
+  member: Member,
+  paths: ClusterPaths,
+  program = mainScript,
+): [command: string, ...args: string[]] {
+  if (member.kind === 'containerd') return ['containerd', '--config', paths.configFile(member.name, 'toml')];
+  const config = ['--config', paths.configFile(member.name)];
+  const options = runtimeFlags(profileOf(member.kind, member));
+  return [process.execPath, ...process.execArgv, ...options, program, member.kind, ...config];
+}
+
+/**
+ * A process of this member that no pid file knows, because the command that started it was killed just then. It carries the path of the
+ * member's configuration.
+ */
+export function findUnrecorded(member: Member, paths: ClusterPaths): ProcessIdentity | undefined {
+  const command = memberCommand(member, paths);
+  const config = command.at(-1)!;
+  return findProcesses((args) => args.includes(config) && (args.includes(member.kind) || args[0] === command[0]))[0];
+}
+
+/** @throws Error when the program cannot be started at all; that it goes on running is the caller's to watch. */
+export async function launch(
+  member: Member,
+  paths: ClusterPaths,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<ProcessIdentity> {
+  for (const dir of [paths.logsDir, paths.runDir]) mkdirSync(dir, { recursive: true, mode: 0o700 });
+  const logFile = paths.logFile(member.name);
+  rotate(logFile);
+  const log = openSync(logFile, 'a', 0o600);
+  try {
+    const command = memberCommand(member, paths, await programOf(member.kind, member.name));
+    // Not `ip netns exec`: it gives the process mounts of its own, and then a sandbox's mounts would be invisible to everyone else.
+    const [program, ...args] = member.namespace
+      ? ['nsenter', `--net=${namespacePath(member.namespace)}`, ...command]
+      : command;
+    const child = spawn(program!, args, {
+      cwd: paths.dir,
+      detached: true,
+      stdio: ['ignore', log, log],
+      env: {
+        ...process.env,
+        ...(member.kind !== 'containerd' && runtimeEnvironment(profileOf(member.kind, member))),
+        ...environment,
+      },
+    });
+    await new Promise<void>((resolve, reject) => {
+      child.once('spawn', resolve);
+      child.once('error', (cause) => reject(new Error(`start ${member.name}: ${cause.message}`, { cause })));
+    });
+    child.unref();
+    const identity = inspectProcess(child.pid!);
+    if (!identity) throw new Error(`start ${member.name}: it ended at once`);
+    writePidFile(paths.runDir, member.name, identity);
+    return identity;
+  } finally {
+    closeSync(log);
+  }
+}
+
+function rotate(logFile: string): void {
+  const size = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
+  if (size > rotateBytes) renameSync(logFile, `${logFile}.1`);
+}

@@ -1,0 +1,30 @@
+/** For commands about the processes and files of a cluster that `trimast up` made: `--dir`, else TRIMAST_DIR, else `.trimast` in the repository. */
+import { CliError } from '../cli-error.ts';
+import type { ClusterOptions } from '../reach/choose-cluster.ts';
+import { reachCluster } from '../reach/index.ts';
+import { ClusterPaths, defaultDir } from './paths.ts';
+import type { Cluster } from './topology.ts';
+
+export interface DirOption extends ClusterOptions {}
+
+export function clusterPaths(options: DirOption): ClusterPaths {
+  return new ClusterPaths(options.dir ?? process.env.TRIMAST_DIR ?? defaultDir);
+}
+
+/** @throws CliError when there is no cluster, or one on machines of their own */
+export function openCluster(options: DirOption): { cluster: Cluster; paths: ClusterPaths } {
+  const reached = reachCluster(options);
+  if (reached.kind === 'folder') return { cluster: reached.cluster, paths: reached.paths };
+  throw new CliError(
+    `this command is for clusters that "trimast up" made, and ${reached.description} is on machines of its own: there a master is the service ` +
+      'trimast-master and a worker trimast-agent, for "systemctl start|stop|restart|kill" and "journalctl -u"',
+    { exitCode: 2 },
+  );
+}
+
+/** @throws CliError when the cluster has real containers and this user may not touch them. */
+export function requireRights(cluster: Cluster): void {
+  if (cluster.runtime === 'containerd' && process.getuid?.() !== 0) {
+    throw new CliError('this cluster has network namespaces and containers: run the command as root');
+  }
+}

@@ -1,0 +1,24 @@
+/** Parts of members' configurations that a command takes as files, such as `--agent-config FILE`. Their paths are relative to the file. */
+import { ConfigError } from '../../lib/config/config-error.ts';
+import type { Fields } from '../../lib/config/fields.ts';
+import { readConfig } from '../../lib/config/read-config.ts';
+import type { AgentSettings } from '../../node-agent/config.ts';
+import { agentSettingFields } from '../../node-agent/config-fields.ts';
+import { CliError } from '../cli-error.ts';
+
+/** @throws CliError for a file with anything else than settings of agents */
+export function readAgentSettings(file: string): AgentSettings {
+  return readPart<AgentSettings>('--agent-config', file, agentSettingFields);
+}
+
+/** It is written now and for this version: a field that does not exist is a mistake. @throws CliError that names the field */
+export function readPart<T>(option: string, file: string, fields: Fields): T {
+  const refuse = (message: string, cause?: unknown) => new CliError(`${option} ${message}`, { cause, exitCode: 2 });
+  try {
+    return readConfig<T>(file, fields, (message) => {
+      throw refuse(`${message} There are ${Object.keys(fields).join(', ')}`);
+    });
+  } catch (cause) {
+    throw cause instanceof ConfigError ? refuse(cause.message, cause) : cause;
+  }
+}

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { ManualClock } from '../clock.ts';
+import { Throttle } from './throttle.ts';
+
+test('the first goes at once, those close behind it together, and after a pause one goes at once again', async () => {
+  const clock = new ManualClock();
+  const pace = new Throttle(clock, 100);
+  const beganMs = clock.monotonicMs();
+  const wentMs: number[] = [];
+  for (let atMs = 0; atMs <= 400; atMs += 10) {
+    if ([0, 10, 90, 120, 350].includes(atMs)) {
+      const went = () => wentMs.push(clock.monotonicMs() - beganMs);
+      if (!pace.turn()?.then(went)) went();
+    }
+    clock.advance(10);
+    await Promise.resolve();
+  }
+  expect(wentMs).toEqual([0, 100, 100, 200, 350]);
+});

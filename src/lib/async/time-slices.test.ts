@@ -1,0 +1,99 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { backlogsDone, Slices } from './time-slices.ts';
+
+test('long work lets others have their turn', async () => {
+  const slices = new Slices();
+  let turns = 0;
+  const timer = setInterval(() => turns++, 1);
+  for (let waits = 0; waits < 10; )
+    if (slices.due) {
+      waits++;
+      await slices.next();
+    }
+  clearInterval(timer);
+  expect(turns).toBeGreaterThan(1);
+});
+
+test('a slice begins anew after each pause', async () => {
+  const slices = new Slices();
+  while (!slices.due);
+  await slices.next();
+  expect(slices.due).toBe(false);
+});
+
+/** It stands still until a test moves it, long before the real one. A new slice has just begun. */
+async function ownTime() {
+  const time = { nowMs: -1_000_000 };
+  vi.spyOn(performance, 'now').mockImplementation(() => time.nowMs);
+  onTestFinished(() => void vi.restoreAllMocks());
+  await new Slices().next();
+  return time;
+}
+
+test('a slice is as long as others have kept the thread, up to a limit', async () => {
+  const time = await ownTime();
+  const sliceAfter = async (othersMs: number) => {
+    const slices = new Slices();
+    const turn = slices.next();
+    time.nowMs += othersMs;
+    await turn;
+    const begunMs = time.nowMs;
+    while (!slices.due) time.nowMs++;
+    return time.nowMs - begunMs;
+  };
+  expect([await sliceAfter(0), await sliceAfter(20), await sliceAfter(1_000)]).toEqual([4, 20, 50]);
+});
+
+test('loops share one slice of each turn, and all of them go on', async () => {
+  const time = await ownTime();
+  let turn = 0;
+  let isCounting = true;
+  const count = () => {
+    turn++;
+    if (isCounting) setImmediate(count);
+  };
+  setImmediate(count);
+  const items = new Map<number, number>();
+  const work = async (): Promise<number> => {
+    const slices = new Slices();
+    let longest = 0;
+    for (let item = 0, before = turn; item < 2_000; item++) {
+      if (slices.due) await slices.next();
+      longest = Math.max(longest, turn - before);
+      before = turn;
+      items.set(turn, (items.get(turn) ?? 0) + 1);
+      time.nowMs += 0.01;
+    }
+    return longest;
+  };
+  const longestWaits = await Promise.all([work(), work(), work()]);
+  isCounting = false;
+  expect(Math.max(...longestWaits)).toBeLessThanOrEqual(2);
+  // 10 µs each: three slices in one turn would hold more.
+  expect(Math.max(...items.values())).toBeLessThanOrEqual(600);
+});
+
+/** Takes that many turns; `done` says how many it has. */
+function longWork(turns: number, options?: { isBacklog: boolean }) {
+  const work = { done: 0, ended: Promise.resolve() };
+  work.ended = (async () => {
+    for (const slices = new Slices(options); work.done < turns; work.done++) await slices.next();
+  })();
+  return work;
+}
+
+test('who gathers waits for a backlog, and not for other long work', async () => {
+  const backlog = longWork(20, { isBacklog: true });
+  const other = longWork(100);
+  await backlogsDone(Number.POSITIVE_INFINITY);
+  expect(backlog.done).toBe(20);
+  expect(other.done).toBeLessThan(100);
+  await other.ended;
+});
+
+test('who gathers goes on when its time is over', async () => {
+  const backlog = longWork(20, { isBacklog: true });
+  await backlogsDone(0);
+  expect(backlog.done).toBeLessThan(20);
+  await backlog.ended;
+});

@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { evictOldest } from './evict-oldest.ts';
+
+const numbers = (count: number, first = 0) => Array.from({ length: count }, (_, index) => first + index);
+
+it('leaves alone what fits', () => {
+  const set = new Set(numbers(32));
+  evictOldest(set, 32);
+  expect([...set]).toEqual(numbers(32));
+});
+
+it('forgets the oldest, and more than it has to', () => {
+  const map = new Map(numbers(33).map((key) => [key, `of ${key}`]));
+  const forgotten: unknown[] = [];
+  evictOldest(map, 32, (key) => forgotten.push(map.get(key)));
+  expect(forgotten).toEqual(['of 0', 'of 1', 'of 2']);
+  expect([...map.keys()]).toEqual(numbers(30, 3));
+});
+
+it('keeps a small collection full', () => {
+  const set = new Set(numbers(4));
+  evictOldest(set, 3);
+  expect([...set]).toEqual([1, 2, 3]);
+});

@@ -1,0 +1,106 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../testing/free-port.ts';
+import { ownHost } from '../testing/own-host.ts';
+import { holdLifeline, LifelineWatch } from './lifeline.ts';
+
+const module = JSON.stringify(new URL('./lifeline.ts', import.meta.url).href);
+const thread = `
+  const { workerData, parentPort } = await import('node:worker_threads');
+  await (await import(${module})).tieLifeline(workerData);
+  setInterval(() => {}, 1000);
+  parentPort.postMessage('tied');`;
+/** A process with a lifeline and memory that takes the kernel a while to free; listens at the two ports that it is given, and prints them. */
+const program = `
+  const memory = Array.from({ length: 300 }, () => Buffer.alloc(1 << 20, 1));
+  const { createServer } = await import('node:net');
+  const { Worker } = await import('node:worker_threads');
+  const { port, descriptor, release } = await (await import(${module})).holdLifeline('${ownHost}', +process.argv[1]);
+  new Worker(${JSON.stringify(thread)}, { eval: true, workerData: descriptor }).on('message', () => {
+    release();
+    const own = createServer(() => {}).listen(+process.argv[2], '${ownHost}', () => console.log(port, own.address().port, memory.length));
+  });
+  setInterval(() => {}, 1000);`;
+
+function watch(port: number): { ended: Promise<void>; watch: LifelineWatch } {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const line = new LifelineWatch(ownHost, port, resolve);
+  onTestFinished(() => line.stop());
+  return { ended: promise, watch: line };
+}
+
+/** What of a process that is killed is seen to end first. */
+async function firstToEnd(): Promise<string> {
+  const free = [await freePort(), await freePort()].map(String);
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', program, ...free], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const [ports] = (await once(child.stdout, 'data')) as [Buffer];
+  const [line, own] = String(ports).split(' ').map(Number) as [number, number];
+  const ends = [watch(line).ended.then(() => 'lifeline'), watch(own).ended.then(() => 'socket')];
+  // Both connections are made.
+  await new Promise((resolve) => setTimeout(resolve, 100));
+  child.kill('SIGKILL');
+  return await Promise.race(ends);
+}
+
+test('the lifeline of a killed process is cut before its own sockets are closed', async () => {
+  const first: string[] = [];
+  for (let kill = 0; kill < 6; kill++) first.push(await firstToEnd());
+  // Once the machine may have had something else to do.
+  expect(first.filter((one) => one === 'lifeline').length).toBeGreaterThanOrEqual(5);
+}, 60_000);
+
+test('a line that only breaks is taken up again', async () => {
+  const sockets: Socket[] = [];
+  const port = await freePort();
+  const server = createServer((socket) => sockets.push(socket)).listen(port, ownHost);
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const { ended, watch: line } = watch(port);
+  await once(server, 'connection');
+  sockets[0]!.destroy();
+  await once(server, 'connection');
+  expect(line.watching).toBe(true);
+  server.close();
+  sockets[1]!.destroy();
+  await ended;
+  expect(line.watching).toBe(false);
+});
+
+test('a server that closes every connection is not called in a busy loop', async () => {
+  let calls = 0;
+  const server = createServer((socket) => {
+    calls++;
+    socket.destroy();
+  }).listen(0, ownHost);
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const { watch: line } = watch((server.address() as { port: number }).port);
+  await new Promise((resolve) => setTimeout(resolve, 500));
+  expect(calls).toBe(2);
+  expect(line.watching).toBe(true);
+});
+
+test('a port that is taken is an error', async () => {
+  const lifeline = await holdLifeline('127.0.0.1', 0);
+  onTestFinished(() => lifeline.release());
+  await expect(holdLifeline('127.0.0.1', lifeline.port)).rejects.toThrow('EADDRINUSE');
+});
+
+test('where nobody holds a line there is no end of it', async () => {
+  const lifeline = await holdLifeline(ownHost, await freePort());
+  const first = watch(lifeline.port);
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  lifeline.release();
+  await first.ended;
+  let ended = false;
+  const second = new LifelineWatch(ownHost, lifeline.port, () => {
+    ended = true;
+  });
+  while (second.watching) await new Promise((resolve) => setTimeout(resolve, 5));
+  expect(ended).toBe(false);
+});

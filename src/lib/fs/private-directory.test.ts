@@ -1,0 +1,42 @@
+import { chmodSync, lstatSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { closeFolder, closeTree } from './private-directory.ts';
+
+let dir: string;
+const mode = (path: string) => lstatSync(join(dir, path)).mode & 0o7777;
+
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'closed-'));
+});
+afterEach(() => rmSync(dir, { recursive: true, force: true }));
+
+describe('closeFolder', () => {
+  it('makes a closed folder, and closes one that is open', () => {
+    closeFolder(join(dir, 'new/deep'));
+    mkdirSync(join(dir, 'old'));
+    chmodSync(join(dir, 'old'), 0o755);
+    closeFolder(join(dir, 'old'));
+    expect([mode('new'), mode('new/deep'), mode('old')]).toEqual([0o700, 0o700, 0o700]);
+  });
+});
+
+describe('closeTree', () => {
+  it('closes all that is inside, and nothing that a link leads to', () => {
+    mkdirSync(join(dir, 'data/log'), { recursive: true });
+    mkdirSync(join(dir, 'other'));
+    for (const path of ['data/log/1.sst', 'data/run.sh', 'other/file']) writeFileSync(join(dir, path), '');
+    for (const path of ['data', 'data/log', 'data/run.sh', 'other']) chmodSync(join(dir, path), 0o755);
+    for (const path of ['data/log/1.sst', 'other/file']) chmodSync(join(dir, path), 0o644);
+    symlinkSync(join(dir, 'other'), join(dir, 'data/link'));
+    expect(closeTree(join(dir, 'data'))).toEqual([]);
+    const inside = ['data', 'data/log', 'data/log/1.sst', 'data/run.sh'];
+    expect(inside.map(mode)).toEqual([0o700, 0o700, 0o600, 0o700]);
+    expect([mode('other'), mode('other/file')]).toEqual([0o755, 0o644]);
+  });
+
+  it('needs nothing where nothing is', () => {
+    expect(closeTree(join(dir, 'missing'))).toEqual([]);
+  });
+});

@@ -1,0 +1,241 @@
+/** Joins protobuf-es service descriptors to @grpc/grpc-js: service definitions for servers, typed calls for clients. */
+import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
+import {
+  create,
+  type DescMessage,
+  type DescMethod,
+  type DescMethodBiDiStreaming,
+  type DescMethodClientStreaming,
+  type DescMethodServerStreaming,
+  type DescMethodUnary,
+  type DescService,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from '@bufbuild/protobuf';
+import * as grpc from '@grpc/grpc-js';
+import { withoutChannelz } from './server.ts';
+
+type Init<M extends DescMessage> = MessageInitShape<M>;
+
+export function methodDefinition(method: DescMethod): grpc.MethodDefinition<object, object> {
+  const serialize = (schema: DescMessage) => (value: object) =>
+    Buffer.from(toBinary(schema, create(schema, value as Init<DescMessage>)));
+  const deserialize = (schema: DescMessage) => (bytes: Buffer) => fromBinary(schema, bytes) as object;
+  return {
+    path: `/${method.parent.typeName}/${method.name}`,
+    requestStream: method.methodKind === 'client_streaming' || method.methodKind === 'bidi_streaming',
+    responseStream: method.methodKind === 'server_streaming' || method.methodKind === 'bidi_streaming',
+    requestSerialize: serialize(method.input),
+    requestDeserialize: deserialize(method.input),
+    responseSerialize: serialize(method.output),
+    responseDeserialize: deserialize(method.output),
+  };
+}
+
+/** What a service must provide, method by method (local names: `lastSeen` for `LastSeen`). */
+export type ServiceHandlers<S extends DescService> = {
+  [K in keyof S['method']]: S['method'][K] extends DescMethodUnary<infer I, infer O>
+    ? grpc.handleUnaryCall<MessageShape<I>, Init<O>>
+    : S['method'][K] extends DescMethodServerStreaming<infer I, infer O>
+      ? grpc.handleServerStreamingCall<MessageShape<I>, Init<O>>
+      : S['method'][K] extends DescMethodClientStreaming<infer I, infer O>
+        ? grpc.handleClientStreamingCall<MessageShape<I>, Init<O>>
+        : S['method'][K] extends DescMethodBiDiStreaming<infer I, infer O>
+          ? grpc.handleBidiStreamingCall<MessageShape<I>, Init<O>>
+          : never;
+};
+
+export function addService<S extends DescService>(server: grpc.Server, service: S, handlers: ServiceHandlers<S>): void {
+  const definition: Record<string, grpc.MethodDefinition<object, object>> = {};
+  for (const method of service.methods) definition[method.localName] = methodDefinition(method);
+  server.addService(definition, handlers as unknown as grpc.UntypedServiceImplementation);
+}
+
+const targetNameOverride = 'grpc.ssl_target_name_override';
+const addressPrefix = 'address--';
+
+/**
+ * grpc-js sends the host of an address as TLS server name, but a server name must not be an IP address (RFC 6066, section 3), and
+ * Node.js 26 refuses it. An IP address goes as a name that {@link clientCredentials} knows how to read back.
+ */
+function withServerName(address: string, options: grpc.ClientOptions): grpc.ClientOptions {
+  const host = address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
+  if (isIP(host) === 0 || options[targetNameOverride] !== undefined) return options;
+  return { ...options, [targetNameOverride]: addressPrefix + Buffer.from(host).toString('hex') };
+}
+
+/** A typed client of one service over a channel that the caller owns. Calls take grpc-js metadata and options. */
+export class GrpcClient<S extends DescService> {
+  readonly #client: grpc.Client;
+  readonly #service: S;
+  readonly #explain: () => Promise<string | undefined>;
+
+  constructor(service: S, address: string, credentials: grpc.ChannelCredentials, options: grpc.ClientOptions = {}) {
+    this.#service = service;
+    this.#explain = () => explainFailure(address, credentials);
+    // A host that has moved under its name is found again: by default grpc-js looks a name up every 30 s at most.
+    const patience = { 'grpc.dns_min_time_between_resolutions_ms': 1_000, ...withoutChannelz };
+    this.#client = new grpc.Client(address, credentials, withServerName(address, { ...patience, ...options }));
+  }
+
+  unary<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodUnary<I, O>,
+    request: Init<I>,
+    options: grpc.CallOptions & { signal?: AbortSignal | undefined } = {},
+  ): Promise<MessageShape<O>> {
+    const definition = methodDefinition(method);
+    const { signal, ...callOptions } = options;
+    return new Promise((resolve, reject) => {
+      const call = this.#client.makeUnaryRequest(
+        definition.path,
+        definition.requestSerialize,
+        definition.responseDeserialize,
+        request as object,
+        new grpc.Metadata(),
+        callOptions,
+        (error, response) => {
+          signal?.removeEventListener('abort', cancel);
+          if (!error) resolve(response as MessageShape<O>);
+          else if (isHandshakeFailure(error)) this.#rejectWithReason(error, reject);
+          else reject(error);
+        },
+      );
+      const cancel = () => call.cancel();
+      if (signal?.aborted) cancel();
+      else signal?.addEventListener('abort', cancel, { once: true });
+    });
+  }
+
+  serverStream<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodServerStreaming<I, O>,
+    request: Init<I>,
+    options: grpc.CallOptions = {},
+  ): grpc.ClientReadableStream<MessageShape<O>> {
+    const definition = methodDefinition(method);
+    return this.#client.makeServerStreamRequest(
+      definition.path,
+      definition.requestSerialize,
+      definition.responseDeserialize,
+      request as object,
+      options,
+    ) as unknown as grpc.ClientReadableStream<MessageShape<O>>;
+  }
+
+  bidiStream<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodBiDiStreaming<I, O>,
+    options: grpc.CallOptions = {},
+  ): grpc.ClientDuplexStream<Init<I>, MessageShape<O>> {
+    const definition = methodDefinition(method);
+    return this.#client.makeBidiStreamRequest(
+      definition.path,
+      definition.requestSerialize,
+      definition.responseDeserialize,
+      options,
+    ) as unknown as grpc.ClientDuplexStream<Init<I>, MessageShape<O>>;
+  }
+
+  get service(): S {
+    return this.#service;
+  }
+
+  /** Of the channel; asking does not make it connect. */
+  get state(): grpc.connectivityState {
+    return this.#client.getChannel().getConnectivityState(false);
+  }
+
+  /** Resolves when the channel is connected. @throws Error when it is not within that time, with the reason where a certificate is it */
+  ready(timeoutMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#client.waitForReady(Date.now() + timeoutMs, (error) =>
+        error ? this.#rejectWithReason(error, reject) : resolve(),
+      );
+    });
+  }
+
+  #rejectWithReason(error: Error, reject: (error: Error) => void): void {
+    const tell = (reason: string | undefined) => {
+      if (reason !== undefined) Object.assign(error, { message: reason, details: reason });
+      reject(error);
+    };
+    this.#explain().then(tell, () => tell(undefined));
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}
+
+/** gRPC's own words for a connection that came about and was not kept. A master that is not there is no such case. */
+function isHandshakeFailure({ code, details }: grpc.ServiceError): boolean {
+  if (code !== grpc.status.UNAVAILABLE) return false;
+  return !/ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|ENOTFOUND/.test(details) && /No connection/.test(details);
+}
+
+/** How to find out why connections with these credentials fail. */
+const identities = new WeakMap<grpc.ChannelCredentials, () => ClientIdentity>();
+
+interface ClientIdentity {
+  readonly ca: Buffer;
+  readonly cert: Buffer;
+  readonly key: Buffer;
+}
+
+/** Lets {@link GrpcClient} say which certificate was the reason when a connection fails. */
+export function explainWith(credentials: grpc.ChannelCredentials, identity: () => ClientIdentity): void {
+  identities.set(credentials, identity);
+}
+
+async function explainFailure(address: string, credentials: grpc.ChannelCredentials): Promise<string | undefined> {
+  const identity = identities.get(credentials);
+  if (!identity) return undefined;
+  const { explainConnection } = await import('../tls/explain-connection.ts');
+  const colon = address.lastIndexOf(':');
+  const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
+  return explainConnection({ host, port: Number(address.slice(colon + 1)), ...identity() });
+}
+
+export interface TlsFiles {
+  readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+/** Mutual TLS, from PEM files. The server's certificate must name the host or the IP address that {@link GrpcClient} was given. */
+export function clientCredentials(tls: TlsFiles): grpc.ChannelCredentials {
+  const [ca, key, cert] = [readFileSync(tls.caFile), readFileSync(tls.keyFile), readFileSync(tls.certFile)];
+  const credentials = grpc.credentials.createSsl(ca, key, cert, { checkServerIdentity: checkDialledIdentity });
+  explainWith(credentials, () => ({ ca, cert, key }));
+  return credentials;
+}
+
+/** The server's certificate must name what {@link GrpcClient} was given, an IP address too. */
+export const checkDialledIdentity: NonNullable<grpc.VerifyOptions['checkServerIdentity']> = (name, certificate) => {
+  const isAddress = name.startsWith(addressPrefix);
+  const host = isAddress ? Buffer.from(name.slice(addressPrefix.length), 'hex').toString() : name;
+  return checkServerIdentity(host, certificate);
+};
+
+/** Mutual TLS: a client without a certificate of our CA is refused at the handshake. */
+export function serverCredentials(tls: TlsFiles): grpc.ServerCredentials {
+  return grpc.ServerCredentials.createSsl(
+    readFileSync(tls.caFile),
+    [{ cert_chain: readFileSync(tls.certFile), private_key: readFileSync(tls.keyFile) }],
+    true,
+  );
+}
+
+/** The part of every grpc-js server call that {@link peerSubject} reads. */
+type AuthenticatedCall = Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getAuthContext'>;
+
+/** Common name and organizations of the caller's certificate. Only behind {@link serverCredentials}, so there always is one. */
+export function peerSubject(call: AuthenticatedCall): { commonName: string; organizations: string[] } {
+  const subject = call.getAuthContext()?.sslPeerCertificate?.subject as
+    | { CN?: string; O?: string | string[] }
+    | undefined;
+  const organizations = subject?.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];
+  return { commonName: subject?.CN ?? '', organizations };
+}

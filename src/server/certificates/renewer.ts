@@ -1,0 +1,182 @@
+/**
+ * Sees to the certificates that a master has: its own, the front proxy's, and those of the administrator and of etcd's clients that lie beside them. It signs them
+ * itself, long before they end, and follows a change of the authority. Masters of one machine share these files; that does no harm (pair-files.ts).
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { isIP } from 'node:net';
+import type { Logger } from '../../lib/logger.ts';
+import { type PairFiles, pairFits, replacePair, settlePair, writeDurably } from '../../lib/tls/pair-files.ts';
+import { parseCertificates } from '../../lib/tls/pem.ts';
+import { fingerprintsOf, updateAuthorities } from '../../lib/tls/trusted-authorities.ts';
+import type { CertificateAuthority } from '../../pki/certificate-authority.ts';
+import { madeAtMs } from '../../pki/life.ts';
+import { askMaster } from '../../pki/renewal/ask-master.ts';
+import { renewAtMs } from '../../pki/renewal/due.ts';
+import { certificatesPath } from '../../pki/renewal/messages.ts';
+import { requestLike } from '../../pki/renewal/request-like.ts';
+import type { MasterConfig } from '../config.ts';
+import { type AuthorityChange, instructionsOf } from './authority-change.ts';
+import { type CertificateRegistry, recordOf } from './certificate-registry.ts';
+import { companionFiles, refreshAdminKubeconfig } from './companions.ts';
+import { nextKeyFile } from './next-authority.ts';
+import { frontProxyAuthority, type SigningAuthority } from './signing-authority.ts';
+
+/** Changed files are in use by then, in every thread: what is reported is what is so. */
+const takenUpMs = 3_000;
+
+export interface CertificateRenewerOptions {
+  readonly config: Pick<MasterConfig, 'tls' | 'frontProxy'>;
+  readonly signing: SigningAuthority;
+  /** Host names and addresses by which this master is reached: its certificate is to be for all of them. */
+  readonly names: readonly string[];
+  readonly registry: CertificateRegistry;
+  /** Life of what is signed here. */
+  readonly days: number;
+  /** gRPC addresses of the other masters. */
+  readonly others: () => readonly string[];
+  readonly logger: Logger;
+}
+
+export class CertificateRenewer {
+  readonly #options: CertificateRenewerOptions;
+  readonly #front: SigningAuthority | undefined;
+  readonly #spread = Math.random();
+
+  constructor(options: CertificateRenewerOptions) {
+    this.#options = options;
+    const { frontProxy } = options.config;
+    this.#front = frontProxy && frontProxyAuthority(frontProxy);
+  }
+
+  /** One look at everything. @throws Error when something cannot be done now; the next look tries again */
+  async look(): Promise<void> {
+    const { config, registry, signing } = this.#options;
+    const { change } = registry;
+    if (change) await this.#follow(change).catch((error: Error) => this.#stuck(change, error));
+    await this.#renew(config.tls, signing, change, this.#options.names);
+    for (const files of companionFiles(config.tls)) await this.#renew(files, signing, change);
+    if (config.frontProxy && this.#front?.isHere)
+      await this.#renew(config.frontProxy, this.#front, change?.frontProxy && { ...change, ...change.frontProxy });
+    refreshAdminKubeconfig(config.tls);
+    await this.#report();
+  }
+
+  async #follow(change: AuthorityChange): Promise<void> {
+    const { config, signing } = this.#options;
+    // That of the front proxy first: who has taken the other one, which is reported, has taken both.
+    if (change.frontProxy && this.#front) await this.#take({ ...change, ...change.frontProxy }, this.#front);
+    await this.#take(change, signing, config.tls.caFile);
+  }
+
+  /** `alsoTrustedIn`: a file beside that of the authority itself. */
+  async #take(change: AuthorityChange, signing: SigningAuthority, alsoTrustedIn?: string): Promise<void> {
+    const { logger } = this.#options;
+    const nextKey = nextKeyFile(signing, change.signer);
+    const signs = () => signing.isHere && signing.certificate.fingerprint256 === change.signer;
+    // Who cannot sign with the new authority does not trust it yet: so nobody goes on before every master can.
+    if (!signs() && !isKeyOf(nextKey, change)) await this.#fetchKey(change, nextKey);
+    const wanted = instructionsOf(change, undefined);
+    for (const file of new Set([alsoTrustedIn ?? signing.files.certFile, signing.files.certFile]))
+      if (updateAuthorities(file, wanted))
+        logger.info({ file, step: change.step }, 'other authorities are trusted from now on');
+    if (change.step === 'trust') return;
+    if (!signs()) {
+      writeDurably(signing.files.keyFile, readFileSync(nextKey, 'utf8'), 0o600);
+      logger.info({ authority: change.signer }, 'the new authority signs from now on');
+    }
+    if (change.step !== 'done') return;
+    for (const one of [change.signer, ...change.previous]) rmSync(nextKeyFile(signing, one), { force: true });
+  }
+
+  /** What was done long ago may have been changed by hand since. */
+  #stuck({ step }: AuthorityChange, { message: reason }: Error): void {
+    this.#options.logger[step === 'done' ? 'debug' : 'warn'](
+      { step, reason },
+      'this master cannot follow the change of the authority',
+    );
+  }
+
+  async #fetchKey(change: AuthorityChange, file: string): Promise<void> {
+    const { caFile, certFile, keyFile } = this.#options.config.tls;
+    const pems = { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile) };
+    let failure: unknown = new Error('no other master is known');
+    for (const address of this.#options.others()) {
+      try {
+        const question = { authority: change.signer };
+        const { key } = await askMaster<{ key: string }>(address, pems, `${certificatesPath}/authority-key`, question);
+        writeDurably(file, key, 0o600);
+        return;
+      } catch (error) {
+        failure = error;
+      }
+    }
+    throw new Error(`no master gives out the key of the new authority: ${(failure as Error).message}`, {
+      cause: failure,
+    });
+  }
+
+  async #renew(
+    files: PairFiles,
+    signing: SigningAuthority,
+    change: AuthorityChange | undefined,
+    names: readonly string[] = [],
+  ): Promise<void> {
+    settlePair(files);
+    const isGood = () => {
+      if (!pairFits(files)) return false;
+      const certificate = new X509Certificate(readFileSync(files.certFile));
+      const signer = signing.certificate;
+      if (change && change.step !== 'trust' && !certificate.verify(signer.publicKey)) return false;
+      // One that nobody here has signed is somebody else's to renew.
+      if (!certificate.verify(signer.publicKey)) return true;
+      if (missingNames(certificate, names).length > 0) return false;
+      const madeMs = madeAtMs(Date.parse(certificate.validFrom), Date.parse(certificate.validTo));
+      return madeMs >= this.#options.registry.renewBeforeMs && Date.now() < renewAtMs(certificate, this.#spread);
+    };
+    if (!isGood()) await this.#issue(files, await signing.load(), names, isGood);
+  }
+
+  async #issue(
+    files: PairFiles,
+    authority: CertificateAuthority,
+    names: readonly string[],
+    unless: () => boolean,
+  ): Promise<void> {
+    const { days, logger } = this.#options;
+    const { issueCertificate } = await import('../../pki/certificate-authority.ts');
+    const present = new X509Certificate(readFileSync(files.certFile));
+    const { dnsNames = [], ips = [], ...same } = requestLike(present);
+    const missing = missingNames(present, names);
+    const issued = await issueCertificate(authority, {
+      ...same,
+      dnsNames: [...dnsNames, ...missing.filter((name) => isIP(name) === 0)],
+      ips: [...ips, ...missing.filter((name) => isIP(name) !== 0)],
+      days,
+    });
+    if (!replacePair(files, issued, unless)) return;
+    const { validTo: until } = new X509Certificate(issued.certificatePem);
+    logger.info({ certificate: files.certFile, until }, 'certificate renewed');
+  }
+
+  async #report(): Promise<void> {
+    const { config, registry } = this.#options;
+    const { caFile, certFile } = config.tls;
+    const nowMs = Date.now();
+    if ([caFile, certFile].some((file) => Math.abs(nowMs - statSync(file).mtimeMs) < takenUpMs)) return;
+    const ca = readFileSync(caFile);
+    const certificate = new X509Certificate(readFileSync(certFile));
+    await registry.save(recordOf(certificate, 'master', fingerprintsOf(ca), ca, nowMs));
+  }
+}
+
+function missingNames(certificate: X509Certificate, names: readonly string[]): string[] {
+  const { dnsNames = [] } = requestLike(certificate);
+  const has = (name: string) => (isIP(name) === 0 ? dnsNames.includes(name) : certificate.checkIP(name) !== undefined);
+  return [...new Set(names)].filter((name) => !has(name));
+}
+
+function isKeyOf(file: string, { next }: AuthorityChange): boolean {
+  if (!existsSync(file)) return false;
+  return parseCertificates(next)[0]!.checkPrivateKey(createPrivateKey(readFileSync(file)));
+}

@@ -1,0 +1,36 @@
+/** By the leader: as soon as every master says that it knows more than the cluster uses, the cluster uses it. */
+import type { LeaderContext } from '../../client/types.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { ClusterLevel } from './cluster-level.ts';
+import { commonLevel, knownLevel } from './levels.ts';
+
+/** A new cluster's masters answer within moments, an upgrade takes minutes. */
+const firstPauseMs = 250;
+const longestPauseMs = 5_000;
+
+export interface RaiseOptions {
+  readonly level: ClusterLevel;
+  /** What every other member knows now; undefined for one that does not answer. */
+  readonly askOthers: () => Promise<readonly (number | undefined)[]>;
+  readonly logger: Logger;
+}
+
+export async function keepRaisingLevel(
+  { term, signal }: Pick<LeaderContext, 'term' | 'signal'>,
+  { level, askOthers, logger }: RaiseOptions,
+): Promise<void> {
+  for (let pauseMs = firstPauseMs; !signal.aborted && level.current < knownLevel; ) {
+    try {
+      const common = commonLevel([knownLevel, ...(await askOthers())]);
+      if (common !== undefined && common > level.current && !signal.aborted) {
+        await level.raise(common, term);
+        logger.info({ level: common }, 'all masters know this level: the cluster uses it');
+        continue;
+      }
+    } catch (error) {
+      if (!signal.aborted) logger.warn({ error: String(error) }, 'the level could not be raised; next try in a moment');
+    }
+    await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
+    pauseMs = Math.min(longestPauseMs, pauseMs * 2);
+  }
+}

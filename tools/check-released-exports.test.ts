@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { missingExports } from './check-released-exports.ts';
+
+const modules = (files: Record<string, string>) => new Map(Object.entries(files));
+const released = modules({ 'src/a.ts': 'export class Old {}\nexport async function* walk() {}\nexport type T = 1;' });
+
+test('a module that moved without a forwarding module is reported', () => {
+  expect(missingExports(released, modules({ 'src/b/a.ts': released.get('src/a.ts')! }))).toEqual([
+    'src/a.ts#Old',
+    'src/a.ts#walk',
+  ]);
+});
+
+test('wildcards and aliases keep exports, but a type does not stand for a value', () => {
+  const moved = { 'src/b/a.ts': 'export class New {}\nexport function walk() {}' };
+  const forward = (names: string) => `export { ${names} } from './b/a.ts';\nexport * from './b/a.ts';`;
+  expect(missingExports(released, modules({ ...moved, 'src/a.ts': forward('New as Old') }))).toEqual([]);
+  expect(missingExports(released, modules({ ...moved, 'src/a.ts': forward('type New as Old') }))).toEqual([
+    'src/a.ts#Old',
+  ]);
+});
