@@ -35,6 +35,7 @@ test('the built program runs where there are no sources and no packages', async 
     expect(run('version')).toMatch(/^trimast \d/);
     expect(run('help')).toContain('high');
     expect(run('pki', 'init', '--pki', join(folder, 'pki'))).toContain('ca.crt');
+    expect(readFileSync(join(folder, 'src/api/generated/descriptions.json'), 'utf8')).toContain('V1PodSpec');
 
     // What stays must not miss a file when another version has taken its place.
     for (const name of ['master', 'agent', 'lb', 'worker', 'log-writer-thread']) {
@@ -45,7 +46,7 @@ test('the built program runs where there are no sources and no packages', async 
       expect(imported).toContain('node:fs');
       expect(imported.filter((from) => !from!.startsWith('node:'))).toEqual([]);
       const read = [...code.matchAll(/readFileSync\(new URL\("([^"]*)/g)].map(([, file]) => file);
-      expect(read.filter((file) => file !== './descriptions.json')).toEqual([]);
+      expect(read.filter((file) => file !== '../generated/descriptions.json')).toEqual([]);
     }
   } finally {
     rmSync(folder, { recursive: true });

@@ -13,15 +13,14 @@
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { type OutputChunk, rolldown } from 'rolldown';
-import { packDescriptions } from '../../src/api/openapi/descriptions.ts';
 import { buildPages } from '../../src/cli/dashboard/build-pages.ts';
 import { leftOut, narrow } from '../../src/cli/host/member-program.ts';
 import { collectLicenses } from './licenses.ts';
 
 export const repository = resolve(import.meta.dirname, '../..');
 const entries = ['src/cli/main.ts', 'src/cli/member-main.ts'];
-/** Read at run time by commands. */
-const data = ['src/chaos/shims/*.c'];
+/** Files that are read at run time. */
+const data = ['src/api/generated/descriptions.json', 'src/chaos/shims/*.c'];
 
 /** Replaces what is in `folder`. `version`: that the program says it has, instead of the repository's. */
 export async function bundleProgram(folder: string, version?: string): Promise<void> {
@@ -41,8 +40,6 @@ export async function bundleProgram(folder: string, version?: string): Promise<v
   // Grows while they name others.
   for (const file of whole) write(await bundle([file], whole));
   for (const file of globSync(data, { cwd: repository })) cpSync(join(repository, file), join(folder, file));
-  mkdirSync(join(folder, 'src/api/openapi'), { recursive: true });
-  writeFileSync(join(folder, 'src/api/openapi/descriptions.json'), packDescriptions());
   const { name, version: own, license } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
   const about = { name, version: version ?? own, license, type: 'module' };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(about)}\n`);

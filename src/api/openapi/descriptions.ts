@@ -1,6 +1,6 @@
 /**
- * What kinds and fields are for, in the words of Kubernetes' own documentation: the doc comments of @kubernetes/client-node, read where that package is
- * installed, or from a file that was made of them. Without both documents have no descriptions, and nothing else changes.
+ * Descriptions of kinds and fields for `kubectl explain`. They are Kubernetes' own documentation (Apache-2.0), taken
+ * from the doc comments of @kubernetes/client-node by `tools/kinds/generate-descriptions.ts`.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -14,37 +14,28 @@ export interface Description {
 
 const comment = /\/\*\*\n((?:\s*\*(?!\/).*\n)+)\s*\*\/\n\s*(?:export declare class \w+|'([^']+)'\??:)/g;
 
-let folder: string | null | undefined;
-
-function modelsFolder(): string | null {
-  if (folder !== undefined) return folder;
-  try {
-    folder = join(dirname(createRequire(import.meta.url).resolve('@kubernetes/client-node')), 'gen/models');
-  } catch {
-    // Not installed: documents do without.
-    folder = null;
-  }
-  return folder;
-}
-
-/** By class, what is read here of its file: for packages, which come without development tools. */
+/** The doc comments of each class, as JSON. Needs the development dependencies. */
 export function packDescriptions(): string {
-  const models = modelsFolder() ?? '.';
-  const files = readdirSync(models).filter((file) => file.endsWith('.d.ts'));
+  const models = join(dirname(createRequire(import.meta.url).resolve('@kubernetes/client-node')), 'gen/models');
+  const files = readdirSync(models)
+    .filter((file) => file.endsWith('.d.ts'))
+    .sort();
   const texts = files.map((file) => {
     const comments = readFileSync(join(models, file), 'utf8').match(comment) ?? [];
     return [file.slice(0, -'.d.ts'.length), comments.join('\n')] as const;
   });
-  return JSON.stringify(Object.fromEntries(texts.filter(([, text]) => text !== '')));
+  return JSON.stringify(Object.fromEntries(texts.filter(([, text]) => text !== '')), undefined, 1);
 }
 
-/** Made by {@link packDescriptions}; undefined where it was not. */
+/** Held only while documents are being made. */
 let packed: Readonly<Record<string, string>> | undefined;
 
 function readPacked(): void {
   try {
-    packed = JSON.parse(readFileSync(new URL('./descriptions.json', import.meta.url), 'utf8'));
+    // Read as bytes, so that a package keeps it as a file instead of inlining it into every master's memory.
+    packed = JSON.parse(readFileSync(new URL('../generated/descriptions.json', import.meta.url)).toString());
   } catch (error) {
+    // An upgrade may be replacing the installed files. The documents then have no descriptions.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
 }
@@ -84,21 +75,8 @@ function readDescription(name: string): Description | undefined {
 
 /** Of names that several groups have, the class says whose it is: `CoreV1Event`. */
 function declarationOf(name: string): string | undefined {
-  const models = packed ? undefined : modelsFolder();
   const [group = '', version = '', kind = ''] = name.split('.').slice(-3);
-  if (models === null) return undefined;
-  for (const className of [capital(group) + capital(version) + kind, capital(version) + kind]) {
-    if (models === undefined) {
-      if (packed?.[className] !== undefined) return packed[className];
-      continue;
-    }
-    try {
-      return readFileSync(join(models, `${className}.d.ts`), 'utf8');
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    }
-  }
-  return undefined;
+  return packed?.[capital(group) + capital(version) + kind] ?? packed?.[capital(version) + kind];
 }
 
 const capital = (word: string): string => word.slice(0, 1).toUpperCase() + word.slice(1);
