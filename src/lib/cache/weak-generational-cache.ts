@@ -4,7 +4,7 @@ interface Kept<V> {
   isYoung: boolean;
 }
 
-/** As {@link Generations}, but a key does not stay for being one: with it, its value goes. */
+/** As {@link GenerationalCache}, but a key does not stay for being one: with it, its value goes. */
 export class WeakGenerationalCache<K extends WeakKey, V> {
   readonly #budgetBytes: number;
   readonly #entries = new WeakMap<K, Kept<V>>();

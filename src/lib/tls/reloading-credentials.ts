@@ -3,7 +3,7 @@ import * as grpc from '@grpc/grpc-js';
 import { explainWith } from '../grpc/service.ts';
 import type { ReloadingCertificates } from './reloading-certificates.ts';
 
-/** As serverCredentials (grpc.ts), and reloading. */
+/** As serverCredentials (../grpc/service.ts), and reloading. */
 export function reloadingServerCredentials(certificates: ReloadingCertificates): grpc.ServerCredentials {
   return grpc.experimental.createCertificateProviderServerCredentials(certificates, certificates, true);
 }
