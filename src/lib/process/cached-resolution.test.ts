@@ -14,10 +14,10 @@ test('a module is found again from another place when its file is gone; what was
     'other/place.ts': `export const ask = async () => [await import('late'), await import(${quoted('../part.ts')})];
       export const never = () => import('./never.ts');`,
     'main.ts': `import { rmSync } from 'node:fs';
-      import { findModulesAgain } from '${join(import.meta.dirname, 'cached-resolution.ts')}';
+      import { cacheModuleResolution } from '${join(import.meta.dirname, 'cached-resolution.ts')}';
       import { ask, never } from './other/place.ts';
       import ${quoted('./part.ts')};
-      findModulesAgain();
+      cacheModuleResolution();
       await import('late');
       rmSync('node_modules', { recursive: true });
       rmSync('part.ts');
