@@ -1,4 +1,4 @@
-/** `KIND --config FILE`, as `trimast up` starts members: `members/member-program.ts` makes one program of this and all that it needs. */
+/** `KIND --config FILE`, as `trimast up` starts members: `host/member-program.ts` makes one program of this and all that it needs. */
 import { applyRuntimeFlags } from '../lib/runtime-tuning/runtime-flags.ts';
 import { describeError } from './cli-error.ts';
 

@@ -1,4 +1,4 @@
-/** Commands for clusters on machines of their own, as `../program.ts` has the others. */
+/** Commands for clusters on machines of their own, as `../declarations/` has the others. */
 import { type Command, Option } from 'commander';
 import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recovery/recover-after.ts';
 

@@ -1,4 +1,4 @@
-/** Commands that run our loops beside the API server of any cluster, as `../program.ts` has the others. */
+/** Commands that run our loops beside the API server of any cluster, as `../declarations/` has the others. */
 import { type Command, Option } from 'commander';
 import { addLoopOptions, duration, wholeNumber, yesOrNo } from './loop-options.ts';
 

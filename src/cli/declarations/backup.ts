@@ -1,0 +1,93 @@
+/** Commands for backups, recovery, membership and encryption at rest. */
+import type { Command } from 'commander';
+import { anywhereCommand, diskCommand, wholeNumber } from './shared.ts';
+
+export function addBackupCommands(program: Command): void {
+  diskCommand(
+    program,
+    'recover',
+    'recover from permanent loss of quorum; in a multi-host cluster, run it on the surviving master',
+  )
+    .option('--dry-run', 'show the surviving data and the plan')
+    .option('--from <directory>', 'start from this data, current or set aside (default: the most advanced)')
+    .option('--yes', 'skip the confirmation')
+    .action(async (_, command: Command) => (await import('../commands/recover.ts')).recover(command.optsWithGlobals()));
+  program
+    .command('downgrade-log <data-directory>')
+    .description("make a stopped master's log readable for the earlier version, to go back from an unfinished upgrade")
+    .action(async (dataDir: string) => (await import('../commands/downgrade-log.ts')).downgradeLogCommand(dataDir));
+  const member = program.command('member').description('masters: list, add, remove, replace, promote');
+  const load = () => import('../commands/member.ts');
+  anywhereCommand(member, 'list', 'list masters with their role and replication lag')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await load()).memberList(command.optsWithGlobals()));
+  anywhereCommand(
+    member,
+    'add [name]',
+    'add a master; in a multi-host cluster, print the join command for the new host',
+  ).action(async (name: string | undefined, _, command: Command) =>
+    (await load()).memberAdd(name, command.optsWithGlobals()),
+  );
+  anywhereCommand(member, 'remove <name>', 'remove a master, running or not; refused if quorum would be lost').action(
+    async (name: string, _, command: Command) => (await load()).memberRemove(name, command.optsWithGlobals()),
+  );
+  anywhereCommand(member, 'replace <name>', 'replace a failed master in one membership change')
+    .option('--by <name>', 'name of the new master')
+    .action(async (name: string, _, command: Command) => (await load()).memberReplace(name, command.optsWithGlobals()));
+  anywhereCommand(member, 'promote <name>', 'promote a learner').action(async (name: string, _, command: Command) =>
+    (await load()).memberPromote(name, command.optsWithGlobals()),
+  );
+  const encryption = program.command('encryption').description('encryption at rest: status, rotate');
+  anywhereCommand(encryption, 'status', 'show encrypted kinds, their keys and re-encryption progress')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) =>
+      (await import('../commands/encryption.ts')).encryptionStatus(command.optsWithGlobals()),
+    );
+  anywhereCommand(encryption, 'rotate', 'create a new data key and re-encrypt stored objects without downtime').action(
+    async (_, command: Command) =>
+      (await import('../commands/encryption.ts')).encryptionRotate(command.optsWithGlobals()),
+  );
+  const backup = program.command('backup').description('backups of the cluster state: create, list, verify, restore');
+  const placed = (nameAndArgs: string, description: string, command = anywhereCommand) =>
+    command(backup, nameAndArgs, description)
+      .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+      .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
+      .option(
+        '--s3-credentials <file>',
+        'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)',
+      );
+  const to = [
+    '--to <place>',
+    "directory or s3://bucket/prefix (default: as scheduled, else the cluster's backups; with a kubeconfig, here)",
+  ] as const;
+  placed('create', 'take a consistent backup of a running cluster')
+    .option(...to)
+    .option('--compression <name>', 'none, gzip or zstd', 'zstd')
+    .option('--with-keys', 'also write the CA, all other keys and the configuration to NAME.keys')
+    .action(async (_, command: Command) =>
+      (await import('../commands/backup.ts')).backupCreate(command.optsWithGlobals()),
+    );
+  placed('list', 'list backups')
+    .option(...to)
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) =>
+      (await import('../commands/backup.ts')).backupList(command.optsWithGlobals()),
+    );
+  placed('verify <file>', 'read a whole backup and verify its checksums').action(
+    async (file: string, _, command: Command) =>
+      (await import('../commands/backup.ts')).backupVerify(file, command.optsWithGlobals()),
+  );
+  placed(
+    'restore <file>',
+    'restore a backup into a new or stopped cluster (on new hosts, use "init --from-backup")',
+    diskCommand,
+  )
+    .option('--masters <n>', 'masters of a new cluster (default 3)', wholeNumber)
+    .option('--workers <n>', 'workers of a new cluster (default 2)', wholeNumber)
+    .option('--hollow <n>', 'hollow nodes of a new cluster (default 0)', wholeNumber)
+    .option('--replace', 'move existing data aside')
+    .option('--key <file>', "service-account.key of the backup's cluster, for its Secrets (default: looked for)")
+    .action(async (file: string, _, command: Command) =>
+      (await import('../commands/backup-restore.ts')).backupRestore(file, command.optsWithGlobals()),
+    );
+}

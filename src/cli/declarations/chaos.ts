@@ -1,0 +1,18 @@
+/** `trimast chaos`. */
+import type { Command } from 'commander';
+import { anywhereCommand, wholeNumber } from './shared.ts';
+
+export function addChaosCommands(program: Command): void {
+  const chaos = program.command('chaos').description('inject faults into a running cluster and check consistency');
+  anywhereCommand(chaos, 'run', 'run clients under seeded faults, then check their history')
+    .option('--duration <time>', 'such as 90s, 10m, 1h', '60s')
+    .option('--faults <kinds>', 'comma-separated kinds, all or none; an unknown kind lists them')
+    .option('--every <time>', 'mean time from one fault to the next', '5s')
+    .option('--max-gap <time>', 'fail if no write is acknowledged for longer than this (default: 15s)')
+    .option('--rate <n>', 'operations a second, of all clients together', wholeNumber, 150)
+    .option('--clients <n>', 'concurrent clients', wholeNumber, 12)
+    .option('--api <names>', 'kubernetes, etcd or both, comma-separated (default: all that are served)')
+    .option('--seed <n>', 'seed of the fault schedule (default: random, and printed)', wholeNumber)
+    .option('--report <directory>', 'directory for report.html and report.json (default: in the cluster directory)')
+    .action(async (_, command: Command) => (await import('../commands/chaos.ts')).chaosRun(command.optsWithGlobals()));
+}

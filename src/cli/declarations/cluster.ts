@@ -1,0 +1,54 @@
+/** Commands for a whole cluster: up, down, status, upgrade and the like. */
+import type { Command } from 'commander';
+import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recovery/recover-after.ts';
+import { addImageCommands } from './image.ts';
+import { anywhereCommand, clusterCommand, commaSeparated, disableHelp, wholeNumber } from './shared.ts';
+
+export function addClusterCommands(program: Command): void {
+  clusterCommand(program, 'up', 'create a local cluster, or start its stopped components')
+    .option('--masters <n>', 'number of masters (default 3); resizes an existing cluster', wholeNumber)
+    .option('--workers <n>', 'workers of a new cluster (default 2)', wholeNumber)
+    .option('--hollow <n>', 'simulated nodes that run no containers (default 0)', wholeNumber)
+    .option('--node-grace-seconds <n>', 'mark a silent node NotReady after this long (new clusters)', wholeNumber)
+    .option('--eviction-seconds <n>', 'evict pods from a node NotReady this long (new clusters)', wholeNumber)
+    .option('--scrub-seconds <n>', 'interval between checksum scrubs (default 600; new clusters)', wholeNumber)
+    .option(recoverAfterFlag, `${recoverAfterHelp} (new clusters)`, parseRecoverAfter)
+    .option('--certificate-minutes <n>', 'certificate lifetime (default 525600, a year; new clusters)', wholeNumber)
+    .option('--apiserver-config <file>', 'auditing, OIDC, webhooks: "apiServer" of the masters, as JSON (new clusters)')
+    .option('--agent-config <file>', 'evictions, logs, images, registries of the workers, as JSON (new clusters)')
+    .option(
+      '--cloud-provider <address>',
+      'unix:PATH or HOST:PORT of a provider (docs/integrate/clouds.md; new clusters)',
+    )
+    .option(
+      '--virtual-address <address>',
+      'virtual IP held by the leader and used in the kubeconfig, or auto (new clusters)',
+    )
+    .option('--ip-family <family>', 'ipv4, ipv6 or dual, for hosts, pods and Services (default ipv4; new clusters)')
+    .option('--disable <parts>', `${disableHelp} (new clusters)`, commaSeparated)
+    .option('--backup-schedule <when>', 'backup interval such as 6h, or a cron schedule in UTC (new clusters)')
+    .option('--backup-to <place>', 'directory or s3://bucket/prefix (default: backups in the cluster directory)')
+    .option('--backup-keep <n>', 'number of backups to keep (default 7)', wholeNumber)
+    .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+    .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
+    .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)')
+    .action(async (_, command: Command) => (await import('../commands/up.ts')).up(command.optsWithGlobals()));
+  clusterCommand(program, 'down', 'stop the local cluster')
+    .option('--purge', 'remove its data too')
+    .action(async (_, command: Command) => (await import('../commands/down.ts')).down(command.optsWithGlobals()));
+  anywhereCommand(program, 'status', 'show components, the leader and replication progress')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await import('../commands/status.ts')).status(command.optsWithGlobals()));
+  anywhereCommand(program, 'doctor', 'check disks, ports, MTU, clocks, firewalls, certificates and backups')
+    .option('--bundle [file]', 'also write a support archive without secrets (.tar.gz)')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await import('../commands/doctor.ts')).doctor(command.optsWithGlobals()));
+  anywhereCommand(program, 'ui', 'open the dashboard in your browser, signed in, or print its address')
+    .option('--no-open', 'only print the address')
+    .action(async (_, command: Command) => (await import('../commands/ui.ts')).ui(command.optsWithGlobals()));
+  anywhereCommand(program, 'upgrade', 'rolling restart of masters and agents into the installed version')
+    .option('--all', 'also restart components that are up to date')
+    .option('--timeout <time>', 'time for each component of a multi-host cluster to become healthy', '2m')
+    .action(async (_, command: Command) => (await import('../commands/upgrade.ts')).upgrade(command.optsWithGlobals()));
+  addImageCommands(program);
+}

@@ -1,0 +1,35 @@
+/** `trimast image`. */
+import type { Command } from 'commander';
+import { anywhereCommand, clusterCommand, commaSeparated } from './shared.ts';
+
+export function addImageCommands(program: Command): void {
+  const image = program
+    .command('image')
+    .description('container images of the workers: list, where, prefetch, push, load');
+  const imageCommand = (nameAndArgs: string, description: string) => anywhereCommand(image, nameAndArgs, description);
+  const load = () => import('../commands/image.ts');
+  imageCommand('list', 'list images with their sizes and nodes')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await load()).imageList(command.optsWithGlobals()));
+  imageCommand('where <image>', 'list the nodes that have an image')
+    .option('-o, --output <format>', 'json')
+    .action(async (name: string, _, command: Command) => (await load()).imageWhere(name, command.optsWithGlobals()));
+  imageCommand('prefetch <image>', 'pull an image onto nodes before a pod needs it')
+    .option('--nodes <names>', 'only these (default: all)', commaSeparated)
+    .option('--secret <name>', 'pull secret of the namespace')
+    .option('--service-account <name>', 'use the pull secrets of this service account')
+    .option('-n, --namespace <name>', 'namespace')
+    .action(async (name: string, _, command: Command) => (await load()).imagePrefetch(name, command.optsWithGlobals()));
+  imageCommand('push <source> [name]', "push an archive or an OCI layout directory to the cluster's registry")
+    .option('--node <name>', 'SOURCE is an image that this node has, on this machine')
+    .option('-n, --namespace <name>', 'namespace, for a name that has none')
+    .action(async (source: string, name: string | undefined, _, command: Command) =>
+      (await import('../commands/image-push.ts')).imagePush(source, name, command.optsWithGlobals()),
+    );
+  clusterCommand(image, 'load <file>', 'import an OCI or Docker archive into every worker')
+    .option('--nodes <names>', 'only into these', commaSeparated)
+    .option('--name <reference>', 'name for the image, when the archive has only one')
+    .action(async (file: string, _, command: Command) =>
+      (await import('../commands/image-load.ts')).imageLoad(file, command.optsWithGlobals()),
+    );
+}

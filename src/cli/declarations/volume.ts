@@ -1,0 +1,37 @@
+/** `trimast volume`. */
+import type { Command } from 'commander';
+import { anywhereCommand } from './shared.ts';
+
+export function addVolumeCommands(program: Command): void {
+  const volume = program.command('volume').description('persistent volumes: list, explain, snapshot, restore, give-up');
+  const load = () => import('../commands/volume.ts');
+  const volumeCommand = (nameAndArgs: string, description: string) =>
+    anywhereCommand(volume, nameAndArgs, description).option('-n, --namespace <name>', 'namespace');
+  volumeCommand('list', 'list claims with their usage, node, pods and newest snapshot')
+    .option('-A, --all-namespaces', 'of every namespace')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await load()).volumeList(command.optsWithGlobals()));
+  volumeCommand(
+    'explain <name>',
+    'show where a claim, volume or snapshot is stored, what uses it and why it is pending',
+  )
+    .option('-o, --output <format>', 'json')
+    .action(async (name: string, _, command: Command) => (await load()).volumeExplain(name, command.optsWithGlobals()));
+  volumeCommand('snapshot <claim>', 'take a snapshot of a claim')
+    .option('--name <name>', 'snapshot name (default: claim name and time)')
+    .option('--class <name>', "VolumeSnapshotClass (default: the default one of the volume's driver)")
+    .action(async (claim: string, _, command: Command) =>
+      (await load()).volumeSnapshot(claim, command.optsWithGlobals()),
+    );
+  volumeCommand('restore <snapshot> [claim]', 'create a claim from a snapshot (default: with the same name)').action(
+    async (snapshot: string, claim: string | undefined, _, command: Command) =>
+      (await load()).volumeRestore(snapshot, claim, command.optsWithGlobals()),
+  );
+  anywhereCommand(
+    volume,
+    'give-up <node>',
+    'abandon the volumes of a permanently lost node and recreate their claims empty',
+  )
+    .option('--yes', 'skip the confirmation')
+    .action(async (node: string, _, command: Command) => (await load()).volumeGiveUp(node, command.optsWithGlobals()));
+}
