@@ -10,3 +10,12 @@ export function headerSwitch(name: 'dry-run' | 'force', value: string | undefine
     `${name}: Unsupported value: ${JSON.stringify(value)}: supported values: "true", "false"`,
   );
 }
+
+/** Whether a call's metadata asks for a dry run. A misspelt header name is an error too. @throws ApiError BadRequest */
+export function asksForDryRun(headers: Readonly<Record<string, unknown>>): boolean {
+  for (const name of ['dryrun', 'dry_run']) {
+    if (headers[name] !== undefined) throw new ApiError('BadRequest', `${name}: unknown header: use "dry-run"`);
+  }
+  const value = headers['dry-run'];
+  return headerSwitch('dry-run', value === undefined ? undefined : String(value));
+}

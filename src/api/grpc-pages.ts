@@ -1,0 +1,20 @@
+/** Keeps the messages of a gRPC list within what stock clients accept. Pure. */
+
+/** Clients refuse messages over 4 MiB by default. The rest is room for the list's metadata. */
+export const maxPageBytes = 3 * 1024 * 1024;
+
+/** Consecutive groups of at most {@link maxPageBytes}. A larger item is a group by itself, and no items are one empty group. */
+export function splitByBytes<T>(items: readonly T[], bytesOf: (item: T) => number): T[][] {
+  const groups: T[][] = [[]];
+  let total = 0;
+  for (const item of items) {
+    const bytes = bytesOf(item);
+    if (total > 0 && total + bytes > maxPageBytes) {
+      groups.push([]);
+      total = 0;
+    }
+    groups.at(-1)!.push(item);
+    total += bytes;
+  }
+  return groups;
+}
