@@ -57,6 +57,7 @@ export function addService<S extends DescService>(server: grpc.Server, service: 
 
 const targetNameOverride = 'grpc.ssl_target_name_override';
 const addressPrefix = 'address--';
+const mastersOrganization = 'trimast:masters';
 
 /**
  * grpc-js sends the host of an address as TLS server name, but a server name must not be an IP address (RFC 6066, section 3), and
@@ -217,6 +218,16 @@ export const checkDialledIdentity: NonNullable<grpc.VerifyOptions['checkServerId
   const isAddress = name.startsWith(addressPrefix);
   const host = isAddress ? Buffer.from(name.slice(addressPrefix.length), 'hex').toString() : name;
   return checkServerIdentity(host, certificate);
+};
+
+/**
+ * As {@link checkDialledIdentity}, and the server must be a master. Nodes have server certificates of the same CA, so
+ * the address alone does not prove that.
+ */
+export const checkMasterIdentity: typeof checkDialledIdentity = (name, certificate) => {
+  const { CN: commonName, O: organizations } = certificate.subject;
+  if ([organizations].flat().includes(mastersOrganization)) return checkDialledIdentity(name, certificate);
+  return new Error(`the server is "${commonName}", not a master: its certificate lacks "${mastersOrganization}"`);
 };
 
 /** Mutual TLS: a client without a certificate of our CA is refused at the handshake. */
