@@ -26,7 +26,11 @@ export function addImageCommands(program: Command): void {
     .action(async (source: string, name: string | undefined, _, command: Command) =>
       (await import('../commands/image-push.ts')).imagePush(source, name, command.optsWithGlobals()),
     );
-  clusterCommand(image, 'load <file>', 'import an OCI or Docker archive into every worker')
+  clusterCommand(
+    image,
+    'load <file>',
+    "import an archive into this machine's node, or into every worker of a local cluster",
+  )
     .option('--nodes <names>', 'only into these', commaSeparated)
     .option('--name <reference>', 'name for the image, when the archive has only one')
     .action(async (file: string, _, command: Command) =>
