@@ -68,6 +68,7 @@ export async function authorize(
   verb: string,
   fieldSelector?: string,
 ): Promise<void> {
+  if (context.isAuthorized) return;
   const { resource, subresource, namespace } = target;
   const name = target.name ?? selectedName(fieldSelector);
   const decision = await core.authorizer.authorize({

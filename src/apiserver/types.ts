@@ -14,6 +14,8 @@ export interface RequestContext {
   readonly signal?: AbortSignal | undefined;
   /** Set for leader loops: the write is refused under any other Raft term. */
   readonly fenceTerm?: number | undefined;
+  /** The entrance has authorized the whole operation by a rule of its own. Admission still sees `user`. */
+  readonly isAuthorized?: boolean | undefined;
   /** Collects `Warning:` headers. */
   readonly warn?: ((message: string) => void) | undefined;
   /** Collects annotations of the request's audit event. */

@@ -8,7 +8,7 @@ import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates
 import type { Digest } from '../digest.ts';
 import { RegistryError, type RegistryErrorCode } from '../registry-error.ts';
 import type { Space, StoredBlob } from './blob-folder.ts';
-import { nodeRegistryPath } from './node-server.ts';
+import { epochHeader, nodeRegistryPath } from './node-server.ts';
 import type { NodeAddress, NodeStore } from './node-store.ts';
 
 const connectLimitMs = 3_000;
@@ -26,9 +26,12 @@ interface Call {
 export class NodeClient implements NodeStore {
   readonly #certificates: Pick<ReloadingCertificates, 'current'>;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
+  readonly #epoch: string;
 
-  constructor(certificates: Pick<ReloadingCertificates, 'current'>) {
+  /** `epoch` identifies the cluster's state, and changes when that state is restored. Only masters have one. */
+  constructor(certificates: Pick<ReloadingCertificates, 'current'>, epoch = '') {
     this.#certificates = certificates;
+    this.#epoch = epoch;
   }
 
   close(): void {
@@ -113,6 +116,7 @@ export class NodeClient implements NodeStore {
         ...this.#certificates.current,
         agent: this.#agent,
         ...{ host: node.host, port: node.port, method, path: nodeRegistryPath + path },
+        headers: this.#epoch === '' ? {} : { [epochHeader]: encodeURIComponent(this.#epoch) },
         ...(signal && { signal }),
         checkServerIdentity: (host, certificate) =>
           certificate.subject.CN === `system:node:${node.name}`

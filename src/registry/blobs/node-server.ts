@@ -25,6 +25,7 @@ import type { BlobFolder, StoredBlob } from './blob-folder.ts';
 import type { NodeAddress, NodeStore } from './node-store.ts';
 
 export const nodeRegistryPath = '/registry/';
+export const epochHeader = 'trimast-epoch';
 
 export interface NodeServerOptions {
   readonly folder: BlobFolder;

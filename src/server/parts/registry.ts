@@ -19,6 +19,7 @@ import {
   RegistryServer,
   readSettings,
 } from '../../registry/index.ts';
+import type { MasterConfig } from '../config.ts';
 import { ClusterRegistryAccess } from '../registry-access.ts';
 import type { Api } from './api.ts';
 import type { Certificates } from './certificates.ts';
@@ -42,9 +43,10 @@ export function createRegistry(
   pods: () => readonly Pod[],
   folder: string,
   logger: Logger,
+  { clusterId, epoch = 1 }: Pick<MasterConfig, 'clusterId' | 'epoch'> = { clusterId: '' },
 ): Registry {
   const clock = systemClock;
-  const store = new NodeClient(certificates.own);
+  const store = new NodeClient(certificates.own, `${clusterId}/${epoch}`);
   const nodes = readyNodes(client);
   const settings = () => readSettings(client);
   const copies = async () => (await settings()).copies;
