@@ -261,9 +261,8 @@ export const agentFields = {
   imageRegistries: {
     type: 'list',
     of: { type: 'address' },
-    default: 'the addresses of the masters',
     meaning:
-      "Where the cluster's own image registry is reached, as images name it. Pods pull from there by their service accounts, and only there.",
+      'More names of the built-in registry, such as a load balancer. The masters, the virtual address and `apiNames` are always included. Pods pull from these with their service accounts.',
   },
   ...agentSettingFields,
 } satisfies FieldsOf<AgentConfig>;

@@ -118,6 +118,6 @@ export interface AgentConfig extends AgentSettings {
     readonly stubDomains?: Readonly<Record<string, readonly string[]>>;
   };
   readonly clusterDomain: string;
-  /** host:port at which the cluster's own image registry is reached: there pods show their service accounts. Default: the masters. */
+  /** More names (host:port) of the built-in registry, besides those that the cluster publishes. */
   readonly imageRegistries?: readonly string[];
 }

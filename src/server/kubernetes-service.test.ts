@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { Endpoints, Service } from '../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
+import { publishedHosts } from '../api/image-registry/hosts.ts';
 import { ApiError } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import { FakeApiClient } from '../client/testing/fake-api-client.ts';
@@ -36,6 +37,16 @@ test('the Service has the first address of the range and lists every master; aga
   expect((await client.get<EndpointSlice>(slices, key)).metadata?.resourceVersion).toBe(
     slice.metadata?.resourceVersion,
   );
+});
+
+test('the slice publishes the names of the registry, and keeps former addresses but no former host names', async () => {
+  const client = new FakeApiClient();
+  const hosts = async () => publishedHosts(await client.get<EndpointSlice>(slices, key));
+  const shared = { network: { ...network, virtualAddress: '10.0.0.9' }, apiNames: ['api.example', 'fd00::1'] };
+  await ensureKubernetesService(client, { members: [1].map(member), ...shared });
+  expect(await hosts()).toEqual(['10.0.0.9:6443', 'api.example:6443', '[fd00::1]:6443', '10.0.0.1:6443']);
+  await ensureKubernetesService(client, { members: [2].map(member), network });
+  expect(await hosts()).toEqual(['10.0.0.2:6443', '10.0.0.9:6443', '[fd00::1]:6443', '10.0.0.1:6443']);
 });
 
 test('masters on loopback are no endpoints: the API refuses these, and pods could not use them', async () => {

@@ -2,6 +2,7 @@
 import { isIP, isIPv6 } from 'node:net';
 import type { Endpoints, Service } from '../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
+import { withHosts } from '../api/image-registry/hosts.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient, LeaderContext } from '../client/types.ts';
@@ -9,6 +10,7 @@ import type { Logger } from '../lib/logger.ts';
 import type { MemberDirectory } from './cluster/member-directory.ts';
 import type { MasterConfig } from './config.ts';
 import { ensureObject } from './ensure-object.ts';
+import { at } from './join/machine-ports.ts';
 import { isLoopback } from './listening.ts';
 import { splitAddress } from './load-config.ts';
 import { MasterResolver } from './resolve-masters.ts';
@@ -26,7 +28,7 @@ const lookAgainMs = 5_000;
 /** Corrects it now and whenever the members or the addresses of their names change, until the leadership ends. */
 export async function keepKubernetesService(
   { client, signal }: Pick<LeaderContext, 'client' | 'signal'>,
-  config: Pick<MasterConfig, 'members' | 'network'>,
+  config: Pick<MasterConfig, 'members' | 'network' | 'apiNames'>,
   directory: MemberDirectory,
   logger: Logger,
   resolver = new MasterResolver({ ipv6: isIPv6(firstServiceAddress(config)), logger }),
@@ -38,7 +40,7 @@ export async function keepKubernetesService(
     const { members, network } = { ...config, ...(voters.length > 0 && { members: voters }) };
     const hosts = members.map(({ apiAddress }) => splitAddress(apiAddress).host);
     const addresses = await resolver.resolve(hosts);
-    const wanted = { members, network, addresses };
+    const wanted = { members, network, addresses, apiNames: config.apiNames };
     const text = JSON.stringify([members, [...addresses]]);
     if (text === done || signal.aborted) return;
     await ensureKubernetesService(client, wanted);
@@ -74,14 +76,26 @@ export async function ensureKubernetesService(client: ApiClient, config: Service
       isKnown ? { ...present, subsets: wanted.endpoints.subsets } : present,
     ),
     ensure(client, endpointSlices, wanted.slice, (present) =>
-      isKnown ? { ...present, endpoints: wanted.slice.endpoints, ports: wanted.slice.ports } : present,
+      withHosts(
+        isKnown ? { ...present, endpoints: wanted.slice.endpoints, ports: wanted.slice.ports } : present,
+        apiHosts(config),
+      ),
     ),
   ]);
+}
+
+/** Every HOST:PORT of the API, and so of the image registry. */
+function apiHosts({ members, network, apiNames = [] }: ServiceConfig): string[] {
+  const masters = members.map(({ apiAddress }) => apiAddress);
+  const { port } = splitAddress(masters[0]!);
+  const shared = [...(network.virtualAddress === undefined ? [] : [network.virtualAddress]), ...apiNames];
+  return [...shared.map((host) => at(host, port)), ...masters];
 }
 
 interface ServiceConfig {
   readonly members: readonly { readonly apiAddress: string }[];
   readonly network: MasterConfig['network'];
+  readonly apiNames?: readonly string[] | undefined;
   /** Of hosts that are names. Absent: there are none. */
   readonly addresses?: ReadonlyMap<string, string>;
 }

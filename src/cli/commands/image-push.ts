@@ -1,5 +1,6 @@
 /** `trimast image push FILE|IMAGE [NAME]`: into the cluster's own registry, from a file, a folder or a node on this machine. */
 import { existsSync, readFileSync } from 'node:fs';
+import { loadKubeconfig } from '../../client/kubeconfig.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
@@ -25,8 +26,13 @@ export async function imagePush(what: string, name: string | undefined, options:
     if (images.length === 0) throw new CliError(`"${what}" has no image`);
     if (name !== undefined && images.length > 1)
       throw new CliError(`"${what}" has ${images.length} images: a name can be given only for one`, { exitCode: 2 });
-    const access = await reachCluster(options).api();
-    const host = new URL(access.server).host;
+    const reached = reachCluster(options);
+    const access = await reached.api();
+    // The name that `status` prints: the virtual address, if there is one, rather than the master that is asked.
+    const { host } = new URL(
+      existsSync(reached.kubeconfig) ? loadKubeconfig(reached.kubeconfig).server : access.server,
+    );
+    const askedPrefix = `${new URL(access.server).host}/`;
     await withSession(options, async ({ namespace }) => {
       const client = new RegistryClient(access);
       const progress = new Progress();
@@ -38,7 +44,11 @@ export async function imagePush(what: string, name: string | undefined, options:
               exitCode: 2,
             });
           for (const one of wanted) {
-            const destination = destinationOf(one, host, namespace);
+            const destination = destinationOf(
+              one.startsWith(askedPrefix) ? one.slice(askedPrefix.length) : one,
+              host,
+              namespace,
+            );
             const image = `${host}/${destination.repository}:${destination.tag}`;
             progress.line(`Pushing ${image}`);
             const digest = await pushImage(source, target, destination, client, telling(progress));

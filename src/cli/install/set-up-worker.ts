@@ -49,11 +49,7 @@ export async function setUpWorker(
   const { importImage } = await import('../../node-agent/images/index.ts');
   await Promise.all(archives.map((archive) => importImage(paths.containerdSocket, archive)));
   progress.done('containerd runs');
-  writeAtomically(
-    paths.agentConfig,
-    `${JSON.stringify({ ...renderWorker(paths, worker), imageRegistries: worker.apiServers }, undefined, 2)}\n`,
-    0o600,
-  );
+  writeAtomically(paths.agentConfig, `${JSON.stringify(renderWorker(paths, worker), undefined, 2)}\n`, 0o600);
   await services.start('agent');
 }
 

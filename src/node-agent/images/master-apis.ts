@@ -1,9 +1,15 @@
 /** Where masters answer for the API and the image registry, as the cluster itself tells. Pure. */
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { publishedHosts } from '../../api/image-registry/hosts.ts';
 
 /** HOST:PORT of each, out of the endpoints of the Service `kubernetes`; none: they are not known yet. */
 export function masterApis(slice: EndpointSlice | undefined): string[] {
   const port = slice?.ports?.[0]?.port;
   const hosts = (slice?.endpoints ?? []).flatMap(({ addresses }) => addresses ?? []);
   return hosts.map((host) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`));
+}
+
+/** Every HOST:PORT under which images may name the built-in registry. The current masters come first. */
+export function registryHosts(configured: readonly string[] | undefined, slice: EndpointSlice | undefined): string[] {
+  return [...new Set([...masterApis(slice), ...(configured ?? []), ...publishedHosts(slice)])];
 }

@@ -1,0 +1,27 @@
+/**
+ * The names of the built-in registry, as HOST:PORT. The leader publishes them in an annotation of the EndpointSlice
+ * `default/kubernetes`, which every agent follows and caches. The default roles cannot write EndpointSlices. Pure.
+ */
+import type { EndpointSlice } from '../generated/types/discovery-v1.ts';
+import { registryGroup } from './types.ts';
+
+export const hostsAnnotation = `${registryGroup}/hosts`;
+
+const maxFormerAddresses = 32;
+/** Agents use a host as a directory name, so nothing else may pass. */
+const hostPattern = /^(?:[a-zA-Z0-9][a-zA-Z0-9.-]*|\[[0-9a-fA-F:.]+\]):\d{1,5}$/;
+const addressPattern = /^(?:[\d.]+|\[.+\]):\d+$/;
+
+export function publishedHosts(slice: EndpointSlice | undefined): string[] {
+  const hosts = slice?.metadata?.annotations?.[hostsAnnotation]?.split(',') ?? [];
+  return hosts.filter((host) => hostPattern.test(host));
+}
+
+/** Returns the slice with `hosts` published. Former IP addresses stay, because the images of existing pods carry them. */
+export function withHosts(slice: EndpointSlice, hosts: readonly string[]): EndpointSlice {
+  const current = new Set(hosts.filter((host) => hostPattern.test(host)));
+  const former = publishedHosts(slice).filter((host) => addressPattern.test(host) && !current.has(host));
+  const value = [...current, ...former.slice(0, maxFormerAddresses)].join(',');
+  const annotations = { ...slice.metadata?.annotations, [hostsAnnotation]: value };
+  return { ...slice, metadata: { ...slice.metadata, annotations } };
+}

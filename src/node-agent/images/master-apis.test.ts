@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { hostsAnnotation } from '../../api/image-registry/hosts.ts';
+import { registryHosts } from './master-apis.ts';
+
+const slice = (published?: string): EndpointSlice => ({
+  metadata: published === undefined ? {} : { annotations: { [hostsAnnotation]: published } },
+  addressType: 'IPv4',
+  endpoints: [{ addresses: ['10.0.0.2'] }],
+  ports: [{ port: 6443 }],
+});
+
+test('a list that was written at the join does not hide the current names', () => {
+  const hosts = registryHosts(['10.0.0.1:6443'], slice('10.0.0.9:6443,api.example:6443,10.0.0.2:6443'));
+  expect(hosts).toEqual(['10.0.0.2:6443', '10.0.0.1:6443', '10.0.0.9:6443', 'api.example:6443']);
+});
+
+test('a leader that publishes no names leaves the masters', () => {
+  expect(registryHosts(undefined, slice())).toEqual(['10.0.0.2:6443']);
+  expect(registryHosts(['10.0.0.1:6443'], undefined)).toEqual(['10.0.0.1:6443']);
+});
+
+test('a published entry that is no HOST:PORT is ignored', () => {
+  expect(registryHosts([], slice('../x:1,docker.io,,_default'))).toEqual(['10.0.0.2:6443']);
+});
