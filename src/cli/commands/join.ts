@@ -8,6 +8,7 @@ import { keyPurpose, type WorkerAnswer } from '../../server/join/types.ts';
 import { type Contact, contactMaster, parseTarget } from '../install/contact.ts';
 import { readFacts, readMachineId } from '../install/facts.ts';
 import { checkReachable } from '../install/greeting.ts';
+import { identityFrom } from '../install/identity.ts';
 import { joinAsMaster } from '../install/join-as-master.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { preflight } from '../install/preflight.ts';
@@ -79,7 +80,9 @@ async function enrol(paths: MachinePaths, contact: Contact, place: Place): Promi
   const machine = { ...place, machineId: readMachineId() };
   const proof = Buffer.from(proveKey(key, keyPurpose(machine))).toString('base64');
   const request = { ...machine, publicKey: key.publicKeyPem, proof };
-  const answer = await contact.ask<WorkerAnswer>('/trimast/join/worker', request);
+  // A worker token alone does not obtain a master's name or address.
+  const administrator = paths.isMaster ? identityFrom(paths, 'admin') : undefined;
+  const answer = await contact.ask<WorkerAnswer>('/trimast/join/worker', request, administrator);
   const { caFile, certFile, keyFile } = new PkiDirectory(paths.pkiDir).files(nodeCertificateName(place.name));
   mkdirSync(paths.pkiDir, { recursive: true, mode: 0o700 });
   writeAtomically(keyFile, key.keyPem, 0o600);

@@ -39,8 +39,8 @@ export interface Contact {
   /** By which address of this machine the master was reached. */
   readonly localAddress: string;
   readonly authorities: string;
-  /** @throws CliError with what the master said */
-  ask<T>(path: string, body: object): Promise<T>;
+  /** `identity`: a client certificate to present besides the token. @throws CliError with what the master said */
+  ask<T>(path: string, body: object, identity?: { readonly cert: string; readonly key: string }): Promise<T>;
 }
 
 /** @throws CliError that says what is wrong and what to do */
@@ -71,8 +71,10 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
   return {
     localAddress,
     authorities: value.authorities,
-    ask: async <T>(path: string, body: object) =>
-      (await send<T>(target, 'POST', path, { ...body, token: tokenText.trim() }, trust)).value,
+    async ask<T>(path: string, body: object, identity?: { readonly cert: string; readonly key: string }) {
+      const options = { ...identity, ...trust };
+      return (await send<T>(target, 'POST', path, { ...body, token: tokenText.trim() }, options)).value;
+    },
   };
 }
 

@@ -53,5 +53,7 @@ export async function issueNodeCertificate(
   name: string,
   addresses: readonly string[],
 ): Promise<void> {
-  await new PkiDirectory(paths.pkiDir).ensure(nodeCertificateName(name), agentCertificate(name, addresses));
+  // A certificate from before "trimast leave" is revoked.
+  const request = agentCertificate(name, addresses);
+  await new PkiDirectory(paths.pkiDir).ensure(nodeCertificateName(name), request, { force: true });
 }

@@ -3,6 +3,7 @@ import { type Member, Member_Role } from '../../gen/trimast/cluster/v1/cluster_p
 import { CliError } from '../cli-error.ts';
 import { changeMembership, getCluster } from '../reach/call-master.ts';
 import type { MachineCluster, RemoteCluster } from '../reach/reached-cluster.ts';
+import { rotationAdvice } from './rotation-advice.ts';
 import { createToken, joinCommand, meetingPlace } from './token-client.ts';
 import { tokenLifeMs } from './token-life.ts';
 
@@ -26,6 +27,7 @@ export async function removeRemote(cluster: Elsewhere, name: string): Promise<vo
   const { record, active } = await findMember(cluster, name);
   await changeMembership(cluster, { case: 'remove', value: record!.id });
   say(`${record!.name} is no member any more.`);
+  say(rotationAdvice(record!.name));
   if (active) say('Its machine goes on without serving: "trimast reset" frees it.');
 }
 
@@ -40,6 +42,7 @@ export async function replaceRemote(cluster: Elsewhere, name: string, by: string
     await changeMembership(cluster, { case: 'remove', value: record!.id });
     say(`${record!.name} is no member any more.`);
   }
+  say(rotationAdvice(record!.name));
   say('Run this on the new machine, as root. It takes the place as soon as it has caught up:');
   say(await joinLine(cluster, by ?? record!.name));
 }
