@@ -33,7 +33,7 @@ test('a volume of a machine that is master and worker outlives leave and reset, 
     run('m2', ...(await run('m1', 'token', 'create', role)).trim().split(' ').slice(1), ...more);
   await run('m1', 'init');
   await joinAs('--master', '--worker');
-  // These machines have no loop devices, so the volumes are raw images that no pod mounts.
+  // Raw images that no pod mounts, so that the test can write to them.
   const items = ['first', 'second'].map((name) => ({
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',

@@ -31,6 +31,11 @@ random 8
 urandom 9
 END
 mknod -m 666 "$new/dev/tty" c 5 0
+# For volumes of class "local".
+if [ -e "$new/usr/sbin/mke2fs" ]; then
+  mknod -m 660 "$new/dev/loop-control" c 10 237
+  for minor in $(seq 0 127); do mknod -m 660 "$new/dev/loop$minor" b 7 "$minor"; done
+fi
 mkdir "$new/dev/pts" "$new/dev/shm" "$new/dev/mqueue"
 mount -t devpts -o newinstance,ptmxmode=0666,mode=620,gid=5 devpts "$new/dev/pts"
 mount -t tmpfs -o mode=1777 shm "$new/dev/shm"

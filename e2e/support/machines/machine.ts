@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { entrances, machineCgroups, makeCgroups, removeCgroups } from './cgroups.ts';
+import { detachLoopDevices } from './loop-devices.ts';
 import { addressOf, connectMachine, gateway, setCable } from './network.ts';
 import { must, type Output, run, succeeded } from './run.ts';
 
@@ -100,6 +101,7 @@ export class Machine {
     // The first process goes last: when it is gone, nothing of the machine runs or is mounted.
     while (this.#first()) await new Promise((done) => setTimeout(done, 5));
     await removeCgroups(this.#cgroup);
+    await detachLoopDevices(join(this.#disk, 'lib/trimast'));
   }
 
   /** Off, and everything lost: the next start begins with an empty machine. */

@@ -21,11 +21,12 @@ export const joinLine = (output: string): string[] =>
 /** What workers need, and Node.js. */
 export const workerPackages = [
   ...['containerd', 'runc', 'containernetworking-plugins', 'nftables', 'iproute2', 'mount', 'conntrack', 'catatonit'],
-  ...['busybox-static', 'libatomic1', 'libstdc++6'],
+  ...['busybox-static', 'libatomic1', 'libstdc++6', 'e2fsprogs'],
 ];
 
 /** A root folder for machines that may also be workers, of what this host has installed. */
-export const makeWorkerRoot = (folder: string): Promise<void> => makeHostRoot(folder, workerPackages);
+export const makeWorkerRoot = (folder: string, morePackages: readonly string[] = []): Promise<void> =>
+  makeHostRoot(folder, [...workerPackages, ...morePackages]);
 
 /** In the machines the repository is read-only: what the launcher finds out on its first use, and what members run from, is made before. */
 export async function buildProgram(): Promise<void> {
