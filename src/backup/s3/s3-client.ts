@@ -89,11 +89,16 @@ export class S3Client {
     await this.#ask({ method: 'DELETE', key });
   }
 
-  async list(prefix: string): Promise<S3Object[]> {
+  async list(prefix: string, delimiter?: string): Promise<S3Object[]> {
     const found: S3Object[] = [];
     let token: string | undefined;
     do {
-      const query = { 'list-type': '2', prefix, ...(token && { 'continuation-token': token }) };
+      const query = {
+        'list-type': '2',
+        prefix,
+        ...(delimiter && { delimiter }),
+        ...(token && { 'continuation-token': token }),
+      };
       const xml = (await this.#ask({ method: 'GET', query })).text;
       for (const item of elements(xml, 'Contents')) {
         found.push({ key: text(item, 'Key') ?? '', bytes: Number(text(item, 'Size') ?? 0) });

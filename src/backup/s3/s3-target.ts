@@ -26,7 +26,8 @@ export class S3Target implements BackupTarget {
   }
 
   async list(): Promise<StoredBackup[]> {
-    const objects = await this.#client.list(this.#prefix);
+    // Without what lies deeper, such as the many objects of volume backups.
+    const objects = await this.#client.list(this.#prefix, '/');
     return objects
       .map(({ key, bytes }) => ({ name: key.slice(this.#prefix.length), bytes }))
       .filter(({ name }) => name.endsWith('.backup') && !name.includes('/'))

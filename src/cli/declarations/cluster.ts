@@ -35,6 +35,11 @@ export function addClusterCommands(program: Command): void {
     .action(async (_, command: Command) => (await import('../commands/up.ts')).up(command.optsWithGlobals()));
   clusterCommand(program, 'down', 'stop the local cluster')
     .option('--purge', 'remove its data too')
+    .option(
+      '--grace-period <seconds>',
+      "longest wait for pods to exit (default: each pod's own; 0 with --purge)",
+      wholeNumber,
+    )
     .action(async (_, command: Command) => (await import('../commands/down.ts')).down(command.optsWithGlobals()));
   anywhereCommand(program, 'status', 'show components, the leader and replication progress')
     .option('-o, --output <format>', 'json')

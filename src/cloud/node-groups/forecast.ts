@@ -186,7 +186,8 @@ export class Forecast {
       volumeLimit: (node, driver) => volumes.volumeLimit(node, driver),
       free: (className) => volumes.free(className),
       isTaken: (volume, claim) => volumes.isTaken(volume, claim),
-      hasRoom: (claim, storageClass, node) => isYoung(node.name) || volumes.hasRoom(claim, storageClass, node),
+      hasRoom: (claim, storageClass, node, ...rest) =>
+        isYoung(node.name) || volumes.hasRoom(claim, storageClass, node, ...rest),
     };
   }
 }
