@@ -1,12 +1,16 @@
 /** List as a stream of pages of one moment. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
+import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { splitByBytes } from '../api/grpc-pages.ts';
 import type { GroupVersionResource, KubernetesObject } from '../api/types.ts';
 import type { ApiClient, ListOptions, ListResult } from '../client/types.ts';
-import type { ListRequest, ListResponseSchema } from '../gen/trimast/resource/v1/resource_pb.ts';
+import {
+  type ListRequest,
+  type ListResponseSchema,
+  ResourceObjectSchema,
+} from '../gen/trimast/resource/v1/resource_pb.ts';
 import { encodeObject } from './object-form.ts';
 
 export const defaultPageSize = 500;
-/** Pages of ordinary objects then stay below the 4 MiB that gRPC clients accept. */
 const maxPageSize = 500;
 
 export async function streamList(
@@ -25,11 +29,14 @@ export async function streamList(
     signal,
   };
   for await (const page of pages(client, resource, options)) {
-    await write({
-      items: page.items.map((item) => encodeObject(item, request.form)),
-      resourceVersion: page.resourceVersion,
-    });
+    const encoded = page.items.map((item) => encodeObject(item, request.form));
+    for (const items of splitByBytes(encoded, bytesOf)) await write({ items, resourceVersion: page.resourceVersion });
   }
+}
+
+function bytesOf(object: MessageInitShape<typeof ResourceObjectSchema>): number {
+  if (object.content?.case === 'json') return object.content.value.length;
+  return toBinary(ResourceObjectSchema, create(ResourceObjectSchema, object)).length;
 }
 
 /** At least one, also of an empty list. Stops when the signal aborts. */

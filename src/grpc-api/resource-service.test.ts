@@ -98,6 +98,21 @@ describe('unary methods', () => {
     expect(api.all(configMaps)).toHaveLength(1);
   });
 
+  test('an unknown propagation policy deletes nothing', async () => {
+    await api.create(configMaps, configMap('a'));
+    const request = { resource: configMaps, key: key('a'), propagationPolicy: 7 as never };
+    await expect(client.unary(method.delete, request)).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
+    expect(api.all(configMaps)).toHaveLength(1);
+  });
+
+  test.each([ObjectForm.JSON, ObjectForm.STRUCT])('pages of large objects stay below 4 MiB (form %i)', async (form) => {
+    for (const name of 'abcdef') await api.create(configMaps, configMap(name, { data: 'x'.repeat(900_000) }));
+    const sizes: number[] = [];
+    for await (const { items } of client.serverStream(method.list, { resource: configMaps, form }))
+      sizes.push(items.length);
+    expect(sizes).toEqual([3, 3]);
+  });
+
   test('create, get, update, patch and delete reach the API with the rights of the certificate', async () => {
     const created = await client.unary(method.create, {
       resource: configMaps,

@@ -2,7 +2,7 @@
  * `trimast.resource.v1.ResourceService` over an {@link ApiClient} per caller: the same handlers, rights and admission as REST.
  */
 import type * as grpc from '@grpc/grpc-js';
-import { headerSwitch } from '../api/header-switch.ts';
+import { asksForDryRun, headerSwitch } from '../api/header-switch.ts';
 import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource } from '../api/types.ts';
 import type { UserInfo } from '../apiserver/types.ts';
@@ -43,7 +43,10 @@ export function addResourceService(
 ): void {
   const clientOf = (call: Parameters<typeof callerOf>[0]): ApiClient => clientFor(callerOf(call));
   const writerOf = (call: Parameters<typeof callerOf>[0] & { readonly metadata: grpc.Metadata }): ApiClient => {
-    if (call.metadata.get('dry-run').some((value) => headerSwitch('dry-run', String(value))))
+    const headers = call.metadata.toJSON();
+    if (headerSwitch('force', headers.force?.toString()))
+      throw new ApiError('BadRequest', 'force: ResourceService takes it in PatchRequest, not as a header');
+    if (asksForDryRun(headers))
       throw new ApiError('BadRequest', 'dry-run: not supported by ResourceService; use the typed services or REST');
     return clientOf(call);
   };
@@ -91,7 +94,7 @@ export function addResourceService(
     delete: unary(logger, async (request, call) => {
       await writerOf(call).delete(resourceOf(request.resource), keyOf(request.key), {
         gracePeriodSeconds: request.gracePeriodSeconds === undefined ? undefined : Number(request.gracePeriodSeconds),
-        propagationPolicy: propagationPolicies[request.propagationPolicy],
+        propagationPolicy: propagationPolicyOf(request.propagationPolicy),
         ...((request.uid !== '' || request.resourceVersion !== '') && {
           preconditions: { uid: request.uid || undefined, resourceVersion: request.resourceVersion || undefined },
         }),
@@ -99,6 +102,12 @@ export function addResourceService(
       return {};
     }),
   });
+}
+
+function propagationPolicyOf(value: PropagationPolicy): DeleteOptions['propagationPolicy'] {
+  const policy = propagationPolicies[value];
+  if (policy || value === PropagationPolicy.UNSPECIFIED) return policy;
+  throw new ApiError('BadRequest', `propagation_policy: Unsupported value: ${value}`);
 }
 
 function resourceOf(resource: Resource | undefined): GroupVersionResource {

@@ -26,6 +26,16 @@ function flag(query: URLSearchParams, name: string): boolean | undefined {
   return value === undefined ? undefined : isTrue(value);
 }
 
+/** A flag that decides what a write destroys: an unknown value must not count as false. @throws ApiError BadRequest */
+function strictFlag(query: URLSearchParams, name: string): boolean | undefined {
+  const value = text(query, name);
+  if (value === undefined || isTrue(value) || /^(0|f|false)$/i.test(value)) return flag(query, name);
+  throw new ApiError(
+    'BadRequest',
+    `${name}: Unsupported value: ${JSON.stringify(value)}: supported values: "true", "false"`,
+  );
+}
+
 export function listOptions(query: URLSearchParams): ListRequest {
   return {
     labelSelector: text(query, 'labelSelector'),
@@ -54,13 +64,13 @@ export function deleteQuery(query: URLSearchParams): DeleteRequest {
   return {
     gracePeriodSeconds: whole(query, 'gracePeriodSeconds'),
     propagationPolicy: text(query, 'propagationPolicy'),
-    orphanDependents: flag(query, 'orphanDependents'),
+    orphanDependents: strictFlag(query, 'orphanDependents'),
   };
 }
 
 /** `dryRun=All` is all that there is. @throws ApiError BadRequest */
 export function dryRunOf(values: readonly string[] | undefined): boolean {
-  const given = (values ?? []).filter((value) => value !== '');
+  const given = values ?? [];
   for (const value of given) {
     if (value !== 'All') {
       throw new ApiError('BadRequest', `dryRun: Unsupported value: ${JSON.stringify(value)}: supported values: "All"`);
@@ -84,6 +94,6 @@ export function writeQuery(query: URLSearchParams): WriteRequestOptions {
   return {
     dryRun: dryRunOf(query.getAll('dryRun')),
     fieldManager: text(query, 'fieldManager'),
-    force: flag(query, 'force'),
+    force: strictFlag(query, 'force'),
   };
 }

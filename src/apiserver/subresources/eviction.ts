@@ -2,6 +2,7 @@
  * POST to `pods/NAME/eviction`: a deletion that a disruption budget may refuse. First the budget is charged, on condition that nobody was faster, then
  * the pod is told why it goes and deleted, in one write. An eviction that fails in between is given back by the disruption controller after a while.
  */
+
 import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
 import type { Eviction, PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
@@ -13,6 +14,7 @@ import type { ApiCore } from '../core.ts';
 import { decodeObject } from '../decode-object.ts';
 import { checkPreconditions, planDeletion } from '../deletion.ts';
 import { notFound } from '../errors.ts';
+import { dryRunOf } from '../http/query-options.ts';
 import { collectionRange, objectKey } from '../keys.ts';
 import { timestamp } from '../object-meta.ts';
 import { decodeFresh, decodeShared, recordOf } from '../object-record.ts';
@@ -44,7 +46,7 @@ export async function evictPod(
     throw new ApiError('BadRequest', 'name in URL does not match name in Eviction object');
   }
   const { deleteOptions = {} } = eviction;
-  const dryRun = options.dryRun === true || deleteOptions.dryRun?.includes('All') === true;
+  const dryRun = dryRunOf(deleteOptions.dryRun) || options.dryRun === true;
   const { namespace, name, subresource } = target;
   const request = admissionRequest(context, {
     operation: 'CREATE',
