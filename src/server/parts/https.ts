@@ -137,6 +137,7 @@ export async function startHttps(
     () => known.pods(),
     `${config.dataDir}/incoming`,
     logger.child({ part: 'registry' }),
+    config,
   );
   const oidc = new OidcSignIn({
     issuers: config.apiServer?.authentication?.oidc ?? [],
