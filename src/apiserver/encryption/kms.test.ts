@@ -61,7 +61,7 @@ it('a plugin is asked once for each key, and never while somebody reads', async 
   await second.store.linearizable();
   expect(Buffer.from(second.store.get(key)!.value).toString()).toBe('{"a":2}');
   await expect.poll(() => seen).toEqual(['{"a":1}', '{"a":2}']);
-  expect(plugin.asked).toEqual({ status: 1, encrypt: 1, decrypt: 1 });
+  expect(plugin.asked).toEqual({ status: 1, encrypt: 1, decrypt: 2 });
 
   // One that starts when the plugin is down cannot read, says why, and can as soon as the plugin answers.
   plugin.failure = 'sealed';

@@ -17,6 +17,7 @@ import { GrpcClient } from '../../../lib/grpc/service.ts';
 import type { Cipher } from '../cipher.ts';
 import type { KmsProvider } from '../configuration.ts';
 import { openGcm, sealGcm } from './aes.ts';
+import { encryptProblem, statusProblem } from './kms-replies.ts';
 
 const infoBytes = 32;
 const seedBytes = 32;
@@ -47,7 +48,7 @@ export class KmsCipher implements Cipher {
     this.prefix = `k8s:enc:kms:v2:${provider.name}:`;
     this.#provider = provider;
     this.#clock = clock;
-    const address = provider.endpoint.replace(/^unix:\/\/\/*/, 'unix:///');
+    const address = targetOf(provider.endpoint);
     // There is no TLS over a socket of this machine, and no proxy.
     this.#client = new GrpcClient(KeyManagementService, address, grpc.credentials.createInsecure(), {
       'grpc.enable_http_proxy': 0,
@@ -106,18 +107,25 @@ export class KmsCipher implements Cipher {
     return asking;
   }
 
-  async #open(name: string, { encryptedDekSource: ciphertext, keyId, annotations }: Sealed): Promise<void> {
+  async #open(name: string, sealed: Sealed): Promise<void> {
+    this.#sources.set(name, await this.#decrypt(sealed));
+  }
+
+  async #decrypt({ encryptedDekSource: ciphertext, keyId, annotations }: Sealed): Promise<Uint8Array> {
     const request = { ciphertext, keyId, annotations, uid: randomUUID() };
     const { plaintext } = await this.#ask(
       this.#client.unary(KeyManagementService.method.decrypt, request, this.#options()),
     );
-    this.#sources.set(name, plaintext);
+    // It would be remembered, and no later reply could correct it.
+    if (plaintext.length === 0) throw this.#failure('it returned an empty plaintext');
+    return plaintext;
   }
 
   async #refresh(): Promise<void> {
     const confirmedAtMs = this.#clock.monotonicMs();
     const status = await this.#ask(this.#client.unary(KeyManagementService.method.status, {}, this.#options()));
-    if (status.healthz !== 'ok') throw this.#failure(status.healthz || 'it is not healthy');
+    const unhealthy = statusProblem(status);
+    if (unhealthy !== undefined) throw this.#failure(unhealthy);
     if (this.#current?.sealed.keyId === status.keyId) {
       this.#current = { ...this.#current, confirmedAtMs };
       return;
@@ -125,12 +133,16 @@ export class KmsCipher implements Cipher {
     const seed = randomBytes(seedBytes);
     const request = { plaintext: seed, uid: randomUUID() };
     const answer = await this.#ask(this.#client.unary(KeyManagementService.method.encrypt, request, this.#options()));
+    const problem = encryptProblem(answer, status.keyId);
+    if (problem !== undefined) throw this.#failure(problem);
     const sealed = {
       keyId: answer.keyId,
       encryptedDekSource: answer.ciphertext,
       annotations: answer.annotations,
       encryptedDekSourceType: EncryptedDekSourceType.HKDF_SHA256_XNONCE_AES_GCM_SEED,
     };
+    // The next start can read what is written only if the plugin gives this seed back.
+    if (!seed.equals(await this.#decrypt(sealed))) throw this.#failure('it does not decrypt what it has encrypted');
     this.#sources.set(nameOf(sealed), seed);
     this.#current = { seed, sealed, confirmedAtMs };
   }
@@ -150,6 +162,12 @@ export class KmsCipher implements Cipher {
   #options(): grpc.CallOptions {
     return { deadline: Date.now() + this.#provider.timeoutMs };
   }
+}
+
+/** `unix:///@NAME` is an abstract socket, whose path begins with a zero byte. */
+function targetOf(endpoint: string): string {
+  const path = endpoint.replace(/^unix:\/\/\/*/, '');
+  return path.startsWith('@') ? `unix:\0${path.slice(1)}` : `unix:///${path}`;
 }
 
 function nameOf({ encryptedDekSource, keyId }: Pick<Sealed, 'encryptedDekSource' | 'keyId'>): string {
