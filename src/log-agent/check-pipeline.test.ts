@@ -19,6 +19,9 @@ const secret = { secretKeyRef: { name: 'a', key: 'b' } };
 
 test.each<[object, string | undefined]>([
   [{ output }, undefined],
+  [{ output, nodeFiles: ['/var/log/*.log'] }, undefined],
+  [{ output, nodeFiles: ['/var/*/a.log'] }, 'may have * and ? only in the file name'],
+  [{ output: { type: 'elasticsearch', url: 'https://a.example', index: '_logs' } }, 'index must not be empty or begin'],
   [{ output: { type: 'ftp' } }, 'spec.output.type: Unsupported value: "ftp": supported values: "forward", "otlp"'],
   [{ output: { type: 'forward' } }, 'spec.output.servers: Required value: must be a list [...]: HOST:PORT each'],
   [{ output: { type: 'forward', servers: ['a'] } }, 'spec.output.servers[0]: Invalid value: "a": must be HOST:PORT'],

@@ -1,8 +1,10 @@
 /** What is wrong with a LogPipeline beyond its schema, told when it is written. Pure. */
+import { dirname } from 'node:path';
 import type { FieldError } from '../api/definition.ts';
 import { type LogPipeline, logSystemNamespace, ownLogSources } from '../api/log-pipelines/types.ts';
 import { fieldForbidden, fieldInvalid, fieldNotSupported, fieldRequired, fieldWrong } from '../api/meta/field-error.ts';
 import type { KubernetesObject } from '../api/types.ts';
+import { isPattern } from './files/file-patterns.ts';
 import { outputProblems, outputTypes } from './outputs/check-config.ts';
 
 const where = 'spec.output';
@@ -20,6 +22,8 @@ export function checkPipeline(object: KubernetesObject): FieldError[] {
       );
   for (const [index, file] of nodeFiles.entries())
     if (!file.startsWith('/')) errors.push(fieldInvalid(`spec.nodeFiles[${index}]`, file, 'must be an absolute path'));
+    else if (isPattern(dirname(file)))
+      errors.push(fieldInvalid(`spec.nodeFiles[${index}]`, file, 'may have * and ? only in the file name'));
   const found = outputProblems(output);
   if (!found) return [...errors, fieldNotSupported(`${where}.type`, output.type, outputTypes, 'listed')];
   const ofFields = found.fields.map(({ field, found: value, wanted }) =>

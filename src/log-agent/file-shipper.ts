@@ -6,6 +6,9 @@ import { Positions } from './files/positions.ts';
 import type { LogRecord } from './record.ts';
 import { Shipper } from './shipping/shipper.ts';
 
+/** An audit event may hold a request and its response. A longer line is passed to `read` in pieces. */
+const maxLineBytes = 8 * 1024 * 1024;
+
 export interface FileShipperOptions {
   readonly name: string;
   readonly file: string;
@@ -36,6 +39,7 @@ export class FileShipper {
     });
     const log = new ContainerLog({
       ...{ pipeline: name, folder: file, file, name, lines: undefined, sinceMs: 0, positions, clock },
+      maxEventBytes: maxLineBytes,
       transformOf: () => (event) => read(event.text),
     });
     this.#shipper.add(name, log);

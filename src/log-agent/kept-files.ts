@@ -4,6 +4,7 @@
  */
 import { rm, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import type { LogPipeline } from '../api/log-pipelines/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { countUnsent, timeText } from './files/count-lines.ts';
@@ -31,6 +32,8 @@ export interface KeptFilesOptions {
   /** Masters have said which pipelines there are. */
   isKnown(): boolean;
   onDeleted(log: RemovedLog): void;
+  /** Lines were deleted before the pipeline had sent them. */
+  onMissing?(pipeline: LogPipeline, lines: number): void;
 }
 
 /** What can go when there is no room. */
@@ -144,7 +147,7 @@ export class KeptFiles {
 
   /** Has every pipeline told of the lines that it will miss. */
   async #giveUp(path: string): Promise<void> {
-    const { positions, node } = this.#options;
+    const { positions, node, onMissing } = this.#options;
     const container = this.#containerOf(path);
     for (const { name, pipeline, shipper } of await this.#missing(path)) {
       const note = async (): Promise<void> => {
@@ -155,6 +158,7 @@ export class KeptFiles {
         const { lines, firstNs, lastNs } = await countUnsent(path, positions.get(name, key) ?? nothingSent, since);
         const source = sourceOf(node, container, Number.parseInt(basename(path), 10));
         const gap = { lines, from: timeText(firstNs), to: timeText(lastNs), source };
+        if (lines > 0) onMissing?.(pipeline, lines);
         positions.set(name, [[key, { stdout: end, stderr: end, ...(lines > 0 && { gap }) }]]);
       };
       await (shipper ? shipper.whileStill(note) : note());

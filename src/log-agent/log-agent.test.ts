@@ -1,10 +1,12 @@
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogPipeline } from '../api/log-pipelines/types.ts';
 import { systemClock } from '../lib/clock.ts';
 import { LogAgent, type LogAgentOptions } from './log-agent.ts';
+import { OutputError } from './outputs/output.ts';
 import type { LoggedPod } from './pod-choice.ts';
 import { ContainerWriter } from './testing/container-writer.ts';
 import { MemoryOutput } from './testing/memory-output.ts';
@@ -116,7 +118,8 @@ describe('LogAgent', () => {
   it('tells exactly what is missing when there is no room', async () => {
     const container = writer();
     output.isAway = true;
-    const agent = await start({ maxKeptBytes: 10 });
+    const totals: number[] = [];
+    const agent = await start({ maxKeptBytes: 10, onDropped: (_, { events }) => totals.push(events) });
     container.write(numbered(0, 123));
     const rotated = container.rotate();
     container.write(numbered(123, 200));
@@ -129,6 +132,36 @@ describe('LogAgent', () => {
     const gaps = output.records.filter(({ fields }) => 'missingLines' in fields);
     expect(gaps.map(({ fields }) => fields.missingLines)).toEqual([123]);
     expect(output.records.filter((one) => !gaps.includes(one)).map(({ text }) => text)).toEqual(numbered(123, 200));
+    expect(totals).toEqual([123]);
+  });
+
+  it('counts a refused event once though its batch is read again, and keeps the total over restarts', async () => {
+    const totals: number[] = [];
+    const attempted = Promise.withResolvers<void>();
+    const send = async (): Promise<void> => {
+      attempted.resolve();
+      throw new OutputError('refused', { refusedCount: 1, isTemporary: output.isAway, again: [1], retryAfterMs: 1e6 });
+    };
+    const options: Partial<LogAgentOptions> = {
+      createOutput: () => ({ send, close: async () => undefined }),
+      onDropped: (_, { events }) => totals.push(events),
+    };
+    const stop = () => agents.pop()!.stop();
+    writer().write(['bad', 'good']);
+    output.isAway = true;
+    await start(options);
+    await attempted.promise;
+    await setImmediate();
+    await stop();
+    output.isAway = false;
+    await start(options);
+    await expect.poll(() => totals, { timeout: 30_000 }).toEqual([1]);
+    await stop();
+    await start(options);
+    expect(totals).toEqual([1, 1]);
+    await stop();
+    await start(options, [pipelineOf({}, { uid: 'created again' })]);
+    expect(totals).toEqual([1, 1]);
   });
 
   it('sends the logs of a pod that is gone to their end, and then deletes them', async () => {

@@ -5,11 +5,14 @@
 import { mkdirSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { LogPipeline } from '../api/log-pipelines/types.ts';
+import { type LogPipeline, logSystemNamespace } from '../api/log-pipelines/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { transformation } from './events/transform.ts';
 import { ContainerLog } from './files/container-log.ts';
+import { isPattern } from './files/file-patterns.ts';
+import { NodeFile } from './files/node-file.ts';
+import { PatternWatcher } from './files/pattern-watcher.ts';
 import { Positions } from './files/positions.ts';
 import { type RemovedLog, RemovedLogs } from './files/removed-logs.ts';
 import { KeptFiles } from './kept-files.ts';
@@ -24,13 +27,14 @@ import {
   wants,
 } from './other-logs.ts';
 import type { LogOutput } from './outputs/output.ts';
+import { type DropTotal, PipelineNotes } from './pipeline-notes.ts';
 import { type LoggedPod, namedFormat, takesLogsOf } from './pod-choice.ts';
 import type { LogRecord } from './record.ts';
 import { type LoggedContainer, nameOf, type RunningPipeline, sinceMsOf, sourceOf } from './running-pipeline.ts';
 import { Shipper } from './shipping/shipper.ts';
 import { hasJournal, JournalReader } from './sources/journal.ts';
 import { Spool } from './spool/spool.ts';
-import { spooledTransform } from './spool/spooled-record.ts';
+import { maxSpooledBytes, splitRecord, spooledTransform } from './spool/spooled-record.ts';
 
 export interface LogAgentOptions {
   readonly node: string;
@@ -50,8 +54,8 @@ export interface LogAgentOptions {
   createOutput(pipeline: LogPipeline): LogOutput;
   /** Each time that a pipeline's state changes. Undefined: it delivers. */
   onState(pipeline: LogPipeline, problem: string | undefined): void;
-  /** The receiver has refused events permanently. */
-  onDropped?(pipeline: LogPipeline, count: number, reason: string): void;
+  /** When the total has grown, and when a pipeline starts that has one. */
+  onDropped?(pipeline: LogPipeline, total: DropTotal): void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -65,9 +69,13 @@ export interface RemovedPod extends Pick<LoggedPod, 'namespace' | 'name' | 'uid'
   readonly removedAtMs: number;
 }
 
+const missingReason = 'the node deleted log files before they were sent: see unsentLogMaxBytes';
+
 export class LogAgent {
   readonly #options: LogAgentOptions;
   readonly #positions: Positions;
+  readonly #notes: PipelineNotes;
+  readonly #patterns: PatternWatcher;
   readonly #removed: RemovedLogs;
   /** By `UID/CONTAINER`, and for those of pods that are gone by their folder. */
   readonly #containers = new Map<string, LoggedContainer>();
@@ -87,7 +95,11 @@ export class LogAgent {
     this.#options = options;
     const { dataDir, logsRoot } = options;
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
-    this.#positions = new Positions(join(dataDir, 'positions.jsonl'));
+    this.#positions = new Positions(join(dataDir, 'positions.jsonl'), (error) =>
+      options.logger.warn({ err: error }, 'log positions not saved: a restart would send lines again'),
+    );
+    this.#notes = new PipelineNotes(this.#positions);
+    this.#patterns = new PatternWatcher(options.clock, options.logger, () => this.#findNodeFiles());
     this.#removed = new RemovedLogs(logsRoot);
     this.files = new KeptFiles({
       ...options,
@@ -96,6 +108,7 @@ export class LogAgent {
       containers: this.#containers,
       pipelines: this.#pipelines,
       isKnown: () => this.#isKnown,
+      onMissing: (pipeline, lines) => this.#countDrops(pipeline, lines, missingReason),
       onDeleted: ({ folder }) => {
         for (const key of this.#containers.keys()) if (key.startsWith(`${folder}/`)) this.#containers.delete(key);
         this.#share();
@@ -118,6 +131,7 @@ export class LogAgent {
   }
 
   async #setPipelines(pipelines: readonly LogPipeline[], isWhole: boolean): Promise<void> {
+    await this.#markStarts(pipelines);
     const wanted = new Map(pipelines.map((pipeline) => [nameOf(pipeline), pipeline]));
     const ended = [...this.#pipelines.values()].filter(({ name, pipeline }) => !isSame(wanted.get(name), pipeline));
     for (const { name } of ended) this.#pipelines.delete(name);
@@ -125,8 +139,8 @@ export class LogAgent {
     await this.#started;
     for (const [name, pipeline] of wanted) if (!this.#pipelines.has(name)) this.#start(name, pipeline);
     this.#isKnown ||= isWhole;
+    if (isWhole) this.#notes.keepOnly(new Set(wanted.keys()));
     this.#findNodeFiles();
-    this.#share();
     this.#firstSet.resolve();
     await this.#followJournal();
   }
@@ -148,12 +162,37 @@ export class LogAgent {
     this.#share();
   }
 
+  /** Records where new pipelines begin in their node files. A shipper may get to a file only after an outage. */
+  async #markStarts(pipelines: readonly LogPipeline[]): Promise<void> {
+    const { memberLogs = [], logger } = this.#options;
+    this.#patterns.set(pipelines.flatMap((pipeline) => nodeFilesOf(pipeline, memberLogs)).filter(isPattern));
+    for (const pipeline of pipelines) {
+      const { name, own } = this.#nodeFilesOf(pipeline);
+      for (const file of own) {
+        if (this.#pipelines.get(name)?.containers.has(file) || this.#notes.isNewFile(name, file)) continue;
+        await new NodeFile({ file, pipeline: name, positions: this.#positions })
+          .markStart()
+          .catch((error) => logger.warn({ err: error, file }, 'node file not read, will be tried again'));
+      }
+    }
+  }
+
+  /** `named`: as the pipeline has them. `own`: with the patterns expanded. */
+  #nodeFilesOf(pipeline: LogPipeline): { name: string; named: readonly string[]; own: ReadonlySet<string> } {
+    const named = nodeFilesOf(pipeline, this.#options.memberLogs ?? []);
+    const own = new Set(named.flatMap((one) => (isPattern(one) ? this.#patterns.filesOf(one) : one)));
+    return { name: nameOf(pipeline), named, own };
+  }
+
   #findNodeFiles(): void {
-    const { memberLogs = [] } = this.#options;
-    const files = new Set([...this.#pipelines.values()].flatMap(({ pipeline }) => nodeFilesOf(pipeline, memberLogs)));
+    const wanted = [...this.#pipelines.values()].map(({ pipeline }) => this.#nodeFilesOf(pipeline));
+    const files = new Set(wanted.flatMap(({ own }) => [...own]));
     for (const [key, { other }] of this.#containers)
       if (other?.file !== undefined && !files.has(other.file)) this.#containers.delete(key);
     for (const file of files) if (!this.#containers.has(file)) this.#containers.set(file, nodeFile(file));
+    this.#share();
+    // After the logs are made: the files that a pattern matches at first are not new.
+    for (const { name, named, own } of wanted) this.#notes.setNodeFiles(name, named, own);
   }
 
   async #followJournal(): Promise<void> {
@@ -229,6 +268,7 @@ export class LogAgent {
   async stop(): Promise<void> {
     await this.#set;
     await this.#found;
+    this.#patterns.stop();
     await this.#journal?.stop();
     await Promise.all([...this.#spools.values()].map((spool) => spool.close()));
     await Promise.all([...this.#pipelines.values()].map(({ shipper }) => shipper?.stop()));
@@ -237,6 +277,9 @@ export class LogAgent {
 
   #start(name: string, pipeline: LogPipeline): void {
     const { createOutput, onState, onDropped, clock, logger } = this.#options;
+    this.#notes.begin(pipeline);
+    const drops = this.#notes.drops(pipeline);
+    if (drops) onDropped?.(pipeline, drops);
     let shipper: Shipper | undefined;
     try {
       const output = createOutput(pipeline);
@@ -244,10 +287,12 @@ export class LogAgent {
         pipeline: name,
         output,
         positions: this.#positions,
+        // The author of a namespace's pipeline must not read, through its status, what only nodes can reach.
+        hidesReplies: pipeline.metadata.namespace !== logSystemNamespace,
         onOutcome: (problem) => onState(pipeline, problem),
         onRefused: (count, problem) => {
           onState(pipeline, `${count} events were refused for good: ${problem}`);
-          onDropped?.(pipeline, count, problem);
+          this.#countDrops(pipeline, count, problem);
         },
         clock,
         logger: logger.child({ pipeline: name }),
@@ -256,6 +301,11 @@ export class LogAgent {
       onState(pipeline, (error as Error).message);
     }
     this.#pipelines.set(name, { name, pipeline, shipper, containers: new Set() });
+  }
+
+  #countDrops(pipeline: LogPipeline, count: number, reason: string): void {
+    const total = this.#notes.addDrops(pipeline, count, reason);
+    this.#options.onDropped?.(pipeline, total);
   }
 
   /** Gives every pipeline the logs that it takes by now. */
@@ -301,6 +351,8 @@ export class LogAgent {
       pipeline: name,
       folder,
       file: other?.file,
+      isNewFile: other?.file !== undefined && this.#notes.isNewFile(name, other.file),
+      ...(isSpool && { maxEventBytes: maxSpooledBytes, split: splitRecord }),
       name: `${pod.uid}/${container.container}`,
       lines,
       transformOf: (attempt) => of(sourceOf(this.#options.node, container, attempt, spec.annotations)),

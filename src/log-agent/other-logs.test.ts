@@ -1,10 +1,11 @@
 /** What is no container's: files of the node, its journal, and events that others hand over. */
-import { appendFileSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { LogPipeline } from '../api/log-pipelines/types.ts';
 import { systemClock } from '../lib/clock.ts';
+import { Positions } from './files/positions.ts';
 import { LogAgent } from './log-agent.ts';
 import type { LogRecord } from './record.ts';
 import { JournalReader } from './sources/journal.ts';
@@ -43,7 +44,8 @@ async function start(...pipelines: LogPipeline[]): Promise<LogAgent> {
     maxKeptBytes: 1024 * 1024,
     removedPodLogMs: 0,
     podOf: () => undefined,
-    createOutput: ({ metadata }) => {
+    createOutput: ({ metadata, spec }) => {
+      if (spec.output.type !== 'memory') throw new Error('no such output');
       const output = outputs.get(metadata.namespace!) ?? new MemoryOutput();
       outputs.set(metadata.namespace!, output);
       return output;
@@ -74,7 +76,8 @@ test('a file of the node is sent from when the pipeline began, through its rotat
   await expect
     .poll(() => readFileSync(join(folder, 'data/positions.jsonl'), 'utf8'), { timeout: 30_000 })
     .toContain(',8,8]');
-  appendFileSync(file, '2026-01-02T03:04:05.5+00:00 host a[1]: first\n');
+  const first = `${created} host a[1]: first`;
+  appendFileSync(file, `${first}\n`);
   await output.received(1);
   await agent!.stop();
   agent = undefined;
@@ -83,8 +86,61 @@ test('a file of the node is sent from when the pipeline began, through its rotat
   writeFileSync(file, 'third\n');
   await start(wanted);
   await output.received(3);
-  expect(output.texts).toEqual(['2026-01-02T03:04:05.5+00:00 host a[1]: first', 'second', 'third']);
-  expect(output.records[0]).toMatchObject({ timeNs: 1_767_323_045_500_000_000n, source: { kind: 'file' } });
+  expect(output.texts).toEqual([first, 'second', 'third']);
+  expect(output.records[0]).toMatchObject({
+    timeNs: BigInt(Date.parse(created)) * 1_000_000n,
+    source: { kind: 'file', file },
+  });
+});
+
+test('a pipeline whose output is misconfigured at first loses no line of a node file', async () => {
+  writeFileSync(file, 'old one\n');
+  await start(pipeline({ sources: ['node'], nodeFiles: [file], output: { type: 'wrong' } }));
+  appendFileSync(file, 'meanwhile\n');
+  await agent!.setPipelines([pipeline({ sources: ['node'], nodeFiles: [file] })]);
+  await expect.poll(() => outputs.get('kube-system')!.texts, { timeout: 30_000 }).toEqual(['meanwhile']);
+});
+
+test('a pattern follows the files that it matches, and new ones from their first line', async () => {
+  const apps = join(folder, 'apps');
+  mkdirSync(apps);
+  writeFileSync(join(apps, 'a.log'), 'old one\n');
+  const wanted = pipeline({ sources: ['node'], nodeFiles: [join(apps, '*.log')] });
+  await start(wanted);
+  const output = outputs.get('kube-system')!;
+  await expect
+    .poll(() => readFileSync(join(folder, 'data/positions.jsonl'), 'utf8'), { timeout: 30_000 })
+    .toContain(',8,8]');
+  appendFileSync(join(apps, 'a.log'), 'a\n');
+  renameSync(join(apps, 'a.log'), join(apps, 'a.log.1'));
+  writeFileSync(join(apps, 'b.log'), 'b\n');
+  writeFileSync(join(apps, 'other.txt'), 'not wanted\n');
+  await output.received(2);
+  await start();
+  await agent!.stop();
+  agent = undefined;
+  expect(output.records.map(({ source, text }) => `${basename(source.file!)} ${text}`).sort()).toEqual([
+    'a.log a',
+    'b.log b',
+  ]);
+  // Nothing stays of a pipeline that was deleted.
+  const positions = new Positions(join(folder, 'data/positions.jsonl'));
+  positions.close();
+  expect([positions.isEmpty, positions.notes.size]).toEqual([true, 0]);
+});
+
+test('events that others hand over are parsed, and large ones are split after the rules', async () => {
+  await start(pipeline({ sources: ['received'], parse: { format: 'json' }, rules: [{ drop: 'secret' }] }));
+  const big = `x${'😀€'.repeat(60_000)}`;
+  await agent!.take('forward', [
+    { ...record('small'), text: '{"level":"info","count":2}' },
+    { ...record('large'), text: '', fields: { secret: 'hidden', big } },
+  ]);
+  const output = outputs.get('kube-system')!;
+  await output.received(3);
+  expect(output.records.map(({ id }) => id)).toEqual(['small', 'large#0', 'large#1']);
+  expect(output.records[0]!.fields).toEqual({ level: 'info', count: [1, 2] });
+  expect(output.texts.join('') === JSON.stringify({ big })).toBe(true);
 });
 
 test('events that others hand over are safe once taken, and seen by whom their namespace concerns', async () => {

@@ -6,6 +6,7 @@ import {
   logSystemNamespace,
   usualNodeFiles,
 } from '../api/log-pipelines/types.ts';
+import { matchesPattern } from './files/file-patterns.ts';
 import type { LoggedPod } from './pod-choice.ts';
 import type { LoggedContainer, OtherLog } from './running-pipeline.ts';
 
@@ -42,7 +43,7 @@ export function wants({ spec }: LogPipeline, source: LogSourceName): boolean {
 export function takesOther(pipeline: LogPipeline, { kind, file }: OtherLog, memberLogs: readonly string[]): boolean {
   const isSystem = pipeline.metadata.namespace === logSystemNamespace;
   if (!wants(pipeline, sourceOfKind[kind]) || (!isSystem && kind !== 'event')) return false;
-  return file === undefined || nodeFilesOf(pipeline, memberLogs).includes(file);
+  return file === undefined || nodeFilesOf(pipeline, memberLogs).some((named) => matchesPattern(named, file));
 }
 
 export function nodeFilesOf(pipeline: LogPipeline, memberLogs: readonly string[]): readonly string[] {

@@ -6,7 +6,7 @@ import { silentLogger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
 import { PipelineStatuses, type StatusApi } from './pipeline-statuses.ts';
 
-it('dropped events add up over nodes and failed writes, and stay after good batches', async () => {
+it('dropped events add up over nodes, lost replies and restarts, and stay after good batches', async () => {
   const clock = new ManualClock();
   let pipeline: LogPipeline = { metadata: { namespace: 'shop', name: 'all' }, spec: { output: { type: 'x' } } };
   let writes = 0;
@@ -15,20 +15,27 @@ it('dropped events add up over nodes and failed writes, and stay after good batc
     async update(_, object) {
       if (writes++ === 0) throw new Error('conflict');
       pipeline = object as never;
+      if (writes === 2) throw new Error('the reply was lost');
       return object;
     },
   };
-  for (const node of ['a', 'b']) {
+  // Each turn is another agent process.
+  for (const [node, events] of [
+    ['a', 2],
+    ['a', 2],
+    ['b', 1],
+    ['b', 2],
+  ] as const) {
     const statuses = new PipelineStatuses({ node, api: () => api, clock, logger: silentLogger });
-    statuses.noteDropped(pipeline, 2, 'too old');
+    statuses.noteDropped(pipeline, { events, reason: 'too old' });
     statuses.note(pipeline, undefined);
     for (let turn = 0; turn < 4; turn++) {
       clock.advance(120_000);
       await setImmediate();
     }
   }
-  expect(writes).toBe(3);
+  expect(writes).toBe(4);
   expect(pipeline.status).toMatchObject({ dropped: { events: 4, node: 'b', reason: 'too old' } });
   expect(pipeline.status?.message).toBe('Delivers. Dropped events so far: 4.');
-  expect(metrics.text()).toContain('trimast_log_events_dropped_total{namespace="shop",pipeline="all"} 4');
+  expect(metrics.text()).toContain('trimast_log_events_dropped_total{namespace="shop",pipeline="all"} 7');
 });

@@ -3,12 +3,18 @@
  * ceases to be one of them, when it has dropped events, and when nobody has written anything yet.
  */
 
-import { type LogPipeline, type LogPipelineProblem, logPipelines } from '../api/log-pipelines/types.ts';
+import {
+  type LogPipeline,
+  type LogPipelineDrops,
+  type LogPipelineProblem,
+  logPipelines,
+} from '../api/log-pipelines/types.ts';
 import { isReason } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
+import type { DropTotal } from './pipeline-notes.ts';
 import { nameOf } from './running-pipeline.ts';
 
 /** What is over by then was nothing to tell. */
@@ -16,18 +22,13 @@ const settleMs = 3_000;
 const maxRetryMs = 60_000;
 const maxProblems = 20;
 const maxMessageLength = 500;
+const maxDroppingNodes = 5_000;
 
 const droppedEvents = metrics.counter({
   name: 'trimast_log_events_dropped_total',
-  help: 'Log events that a receiver refused permanently.',
+  help: 'Log events that a receiver refused permanently, or that were deleted before they were sent.',
   labels: ['namespace', 'pipeline'],
 });
-
-/** Drops that the status does not count yet. */
-interface NewDrops {
-  readonly events: number;
-  readonly reason: string;
-}
 
 export interface StatusApi {
   get<T extends TypedObject>(
@@ -49,10 +50,10 @@ interface Known {
   pipeline: LogPipeline;
   problem: string | undefined;
   /** As it was last written; absent: nothing was. */
-  written?: { readonly problem: string | undefined };
+  written?: { readonly problem: string | undefined; readonly drops: DropTotal | undefined };
   cancelTimer: (() => void) | undefined;
   failures: number;
-  drops?: NewDrops | undefined;
+  drops?: DropTotal | undefined;
 }
 
 export class PipelineStatuses {
@@ -70,13 +71,15 @@ export class PipelineStatuses {
     if (!known.written || known.written.problem !== problem) this.#writeIn(known, settleMs);
   }
 
-  noteDropped(pipeline: LogPipeline, count: number, reason: string): void {
+  noteDropped(pipeline: LogPipeline, total: DropTotal): void {
     const { namespace = '', name = '' } = pipeline.metadata;
-    droppedEvents.with(namespace, name).add(count);
     const known = this.#knownOf(pipeline);
-    // Without the reason, which may quote an event: the agent's own log may go to the same receiver.
-    if (!known.drops) this.#options.logger.warn({ pipeline: nameOf(pipeline), count }, 'log events were dropped');
-    known.drops = { events: (known.drops?.events ?? 0) + count, reason: reason.slice(0, maxMessageLength) };
+    droppedEvents.with(namespace, name).add(total.events - (known.drops?.events ?? 0));
+    // Once for each write of the status, and without the reason, which may quote an event: the agent's own log may go
+    // to the same receiver.
+    if (known.drops === known.written?.drops)
+      this.#options.logger.warn({ pipeline: nameOf(pipeline), total: total.events }, 'log events were dropped');
+    known.drops = total;
     this.#writeIn(known, settleMs);
   }
 
@@ -106,11 +109,11 @@ export class PipelineStatuses {
       const client = api();
       if (!client) throw new Error('the agent is starting');
       const now = await client.get<LogPipeline & TypedObject>(logPipelines, { namespace, name });
+      // The pipeline was deleted and created again.
+      if (now.metadata.uid !== pipeline.metadata.uid) return;
       const status = statusWith(now.status, { node, problem, drops, now: new Date(clock.nowMs()).toISOString() });
       if (status) await client.update(logPipelines, { ...now, status }, 'status');
-      known.written = { problem };
-      const events = (known.drops?.events ?? 0) - (drops?.events ?? 0);
-      known.drops = events > 0 ? { ...known.drops!, events } : undefined;
+      known.written = { problem, drops };
       known.failures = 0;
     } catch (error) {
       if (isReason(error, 'NotFound')) return;
@@ -118,7 +121,7 @@ export class PipelineStatuses {
       known.failures++;
     }
     known.cancelTimer = undefined;
-    const isToTell = !known.written || known.written.problem !== known.problem || known.drops !== undefined;
+    const isToTell = !known.written || known.written.problem !== known.problem || known.written.drops !== known.drops;
     // Others write the same object: not all of them again at the same moment.
     const delayMs = Math.min(settleMs * 2 ** known.failures, maxRetryMs) * (0.5 + Math.random());
     if (isToTell) this.#writeIn(known, delayMs);
@@ -128,7 +131,7 @@ export class PipelineStatuses {
 export interface NodeState {
   readonly node: string;
   readonly problem: string | undefined;
-  readonly drops?: NewDrops | undefined;
+  readonly drops?: DropTotal | undefined;
   /** RFC 3339. */
   readonly now: string;
 }
@@ -141,15 +144,25 @@ export function statusWith(
   const old = status?.problems ?? [];
   const own = old.find((one) => one.node === node);
   const message = problem?.slice(0, maxMessageLength);
-  if (status?.message && own?.message === message && !drops) return undefined;
+  const dropped = drops ? dropsWith(status?.dropped, node, drops, now) : status?.dropped;
+  if (status?.message && own?.message === message && dropped === status.dropped) return undefined;
   const others = old.filter((one) => one !== own);
   const problems =
     message === undefined ? others : [...others, { node, message, since: own?.since ?? now }].slice(-maxProblems);
-  const dropped = drops
-    ? { ...drops, events: (status?.dropped?.events ?? 0) + drops.events, node, time: now }
-    : status?.dropped;
   const total = dropped && problems.length === 0 ? ` Dropped events so far: ${dropped.events}.` : '';
   return { message: sentence(problems) + total, ...(dropped && { dropped }), ...(problems.length > 0 && { problems }) };
+}
+
+/** Each node's share is recorded, so that a write which is repeated adds nothing. */
+function dropsWith(old: LogPipelineDrops | undefined, node: string, total: DropTotal, time: string): LogPipelineDrops {
+  const shares = old?.nodes ?? [];
+  const recorded = shares.find((share) => share.node === node)?.events ?? 0;
+  if (old && recorded === total.events) return old;
+  // A smaller total belongs to a new machine of the same name.
+  const added = total.events > recorded ? total.events - recorded : total.events;
+  const nodes = [...shares.filter((share) => share.node !== node), { node, events: total.events }];
+  const reason = total.reason.slice(0, maxMessageLength);
+  return { events: (old?.events ?? 0) + added, node, reason, time, nodes: nodes.slice(-maxDroppingNodes) };
 }
 
 function sentence(problems: readonly LogPipelineProblem[]): string {

@@ -14,6 +14,8 @@ export interface LogSource {
   readonly image?: string;
   /** Of Fluentd's forward protocol. */
   readonly tag?: string;
+  /** The path of a node file. */
+  readonly file?: string;
   readonly labels: Readonly<Record<string, string>>;
   /** Only those that the pipeline chose. */
   readonly annotations: Readonly<Record<string, string>>;

@@ -46,7 +46,14 @@ export function sourceOf(
   attempt: number,
   annotations: readonly string[] = [],
 ): LogSource {
-  if (other) return { kind: other.kind, node, labels: {}, annotations: {} };
+  if (other)
+    return {
+      kind: other.kind,
+      node,
+      ...(other.file !== undefined && { file: other.file }),
+      labels: {},
+      annotations: {},
+    };
   const image = pod.images[container];
   const chosen = Object.entries(pod.annotations).filter(([name]) => annotations.includes(name));
   return {

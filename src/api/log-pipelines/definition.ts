@@ -105,7 +105,9 @@ const spec = record(
       description:
         'pods (the default); node: journal, system logs, Trimast itself; audit: of the API server; events: of Kubernetes; received: what other agents send to the nodes.',
     },
-    nodeFiles: names(`Files of nodes, for the source node. Default ${usualNodeFiles.join(', ')}.`),
+    nodeFiles: names(
+      `Files of nodes, for the source node; file names may have * and ?. Default ${usualNodeFiles.join(', ')}.`,
+    ),
     pods,
     parse,
     annotations: names('Annotations of pods that go with their events.'),
@@ -125,11 +127,19 @@ const spec = record(
 
 const status = record('Whether it delivers.', {
   message: text('In one sentence.'),
-  dropped: record('Events that the receiver refused permanently.', {
+  dropped: record('Events that the receiver refused permanently, or that a node deleted before they were sent.', {
     events: { type: 'integer', format: 'int64', description: 'The total of all nodes.' },
     node: text('The node of the latest drop.'),
     reason: text('The reason for the latest drop.'),
     time: text('When the latest drop was reported.', { format: 'date-time' }),
+    nodes: {
+      type: 'array',
+      description: 'The total of each node.',
+      items: record('One node.', {
+        node: text('Its name.'),
+        events: { type: 'integer', format: 'int64', description: 'Its total.' },
+      }),
+    },
   }),
   problems: {
     type: 'array',

@@ -90,6 +90,8 @@ export interface LogPipelineDrops {
   readonly node: string;
   readonly reason: string;
   readonly time: string;
+  /** The total of each node. */
+  readonly nodes?: readonly { readonly node: string; readonly events: number }[];
 }
 
 export interface LogPipeline {

@@ -2,7 +2,8 @@
 import { RE2JS } from 're2js';
 import type { LogRule } from '../../api/log-pipelines/types.ts';
 import type { FieldValue } from '../record.ts';
-import { changeField, type Fields, fieldAt, mapTexts } from './field-paths.ts';
+import { withoutColors } from './colors.ts';
+import { changeField, changeSubtree, type Fields, fieldAt, mapTexts, valuesAt } from './field-paths.ts';
 
 export interface Content {
   /** What the container has written. */
@@ -33,15 +34,15 @@ export function compileRules(rules: readonly LogRule[]): ApplyRule | undefined {
 
 function compileRule({ drop, mask, rename, discard }: LogRule): ApplyRule {
   if (drop !== undefined)
-    return (content) => ({ ...content, fields: changeField(content.fields, drop, () => undefined) });
+    return (content) => ({ ...content, fields: changeSubtree(content.fields, drop, () => undefined) });
   if (rename) return (content) => ({ ...content, fields: renamed(content.fields, rename) });
   if (mask) return maskRule(mask);
   if (!discard) return (content) => content;
   const { pattern, field } = discard;
   const compiled = RE2JS.compile(pattern);
   return (content) => {
-    const value = field === undefined ? content.written : fieldAt(content.fields, field);
-    return value !== undefined && compiled.matcher(textOf(value)).find() ? undefined : content;
+    const values = field === undefined ? [content.written] : valuesAt(content.fields, field);
+    return values.some((value) => compiled.matcher(textOf(value)).find()) ? undefined : content;
   };
 }
 
@@ -49,12 +50,14 @@ function maskRule({ pattern, field, with: mask = defaultMask }: NonNullable<LogR
   const compiled = RE2JS.compile(pattern);
   const replacement = RE2JS.quoteReplacement(mask);
   const cover = (text: string): string => {
-    const matcher = compiled.matcher(text);
-    return matcher.find() ? compiled.matcher(text).replaceAll(replacement) : text;
+    // A color code next to a secret, or within it, would keep the pattern from matching.
+    const plain = withoutColors(text);
+    if (compiled.matcher(plain).find()) return compiled.matcher(plain).replaceAll(replacement);
+    return plain !== text && compiled.matcher(text).find() ? compiled.matcher(text).replaceAll(replacement) : text;
   };
   if (field === undefined)
     return (content) => ({ ...content, text: cover(content.text), fields: mapTexts(content.fields, cover) as Fields });
-  return (content) => ({ ...content, fields: changeField(content.fields, field, (value) => mapTexts(value, cover)) });
+  return (content) => ({ ...content, fields: changeSubtree(content.fields, field, (value) => mapTexts(value, cover)) });
 }
 
 /** The new one replaces a field that has its name already. */

@@ -6,6 +6,7 @@
  * A busy node has a hundred thousand of them a second. So a block becomes one string in which offsets are those of its bytes, and lines are parts of that
  * string; only a line with characters beyond ASCII is decoded by itself.
  */
+import { decodeText } from './decode-text.ts';
 
 const lineFeed = 0x0a;
 const partialTag = 0x50;
@@ -33,7 +34,7 @@ export interface CriLine {
   /** The event goes on with the next line of this stream. */
   partial: boolean;
   text: string;
-  /** The runtime splits lines between bytes: those of a character that it has cut, as latin1. `text` has one U+FFFD for the end, and one for each at the start. */
+  /** The runtime splits lines between bytes: those of a character that it has cut, as latin1. `text` has one character for each of them. */
   cutStart?: string | undefined;
   cutEnd?: string | undefined;
 }
@@ -85,7 +86,7 @@ export function forEachLine(block: Buffer, offset: number, times: TimeReader, on
   const line: CriLine = { offset: 0, end: 0, timeNs: 0n, stream: '', partial: false, text: '' };
   const decode = (start: number, end: number): string => {
     const part = text.slice(start, end);
-    return isAscii || !beyondAscii.test(part) ? part : block.toString('utf8', start, end);
+    return isAscii || !beyondAscii.test(part) ? part : decodeText(block.subarray(start, end));
   };
   for (let start = 0; start < text.length; ) {
     const feed = text.indexOf('\n', start);

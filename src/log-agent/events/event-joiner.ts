@@ -3,6 +3,7 @@
  * events begin, so that positions on disk never pass a line that has not been sent. No I/O.
  */
 import type { CriLine, StreamName } from './cri-lines.ts';
+import { decodeText } from './decode-text.ts';
 import type { LineRule } from './stack-traces.ts';
 
 /** In bytes of its log. An event that grows beyond it is passed on, and what follows is another one. With its last piece, 16 KiB, it has 256 KiB: Loki refuses more. */
@@ -34,8 +35,10 @@ export class EventJoiner {
   readonly #rule: LineRule | undefined;
   readonly #onEvent: (event: JoinedEvent) => void;
   readonly #unfinished: Partial<Record<StreamName, Unfinished | undefined>> = {};
+  readonly #maxLength: number;
 
-  constructor(rule: LineRule | undefined, onEvent: (event: JoinedEvent) => void) {
+  constructor(rule: LineRule | undefined, onEvent: (event: JoinedEvent) => void, maxLength = maxEventLength) {
+    this.#maxLength = maxLength;
     this.#rule = rule;
     this.#onEvent = onEvent;
   }
@@ -106,7 +109,7 @@ export class EventJoiner {
     if (!event.from.has(file)) event.from.set(file, offset);
     event.lineCount++;
     event.length += end - offset;
-    if (event.length > maxEventLength || event.lineCount > maxEventLines) this.#finish(stream);
+    if (event.length > this.#maxLength || event.lineCount > maxEventLines) this.#finish(stream);
   }
 
   #finish(stream: StreamName): void {
@@ -118,8 +121,8 @@ export class EventJoiner {
 
 function joinPieces({ text, cutEnd }: Pick<Unfinished, 'text' | 'cutEnd'>, next: CriLine): string {
   if (!cutEnd || !next.cutStart) return text + next.text;
-  const character = Buffer.from(cutEnd + next.cutStart, 'latin1').toString();
-  return text.slice(0, -1) + character + next.text.slice(next.cutStart.length);
+  const character = decodeText(Buffer.from(cutEnd + next.cutStart, 'latin1'));
+  return text.slice(0, -cutEnd.length) + character + next.text.slice(next.cutStart.length);
 }
 
 function lastLine(text: string): string {

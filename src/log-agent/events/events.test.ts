@@ -255,7 +255,7 @@ describe('rules', () => {
         const left = json(given, [{ drop: path }]) ?? {};
         expect(Object.hasOwn(left, path)).toBe(false);
         for (const name of Object.keys(given)) {
-          if (name === path || path.startsWith(`${name}.`)) continue;
+          if (name === path || path.startsWith(`${name}.`) || name.startsWith(`${path}.`)) continue;
           expect(Object.getOwnPropertyDescriptor(left, name)?.value).toEqual(
             Object.getOwnPropertyDescriptor(given, name)?.value,
           );
@@ -273,6 +273,9 @@ describe('content', () => {
   it.each<[LogFormat, string]>([
     ['json', `{"card":${card},"list":[${card}],"${card}":1}`],
     ['logfmt', `charging card ${card} amount=5`],
+    ['logfmt', `\x1b[36mcard\x1b[0m=\x1b[31m${card}\x1b[0m was charged`],
+    ['text', `charging \x1b[31m${card}\x1b[0m`],
+    ['json', '\ufeff{"request":{"headers.cookie.session":"secret"},"request":{"headers":{"cookie":"secret"}}}'],
     ['logfmt', 'a request came request.headers.cookie=secret'],
     ['json', '{"request.headers":{"cookie":"secret"},"request":[{"headers.cookie":"secret"}]}'],
     ['json', '{"request.headers.cookie":"secret","request":{"headers":{"cookie":"secret"}}}'],
@@ -289,6 +292,55 @@ describe('content', () => {
     expect(sent(regex, [text], { rules: [{ drop: 'path' }] })).toMatchObject([{ text: 'try again n=1 n=2' }]);
   });
 
+  it('what a pattern matches outside its groups stays in the text', () => {
+    const regex = { format: 'regex', pattern: '^(?P<level>\\w+): (?P<user>@\\w+)?.*$' } as const;
+    const text = 'error: disk full';
+    expect(sent(regex, [text])).toMatchObject([{ text, fields: { level: 'error' } }]);
+    expect(sent(regex, ['error: @bob left'], { rules: [{ drop: 'user' }] })).toMatchObject([{ text: 'left' }]);
+  });
+
+  it('color codes are no names', () => {
+    const [record] = sent({ format: 'logfmt' }, ['\x1b[36mINFO\x1b[0m started \x1b[36mport\x1b[0m=80']);
+    expect(record!.fields).toEqual({ port: '80' });
+  });
+
+  it('a repeated JSON name keeps all values, and a number all digits', () => {
+    const line = '{"msg":"a", "o":{"k" :1,"k":[2]},"msg":"b\\":","pi":3.14159265358979323846,"huge":1e400,"f":0.1}';
+    expect(sent({ format: 'json' }, [line])[0]!.fields).toEqual({
+      ...{ msg: ['a', 'b":'], o: { k: [1, [2]] } },
+      ...{ pi: '3.14159265358979323846', huge: '1e400', f: 0.1 },
+    });
+  });
+
+  it('the exact JSON parser agrees with JSON.parse on ordinary values', () => {
+    const isOrdinary = (value: unknown) => !/\d{16}/.test(JSON.stringify(value));
+    fc.assert(
+      fc.property(fc.jsonValue().filter(isOrdinary), (value) => {
+        const line = `{"n":1, "n":2, "v":${JSON.stringify(value, null, '\t').replaceAll('\n', ' ')}}`;
+        expect(sent({ format: 'json' }, [line])[0]!.fields).toEqual({
+          n: [1, 2],
+          v: JSON.parse(JSON.stringify(value)),
+        });
+      }),
+      { seed: 7, numRuns: 200 },
+    );
+  });
+
+  it('discard reaches into lists', () => {
+    const discard = { field: 'items.level', pattern: '^debug$' };
+    expect(sent({ format: 'json' }, ['{"items":[{"level":"debug"}]}'], { rules: [{ discard }] })).toEqual([]);
+  });
+
+  it('bytes that are not UTF-8 are read as Latin-1', () => {
+    const line = Buffer.concat([Buffer.from('Müller café ', 'latin1'), Buffer.from('€😀\n')]);
+    const texts: string[] = [];
+    forEachLine(Buffer.concat([Buffer.from(`${time} stdout F `), line]), 0, new TimeReader(), ({ text }) =>
+      texts.push(text),
+    );
+    forEachPlainLine(line, 0, 0n, ({ text }) => texts.push(text));
+    expect(texts).toEqual(['Müller café €😀', 'Müller café €😀']);
+  });
+
   it('large integers keep their digits, and deep nesting becomes text', () => {
     const line = `{"id":1234567890123456789,"n":1.5e30,"s":"[\\"","deep":${'['.repeat(7_000)}${']'.repeat(7_000)}}`;
     const { fields } = sent({ format: 'json' }, [line])[0]!;
@@ -302,7 +354,9 @@ describe('content', () => {
     [`{"time":${thenMs}}`, thenMs],
     [`{"time":${thenMs}000}`, thenMs],
     ['2026-01-02 12:04:05 +0900 started', thenMs],
+    ['2026-01-02 12:04:05,250 +0900 started', thenMs + 250],
     ['{"time":12}', nowMs],
+    ['{"time":1500000000}', nowMs],
     ['{"time":"Dec 27 10:00:00"}', nowMs],
     ['{"time":"0001-01-01T00:00:00Z"}', nowMs],
     ['9999-01-01T00:00:00Z', nowMs],

@@ -17,31 +17,54 @@ export function fieldAt(fields: Fields, path: string): FieldValue | undefined {
   return undefined;
 }
 
-/**
- * Changes every field that the path can mean, also in the items of lists. `change` returns what is to be in the field's
- * place; undefined: nothing.
- */
-export function changeField(
+/** Returns what is to be in a field's place; undefined: nothing. */
+type Change = (value: FieldValue) => FieldValue | undefined;
+
+/** Every value that the path can mean, also in the items of lists. */
+export function valuesAt(fields: Fields, path: string): FieldValue[] {
+  const values: FieldValue[] = [];
+  changeField(fields, path, (value) => {
+    values.push(value);
+    return value;
+  });
+  return values;
+}
+
+/** Changes every field that the path can mean, also in the items of lists. */
+export function changeField(fields: Fields, path: string, change: Change): Fields {
+  return changeMatching(fields, path, change, (name, rest) => name === rest);
+}
+
+/** Like {@link changeField}, and also the fields below the path that have dotted names: `a` covers `a.b`. */
+export function changeSubtree(fields: Fields, path: string, change: Change): Fields {
+  const isWithin = (name: string, rest: string) =>
+    name === rest || (name[rest.length] === '.' && name.startsWith(rest));
+  return changeMatching(fields, path, change, isWithin);
+}
+
+function changeMatching(
   fields: Fields,
   path: string,
-  change: (value: FieldValue) => FieldValue | undefined,
+  change: Change,
+  matches: (name: string, rest: string) => boolean,
 ): Fields {
-  let result = fields;
-  if (Object.hasOwn(fields, path)) {
-    const { [path]: old, ...others } = fields;
-    const value = change(old!);
-    // In its place: people read them in order.
-    if (value !== old) result = value === undefined ? others : { ...fields, [path]: value };
+  const within = (value: FieldValue, rest: string): FieldValue => {
+    if (Array.isArray(value)) return value.map((item) => within(item, rest));
+    return isObject(value) ? changeMatching(value, rest, change, matches) : value;
+  };
+  // A map keeps the order of the fields, in which people read them.
+  let result: Map<string, FieldValue> | undefined;
+  for (const name of Object.keys(fields)) {
+    const old = fields[name]!;
+    let value: FieldValue | undefined = old;
+    if (matches(name, path)) value = change(old);
+    else if (path[name.length] === '.' && path.startsWith(name)) value = within(old, path.slice(name.length + 1));
+    if (value === old) continue;
+    result ??= new Map(Object.entries(fields));
+    if (value === undefined) result.delete(name);
+    else result.set(name, value);
   }
-  for (const [first, rest] of splits(fields, path)) {
-    const within = (value: FieldValue): FieldValue => {
-      if (Array.isArray(value)) return value.map(within);
-      return isObject(value) ? changeField(value, rest, change) : value;
-    };
-    const changed = within(fields[first]!);
-    if (changed !== fields[first]) result = { ...result, [first]: changed };
-  }
-  return result;
+  return result ? Object.fromEntries(result) : fields;
 }
 
 /** Every name and value in it, however deep. A number or boolean that is changed becomes a string. */
@@ -54,9 +77,10 @@ export function mapTexts(value: FieldValue, change: (text: string) => string): F
   }
   const result = new Map<string, FieldValue>();
   for (const [name, one] of Object.entries(value)) {
-    const changed = change(name);
+    let changed = change(name);
     // Different names may be masked alike.
-    result.set(result.has(changed) ? `${changed}_${result.size}` : changed, mapTexts(one, change));
+    while (result.has(changed)) changed += `_${result.size}`;
+    result.set(changed, mapTexts(one, change));
   }
   return Object.fromEntries(result);
 }

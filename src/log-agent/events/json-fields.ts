@@ -4,44 +4,86 @@ import { type Fields, isObject } from './field-paths.ts';
 
 /** Encoders, rules and receivers recurse. What is nested deeper stays JSON text. */
 const maxDepth = 32;
-const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|-?\d[\d.eE+-]*/g;
+/** A double keeps at most this many significant digits. */
+const maxDigits = 17;
+const longNumber = /[\d.]{19}/;
+const nameEnds = /"\s*:/g;
+const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s"[\]{},:]+/g;
 
-/** Integers beyond 2^53 become strings. Undefined: the text is no JSON object. */
-export function parseJsonFields(text: string): Fields | undefined {
+/**
+ * Numbers that a double cannot hold become strings, and a repeated name has a list of its values.
+ * Undefined: the text is no JSON object.
+ */
+export function parseJsonFields(line: string): Fields | undefined {
+  const text = line.charCodeAt(0) === 0xfeff ? line.slice(1) : line;
   const start = text.charCodeAt(0);
   if (start !== 0x7b && start !== 0x20 && start !== 0x09) return undefined;
   try {
     const value = JSON.parse(text);
     if (!isObject(value)) return undefined;
-    return isWithinLimits(value, 1) ? value : JSON.parse(quoteExcess(text));
+    const isExact = countNames(value, 1) === countMatches(text, nameEnds) && !longNumber.test(text);
+    return isExact ? value : parseExactly(text);
   } catch {
     return undefined;
   }
 }
 
-function isWithinLimits(value: FieldValue, depth: number): boolean {
-  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
-  if (typeof value !== 'object' || value === null) return true;
-  return depth <= maxDepth && Object.values(value).every((inner) => isWithinLimits(inner, depth + 1));
+/** NaN if the value is too deep or has a number that may have been rounded. */
+function countNames(value: FieldValue, depth: number): number {
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER ? 0 : Number.NaN;
+  if (typeof value !== 'object' || value === null) return 0;
+  if (depth > maxDepth) return Number.NaN;
+  const values = Object.values(value);
+  let count = Array.isArray(value) ? 0 : values.length;
+  for (const inner of values) count += countNames(inner, depth + 1);
+  return count;
 }
 
-/** `text` is valid JSON. */
-function quoteExcess(text: string): string {
-  let result = '';
-  let copied = 0;
-  const quote = (start: number, end: number) => {
-    result += text.slice(copied, start) + JSON.stringify(text.slice(start, end));
-    copied = end;
+function countMatches(text: string, pattern: RegExp): number {
+  let count = 0;
+  while (pattern.test(text)) count++;
+  return count;
+}
+
+/** The slow path. `text` is a valid JSON object. */
+function parseExactly(text: string): Fields {
+  const found = text.matchAll(tokens);
+  const next = (): RegExpExecArray => found.next().value!;
+  const textFrom = (start: number): string => {
+    for (let open = 1; ; ) {
+      const { 0: token, index } = next();
+      if (token === '[' || token === '{') open++;
+      else if ((token === ']' || token === '}') && --open === 0) return text.slice(start, index + 1);
+    }
   };
-  let depth = 0;
-  let deepStart = 0;
-  for (const { 0: token, index } of text.matchAll(tokens)) {
-    if (token === '[' || token === '{') {
-      if (depth++ === maxDepth) deepStart = index;
-    } else if (token === ']' || token === '}') {
-      if (--depth === maxDepth) quote(deepStart, index + 1);
-    } else if (depth <= maxDepth && /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)))
-      quote(index, index + token.length);
+  const read = ({ 0: token, index }: RegExpExecArray, depth: number): FieldValue => {
+    if (token !== '[' && token !== '{') return scalarOf(token);
+    if (depth > maxDepth) return textFrom(index);
+    const items: FieldValue[] = [];
+    for (let item = next(); item[0] !== ']' && item[0] !== '}'; item = next()) items.push(read(item, depth + 1));
+    return token === '[' ? items : objectOf(items);
+  };
+  return read(next(), 1) as Fields;
+}
+
+/** `items` alternates between names and values. */
+function objectOf(items: readonly FieldValue[]): Fields {
+  const byName = new Map<string, FieldValue[]>();
+  for (let at = 0; at < items.length; at += 2) {
+    const name = items[at] as string;
+    const values = byName.get(name) ?? [];
+    values.push(items[at + 1]!);
+    byName.set(name, values);
   }
-  return result + text.slice(copied);
+  return Object.fromEntries([...byName].map(([name, values]) => [name, values.length === 1 ? values[0]! : values]));
+}
+
+function scalarOf(token: string): FieldValue {
+  const value = JSON.parse(token) as FieldValue;
+  if (typeof value !== 'number') return value;
+  if (/^-?\d+$/.test(token)) return Number.isSafeInteger(value) ? value : token;
+  const digits = token.replace(/[eE].*|\D/g, '');
+  const first = digits.search(/[1-9]/);
+  const isTooPrecise = first >= 0 && /[1-9]/.test(digits.slice(first + maxDigits));
+  return Number.isFinite(value) && !isTooPrecise ? value : token;
 }

@@ -1,12 +1,14 @@
 /** `level=info msg="it runs" took=3ms ready`: fields as Go programs print them. Pure. */
+import { withoutColors } from './colors.ts';
 
 /**
  * Undefined for a line without any `name=value`. A repeated name has a list of values. A single word without a value is
  * a flag and `true`; several are prose, and returned as `rest`.
  */
 export function parseLogfmt(
-  text: string,
+  line: string,
 ): { fields: Record<string, string | string[] | boolean>; rest: string } | undefined {
+  const text = withoutColors(line);
   const found = new Map<string, string | string[]>();
   const words: string[] = [];
   let at = 0;

@@ -8,7 +8,7 @@ import { type LineRule, stackTraces } from './stack-traces.ts';
 
 export interface Parsed {
   readonly fields: Fields;
-  /** What the format did not match. */
+  /** What is in no field, apart from separators. */
   readonly rest: string;
 }
 
@@ -54,8 +54,28 @@ function byPattern(pattern: string): ParseText {
         return value === null || value === undefined ? [] : [[name, value]];
       }),
     );
-    return { fields, rest: `${text.slice(0, matcher.start())} ${text.slice(matcher.end())}`.trim() };
+    const captured = names.map((name): Span => [matcher.start(name), matcher.end(name)]);
+    return { fields, rest: uncaptured(text, [matcher.start(), matcher.end()], captured) };
   };
+}
+
+type Span = readonly [start: number, end: number];
+
+/** Within the match, a stretch without letters or digits is a separator. A group that took no part starts at -1. */
+function uncaptured(text: string, [matchStart, matchEnd]: Span, captured: readonly Span[]): string {
+  const pieces: string[] = [];
+  let at = 0;
+  const skipTo = (end: number): void => {
+    const piece = text.slice(at, end).trim();
+    const isSeparator = at >= matchStart && end <= matchEnd && !/[\p{L}\p{N}]/u.test(piece);
+    if (piece !== '' && !isSeparator) pieces.push(piece);
+  };
+  for (const [start, end] of captured.toSorted((a, b) => a[0] - b[0])) {
+    if (start > at) skipTo(start);
+    at = Math.max(at, end);
+  }
+  skipTo(text.length);
+  return pieces.join(' ');
 }
 
 function startingWith(firstLine: string): LineRule {

@@ -1,12 +1,13 @@
 /** Lines that no container runtime has written: of the node's own logs, and of the API server's audit log. Pure. */
 import type { CriLine } from './cri-lines.ts';
+import { decodeText } from './decode-text.ts';
 
-const timeAtStart = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d| [+-][01]\d:?[034][05]\b)?/;
+const timeAtStart = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d| [+-][01]\d:?[034][05]\b)?/;
 /** As Trimast's own logs and audit events have them. */
 const timeField = /"(?:time|stageTimestamp)":"?([^",}]+)/;
 const nsPerMs = 1_000_000n;
-/** A time outside these bounds is a duration, a zero value or a wrong guess. */
-const earliestMs = Date.UTC(2002, 0);
+/** A time outside these bounds is probably a duration or a wrong guess. Loki refuses lines older than a week. */
+const maxBehindMs = 6 * 24 * 3_600_000;
 const maxAheadMs = 24 * 3_600_000;
 
 /** Calls back for each line of a block of whole lines; the last one may lack its line feed. Those without a time of their own get `nowNs`. */
@@ -14,7 +15,7 @@ export function forEachPlainLine(block: Buffer, offset: number, nowNs: bigint, o
   for (let start = 0; start < block.length; ) {
     const feed = block.indexOf(0x0a, start);
     const end = feed < 0 ? block.length : feed;
-    const text = block.toString('utf8', start, end).replace(/\r$/, '');
+    const text = decodeText(block.subarray(start, end)).replace(/\r$/, '');
     const timeNs = timeOf(text, Number(nowNs / nsPerMs)) ?? nowNs;
     const next = feed < 0 ? end : feed + 1;
     if (text !== '') onLine({ offset: offset + start, end: offset + next, timeNs, stream: '', partial: false, text });
@@ -28,7 +29,7 @@ function timeOf(text: string, nowMs: number): bigint | undefined {
   // Unix time may be in seconds, milliseconds, microseconds or nanoseconds; at most one of them is plausible.
   const candidates = /^\d+(\.\d+)?$/.test(found)
     ? [1e3, 1, 1e-3, 1e-6].map((factor) => Math.round(Number(found) * factor))
-    : [Date.parse(found.replace(/ (?=[+-]\d)/, ''))];
-  const ms = candidates.find((one) => one >= earliestMs && one <= nowMs + maxAheadMs);
+    : [Date.parse(found.replace(',', '.').replace(/ (?=[+-]\d)/, ''))];
+  const ms = candidates.find((one) => one >= nowMs - maxBehindMs && one <= nowMs + maxAheadMs);
   return ms === undefined ? undefined : BigInt(ms) * nsPerMs;
 }

@@ -1,8 +1,9 @@
 /** From what a container has written to what is sent. Pure. */
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
 import type { LogRecord, LogSource } from '../record.ts';
-import { compileRules } from './apply-rules.ts';
+import { type Content, compileRules } from './apply-rules.ts';
 import type { JoinedEvent } from './event-joiner.ts';
+import type { Fields } from './field-paths.ts';
 import { type EventFormat, eventFormat } from './parse-event.ts';
 
 /** `id`: see {@link LogRecord}. Undefined: a rule has discarded the event. */
@@ -18,18 +19,39 @@ const noFields = {};
 /** `named`: the format that the pod names. @throws Error when a pattern cannot be read */
 export function transformation(spec: LogPipelineSpec, named?: LogFormat): Transformation {
   const { lines, parse } = eventFormat(spec.parse, named);
-  const applyRules = compileRules(spec.rules ?? []);
-  // The whole line would reveal what these rules take out of its fields.
-  const hidesFields = spec.rules?.some(({ drop, mask }) => drop !== undefined || mask?.field !== undefined);
+  const contentOf = contentReader(spec, parse);
   const of =
     (source: LogSource): Transform =>
     ({ timeNs, stream, text: written }, id) => {
-      const parsed = parse?.(written);
-      const text = parsed && (parsed.rest === '' || hidesFields) ? parsed.rest : written;
-      const fields = parsed?.fields ?? noFields;
-      if (!applyRules) return { source, id, timeNs, stream, text, fields };
-      const content = applyRules({ written, text, fields });
+      const content = contentOf(written, noFields);
       return content && { source, id, timeNs, stream, text: content.text, fields: content.fields };
     };
   return { lines, of };
+}
+
+/** `own`: the fields that the event came with. Undefined: a rule has discarded the event. */
+export type ReadContent = (written: string, own: Fields) => Omit<Content, 'written'> | undefined;
+
+/** Parses an event's text and applies the rules. @throws Error when a pattern cannot be read */
+export function contentReader({ rules = [] }: LogPipelineSpec, parse: EventFormat['parse']): ReadContent {
+  const applyRules = compileRules(rules);
+  // The whole line would reveal what these rules take out of its fields.
+  const hidesFields = rules.some(({ drop, mask }) => drop !== undefined || mask?.field !== undefined);
+  return (written, own) => {
+    const parsed = written === '' ? undefined : parse?.(written);
+    const text = parsed && (parsed.rest === '' || hidesFields) ? parsed.rest : written;
+    const fields = parsed ? merged(own, parsed.fields) : own;
+    if (!applyRules) return { text, fields };
+    return applyRules({ written: written === '' && own !== noFields ? JSON.stringify(own) : written, text, fields });
+  };
+}
+
+/** A name that both have gets a list of both values, like a name that a line repeats. */
+function merged(own: Fields, parsed: Fields): Fields {
+  if (own === noFields) return parsed;
+  const entries = Object.entries(parsed).map(([name, value]) => {
+    const isConflict = Object.hasOwn(own, name) && own[name] !== value;
+    return [name, isConflict ? [own[name], value] : value];
+  });
+  return { ...own, ...Object.fromEntries(entries) };
 }

@@ -14,8 +14,8 @@ import { forEachPlainLine } from '../events/plain-lines.ts';
 import type { LineRule } from '../events/stack-traces.ts';
 import type { Transform } from '../events/transform.ts';
 import type { LogRecord } from '../record.ts';
-import { inodeOf, type LogFile, type LogFiles, LogFolder } from './log-folder.ts';
-import { PlainFiles } from './plain-files.ts';
+import { inodeOf, type LogFile, type LogFiles, LogFolder, type ReadAt } from './log-folder.ts';
+import { NodeFile } from './node-file.ts';
 import type { FilePosition, Positions } from './positions.ts';
 
 /** Of a block to read into. A line that does not fit is passed on in pieces. */
@@ -32,6 +32,12 @@ export interface ContainerLogOptions {
   readonly folder: string;
   /** Of a log that no runtime has written: its path. What was there before the pipeline is not sent. */
   readonly file?: string | undefined;
+  /** That file has appeared since the pipeline began, so all of it is sent. */
+  readonly isNewFile?: boolean | undefined;
+  /** Events of up to this size reach the transform whole. Default: what receivers accept. */
+  readonly maxEventBytes?: number | undefined;
+  /** Makes several records of one that the transform has returned. */
+  readonly split?: ((record: LogRecord) => readonly LogRecord[]) | undefined;
   /** The same on every start, and different for every container of the cluster. */
   readonly name: string;
   /** Which lines are one event; absent: each is. */
@@ -69,13 +75,13 @@ const nothingSent: FilePosition = { stdout: 0, stderr: 0 };
 export class ContainerLog {
   readonly #options: ContainerLogOptions;
   readonly #folder: LogFiles;
+  readonly #readAt: ReadAt;
   readonly #joiner: EventJoiner;
   readonly #times = new TimeReader();
   readonly #sinceNs: bigint;
   /** Oldest first. */
   #files: TrackedFile[] = [];
   #lookedAtMs = 0;
-  #hasLooked = false;
   /** Files of which something was read that a later mark will cover. */
   readonly #open = new Set<string>();
   #attempt: number | undefined;
@@ -88,9 +94,11 @@ export class ContainerLog {
 
   constructor(options: ContainerLogOptions) {
     this.#options = options;
-    this.#folder = options.file === undefined ? new LogFolder(options.folder) : new PlainFiles(options.file);
+    const nodeFile = options.file === undefined ? undefined : new NodeFile({ ...options, file: options.file });
+    this.#folder = nodeFile ?? new LogFolder(options.folder);
+    this.#readAt = nodeFile?.readAt ?? readAt;
     this.#sinceNs = BigInt(options.sinceMs) * 1_000_000n;
-    this.#joiner = new EventJoiner(options.lines, (event) => this.#onEvent(event));
+    this.#joiner = new EventJoiner(options.lines, (event) => this.#onEvent(event), options.maxEventBytes);
   }
 
   get folder(): string {
@@ -170,29 +178,29 @@ export class ContainerLog {
     if (!found) return;
     this.#lookedAtMs = nowMs;
     const keys = new Set(found.map(({ key }) => key));
-    for (const key of before.keys()) if (!keys.has(key)) positions.forget(key);
-    // Its lines need not tell how old they are.
-    const isNew = plain !== undefined && !this.#hasLooked && !found.some(({ key }) => positions.get(pipeline, key));
-    this.#hasLooked = true;
+    if (plain === undefined) for (const key of before.keys()) if (!keys.has(key)) positions.forget(key);
     this.#files = found.map((file) => {
       const known = before.get(file.key);
       if (known) return { ...known, ...file, sizeBytes: Math.max(file.sizeBytes, known.at) };
       let sent = positions.get(pipeline, file.key);
-      if (!sent && (isNew || file.modifiedMs < sinceMs)) {
+      if (!sent && file.modifiedMs < sinceMs) {
         sent = { stdout: file.sizeBytes, stderr: file.sizeBytes };
         positions.set(pipeline, [[file.key, sent]]);
       }
       sent ??= nothingSent;
-      const idPrefix = `${hash(`${name}/${file.attempt}/${file.key.slice(file.key.indexOf(':'))}`)}-`;
+      const idPrefix = `${hash(`${name}/${file.attempt}/${file.salt ?? file.key.slice(file.key.indexOf(':'))}`)}-`;
       return { ...file, at: Math.min(sent.stdout, sent.stderr), tailBytes: 0, sent, idPrefix };
     });
   }
 
   /** Returns how much was read; 0: only the beginning of a line; undefined: the file has another name by now. */
   async #readBlock(file: TrackedFile, block: Buffer): Promise<number | undefined> {
-    const bytesRead = await readAt(file, block);
+    const bytesRead = await this.#readAt(file, file.at, block);
     if (bytesRead === undefined) return undefined;
     const unread = block.subarray(0, bytesRead);
+    const isLineCut = bytesRead === block.length && wholeLines(unread) === 0;
+    if (isLineCut && block.length < (this.#options.maxEventBytes ?? 0))
+      return this.#readBlock(file, Buffer.allocUnsafe(block.length * 2));
     const isTail = bytesRead > 0 && bytesRead === file.tailBytes;
     const whole = bytesRead === block.length || isTail ? wholeLines(unread) || bytesRead : wholeLines(unread);
     file.tailBytes = 0;
@@ -238,7 +246,10 @@ export class ContainerLog {
     const isHere = this.#reading?.key === event.file;
     const file = isHere ? this.#reading : this.#files.find(({ key }) => key === event.file);
     const record = this.#transform?.(event, `${file?.idPrefix}${event.offset.toString(36)}`);
-    if (record) this.#records.push(record);
+    if (!record) return;
+    const { split } = this.#options;
+    if (split) this.#records.push(...split(record));
+    else this.#records.push(record);
   }
 
   /** There is nothing to read: what has waited for more lines is over. */
@@ -283,7 +294,7 @@ function sentOf({ stream }: CriLine, { stdout, stderr }: FilePosition): number {
 }
 
 /** Undefined when its path leads to another file, or to none. */
-async function readAt({ path, key, at }: TrackedFile, block: Buffer): Promise<number | undefined> {
+async function readAt({ path, key }: LogFile, at: number, block: Buffer): Promise<number | undefined> {
   const handle = await open(path, 'r').catch(() => undefined);
   if (!handle) return undefined;
   try {

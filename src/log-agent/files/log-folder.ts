@@ -12,6 +12,8 @@ export interface LogFile {
   readonly path: string;
   /** `INODE:FIRST-TIME` */
   readonly key: string;
+  /** Makes the ids of its lines unique, where the key does not. */
+  readonly salt?: string;
   readonly attempt: number;
   sizeBytes: number;
   readonly modifiedMs: number;
@@ -23,6 +25,9 @@ export interface LogFiles {
   /** Oldest first. Undefined when the folder is not there. */
   files(): Promise<LogFile[] | undefined>;
 }
+
+/** Reads from `at` into `block`, and returns the count. Undefined: the path leads to other content by now. */
+export type ReadAt = (file: LogFile, at: number, block: Buffer) => Promise<number | undefined>;
 
 export class LogFolder implements LogFiles {
   path: string;

@@ -9,6 +9,14 @@ import { keyOf, type LogFile, type LogFiles } from './log-folder.ts';
 /** The first line, so far: times alone are the same in many of them. */
 const fingerprintEnd = /\n/;
 
+/** Matches the names that rotation gives to the file `current`. */
+export function rotatedNames(current: string): RegExp {
+  const extension = extname(current);
+  const [name, stem] = [current, basename(current, extension)].map(RegExp.escape);
+  return new RegExp(`^(?:${name}(?:[.-]\\d+)+|${stem}-[\\dTZ.:-]+${RegExp.escape(extension)})$`);
+}
+
+/** Keys files by inode and first line, as earlier agents did. `NodeFile` uses it to adopt their positions. */
 export class PlainFiles implements LogFiles {
   path: string;
   readonly #name: string;
@@ -17,9 +25,7 @@ export class PlainFiles implements LogFiles {
   constructor(file: string) {
     this.path = dirname(file);
     this.#name = basename(file);
-    const extension = extname(this.#name);
-    const [name, stem] = [this.#name, basename(this.#name, extension)].map(RegExp.escape);
-    this.#rotated = new RegExp(`^(?:${name}(?:[.-]\\d+)+|${stem}-[\\dTZ.:-]+${RegExp.escape(extension)})$`);
+    this.#rotated = rotatedNames(this.#name);
   }
 
   async files(): Promise<LogFile[] | undefined> {

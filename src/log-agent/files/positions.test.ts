@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -47,6 +48,26 @@ describe('Positions', () => {
     killed.close();
     next.close();
     expect(readFileSync(path, 'utf8').split('\n')[0]).toBe('{"version":1}');
+  });
+
+  // Only root can make a disk that is full.
+  it.skipIf(process.getuid?.() !== 0)('goes on while the disk is full, and saves everything afterwards', () => {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
+    const errors: unknown[] = [];
+    const positions = new Positions(path, (error) => errors.push(error));
+    try {
+      expect(() => writeFileSync(join(folder, 'filler'), Buffer.alloc(100_000))).toThrow('ENOSPC');
+      positions.set('p', [['long'.repeat(2_000), { stdout: 1, stderr: 1 }]]);
+      positions.setNote('p', 'drops', 7);
+      rmSync(join(folder, 'filler'));
+      positions.set('p', [[first, { stdout: 2, stderr: 2 }]]);
+      const next = new Positions(path);
+      next.close();
+      expect([errors.length, next.files('p').length, next.notes.get('p')?.get('drops')]).toEqual([1, 2, 7]);
+    } finally {
+      positions.close();
+      execFileSync('umount', [folder]);
+    }
   });
 
   it('leaves a file of a newer version alone', () => {

@@ -5,10 +5,12 @@
  *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z",5120,4096]                   up to here: lines of stdout, of stderr
  *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z",5120,4096,{"lines":12,…}]    the file is gone; these lines of it were not sent, which is still to be told
  *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z"]                             forgotten
+ *   ["kube-system/all",{"name":"drops","value":{…}}]                              a note about the pipeline; without a value: forgotten
  *
+ * Agents that know no notes read such a line as a forgotten file, which changes nothing.
  * The last line about a file counts. One that was cut off by a kill is ignored: its batch is sent again.
  */
-import { closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
+import { appendFileSync, closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import type { LogSource } from '../record.ts';
 
 const version = 1;
@@ -31,16 +33,29 @@ export interface Gap {
   readonly source: LogSource;
 }
 
-type Row = [pipeline: string, file: string, stdout?: number, stderr?: number, gap?: Gap];
+interface Note {
+  readonly name: string;
+  readonly value?: unknown;
+}
+
+type Row = [pipeline: string, file: string | Note, stdout?: number, stderr?: number, gap?: Gap];
 
 export class Positions {
   readonly #path: string;
   readonly #byPipeline = new Map<string, Map<string, FilePosition>>();
+  readonly #notes = new Map<string, Map<string, unknown>>();
   #file: number;
   #bytes = 0;
+  /** A write has failed, so the next change rewrites the file. */
+  #isIncomplete = false;
+  readonly #onError: (error: unknown) => void;
 
-  /** @throws Error when a newer version has written the file, or when it cannot be read */
-  constructor(path: string) {
+  /**
+   * `onError`: a later write has failed. The positions are still right in memory.
+   * @throws Error when a newer version has written the file, or when it cannot be read
+   */
+  constructor(path: string, onError: (error: unknown) => void = rethrow) {
+    this.#onError = onError;
     this.#path = path;
     if (existsSync(path)) this.#load(readFileSync(path, 'utf8'));
     this.#file = this.#rewrite();
@@ -59,14 +74,44 @@ export class Positions {
   set(pipeline: string, changes: Iterable<readonly [file: string, position: FilePosition | undefined]>): void {
     let text = '';
     for (const [file, position] of changes) {
-      this.#note(pipeline, file, position);
+      setNested(this.#byPipeline, pipeline, file, position);
       text += rowOf(pipeline, file, position);
     }
+    this.#append(text);
+  }
+
+  /** The files of which a pipeline has a position. */
+  files(pipeline: string): string[] {
+    return [...(this.#byPipeline.get(pipeline)?.keys() ?? [])];
+  }
+
+  /** By pipeline and name: other state that has to last as long as the positions do. */
+  get notes(): ReadonlyMap<string, ReadonlyMap<string, unknown>> {
+    return this.#notes;
+  }
+
+  /** `value` is JSON; undefined removes the note. */
+  setNote(pipeline: string, name: string, value: unknown): void {
+    if (JSON.stringify(this.#notes.get(pipeline)?.get(name)) === JSON.stringify(value)) return;
+    setNested(this.#notes, pipeline, name, value);
+    this.#append(noteRowOf(pipeline, { name, value }));
+  }
+
+  #append(text: string): void {
     if (text === '') return;
-    this.#bytes += writeSync(this.#file, text);
-    if (this.#bytes <= maxJournalBytes) return;
-    closeSync(this.#file);
-    this.#file = this.#rewrite();
+    try {
+      if (!this.#isIncomplete) appendFileSync(this.#file, text);
+      this.#bytes += text.length;
+      if (this.#bytes <= maxJournalBytes && !this.#isIncomplete) return;
+      const old = this.#file;
+      this.#file = this.#rewrite();
+      this.#isIncomplete = false;
+      closeSync(old);
+    } catch (error) {
+      // A full disk must not stop the sending that frees it.
+      if (!this.#isIncomplete) this.#onError(error);
+      this.#isIncomplete = true;
+    }
   }
 
   get isEmpty(): boolean {
@@ -94,14 +139,9 @@ export class Positions {
       if (!row) continue;
       const [pipeline, file, stdout, stderr, gap] = row;
       const isThere = stdout !== undefined && stderr !== undefined;
-      this.#note(pipeline, file, isThere ? { stdout, stderr, ...(gap && { gap }) } : undefined);
+      if (typeof file !== 'string') setNested(this.#notes, pipeline, file.name, file.value);
+      else setNested(this.#byPipeline, pipeline, file, isThere ? { stdout, stderr, ...(gap && { gap }) } : undefined);
     }
-  }
-
-  #note(pipeline: string, file: string, position: FilePosition | undefined): void {
-    const files = this.#byPipeline.get(pipeline) ?? new Map<string, FilePosition>();
-    if (position) this.#byPipeline.set(pipeline, files.set(file, position));
-    else if (files.delete(file) && files.size === 0) this.#byPipeline.delete(pipeline);
   }
 
   /** Returns the file, open for more. */
@@ -109,12 +149,30 @@ export class Positions {
     const rows = [...this.#byPipeline].flatMap(([pipeline, files]) =>
       [...files].map(([file, position]) => rowOf(pipeline, file, position)),
     );
-    const text = `${JSON.stringify({ version })}\n${rows.join('')}`;
+    const notes = [...this.#notes].flatMap(([pipeline, byName]) =>
+      [...byName].map(([name, value]) => noteRowOf(pipeline, { name, value })),
+    );
+    const text = `${JSON.stringify({ version })}\n${rows.join('')}${notes.join('')}`;
     writeFileSync(`${this.#path}.tmp`, text, { mode: 0o600, flush: true });
     renameSync(`${this.#path}.tmp`, this.#path);
     this.#bytes = 0;
     return openSync(this.#path, 'a');
   }
+}
+
+function rethrow(error: unknown): never {
+  throw error;
+}
+
+/** Undefined removes the entry. */
+function setNested<T>(all: Map<string, Map<string, T>>, pipeline: string, key: string, value: T | undefined): void {
+  const own = all.get(pipeline) ?? new Map<string, T>();
+  if (value !== undefined) all.set(pipeline, own.set(key, value));
+  else if (own.delete(key) && own.size === 0) all.delete(pipeline);
+}
+
+function noteRowOf(pipeline: string, note: Note): string {
+  return `${JSON.stringify([pipeline, note])}\n`;
 }
 
 function rowOf(pipeline: string, file: string, position: FilePosition | undefined): string {

@@ -11,6 +11,8 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { MsgpackReader, type MsgpackValue, MsgpackWriter } from '../../lib/msgpack/index.ts';
 
+export const signInRefused = 'it refused the sign-in';
+
 export interface ForwardCredentials {
   readonly sharedKey: string;
   readonly username?: string | undefined;
@@ -56,7 +58,7 @@ export function writePing(
   const problemOf = (pong: Buffer) => {
     const [name, isAccepted, reason, server, proof] = parts(pong);
     if (String(name) !== 'PONG') return 'it did not answer the sign-in';
-    if (isAccepted !== true) return `it refused the sign-in: ${String(reason)}`;
+    if (isAccepted !== true) return `${signInRefused}: ${String(reason)}`;
     const expected = digest(salt, bytesOf(server), nonce, sharedKey);
     return isSameDigest(String(proof), expected) ? undefined : 'it does not know the shared key';
   };

@@ -4,7 +4,7 @@ import type { LogPipelineOutput } from '../../api/log-pipelines/types.ts';
 import { checkFields, type FieldProblem, fieldProblems } from '../../lib/config/check-fields.ts';
 import { ConfigError } from '../../lib/config/config-error.ts';
 import type { Field, Fields } from '../../lib/config/fields.ts';
-import { type ElasticsearchConfig, elasticsearchFields } from './elasticsearch/config.ts';
+import { type ElasticsearchConfig, elasticsearchFields, indexProblem } from './elasticsearch/config.ts';
 import { templateProblem } from './event/template.ts';
 import { type FileConfig, fileFields } from './file/config.ts';
 import { type ForwardConfig, forwardFields } from './forward/config.ts';
@@ -43,7 +43,7 @@ const protocols: { readonly [K in OutputConfig['type']]: Protocol<Extract<Output
   },
   elasticsearch: {
     fields: elasticsearchFields,
-    problem: (config) => httpProblem(config) ?? wrongTemplate({ index: config.index }),
+    problem: (config) => httpProblem(config) ?? indexProblem(config) ?? wrongTemplate({ index: config.index }),
   },
   syslog: { fields: syslogFields, problem: () => undefined },
   s3: { fields: s3Fields, problem: s3Problem },

@@ -21,19 +21,26 @@ export interface OutputErrorDetails {
   readonly refusedCount?: number;
   /** Only these are to be sent again (their places in the batch); all if it is missing. */
   readonly again?: readonly number[];
+  /** What the receiver said, in its own words. It is appended to the message. */
+  readonly reply?: string | undefined;
   readonly cause?: unknown;
 }
 
 /** Says which receiver refused what, and why, in one sentence that can stand in a pipeline's status. */
 export class OutputError extends Error {
+  /** The message without the receiver's reply. */
+  readonly summary: string;
+  readonly reply: string | undefined;
   readonly isTemporary: boolean;
   readonly retryAfterMs: number | undefined;
   readonly refusedCount: number;
   readonly again: readonly number[] | undefined;
 
-  constructor(message: string, details: OutputErrorDetails) {
-    super(message, { cause: details.cause });
+  constructor(summary: string, details: OutputErrorDetails) {
+    super(details.reply ? `${summary}: ${details.reply}` : summary, { cause: details.cause });
     this.name = 'OutputError';
+    this.summary = summary;
+    this.reply = details.reply;
     this.isTemporary = details.isTemporary;
     this.retryAfterMs = details.retryAfterMs;
     this.refusedCount = details.refusedCount ?? 0;

@@ -1,13 +1,23 @@
-/** Sends a batch, in halves if it is too large for the receiver, and tells what became of all of it in one error. */
+/** Sends a batch, in halves if the receiver refuses it as a whole, and reports the fate of all its events in one error. */
 import type { LogRecord } from '../record.ts';
 import { OutputError } from './output.ts';
 
 /** The receiver takes less at a time. */
 export class TooLargeError extends OutputError {
-  constructor(message: string) {
-    super(message, { isTemporary: false });
+  constructor(message: string, reply?: string) {
+    super(message, { isTemporary: false, reply });
   }
 }
+
+/** The receiver calls the request's content invalid, without saying which events it means. */
+export class InvalidEventsError extends OutputError {
+  constructor(message: string, reply?: string) {
+    super(message, { isTemporary: false, reply });
+  }
+}
+
+/** Limits the search for invalid events in one batch. Parts that are refused after that are dropped whole. */
+const maxSearchSplits = 256;
 
 /** `send` throws with places in the part that it was given. @throws OutputError with places in the batch */
 export async function sendInParts(
@@ -16,13 +26,16 @@ export async function sendInParts(
 ): Promise<void> {
   const again: number[] = [];
   let refusedCount = 0;
+  let searchSplits = 0;
   let error: OutputError | undefined;
+  const maySplit = (caught: OutputError): boolean =>
+    caught instanceof TooLargeError || (caught instanceof InvalidEventsError && searchSplits++ < maxSearchSplits);
   const sendPart = async (start: number, end: number): Promise<void> => {
     try {
       await send(start === 0 && end === records.length ? records : records.slice(start, end));
     } catch (caught) {
       if (!(caught instanceof OutputError)) throw caught;
-      if (caught instanceof TooLargeError && end - start > 1) {
+      if (end - start > 1 && maySplit(caught)) {
         const middle = start + Math.ceil((end - start) / 2);
         await sendPart(start, middle);
         await sendPart(middle, end);
@@ -38,8 +51,9 @@ export async function sendInParts(
   };
   await sendPart(0, records.length);
   if (!error) return;
-  const { message, retryAfterMs, cause } = error;
-  throw new OutputError(message, {
+  const { summary, reply, retryAfterMs, cause } = error;
+  throw new OutputError(summary, {
+    reply,
     isTemporary: again.length > 0,
     refusedCount,
     cause,

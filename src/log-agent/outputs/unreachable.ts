@@ -5,6 +5,7 @@ const known: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'nobody listens there',
   ECONNRESET: 'the connection broke',
   EPIPE: 'the connection broke',
+  ETIMEDOUT: 'no response in time',
   ENOTFOUND: 'no such name',
   EAI_AGAIN: 'the name could not be looked up',
   EHOSTUNREACH: 'no way to that address',
@@ -15,8 +16,12 @@ const known: Readonly<Record<string, string>> = {
 export function unreachable(receiver: string, error: unknown, again?: readonly number[]): OutputError {
   if (error instanceof OutputError) return error;
   const { code, message } = innermost(error as Error & { code?: string });
-  const reason = known[code ?? ''] ?? message;
-  return new OutputError(`${receiver}: ${reason}`, { isTemporary: true, cause: error, ...(again && { again }) });
+  const details = { isTemporary: true, cause: error, ...(again && { again }) };
+  if (code === undefined) return new OutputError(`${receiver}: ${message}`, details);
+  const reason = known[code];
+  if (reason !== undefined) return new OutputError(`${receiver}: ${reason}`, details);
+  // Messages of TLS and HTTP errors may quote the peer, such as the names in its certificate.
+  return new OutputError(`${receiver}: ${code}`, { ...details, reply: message });
 }
 
 /** Several addresses of a name fail together. */

@@ -13,6 +13,8 @@ import { gunzip, zstdDecompress } from 'node:zlib';
 import { MsgpackError, type MsgpackMap, MsgpackReader, type MsgpackValue } from '../../lib/msgpack/index.ts';
 
 const unpackers = { gzip: promisify(gunzip), zstd: promisify(zstdDecompress) } as const;
+/** The protocol's limit. A larger time has another unit, and the time of receipt replaces it. */
+const maxSeconds = 2 ** 32 - 1;
 const nsPerSecond = 1_000_000_000;
 
 export interface ForwardEntry {
@@ -78,7 +80,7 @@ export function isMap(value: MsgpackValue | undefined): value is MsgpackMap {
 }
 
 function timeOf(time: MsgpackValue | undefined): bigint | undefined {
-  if (typeof time === 'number' && time > 0) {
+  if (typeof time === 'number' && time > 0 && time <= maxSeconds) {
     const seconds = Math.floor(time);
     return BigInt(seconds) * BigInt(nsPerSecond) + BigInt(Math.round((time - seconds) * nsPerSecond));
   }

@@ -1,7 +1,15 @@
 /** What another agent sent, as events of this one's: the other way round of `outputs/event/event-form.ts`, and of what Fluent Bit and Fluentd send. Pure. */
 import type { MsgpackMap, MsgpackValue } from '../../lib/msgpack/index.ts';
+import { decodeText } from '../events/decode-text.ts';
 import type { FieldValue, LogRecord, LogSource } from '../record.ts';
 import { type ForwardEntry, isMap } from './read-forward-message.ts';
+
+const nodeKinds = ['journal', 'file', 'audit', 'event'] as const;
+/** The entries of `kubernetes` that a {@link LogSource} holds. */
+const sourceNames = new Set([
+  ...['host', 'namespace_name', 'pod_name', 'pod_id'],
+  ...['container_name', 'container_image', 'labels', 'annotations'],
+]);
 
 /** Of one message: events of a source share one object. */
 export class EntryRecords {
@@ -17,24 +25,38 @@ export class EntryRecords {
 
   /** `id` and `nowNs` are for events that bring none. */
   of({ timeNs, fields }: ForwardEntry, id: string, nowNs: bigint): LogRecord {
-    const { message, log, stream, log_record_uid: uid, kubernetes, log_source: kind, ...own } = fields;
-    const text = message ?? log;
-    const isText = typeof text === 'string';
-    // Fluent Bit names it so; beside a message it is a field like any other.
-    const rest = message !== undefined && log !== undefined ? { ...own, log } : own;
+    const { kubernetes, log_source: kind, log_record_uid: uid, stream: named } = fields;
+    // Fluent Bit calls the text `log`. Beside a message it is a field like any other.
+    const textName = fields.message === undefined ? 'log' : 'message';
+    const written = fields[textName];
+    const text = Buffer.isBuffer(written) ? decodeText(written) : written;
+    const stream = named === 'stdout' || named === 'stderr' ? named : '';
+    const source = this.#sourceOf(isMap(kubernetes) ? kubernetes : {}, kind);
+    // Whatever the record has no place of its own for stays a field.
+    const own = fieldsOf(fields);
+    if (typeof text === 'string') delete own[textName];
+    if (stream !== '') delete own.stream;
+    if (typeof uid === 'string') delete own.log_record_uid;
+    if (kind === source.kind) delete own.log_source;
+    if (isMap(kubernetes)) {
+      const others = Object.entries(kubernetes).filter(([name]) => !sourceNames.has(name));
+      if (others.length > 0) own.kubernetes = fieldsOf(Object.fromEntries(others));
+      else delete own.kubernetes;
+    }
     return {
-      source: this.#sourceOf(isMap(kubernetes) ? kubernetes : {}, kind),
+      source,
       id: typeof uid === 'string' ? uid : id,
       timeNs: timeNs ?? nowNs,
-      stream: stream === 'stdout' || stream === 'stderr' ? stream : '',
-      text: isText ? text.replace(/\n$/, '') : '',
-      fields: fieldsOf(isText || text === undefined ? rest : { ...rest, message: text }),
+      stream,
+      text: typeof text === 'string' ? text.replace(/\n$/, '') : '',
+      fields: own,
     };
   }
 
-  #sourceOf(kubernetes: MsgpackMap, kind: MsgpackValue | undefined): LogSource {
+  #sourceOf(kubernetes: MsgpackMap, named: MsgpackValue | undefined): LogSource {
     const text = (name: string) => (typeof kubernetes[name] === 'string' ? (kubernetes[name] as string) : undefined);
-    const key = `${text('namespace_name')}/${text('pod_name')}/${text('container_name')}/${text('pod_id')}/${text('host')}`;
+    const kind = nodeKinds.find((one) => one === named);
+    const key = `${kind}/${text('namespace_name')}/${text('pod_name')}/${text('container_name')}/${text('pod_id')}/${text('host')}`;
     let source = this.#sources.get(key);
     if (!source) {
       const [namespace, pod, podUid, container, image] = [
@@ -45,7 +67,7 @@ export class EntryRecords {
         'container_image',
       ].map(text);
       source = {
-        kind: kind === 'journal' || kind === 'audit' || kind === 'event' ? kind : pod ? 'container' : 'forward',
+        kind: kind ?? (pod ? 'container' : 'forward'),
         node: text('host') ?? this.#node,
         ...(namespace !== undefined && { namespace }),
         ...(pod !== undefined && { pod }),
@@ -72,7 +94,7 @@ function fieldsOf(map: MsgpackMap): Record<string, FieldValue> {
 
 function fieldOf(value: MsgpackValue): FieldValue {
   if (typeof value === 'bigint') return String(value);
-  if (Buffer.isBuffer(value)) return value.toString('utf8');
+  if (Buffer.isBuffer(value)) return decodeText(value);
   if (Array.isArray(value)) return value.map(fieldOf);
   if (isMap(value)) return fieldsOf(value);
   if (typeof value === 'object' && value !== null) return (value as { bytes: Buffer }).bytes.toString('base64');

@@ -3,6 +3,7 @@
  * is written all the time is not watched, but looked at again after a moment: else every line would be an event.
  */
 import { type FSWatcher, watch } from 'node:fs';
+import { basename } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import type { ContainerLog } from '../files/container-log.ts';
 
@@ -120,7 +121,7 @@ export class LogQueue {
 
   #watch(entry: Entry): boolean {
     try {
-      const watcher = watch(entry.log.folder, () => this.#changed(entry));
+      const watcher = watch(entry.log.folder, (_, name) => this.#changed(entry, name));
       watcher.on('error', () => {
         watcher.close();
         entry.watcher = undefined;
@@ -134,10 +135,11 @@ export class LogQueue {
     }
   }
 
-  #changed(entry: Entry): void {
+  #changed(entry: Entry, name: string | null): void {
     entry.changes++;
     this.#enqueueIn(entry, gatherMs);
-    if (entry.changes < busyChanges) return;
+    // The folder itself may have been deleted or moved. Its successor needs a new watcher.
+    if (entry.changes < busyChanges && name !== basename(entry.log.folder)) return;
     entry.watcher?.close();
     entry.watcher = undefined;
   }

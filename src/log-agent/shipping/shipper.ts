@@ -15,9 +15,12 @@ import { LogQueue } from './log-queue.ts';
 
 const maxBatchBytes = 512 * 1024;
 const maxBatchRecords = 5_000;
+const maxLoggedLength = 1_000;
 const sendTimeoutMs = 30_000;
 const firstRetryMs = 250;
 const maxRetryMs = 15_000;
+/** The longest pause that a receiver may ask for. */
+const maxAskedPauseMs = 3_600_000;
 
 export interface ShipperOptions {
   /** Its name among the positions. */
@@ -26,9 +29,11 @@ export interface ShipperOptions {
   readonly positions: Positions;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Problems do not quote the receiver; its replies go to the log only. */
+  readonly hidesReplies?: boolean;
   /** After each attempt. Undefined: it has arrived. */
   onOutcome(problem: string | undefined): void;
-  /** Events that the receiver will never take. */
+  /** Events that the receiver will never take. Called once for a batch, when its position moves. */
   onRefused(count: number, problem: string): void;
 }
 
@@ -49,6 +54,7 @@ export class Shipper {
   /** What waits for a moment in which nothing is under way. */
   #still: { readonly work: () => Promise<void>; readonly resolve: () => void }[] = [];
   #endPause: (() => void) | undefined;
+  #loggedProblem: string | undefined;
 
   constructor(options: ShipperOptions) {
     this.#options = options;
@@ -176,6 +182,7 @@ export class Shipper {
     const { signal } = this.#abort;
     const id = batchIdOf(records);
     let rest: readonly LogRecord[] = records;
+    let refused = { count: 0, problem: '' };
     for (let failures = 0; rest.length > 0; failures++) {
       const late = new AbortController();
       const limitMs = this.#patience.ms;
@@ -189,23 +196,37 @@ export class Shipper {
         if (signal.aborted) return false;
         const isLate = late.signal.aborted;
         if (isLate) this.#patience.wasLate();
-        const problem = isLate ? `no answer within ${limitMs / 1000} s` : (error as Error).message;
+        const problem = isLate ? `no answer within ${limitMs / 1000} s` : this.#problemOf(error as Error);
         const details = error instanceof OutputError ? error : undefined;
-        const isTemporary = isLate || (details?.isTemporary ?? true);
-        const refused = details?.refusedCount || (isTemporary ? 0 : rest.length);
-        if (refused > 0) onRefused(refused, problem);
+        const isTemporary = details?.isTemporary ?? true;
+        const count = details?.refusedCount || (isTemporary ? 0 : rest.length);
+        if (count > 0) refused = { count: refused.count + count, problem };
         if (!isTemporary) break;
         onOutcome(problem);
         if (details?.again) rest = details.again.flatMap((place) => rest[place] ?? []);
-        await this.#pause(details?.retryAfterMs || Math.min(firstRetryMs * 2 ** Math.min(failures, 10), maxRetryMs));
+        const askedMs = Math.min(details?.retryAfterMs ?? 0, maxAskedPauseMs);
+        await this.#pause(askedMs > 0 ? askedMs : Math.min(firstRetryMs * 2 ** Math.min(failures, 10), maxRetryMs));
         if (signal.aborted || this.#still.length > 0) return false;
       } finally {
         cancel();
       }
     }
+    // Not before: a batch that is given up is read again, and its refused events would count twice.
+    if (refused.count > 0) onRefused(refused.count, refused.problem);
     positions.set(pipeline, marks);
     for (const [file, position] of marks) if (!position) this.#toldGaps.delete(file);
     return true;
+  }
+
+  #problemOf(error: Error): string {
+    const { hidesReplies, logger } = this.#options;
+    if (!hidesReplies) return error.message;
+    const problem = error instanceof OutputError ? error.summary : 'the output failed';
+    if (problem !== error.message && problem !== this.#loggedProblem) {
+      this.#loggedProblem = problem;
+      logger.warn({ problem: error.message.slice(0, maxLoggedLength) }, 'a log receiver did not accept a batch');
+    }
+    return problem;
   }
 
   #pause(durationMs: number): Promise<void> {

@@ -8,6 +8,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { decodeText } from '../events/decode-text.ts';
 import type { LogRecord, LogSource } from '../record.ts';
 
 const journalFolders = ['/var/log/journal', '/run/log/journal'];
@@ -150,5 +151,5 @@ function named(name: string, value: JournalField): Record<string, string> {
 function textOf(value: JournalField): string {
   if (typeof value === 'string') return value;
   if (!Array.isArray(value)) return '';
-  return typeof value[0] === 'number' ? Buffer.from(value as number[]).toString() : String(value[0] ?? '');
+  return typeof value[0] === 'number' ? decodeText(Buffer.from(value as number[])) : String(value[0] ?? '');
 }

@@ -1,17 +1,21 @@
 /** Events in the lines of a spool: a line is what the runtime would write of a container that prints each event as JSON. Pure. */
 import { type LogPipeline, logSystemNamespace } from '../../api/log-pipelines/types.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
-import { compileRules } from '../events/apply-rules.ts';
+import { maxEventLength } from '../events/event-joiner.ts';
 import { eventFormat } from '../events/parse-event.ts';
-import type { Transform } from '../events/transform.ts';
+import { splitText } from '../events/split-text.ts';
+import { contentReader, type Transform } from '../events/transform.ts';
+import { asText, lineOf } from '../outputs/event/event-form.ts';
 import type { LogRecord, LogSource } from '../record.ts';
 
 /** What the runtime splits, too; a reader joins the parts. */
 const maxPartLength = 16 * 1024;
 const maxSources = 10_000;
-/** Below what a reader joins. A larger event loses its end. */
-const maxRecordLength = 250_000;
-const keptLength = 100_000;
+/** In UTF-16 units. A larger event loses its end. */
+const maxRecordLength = 8 * 1024 * 1024;
+const keptLength = 1024 * 1024;
+/** What a reader of the spool has to join. */
+export const maxSpooledBytes = 4 * maxRecordLength;
 
 /** `writtenAt`: RFC 3339. */
 export function spoolLines({ timeNs, ...record }: LogRecord, writtenAt: string): string {
@@ -22,17 +26,25 @@ export function spoolLines({ timeNs, ...record }: LogRecord, writtenAt: string):
     text = JSON.stringify({ ...head, text: start, fields: {} });
   }
   let lines = '';
-  for (let at = 0; at < text.length; at += maxPartLength) {
-    const isLast = at + maxPartLength >= text.length;
-    lines += `${writtenAt} stdout ${isLast ? 'F' : 'P'} ${text.slice(at, at + maxPartLength)}\n`;
+  for (let at = 0; at < text.length; ) {
+    // Not between the halves of a surrogate pair.
+    const end = at + maxPartLength + ((text.codePointAt(at + maxPartLength - 1) ?? 0) > 0xffff ? 1 : 0);
+    lines += `${writtenAt} stdout ${end >= text.length ? 'F' : 'P'} ${text.slice(at, end)}\n`;
+    at = end;
   }
   return lines;
 }
 
+/** A record that receivers would refuse for its size becomes several of text, with the ids `ID#0`, `ID#1`, … */
+export function splitRecord(record: LogRecord): LogRecord[] {
+  if (Buffer.byteLength(lineOf(record)) <= maxEventLength) return [record];
+  const pieces = splitText(asText(record).text, maxEventLength);
+  return pieces.map((text, index) => ({ ...record, id: `${record.id}#${index}`, text, fields: {} }));
+}
+
 /** What a pipeline sends of them. @throws Error when a pattern cannot be read */
 export function spooledTransform({ metadata, spec }: LogPipeline): Transform {
-  const { parse } = eventFormat(spec.parse);
-  const applyRules = compileRules(spec.rules ?? []);
+  const contentOf = contentReader(spec, eventFormat(spec.parse).parse);
   const sources = new Map<string, LogSource>();
   /** All events of a source share one object. */
   const shared = (source: LogSource): LogSource => {
@@ -49,11 +61,7 @@ export function spooledTransform({ metadata, spec }: LogPipeline): Transform {
     const { id, timeNs, stream, text: written, fields: own } = record;
     const source = shared(record.source);
     if (!isVisible(metadata.namespace, spec.pods, source)) return undefined;
-    const parsed = written === '' ? undefined : parse?.(written);
-    const [text, fields] = parsed ? ['', { ...own, ...parsed }] : [written, own];
-    const content = applyRules
-      ? applyRules({ written: written || JSON.stringify(own), text, fields })
-      : { text, fields };
+    const content = contentOf(written, own);
     return content && { source, id, timeNs, stream, text: content.text, fields: content.fields };
   };
 }

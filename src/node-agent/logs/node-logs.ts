@@ -67,7 +67,7 @@ export class NodeLogs {
       },
       createOutput: (pipeline) => outputOf(pipeline, { node, reach: { lookup } }),
       onState: (pipeline, problem) => this.#statuses.note(pipeline, problem),
-      onDropped: (pipeline, count, reason) => this.#statuses.noteDropped(pipeline, count, reason),
+      onDropped: (pipeline, total) => this.#statuses.noteDropped(pipeline, total),
     });
   }
 

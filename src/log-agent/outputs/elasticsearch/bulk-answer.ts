@@ -28,10 +28,10 @@ export interface FailedItem {
 export function failedItems(text: string, receiver: string, count: number): FailedItem[] {
   const { errors, items = [] } = read(text, receiver);
   if (errors === false) return [];
-  if (items.length !== count)
-    throw new OutputError(`${receiver} answered for ${items.length} of ${count} events`, { isTemporary: true });
-  return items.flatMap(({ create }, place) => {
-    const { status = 0, error } = create ?? {};
+  if (!Array.isArray(items) || items.length !== count)
+    throw new OutputError(`${receiver} did not answer for each of ${count} events`, { isTemporary: true });
+  return items.flatMap((item, place) => {
+    const { status = 0, error } = item?.create ?? {};
     if ((status >= 200 && status < 300) || status === isThere) return [];
     const reason = `${status} ${error?.type}: ${error?.reason}`;
     return { place, reason, isPermanent: aboutEvent.test(reason) };
@@ -41,10 +41,11 @@ export function failedItems(text: string, receiver: string, count: number): Fail
 /** `failed` is not empty. */
 export function errorOf(failed: readonly FailedItem[], receiver: string, count: number): OutputError {
   const again = failed.flatMap(({ place, isPermanent }) => (isPermanent ? [] : place)).sort((a, b) => a - b);
-  const message = `${receiver} did not take ${failed.length} of ${count} events: ${failed[0]!.reason}`;
+  const message = `${receiver} did not take ${failed.length} of ${count} events`;
   const isTemporary = again.length > 0;
   return new OutputError(message, {
     isTemporary,
+    reply: failed[0]!.reason,
     refusedCount: failed.length - again.length,
     ...(isTemporary && { again }),
   });

@@ -28,3 +28,10 @@ export const elasticsearchFields = {
     default: String(elasticsearchDefaults.maxRequestBytes),
   },
 } satisfies FieldsOf<ElasticsearchConfig>;
+
+/** The server would refuse every event. */
+export function indexProblem({ index }: ElasticsearchConfig): string | undefined {
+  return index !== undefined && /^(?:$|[-_+])/.test(index)
+    ? 'index must not be empty or begin with -, _ or +'
+    : undefined;
+}

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { LogRecord, LogSource } from '../../record.ts';
 import type { OutputContext } from '../context.ts';
+import { encodeSafely } from '../event/encode-safely.ts';
 import { asText, sourceForm } from '../event/event-form.ts';
 import { JsonEvents } from '../event/json-events.ts';
 import { SourceTemplate } from '../event/template.ts';
@@ -57,7 +58,7 @@ export class ElasticsearchOutput implements LogOutput {
   }
 
   async #create(records: readonly LogRecord[], signal: AbortSignal): Promise<FailedItem[]> {
-    const body = this.#encode(records);
+    const body = encodeSafely(records, (some) => this.#encode(some));
     const { receiver } = this.#sender;
     if (body.length > this.#maxBytes && records.length > 1)
       throw new TooLargeError(`${receiver}: ${body.length} bytes are too many for one request`);

@@ -10,10 +10,13 @@ export type Fields = Readonly<Record<string, FieldValue>>;
 export const idField = 'log_record_uid';
 const timeField = '@timestamp';
 const sourceField = 'log_source';
+const tagField = 'log_tag';
+const fileField = 'log_file';
+const reservedNames = new Set(['stream', 'kubernetes', timeField, idField, sourceField]);
 
 /** What all events of a source have in common. */
 export function sourceForm(source: LogSource): Fields {
-  const { kind, node, namespace, pod, podUid, container, image, labels, annotations } = source;
+  const { kind, node, namespace, pod, podUid, container, image, tag, file, labels, annotations } = source;
   const kubernetes = {
     host: node,
     ...(namespace && { namespace_name: namespace }),
@@ -24,23 +27,39 @@ export function sourceForm(source: LogSource): Fields {
     ...(Object.keys(labels).length > 0 && { labels }),
     ...(Object.keys(annotations).length > 0 && { annotations }),
   };
-  return { ...(kind !== 'container' && { [sourceField]: kind }), kubernetes };
+  return {
+    ...(kind !== 'container' && { [sourceField]: kind }),
+    ...(tag !== undefined && { [tagField]: tag }),
+    ...(file !== undefined && { [fileField]: file }),
+    kubernetes,
+  };
 }
 
 /** The event's own fields; one whose name is taken is called `field_NAME`. */
-export function ownFields({ fields, text }: LogRecord): Fields {
-  const isTaken =
-    Object.hasOwn(fields, 'stream') ||
-    Object.hasOwn(fields, 'kubernetes') ||
-    Object.hasOwn(fields, timeField) ||
-    Object.hasOwn(fields, idField) ||
-    Object.hasOwn(fields, sourceField) ||
-    (text !== '' && Object.hasOwn(fields, 'message'));
-  if (!isTaken) return fields;
-  const taken = ['stream', 'kubernetes', timeField, idField, sourceField, ...(text === '' ? [] : ['message'])];
+export function ownFields(record: LogRecord): Fields {
+  const { fields } = record;
+  let hasConflict = false;
+  for (const name in fields) hasConflict ||= isTaken(name, record);
+  if (!hasConflict) return fields;
+  const freeName = (name: string): string => {
+    const renamed = `field_${name}`;
+    return Object.hasOwn(fields, renamed) ? freeName(renamed) : renamed;
+  };
   return Object.fromEntries(
-    Object.entries(fields).map(([name, value]) => [taken.includes(name) ? `field_${name}` : name, value]),
+    Object.entries(fields).map(([name, value]) => [isTaken(name, record) ? freeName(name) : name, value]),
   );
+}
+
+function isTaken(name: string, { text, source }: LogRecord): boolean {
+  if (name === 'message') return text !== '';
+  if (name === tagField) return source.tag !== undefined;
+  if (name === fileField) return source.file !== undefined;
+  return reservedNames.has(name);
+}
+
+/** The event's text, or its fields as JSON if it has only those. */
+export function lineOf({ text, fields }: LogRecord): string {
+  return text === '' && Object.keys(fields).length > 0 ? JSON.stringify(fields) : text;
 }
 
 /** The same event without fields: they follow its text as JSON. */

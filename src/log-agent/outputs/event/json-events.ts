@@ -1,5 +1,6 @@
 /** Events as JSON, one a line ({@link sourceForm} says what they have). What events of a source have in common is encoded once. */
 import type { LogRecord, LogSource } from '../../record.ts';
+import { encodeSafely } from './encode-safely.ts';
 import { idField, ownFields, sourceForm } from './event-form.ts';
 import { Timestamps } from './timestamps.ts';
 
@@ -24,9 +25,11 @@ export class JsonEvents {
   }
 
   lines(records: readonly LogRecord[]): Buffer {
-    let all = '';
-    for (const record of records) all += `${this.of(record)}\n`;
-    return Buffer.from(all);
+    return encodeSafely(records, (some) => {
+      let all = '';
+      for (const record of some) all += `${this.of(record)}\n`;
+      return Buffer.from(all);
+    });
   }
 
   #sourcePart(source: LogSource): string {

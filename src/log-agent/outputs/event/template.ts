@@ -1,10 +1,10 @@
 /**
- * Names that depend on where an event comes from: `kube.{namespace}.{pod}`. Known are `kind`, `node`, `namespace`, `pod`, `container`, `labels.NAME` and
+ * Names that depend on where an event comes from: `kube.{namespace}.{pod}`. Known are `kind`, `node`, `namespace`, `pod`, `container`, `tag`, `file`, `labels.NAME` and
  * `annotations.NAME`. What a source does not have reads as its kind (`journal`, `audit`, `event`). Pure.
  */
 import type { LogSource } from '../../record.ts';
 
-const plain = ['kind', 'node', 'namespace', 'pod', 'container'] as const;
+const plain = ['kind', 'node', 'namespace', 'pod', 'container', 'tag', 'file'] as const;
 const placeholder = /\{([^{}]*)\}/g;
 
 /** Where a name cannot be used; undefined if it can. */

@@ -9,8 +9,9 @@ export class Timestamps {
     let nanoseconds = Number(timeNs - this.#secondNs);
     if (nanoseconds < 0 || nanoseconds >= 1e9) {
       const seconds = timeNs / second;
-      this.#secondNs = seconds * second;
+      // First, because it throws for a time that is out of range.
       this.#text = new Date(Number(seconds) * 1000).toISOString().slice(0, -4);
+      this.#secondNs = seconds * second;
       nanoseconds = Number(timeNs - this.#secondNs);
     }
     return `${this.#text}${String(nanoseconds).padStart(9, '0')}Z`;

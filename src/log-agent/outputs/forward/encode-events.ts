@@ -1,6 +1,7 @@
 /** Events as entries of the forward protocol: `[time, {name: value}]`, with the time as extension 0 (seconds and nanoseconds, 4 bytes each). */
 import { MsgpackWriter } from '../../../lib/msgpack/index.ts';
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
+import { encodeSafely } from '../event/encode-safely.ts';
 import { idField, ownFields, sourceForm } from '../event/event-form.ts';
 
 const second = 1_000_000_000n;
@@ -29,7 +30,14 @@ export class EventEncoder {
 
   /** The entries of the records at these places, one behind the other. */
   encode(records: readonly LogRecord[], places: readonly number[]): Buffer {
-    for (const place of places) this.#entry(records[place]!);
+    const chosen = places.map((place) => records[place]!);
+    return encodeSafely(chosen, (some) => this.#entries(some));
+  }
+
+  #entries(records: readonly LogRecord[]): Buffer {
+    // Discards what a failed attempt has left.
+    this.#writer.take();
+    for (const record of records) this.#entry(record);
     return this.#writer.take();
   }
 

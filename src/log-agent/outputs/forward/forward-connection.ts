@@ -2,11 +2,14 @@
 import type { Duplex } from 'node:stream';
 import { MsgpackFrames, MsgpackReader } from '../../../lib/msgpack/index.ts';
 import { connectStream, type StreamOptions } from '../../../lib/outgoing/index.ts';
-import { type ForwardCredentials, readHelo, writePing } from '../../forward-protocol/handshake.ts';
+import { type ForwardCredentials, readHelo, signInRefused, writePing } from '../../forward-protocol/handshake.ts';
 import type { Chunk } from './chunks.ts';
 
 /** The receiver may be gone, or only slow. */
 export class NothingConfirmed extends Error {}
+
+/** Its `cause` is the receiver's reason. */
+export class SignInRefused extends Error {}
 
 const signInTimeoutMs = 10_000;
 /** Receivers send names of chunks and a few words. */
@@ -87,6 +90,8 @@ export class ForwardConnection {
       const answer = this.#nextMessage();
       this.#socket.write(ping);
       const problem = problemOf(await answer);
+      if (problem?.startsWith(`${signInRefused}: `))
+        throw new SignInRefused(signInRefused, { cause: problem.slice(signInRefused.length + 2) });
       if (problem) throw new Error(problem);
     } catch (error) {
       this.close(error as Error);

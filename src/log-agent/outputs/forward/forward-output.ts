@@ -3,17 +3,28 @@
  * stays there until it fails.
  */
 import { splitHostPort } from '../../../lib/outgoing/index.ts';
-import type { LogRecord } from '../../record.ts';
+import type { LogRecord, LogSource } from '../../record.ts';
 import { trustOf } from '../config/tls.ts';
 import type { OutputContext } from '../context.ts';
 import { SourceTemplate } from '../event/template.ts';
-import type { LogOutput } from '../output.ts';
+import { type LogOutput, OutputError } from '../output.ts';
 import { Patience } from '../patience.ts';
 import { unreachable } from '../unreachable.ts';
 import { type Chunk, makeChunks } from './chunks.ts';
 import { type ForwardConfig, forwardDefaults } from './config.ts';
 import { EventEncoder } from './encode-events.ts';
-import { ForwardConnection, NothingConfirmed } from './forward-connection.ts';
+import { ForwardConnection, NothingConfirmed, SignInRefused } from './forward-connection.ts';
+
+/** Received events that are not from a pod keep their sender's tag, because Fluentd routes by it. */
+class DefaultTag extends SourceTemplate {
+  constructor() {
+    super(forwardDefaults.tag);
+  }
+
+  override of(source: LogSource): string {
+    return source.kind === 'forward' && source.tag ? source.tag : super.of(source);
+  }
+}
 
 export class ForwardOutput implements LogOutput {
   readonly #config: ForwardConfig;
@@ -30,7 +41,7 @@ export class ForwardOutput implements LogOutput {
     this.#config = config;
     this.#context = context;
     this.#patience = new Patience(config.acknowledgeTimeoutMs ?? forwardDefaults.acknowledgeTimeoutMs);
-    this.#tag = new SourceTemplate(config.tag ?? forwardDefaults.tag);
+    this.#tag = config.tag === undefined ? new DefaultTag() : new SourceTemplate(config.tag);
     this.#server = Math.floor(Math.random() * config.servers.length);
   }
 
@@ -54,6 +65,12 @@ export class ForwardOutput implements LogOutput {
         const again = left.flatMap(({ places }) => places);
         if (signal.aborted || this.#closing.signal.aborted || attempt >= servers.length) {
           if (error instanceof NothingConfirmed) this.#patience.wasLate();
+          if (error instanceof SignInRefused)
+            throw new OutputError(`forward ${name}: ${error.message}`, {
+              isTemporary: true,
+              again,
+              reply: String(error.cause),
+            });
           throw unreachable(`forward ${name}`, error, again);
         }
         // Others may have gone on to the next already.

@@ -1,6 +1,8 @@
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import { type TlsConfig, tlsFields } from '../config/tls.ts';
 
+export const userAgent = 'trimast-log-agent';
+
 /** What all receivers that are reached by HTTP have. */
 export interface HttpConfig {
   readonly url: string;

@@ -1,13 +1,13 @@
 /** Posts batches to a receiver that is reached by HTTP, and says of its refusals whether they are about the batch. */
 import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
+import { gunzipSync, gzip } from 'node:zlib';
 import { bodyOf, OutgoingClient } from '../../../lib/outgoing/index.ts';
 import { trustOf } from '../config/tls.ts';
 import type { OutputContext } from '../context.ts';
 import { OutputError } from '../output.ts';
-import { TooLargeError } from '../send-in-parts.ts';
+import { InvalidEventsError, TooLargeError } from '../send-in-parts.ts';
 import { unreachable } from '../unreachable.ts';
-import { type HttpConfig, headersOf } from './config.ts';
+import { type HttpConfig, headersOf, userAgent } from './config.ts';
 import { retryAfterMs } from './retry-after.ts';
 
 const maxAnswerBytes = 64 << 20;
@@ -20,12 +20,19 @@ const level = 1;
 export interface HttpAnswer {
   readonly status: number;
   readonly body: Buffer;
+  /** In lower case; absent if the reply has none. */
+  readonly contentType?: string | undefined;
   readonly retryAfterMs: number | undefined;
 }
 
-/** A web page with status 200 comes from a login form or a default site, not from a log receiver. */
-export function isSuccess({ status, body }: HttpAnswer): boolean {
-  return status >= 200 && status < 300 && !/^\s*<[!?a-z]/i.test(body.toString('utf8', 0, toldCharacters));
+/** Whether the status is one with which receivers confirm. The caller still has to understand the body. */
+export function isSuccess({ status }: HttpAnswer): boolean {
+  return status === 200 || status === 201 || status === 202 || status === 204;
+}
+
+/** The start of a reply's body, on one line. */
+export function excerptOf(body: Buffer): string {
+  return body.toString('utf8', 0, toldCharacters).replace(/\s+/g, ' ').trim();
 }
 
 export class HttpSender {
@@ -38,7 +45,7 @@ export class HttpSender {
   constructor(protocol: string, config: HttpConfig, url: URL, { reach }: OutputContext) {
     this.#url = url;
     this.receiver = `${protocol} ${this.#url.origin}`;
-    this.#headers = headersOf(config);
+    this.#headers = { 'user-agent': userAgent, ...headersOf(config) };
     this.#client = new OutgoingClient({ ...trustOf(config.tls), ...reach });
   }
 
@@ -48,9 +55,12 @@ export class HttpSender {
       const headers = { 'content-type': contentType, 'content-encoding': 'gzip', ...this.#headers };
       const sent = { method: 'POST', url: this.#url, headers, body: await compress(body, { level }), signal };
       const answer = await this.#client.send(sent);
+      const raw = await bodyOf(answer, maxAnswerBytes);
+      const isCompressed = answer.headers['content-encoding'] === 'gzip' && raw.length > 0;
       return {
         status: answer.statusCode ?? 0,
-        body: await bodyOf(answer, maxAnswerBytes),
+        body: isCompressed ? gunzipSync(raw, { maxOutputLength: maxAnswerBytes }) : raw,
+        contentType: answer.headers['content-type']?.toLowerCase(),
         retryAfterMs: retryAfterMs(answer.headers['retry-after'], Date.now()),
       };
     } catch (error) {
@@ -62,16 +72,19 @@ export class HttpSender {
    * The error for an answer that is no success. The batch is kept unless `isAboutEvents`: a status alone proves nothing,
    * because a proxy may have sent it.
    */
-  refusal({ status, body, retryAfterMs: asked }: HttpAnswer, isAboutEvents = false): OutputError {
-    const said = body.toString('utf8', 0, toldCharacters).replace(/\s+/g, ' ').trim();
-    const message = `${this.receiver} answered ${status}${said === '' ? '' : `: ${said}`}`;
+  refusal(answer: HttpAnswer, isAboutEvents = false): OutputError {
+    const { status, body, retryAfterMs: asked } = answer;
+    const reply = excerptOf(body);
+    const message = `${this.receiver} answered ${status}${isSuccess(answer) ? ' with an unexpected body' : ''}`;
     // The OpenTelemetry collector says it with 400, in the words of Go's library.
-    if (status === 413 || (status === 400 && said.includes('request body too large')))
-      return new TooLargeError(message);
+    if (status === 413 || (status === 400 && reply.includes('request body too large')))
+      return new TooLargeError(message, reply);
+    if (isAboutEvents) return new InvalidEventsError(message, reply);
     const isMisconfigured = [401, 403, 404, 405, 407].includes(status) || (status >= 300 && status < 400);
     const pauseMs = asked ?? (isMisconfigured ? misconfiguredPauseMs : undefined);
     return new OutputError(message, {
-      isTemporary: !isAboutEvents,
+      isTemporary: true,
+      reply,
       ...(pauseMs !== undefined && { retryAfterMs: pauseMs }),
     });
   }

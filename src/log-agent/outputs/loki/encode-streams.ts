@@ -3,7 +3,7 @@
  * snappy, and both are made by native code. The line is the event's text, or its fields as JSON if it has none.
  */
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
-import { idField } from '../event/event-form.ts';
+import { idField, lineOf } from '../event/event-form.ts';
 import { SourceTemplate } from '../event/template.ts';
 
 interface SourcePart {
@@ -30,8 +30,7 @@ export class StreamsEncoder {
     for (const record of records) {
       const { labels, metadata, taken } = this.#partOf(record.source);
       const { text, fields, stream, id, timeNs } = record;
-      const isEmpty = text === '' && Object.keys(fields).length === 0;
-      const line = quoted(text === '' && !isEmpty ? JSON.stringify(fields) : text);
+      const line = quoted(lineOf(record));
       let rest = '';
       if (hasMetadata) {
         const from = stream === '' ? '' : `,"stream":"${stream}"`;
@@ -63,7 +62,7 @@ export class StreamsEncoder {
 }
 
 function sourceMetadata(source: LogSource): Record<string, string> {
-  const { kind, node, namespace, pod, podUid, container, image, labels, annotations } = source;
+  const { kind, node, namespace, pod, podUid, container, image, tag, file, labels, annotations } = source;
   const named = (prefix: string, values: Readonly<Record<string, string>>) =>
     Object.fromEntries(Object.entries(values).map(([name, value]) => [`${prefix}_${name}`, value]));
   return {
@@ -74,6 +73,8 @@ function sourceMetadata(source: LogSource): Record<string, string> {
     ...(podUid !== undefined && { pod_uid: podUid }),
     ...(container !== undefined && { container }),
     ...(image !== undefined && { image }),
+    ...(tag !== undefined && { tag }),
+    ...(file !== undefined && { filename: file }),
     ...named('label', labels),
     ...named('annotation', annotations),
   };
@@ -82,11 +83,18 @@ function sourceMetadata(source: LogSource): Record<string, string> {
 /** Loki wants texts. */
 function metadataOf(fields: Readonly<Record<string, FieldValue>>, taken?: ReadonlySet<string>): string {
   let all = '';
+  let used: Set<string> | undefined;
   for (const field in fields) {
     const value = fields[field]!;
     const text = typeof value === 'string' ? value : JSON.stringify(value);
-    const name = validName(field);
-    all += `,"${taken?.has(name) ? `field_${name}` : name}":${quoted(text)}`;
+    let name = validName(field);
+    used ??= new Set();
+    if (taken?.has(name)) name = `field_${name}`;
+    // `a.b` and `a_b` have the same valid name.
+    const wanted = name;
+    while (used.has(name)) name = name === wanted ? `${wanted}_${used.size}` : `${name}_`;
+    used.add(name);
+    all += `,"${name}":${quoted(text)}`;
   }
   return all;
 }

@@ -1,13 +1,18 @@
 /** Pushes batches to Loki. It drops by itself what has the same time and text in the same stream, so nothing that is sent again appears twice. */
 import type { LogRecord } from '../../record.ts';
 import type { OutputContext } from '../context.ts';
+import { encodeSafely } from '../event/encode-safely.ts';
+import { asText } from '../event/event-form.ts';
 import { urlWith } from '../http/config.ts';
 import { HttpSender, isSuccess } from '../http/http-sender.ts';
 import { type LogOutput, OutputError } from '../output.ts';
 import { sendInParts, TooLargeError } from '../send-in-parts.ts';
 import { type LokiConfig, lokiDefaults } from './config.ts';
 import { StreamsEncoder } from './encode-streams.ts';
-import { isAboutEvents, refusedCount } from './refused-count.ts';
+import { isAboutEvents, knownRefusedCount } from './refused-count.ts';
+
+/** Loki confirms without a body; compatible receivers may send one of these. */
+const confirmation = /^(?:|ok|\{\})$/i;
 
 export class LokiOutput implements LogOutput {
   readonly #sender: HttpSender;
@@ -35,20 +40,24 @@ export class LokiOutput implements LogOutput {
 
   async #push(part: readonly LogRecord[], signal: AbortSignal): Promise<void> {
     const hasMetadata = this.#hasMetadata;
-    const body = this.#encoder.encode(part, hasMetadata);
+    const body = encodeSafely(part, (records) => this.#encoder.encode(records, hasMetadata));
     if (body.length > this.#maxBytes && part.length > 1)
       throw new TooLargeError(`${this.#sender.receiver}: ${body.length} bytes are too many for one request`);
     const answer = await this.#sender.post(body, 'application/json', signal);
-    if (isSuccess(answer)) return;
-    const refusal = this.#sender.refusal(answer);
-    if (answer.status !== 400) throw refusal;
     const said = answer.body.toString();
+    if (isSuccess(answer) && confirmation.test(said.trim())) return;
+    if (answer.status !== 400) throw this.#sender.refusal(answer);
     if (hasMetadata && /structured metadata, but this feature is disallowed/.test(said)) {
       this.#hasMetadata = false;
-      await this.#push(part, signal);
-      return;
+      return this.#push(part, signal);
     }
-    if (!isAboutEvents(said)) throw refusal;
-    throw new OutputError(refusal.message, { isTemporary: false, refusedCount: refusedCount(said, part) });
+    if (!isAboutEvents(said)) throw this.#sender.refusal(answer);
+    // Fields that exceed the limits of structured metadata may still fit into the line.
+    if (part.length === 1 && /structured metadata/.test(said) && Object.keys(part[0]!.fields).length > 0)
+      return this.#push(part.map(asText), signal);
+    const refusal = this.#sender.refusal(answer, true);
+    const refusedCount = knownRefusedCount(said, part);
+    if (refusedCount === undefined) throw refusal;
+    throw new OutputError(refusal.summary, { isTemporary: false, refusedCount, reply: refusal.reply });
   }
 }

@@ -115,10 +115,6 @@ describe('refusals', () => {
       { isTemporary: false, refusedCount: 2, message: expect.stringMatching(/too old/) },
     ],
     [
-      { status: 400, body: 'loghttp.PushRequest: expected' },
-      { isTemporary: false, refusedCount: 5 },
-    ],
-    [
       { status: 429, body: 'Ingestion rate limit exceeded' },
       { isTemporary: true, again: [0, 1, 2, 3, 4] },
     ],
@@ -141,4 +137,16 @@ test('of a batch with one long line only that counts as dropped', async () => {
   receiver.answers.push({ status: 400, body: "max entry size '100' bytes exceeded for stream '{}'" });
   const records = [sampleRecord(0), sampleRecord(1, { text: 'x'.repeat(101) })];
   await expect(send(records)).rejects.toMatchObject({ isTemporary: false, refusedCount: 1 });
+});
+
+test('an event with too much metadata is sent as text, and the others as they are', async () => {
+  const refusal = { status: 400, body: `stream '{a="b"}' has structured metadata too large` };
+  receiver.usual = ({ body }) => (body.includes('"big":"') ? refusal : { status: 204 });
+  await send([sampleRecord(0), sampleRecord(1, { text: 'wide', fields: { big: 'x' } })]);
+  expect(pushed().at(-1)[0].values[0][1]).toBe('wide {"big":"x"}');
+});
+
+test('fields whose names become alike keep their values', async () => {
+  await send([sampleRecord(0, { fields: { 'a.b': 'dot', a_b: 'underscore' } })]);
+  expect(Object.values(pushed()[0][0].values[0][2])).toEqual(expect.arrayContaining(['dot', 'underscore']));
 });

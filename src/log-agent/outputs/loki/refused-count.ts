@@ -3,6 +3,7 @@
  * time that they take, or the longest line. Of another reason, all may be refused. Pure.
  */
 import type { LogRecord } from '../../record.ts';
+import { lineOf } from '../event/event-form.ts';
 
 /** Whether the text of a 400 is one of Loki's complaints about entries, their streams or their encoding. */
 export function isAboutEvents(said: string): boolean {
@@ -11,13 +12,19 @@ export function isAboutEvents(said: string): boolean {
   );
 }
 
+/** A released export. All events count if the reply does not tell. */
 export function refusedCount(said: string, records: readonly LogRecord[]): number {
+  return knownRefusedCount(said, records) ?? records.length;
+}
+
+/** Undefined: the reply does not tell. */
+export function knownRefusedCount(said: string, records: readonly LogRecord[]): number | undefined {
   let counted = 0;
   for (const [, count] of said.matchAll(/total ignored: (\d+) out of/g)) counted += Number(count);
   if (counted > 0) return Math.min(counted, records.length);
   const oldest = Date.parse(/oldest acceptable timestamp is: (\S+)/.exec(said)?.[1] ?? '');
   const longest = Number(/max entry size '?(\d+)'? bytes exceeded/i.exec(said)?.[1] ?? Number.NaN);
-  const isRefused = ({ timeNs, text }: LogRecord) =>
-    Number(timeNs / 1_000_000n) < oldest || Buffer.byteLength(text) > longest;
-  return records.filter(isRefused).length || records.length;
+  const isRefused = (record: LogRecord) =>
+    Number(record.timeNs / 1_000_000n) < oldest || Buffer.byteLength(lineOf(record)) > longest;
+  return records.filter(isRefused).length || undefined;
 }

@@ -65,7 +65,7 @@ function encoded(write: (writer: ProtoWriter) => void): Uint8Array {
 }
 
 function resourceAttributes(source: LogSource): Record<string, string | number> {
-  const { kind, node, namespace, pod, podUid, container, attempt, image, labels, annotations } = source;
+  const { kind, node, namespace, pod, podUid, container, attempt, image, tag, file, labels, annotations } = source;
   const named = (prefix: string, values: Readonly<Record<string, string>>) =>
     Object.fromEntries(Object.entries(values).map(([name, value]) => [`${prefix}.${name}`, value]));
   return {
@@ -77,6 +77,8 @@ function resourceAttributes(source: LogSource): Record<string, string | number> 
     ...(container !== undefined && { 'k8s.container.name': container }),
     ...(attempt !== undefined && { 'k8s.container.restart_count': attempt }),
     ...(image !== undefined && { 'container.image.name': image }),
+    ...(tag !== undefined && { 'fluent.tag': tag }),
+    ...(file !== undefined && { 'log.file.path': file }),
     ...named('k8s.pod.label', labels),
     ...named('k8s.pod.annotation', annotations),
   };

@@ -13,6 +13,7 @@ const prefixBytes = 5;
 
 export interface GrpcAnswer {
   readonly code: number;
+  readonly httpStatus: number;
   readonly message: string;
   readonly retryDelayMs: number | undefined;
   readonly body: Buffer;
@@ -125,19 +126,27 @@ function answerOf(stream: ClientHttp2Stream): Promise<GrpcAnswer> {
   });
 }
 
+/** @throws Error when the answer cannot be read */
 function readAnswer(headers: IncomingHttpHeaders, body: Buffer): GrpcAnswer {
-  const status = headers['grpc-status'];
+  const httpStatus = Number(headers[':status']);
+  const status = String(headers['grpc-status'] ?? '');
   const details = headers['grpc-status-details-bin'];
-  const text = String(headers['grpc-message'] ?? '');
+  const hasStatus = /^\d{1,2}$/.test(status);
+  const code = hasStatus ? Number(status) : codeOfHttp(httpStatus);
   return {
-    code: status === undefined ? codeOfHttp(Number(headers[':status'])) : Number(status),
-    message: status === undefined ? `HTTP status ${headers[':status']}` : decodePercents(text),
+    code,
+    httpStatus,
+    message: hasStatus ? decodePercents(String(headers['grpc-message'] ?? '')) : `HTTP status ${httpStatus}`,
     retryDelayMs: details === undefined ? undefined : retryDelayMsOf(Buffer.from(String(details), 'base64')),
-    body:
-      body[0] === 1
-        ? gunzipSync(body.subarray(prefixBytes), { maxOutputLength: maxAnswerBytes })
-        : body.subarray(prefixBytes),
+    body: code === 0 ? unframe(body) : Buffer.alloc(0),
   };
+}
+
+function unframe(body: Buffer): Buffer {
+  const isWhole = body.length >= prefixBytes && body.readUInt32BE(1) === body.length - prefixBytes;
+  if (!isWhole || body[0]! > 1) throw new Error('the answer is not one gRPC message');
+  const message = body.subarray(prefixBytes);
+  return body[0] === 1 ? gunzipSync(message, { maxOutputLength: maxAnswerBytes }) : message;
 }
 
 function decodePercents(text: string): string {

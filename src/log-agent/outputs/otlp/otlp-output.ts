@@ -2,24 +2,22 @@
  * Sends batches by OTLP, over gRPC or HTTP. Events are dropped only when the receiver rejects them in a partial success
  * or calls the request invalid. This retries more than the specification asks for: an unknown failure loses nothing.
  */
-import { fromBinary } from '@bufbuild/protobuf';
-import {
-  type ExportLogsServiceResponse,
-  ExportLogsServiceResponseSchema,
-} from '../../../gen/opentelemetry/proto/collector/logs/v1/logs_service_pb.ts';
+import type { ExportLogsServiceResponse } from '../../../gen/opentelemetry/proto/collector/logs/v1/logs_service_pb.ts';
 import { grpcStatus } from '../../../lib/lean-grpc/index.ts';
 import type { LogRecord } from '../../record.ts';
 import { trustOf } from '../config/tls.ts';
 import type { OutputContext } from '../context.ts';
-import { headersOf, urlWith } from '../http/config.ts';
+import { encodeSafely } from '../event/encode-safely.ts';
+import { headersOf, urlWith, userAgent } from '../http/config.ts';
 import { HttpSender, isSuccess } from '../http/http-sender.ts';
 import { type LogOutput, OutputError } from '../output.ts';
-import { sendInParts, TooLargeError } from '../send-in-parts.ts';
+import { InvalidEventsError, sendInParts, TooLargeError } from '../send-in-parts.ts';
 import { unreachable } from '../unreachable.ts';
 import { defaultMaxRequestBytes, type OtlpConfig } from './config.ts';
 import { LogsEncoder } from './encode-logs.ts';
 import { GrpcSender } from './grpc-sender.ts';
 import { messageOf } from './grpc-status.ts';
+import { readResponse } from './read-response.ts';
 
 const exportPath = '/opentelemetry.proto.collector.logs.v1.LogsService/Export';
 const misconfiguredPauseMs = 30_000;
@@ -50,14 +48,14 @@ export class OtlpOutput implements LogOutput {
 
   send(records: readonly LogRecord[], _batchId: string, signal: AbortSignal): Promise<void> {
     return sendInParts(records, async (part) => {
-      const request = this.#encoder.encode(part, BigInt(Date.now()) * 1_000_000n);
+      const request = encodeSafely(part, (some) => this.#encoder.encode(some, BigInt(Date.now()) * 1_000_000n));
       if (request.length > this.#maxBytes && part.length > 1)
         throw new TooLargeError(`${this.#receiver}: ${request.length} bytes are too many for one request`);
       const { partialSuccess } = await this.#send(request, signal);
-      const refusedCount = Number(partialSuccess?.rejectedLogRecords ?? 0);
+      const refusedCount = Math.min(Number(partialSuccess?.rejectedLogRecords ?? 0), part.length);
       if (refusedCount === 0) return;
-      const message = `${this.#receiver} refused ${refusedCount} events: ${partialSuccess?.errorMessage}`;
-      throw new OutputError(message, { isTemporary: false, refusedCount });
+      const message = `${this.#receiver} refused ${refusedCount} events`;
+      throw new OutputError(message, { isTemporary: false, refusedCount, reply: partialSuccess?.errorMessage });
     });
   }
 
@@ -72,7 +70,8 @@ async function sendByHttp(
   signal: AbortSignal,
 ): Promise<ExportLogsServiceResponse> {
   const answer = await sender.post(request, 'application/x-protobuf', signal);
-  if (isSuccess(answer)) return read(answer.body);
+  const response = isSuccess(answer) ? readResponse(answer.body, answer.contentType) : undefined;
+  if (response) return response;
   const said = { ...answer, body: messageOf(answer.body) };
   const hasRpcStatus = said.body !== answer.body;
   throw sender.refusal(said, answer.status === 400 && hasRpcStatus);
@@ -87,7 +86,7 @@ function grpcSenderOf(config: OtlpConfig, { reach }: OutputContext): GrpcSender 
     port: Number(url.port || (isSecure ? 443 : 80)),
     tls: isSecure ? trustOf(config.tls) : undefined,
   };
-  return new GrpcSender(url, to, headersOf(config));
+  return new GrpcSender(url, to, { 'user-agent': userAgent, ...headersOf(config) });
 }
 
 async function sendByGrpc(
@@ -100,29 +99,26 @@ async function sendByGrpc(
     throw unreachable(receiver, error);
   });
   const { code, message, retryDelayMs } = answer;
-  if (code === grpcStatus.ok) return read(answer.body);
-  const said = `${receiver} answered ${nameOf(code)}: ${message}`;
+  if (code === grpcStatus.ok) {
+    const response = readResponse(answer.body, 'application/x-protobuf');
+    if (response) return response;
+    throw new OutputError(`${receiver} answered with an unreadable message`, { isTemporary: true });
+  }
+  const said = `${receiver} answered ${nameOf(code)}`;
   // What gRPC's libraries say of a message beyond their limit, mostly 4 MiB.
-  if (code === grpcStatus.resourceExhausted && /larger than|exceeds maximum size/.test(message))
-    throw new TooLargeError(said);
+  const isTooLarge = code === grpcStatus.resourceExhausted && /larger than|exceeds maximum size/.test(message);
+  if (isTooLarge || answer.httpStatus === 413) throw new TooLargeError(said, message);
+  if (code === grpcStatus.invalidArgument) throw new InvalidEventsError(said, message);
   const { unauthenticated, permissionDenied, unimplemented } = grpcStatus;
   const isMisconfigured = code === unauthenticated || code === permissionDenied || code === unimplemented;
   const pauseMs = retryDelayMs ?? (isMisconfigured ? misconfiguredPauseMs : undefined);
   throw new OutputError(said, {
-    isTemporary: code !== grpcStatus.invalidArgument,
+    isTemporary: true,
+    reply: message,
     ...(pauseMs !== undefined && { retryAfterMs: pauseMs }),
   });
 }
 
 function nameOf(code: number): string {
   return Object.entries(grpcStatus).find(([, value]) => value === code)?.[0] ?? `status ${code}`;
-}
-
-/** What cannot be read came with a success all the same. */
-function read(body: Buffer): ExportLogsServiceResponse {
-  try {
-    return fromBinary(ExportLogsServiceResponseSchema, body);
-  } catch {
-    return fromBinary(ExportLogsServiceResponseSchema, new Uint8Array());
-  }
 }

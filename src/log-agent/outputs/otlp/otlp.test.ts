@@ -137,7 +137,7 @@ describe('over HTTP', () => {
     [{ status: 401 }, { isTemporary: true, retryAfterMs: 30_000 }],
     [{ body: toBinary(ExportLogsServiceResponseSchema, partial(1)) }, { isTemporary: false, refusedCount: 1 }],
   ])('the answer %j means %j', async (answer, expected) => {
-    receiver.answers.push(answer);
+    receiver.usual = () => answer;
     await expect(sendHere(sampleRecords(2))).rejects.toMatchObject(expected);
   });
 
@@ -161,6 +161,7 @@ describe('over gRPC', () => {
   let url: string;
   beforeEach(async () => {
     got.length = 0;
+    answers.length = 0;
     server = new grpc.Server();
     addService(server, LogsService, {
       export: ({ request }, respond) => {
@@ -221,7 +222,7 @@ describe('over gRPC', () => {
     ],
     [partial(2), { isTemporary: false, refusedCount: 2, message: expect.stringMatching(/too old/) }],
   ])('the answer %# keeps or drops the batch', async (answer, expected) => {
-    answers.push(answer);
+    answers.push(answer, answer, answer);
     await expect(send({ url }, sampleRecords(2))).rejects.toMatchObject(expected);
   });
 

@@ -13,8 +13,11 @@ import type { LogRecord } from '../../record.ts';
 import { trustOf } from '../config/tls.ts';
 import type { OutputContext } from '../context.ts';
 import { JsonEvents } from '../event/json-events.ts';
+import { userAgent } from '../http/config.ts';
+import { excerptOf } from '../http/http-sender.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import { type LogOutput, OutputError } from '../output.ts';
+import { sendInParts, TooLargeError } from '../send-in-parts.ts';
 import { unreachable } from '../unreachable.ts';
 import { defaultRegion, type S3Config } from './config.ts';
 
@@ -23,7 +26,6 @@ const compress = promisify(gzip);
 const largeBytes = 512 * 1024;
 const defaultPauseMs = 10_000;
 const maxAnswerBytes = 1 << 20;
-const toldCharacters = 300;
 
 export class S3Output implements LogOutput {
   readonly #config: S3Config;
@@ -45,24 +47,33 @@ export class S3Output implements LogOutput {
   }
 
   async send(records: readonly LogRecord[], batchId: string, signal: AbortSignal): Promise<void> {
-    const [first] = records;
-    if (!first) return;
-    const key = objectName(this.#config.prefix ?? 'logs', this.#node, first, batchId);
+    if (records.length === 0) return;
+    await sendInParts(records, (part) => this.#store(part, batchId, part === records, signal));
+  }
+
+  async #store(records: readonly LogRecord[], batchId: string, isWhole: boolean, signal: AbortSignal): Promise<void> {
+    const key = objectName(this.#config.prefix ?? 'logs', this.#node, records[0]!, batchId);
     const receiver = `s3 ${this.#endpoint}/${this.#config.bucket}`;
     try {
       const lines = this.#events.lines(records);
       const waitMs = this.#lastMs + this.#pauseMs - performance.now();
-      if (lines.length < largeBytes && waitMs > 0) await setTimeout(waitMs, undefined, { signal });
+      if (isWhole && lines.length < largeBytes && waitMs > 0) await setTimeout(waitMs, undefined, { signal });
       const answer = await this.#put(key, await compress(lines), signal);
-      const said = (await bodyOf(answer, maxAnswerBytes)).toString('utf8', 0, toldCharacters);
-      if (answer.statusCode === 200) {
+      const reply = excerptOf(await bodyOf(answer, maxAnswerBytes));
+      // PutObject confirms without a body. A page with status 200 comes from something else.
+      if (answer.statusCode === 200 && reply === '') {
         this.#lastMs = performance.now();
         return;
       }
-      // Nothing that a storage refuses is about the events.
+      const message = `${receiver} answered ${answer.statusCode}`;
+      if (answer.statusCode === 413) throw new TooLargeError(message, reply);
+      // Nothing else that a storage refuses is about the events.
       const pauseMs = retryAfterMs(answer.headers['retry-after'], Date.now());
-      const details = { isTemporary: true, ...(pauseMs !== undefined && { retryAfterMs: pauseMs }) };
-      throw new OutputError(`${receiver} answered ${answer.statusCode}: ${said}`, details);
+      throw new OutputError(message, {
+        isTemporary: true,
+        reply,
+        ...(pauseMs !== undefined && { retryAfterMs: pauseMs }),
+      });
     } catch (error) {
       throw unreachable(receiver, error);
     }
@@ -83,13 +94,14 @@ export class S3Output implements LogOutput {
       headers: { 'content-type': 'application/gzip', 'content-md5': createHash('md5').update(body).digest('base64') },
       bodySha256: sha256Hex(body),
     };
-    const headers = signRequest(signable, this.#config, this.#region, new Date());
+    const headers = { ...signRequest(signable, this.#config, this.#region, new Date()), 'user-agent': userAgent };
     return this.#client.send({ method: 'PUT', url, headers, body, signal });
   }
 }
 
 function objectName(prefix: string, node: string, first: LogRecord, batchId: string): string {
-  const time = new Date(Number(first.timeNs / 1_000_000n)).toISOString();
+  // `toJSON` gives null for a time that is out of range.
+  const time = new Date(Number(first.timeNs / 1_000_000n)).toJSON() ?? new Date(0).toISOString();
   const hour = time.slice(0, 13).replace(/[-T]/g, '/');
   const hash = createHash('sha256').update(`${batchId}\n${first.id}`).digest('hex').slice(0, 16);
   const name = `${hour}/${node}-${time.slice(11, 19).replaceAll(':', '')}-${hash}.ndjson.gz`;

@@ -7,8 +7,12 @@ export interface SyslogConfig {
   readonly server: string;
   readonly transport?: 'tcp' | 'tls' | 'udp' | undefined;
   readonly facility?: number | undefined;
+  readonly maxMessageBytes?: number | undefined;
   readonly tls?: TlsConfig | undefined;
 }
+
+/** After a frame of more than 200,000 bytes, rsyslog by default loses the framing of the whole connection. */
+export const defaultMaxMessageBytes = 190_000;
 
 export const syslogFields = {
   type: { type: 'text', values: ['syslog'], required: true, meaning: 'Which protocol.' },
@@ -25,6 +29,13 @@ export const syslogFields = {
     max: 23,
     meaning: 'Facility by number, such as 16 for local0.',
     default: '1 (user)',
+  },
+  maxMessageBytes: {
+    type: 'number',
+    min: 1_024,
+    max: 16 << 20,
+    meaning: "A longer record is split into several messages. Set it to the server's limit.",
+    default: `${defaultMaxMessageBytes}; at most 65000 over UDP`,
   },
   tls: { type: 'object', fields: tlsFields, meaning: 'Whom to believe, for the transport `tls`.' },
 } satisfies FieldsOf<SyslogConfig>;

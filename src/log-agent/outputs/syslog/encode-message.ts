@@ -5,14 +5,15 @@
  *
  * 32473 is the number that RFC 5612 leaves to whoever has none of his own. An event without text has its fields as JSON there instead.
  */
+import { splitText } from '../../events/split-text.ts';
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
-import { asText } from '../event/event-form.ts';
+import { asText, lineOf } from '../event/event-form.ts';
 import { Timestamps } from '../event/timestamps.ts';
 import { syslogSeverity } from './severity.ts';
 
 const nothing = '-';
-/** Left for all that precedes the text. */
-const maxHeaderBytes = 8_192;
+/** A piece has room for this much text, however long its header is. */
+const minPieceBytes = 256;
 
 export class MessageEncoder {
   readonly #facility: number;
@@ -23,40 +24,36 @@ export class MessageEncoder {
     this.#facility = facility;
   }
 
-  encode({ source, fields, text, timeNs, id }: LogRecord): string {
-    const { names, data } = this.#partsOf(source);
-    const level = fields.level ?? fields.severity;
-    const priority = this.#facility * 8 + syslogSeverity(typeof level === 'string' ? level : '');
-    // Microseconds are the most that it takes.
-    const time = `${this.#timestamps.of(timeNs).slice(0, 26)}Z`;
-    const own = text === '' ? '' : element('fields', fields);
-    const message = text === '' ? JSON.stringify(fields) : text;
-    return `<${priority}>1 ${time} ${names} - [kubernetes@32473 id="${escaped(id)}"${data}]${own} ${message}`;
+  encode(record: LogRecord): string {
+    const own = record.text === '' ? '' : element('fields', record.fields);
+    return `${this.#header(record, record.id)}${own} ${lineOf(record)}`;
   }
 
   /** One message, or several with the ids `ID#0`, `ID#1`, … if one would be longer than `maxBytes`. */
   encodeWithin(record: LogRecord, maxBytes: number): string[] {
     const whole = this.encode(record);
     if (Buffer.byteLength(whole) <= maxBytes) return [whole];
-    const bytes = Buffer.from(asText(record).text);
-    const messages: string[] = [];
-    for (let start = 0; start < bytes.length; ) {
-      let end = start + maxBytes - maxHeaderBytes;
-      // Not within a character.
-      while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
-      const text = bytes.toString('utf8', start, end);
-      messages.push(this.encode({ ...record, id: `${record.id}#${messages.length}`, text, fields: {} }));
-      start = end;
-    }
-    return messages;
+    const headerBytes = Buffer.byteLength(`${this.#header(record, `${record.id}#999999`)} `);
+    const pieces = splitText(asText(record).text, Math.max(maxBytes - headerBytes, minPieceBytes));
+    if (pieces.length === 0) return [whole];
+    return pieces.map((piece, index) => `${this.#header(record, `${record.id}#${index}`)} ${piece}`);
+  }
+
+  #header({ source, fields, timeNs }: LogRecord, id: string): string {
+    const { names, data } = this.#partsOf(source);
+    const level = fields.level ?? fields.severity;
+    const priority = this.#facility * 8 + syslogSeverity(typeof level === 'string' ? level : '');
+    // Microseconds are the most that it takes.
+    const time = `${this.#timestamps.of(timeNs).slice(0, 26)}Z`;
+    return `<${priority}>1 ${time} ${names} - [kubernetes@32473 id="${escaped(id)}"${data}]`;
   }
 
   #partsOf(source: LogSource): { readonly names: string; readonly data: string } {
     let parts = this.#sources.get(source);
     if (!parts) {
-      const { kind, node, namespace, pod, podUid, container } = source;
+      const { kind, node, namespace, pod, podUid, container, tag, file } = source;
       const names = `${name(node, 255)} ${name(container ?? kind, 48)} ${name(pod, 128)}`;
-      const known = { namespace, pod, pod_uid: podUid, container };
+      const known = { namespace, pod, pod_uid: podUid, container, tag, file };
       const data = Object.entries(known).flatMap(([key, value]) =>
         value === undefined ? [] : ` ${key}="${escaped(value)}"`,
       );

@@ -9,16 +9,15 @@ import { connectStream, splitHostPort } from '../../../lib/outgoing/index.ts';
 import type { LogRecord } from '../../record.ts';
 import { trustOf } from '../config/tls.ts';
 import type { OutputContext } from '../context.ts';
-import { type LogOutput, OutputError } from '../output.ts';
+import { encodeSafely } from '../event/encode-safely.ts';
+import type { LogOutput } from '../output.ts';
 import { unreachable } from '../unreachable.ts';
-import type { SyslogConfig } from './config.ts';
+import { defaultMaxMessageBytes, type SyslogConfig } from './config.ts';
 import { MessageEncoder } from './encode-message.ts';
 
 const userFacility = 1;
-/** The most that fits into a datagram, with room for its headers; the rest of a longer message is cut off. */
+/** The most that fits into a datagram, with room for its headers. */
 const datagramBytes = 65_000;
-/** After a frame of more than 200,000 bytes, rsyslog by default loses the framing of the whole connection. */
-const maxFrameBytes = 190_000;
 
 export class SyslogOutput implements LogOutput {
   readonly #config: SyslogConfig;
@@ -57,12 +56,17 @@ export class SyslogOutput implements LogOutput {
     this.#datagrams?.close();
   }
 
+  #messagesOf(record: LogRecord): string[] {
+    const { transport, maxMessageBytes = defaultMaxMessageBytes } = this.#config;
+    const maxBytes = transport === 'udp' ? Math.min(maxMessageBytes, datagramBytes) : maxMessageBytes;
+    return encodeSafely([record], ([one]) => this.#encoder.encodeWithin(one!, maxBytes));
+  }
+
   /** Each message behind its length (RFC 6587, 3.4.1; RFC 5425, 4.3). */
   async #write(records: readonly LogRecord[], signal: AbortSignal): Promise<void> {
     let all = '';
     for (const record of records) {
-      for (const message of this.#encoder.encodeWithin(record, maxFrameBytes))
-        all += `${Buffer.byteLength(message)} ${message}`;
+      for (const message of this.#messagesOf(record)) all += `${Buffer.byteLength(message)} ${message}`;
     }
     const stream = await this.#connect(signal);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -99,15 +103,13 @@ export class SyslogOutput implements LogOutput {
     });
     const socket = this.#datagrams;
     for (const [place, record] of records.entries()) {
-      const message = Buffer.from(this.#encoder.encode(record)).subarray(0, datagramBytes);
-      const error = await new Promise<Error | null>((resolve) => socket.send(message, port, host, resolve));
-      if (!error) continue;
-      const again = Array.from({ length: records.length - place }, (_, index) => place + index);
-      throw new OutputError(`syslog ${this.#config.server}: ${error.message}`, {
-        isTemporary: true,
-        again,
-        cause: error,
-      });
+      for (const text of this.#messagesOf(record)) {
+        const message = Buffer.from(text).subarray(0, datagramBytes);
+        const error = await new Promise<Error | null>((resolve) => socket.send(message, port, host, resolve));
+        if (!error) continue;
+        const again = Array.from({ length: records.length - place }, (_, index) => place + index);
+        throw unreachable(`syslog ${this.#config.server}`, error, again);
+      }
     }
   }
 }

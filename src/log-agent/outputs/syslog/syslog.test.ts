@@ -109,3 +109,19 @@ test('a long event is split into frames that rsyslog accepts, and nothing of it 
       .map((length) => Number(length) < 200_000),
   ).toEqual([true, true]);
 });
+
+test('a long event is split at maxMessageBytes, over UDP too, and keeps its severity', async () => {
+  const server = createSocket('udp4');
+  const got: string[] = [];
+  server.on('message', (message) => got.push(message.toString()));
+  await once(server.bind(0, ownHost), 'listening');
+  ends.push(() => server.close());
+  const record = sampleRecord(0, { text: '€'.repeat(1_000), fields: { level: 'error' } });
+  await output(server.address().port, { transport: 'udp', maxMessageBytes: 1_024 }).send([record], 'a', signal);
+  await expect.poll(() => got.join('').replace(/[ -~]/g, '')).toBe(record.text);
+  expect(got.filter((message) => Buffer.byteLength(message) > 1_024 || !message.startsWith('<11>'))).toEqual([]);
+});
+
+test('an empty line stays empty', () => {
+  expect(new MessageEncoder(1).encode(sampleRecord(0, { text: '' }))).toMatch(/\] $/);
+});
