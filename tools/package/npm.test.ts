@@ -32,8 +32,11 @@ test('the package holds the sources, and nothing that only developers need', () 
     'src',
     'tools',
     'trimast',
+    'web',
   ]);
-  expect(paths.filter((path) => /\.test\.ts$|testdata|fixtures|^tools\/(?!node\/)/.test(path))).toEqual([]);
+  expect(paths.filter((path) => /\.test\.ts$|testdata|fixtures|pages\.json$|^tools\/(?!node\/)/.test(path))).toEqual(
+    [],
+  );
 });
 
 test('nothing is built: with one of these scripts npm would install development tools, and with -g to a wrong place', () => {

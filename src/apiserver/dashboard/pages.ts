@@ -26,6 +26,8 @@ export interface BuiltPages {
   readonly hashes: { readonly style: string; readonly script: string };
   /** Draws the first view. */
   readonly firstView: string;
+  /** Identifies the sources of this build. */
+  readonly sourceHash?: string;
 }
 
 const policyOf = ({ hashes: { style, script } }: BuiltPages) =>
@@ -55,10 +57,18 @@ const securityHeaders = {
 const forever = { 'cache-control': 'public, max-age=31536000, immutable' };
 const assets = 'assets/';
 
-/** Undefined: this installation has none. */
+/** Undefined if the dashboard has not been built. An npm installation builds it outside `src/`. */
 export function readPages(): BuiltPages | undefined {
+  // The packager replaces the first of these calls by the file's content.
+  const text =
+    ifPresent(() => readFileSync(new URL('./pages.json', import.meta.url), 'utf8')) ??
+    ifPresent(() => readFileSync(new URL('../../../dashboard.json', import.meta.url), 'utf8'));
+  return text === undefined ? undefined : JSON.parse(text);
+}
+
+function ifPresent(read: () => string): string | undefined {
   try {
-    return JSON.parse(readFileSync(new URL('./pages.json', import.meta.url), 'utf8'));
+    return read();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
@@ -67,8 +77,7 @@ export function readPages(): BuiltPages | undefined {
 
 /** `path`: below `/ui/`. All but files is the one page, which reads the rest of its address itself. @throws ApiError */
 export async function sendPage(pages: BuiltPages | undefined, exchange: Exchange, path: string): Promise<void> {
-  if (!pages)
-    throw new ApiError('NotFound', 'this installation came without the dashboard: those of "trimast package" have it');
+  if (!pages) throw new ApiError('NotFound', 'the dashboard could not be built when this master started: see its log');
   const name = path.startsWith(assets) ? path : 'index.html';
   const file = Object.hasOwn(pages.files, name) ? pages.files[name] : undefined;
   if (!file) throw new ApiError('NotFound', `there is no /ui/${path}: reload the page`);

@@ -10,6 +10,7 @@ import { nativePartProblem } from '../../server/native-part.ts';
 import { tidyUpAfterStart } from '../after-start.ts';
 import { CliError } from '../cli-error.ts';
 import { warnOfUnknownField } from '../config-file.ts';
+import { prepareDashboard } from '../dashboard/ensure-pages.ts';
 import { loadLateParts } from '../host/late-parts.ts';
 
 /** `disable`: as in the configuration, in addition to what it says. */
@@ -28,6 +29,7 @@ export async function master(options: { config: string; disable?: readonly strin
   const config = loadMasterConfig(options.config, warnOfUnknownField);
   const problem = disableProblem(options.disable ?? []);
   if (problem !== undefined) throw new CliError(`--disable ${problem}`, { exitCode: 2 });
+  await prepareDashboard();
   await runMaster({ ...config, disable: [...(config.disable ?? []), ...(options.disable ?? [])] }, () =>
     checkNextStart(options.config, () => checkMasterConfig(options.config)),
   );

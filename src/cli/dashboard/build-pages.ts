@@ -1,36 +1,35 @@
 /**
- * Makes the dashboard from `web/`: scripts, one style sheet and the page that loads them, compressed, in one file that masters read when they start
- * (src/apiserver/dashboard/pages.ts). Packages bring it; a checkout makes it before a master starts, when something in `web/` has changed.
+ * Builds the dashboard from `web/`: scripts, one style sheet and the page that loads them, compressed, in one file that
+ * masters read when they start (src/apiserver/dashboard/pages.ts). Built packages include that file.
  */
 import { createHash } from 'node:crypto';
-import { globSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import type { BuiltFile, BuiltPages } from '../../apiserver/dashboard/pages.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
-import { repositoryRoot } from '../host/program-paths.ts';
+import { builtFile, sourceHash, sourceRoot } from './page-sources.ts';
 
-const web = join(repositoryRoot, 'web');
-const built = join(repositoryRoot, 'src/apiserver/dashboard/pages.json');
+export { ensurePages } from './ensure-pages.ts';
 
-/** @throws Error when there is no bundler, or what is in `web/` cannot be bundled */
-export async function ensurePages(): Promise<void> {
-  const sources = globSync('**/*', { cwd: web }).map((name) => join(web, name));
-  if (sources.length === 0) return;
-  const changedMs = (file: string) => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const newestMs = Math.max(...[...sources, join(repositoryRoot, 'package-lock.json')].map(changedMs));
-  if (changedMs(built) < newestMs) await buildPages();
-}
+const web = join(sourceRoot(), 'web');
+/** Spelled out, because the bundler ignores tsconfig.json for files below node_modules. */
+const compilation = {
+  tsconfig: false,
+  transform: { target: 'es2023', jsx: { runtime: 'automatic', importSource: 'preact' } },
+} as const;
 
 /** @throws Error */
 export async function buildPages(): Promise<void> {
+  const inputs = sourceHash();
   const files: Record<string, BuiltFile> = {};
   const [scripts, firstView] = await Promise.all([bundleScripts(), bundleFirstView()]);
   for (const { fileName, code } of scripts) files[fileName] = compress('text/javascript; charset=utf-8', code);
   const main = scripts.find(({ isEntry }) => isEntry)!;
   const { body, ...page } = readPage([...main.imports, main.fileName].map((name) => `/ui/${name}`));
   files['index.html'] = compress('text/html; charset=utf-8', page.head + body + page.tail);
-  writeAtomically(built, JSON.stringify({ files, ...page, firstView } satisfies BuiltPages), 0o644);
+  const built: BuiltPages = { files, ...page, firstView, sourceHash: inputs };
+  writeAtomically(builtFile, JSON.stringify(built), 0o644);
 }
 
 /** `index.html` with the styles and the names of the scripts, and the hashes of what stands in it. */
@@ -56,8 +55,7 @@ async function bundleScripts() {
   const bundle = await rolldown({
     input: join(web, 'main.tsx'),
     platform: 'browser',
-    tsconfig: join(web, 'tsconfig.json'),
-    transform: { target: 'es2023' },
+    ...compilation,
     moduleTypes: { '.css': 'text' },
     logLevel: 'silent',
   });
@@ -82,8 +80,7 @@ async function bundleFirstView(): Promise<string> {
   const bundle = await rolldown({
     input: join(web, 'first-view/draw.tsx'),
     platform: 'neutral',
-    tsconfig: join(web, 'tsconfig.json'),
-    transform: { target: 'es2023' },
+    ...compilation,
     plugins: [
       {
         name: 'drawn-once',

@@ -1,8 +1,8 @@
 /** The command that starts a master or an agent, with its bundle and the dashboard built first where that is needed. */
 import { runtimeFlags } from '../../lib/runtime-tuning/runtime-flags.ts';
-import { ensurePages } from '../dashboard/build-pages.ts';
+import { prepareDashboard } from '../dashboard/ensure-pages.ts';
 import { memberProgram } from './member-program.ts';
-import { isPackage, mainScript } from './program-paths.ts';
+import { mainScript } from './program-paths.ts';
 
 /** `config` is the path of the component's configuration file. */
 export async function programCommand(
@@ -15,7 +15,6 @@ export async function programCommand(
 
 /** Looked for once by a command, for all members that it starts. */
 let program: Promise<string> | undefined;
-let pages: Promise<void> | undefined;
 
 /** Making the members' program takes a while: whoever ends one to start it again has it made before. */
 export async function prepareProgram(): Promise<void> {
@@ -25,23 +24,12 @@ export async function prepareProgram(): Promise<void> {
 /** Without the bundler, as after `npm ci --omit=dev`, members run from their sources, too: they are only larger. */
 export async function programOf(kind: string, name: string = kind): Promise<string> {
   if (kind === 'containerd') return mainScript;
-  if (kind === 'master') await preparePages();
+  if (kind === 'master') await prepareDashboard();
   try {
     program ??= memberProgram();
     return await program;
   } catch (error) {
     process.stderr.write(`trimast: ${name} runs from its sources: ${String(error)}\n`);
     return mainScript;
-  }
-}
-
-/** Masters read the dashboard when they start. They serve everything else without it. */
-async function preparePages(): Promise<void> {
-  if (isPackage) return;
-  try {
-    pages ??= ensurePages();
-    await pages;
-  } catch (error) {
-    process.stderr.write(`trimast: masters start without a new dashboard: ${String(error)}\n`);
   }
 }

@@ -1,0 +1,4 @@
+/** The child process of `ensurePages`. */
+import { buildPages } from './build-pages.ts';
+
+await buildPages();
