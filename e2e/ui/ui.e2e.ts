@@ -151,7 +151,7 @@ test('nothing on a page stands in the way of anybody, light, dark and small', as
   const page = await signedIn();
   const views = [
     ['overview', '', 'follows'],
-    ['cluster', 'cluster', 'Nobody makes backups on a schedule.'],
+    ['cluster', 'cluster', 'Backups'],
     ['list', 'list/pods', 'web-'],
     ['object', 'object/deployments.apps/default/web', 'Enough pods are available'],
     ['yaml', 'object/deployments.apps/default/web?tab=yaml', 'YAML'],
