@@ -46,7 +46,9 @@ test('the built program runs where there are no sources and no packages', async 
       expect(imported).toContain('node:fs');
       expect(imported.filter((from) => !from!.startsWith('node:'))).toEqual([]);
       const read = [...code.matchAll(/readFileSync\(new URL\("([^"]*)/g)].map(([, file]) => file);
-      expect(read.filter((file) => file !== '../generated/descriptions.json')).toEqual([]);
+      // Only an npm installation gets as far as dashboard.json; a package has the dashboard inside.
+      const allowed = ['../generated/descriptions.json', '../../../dashboard.json'];
+      expect(read.filter((file) => !allowed.includes(file!))).toEqual([]);
     }
   } finally {
     rmSync(folder, { recursive: true });
