@@ -1,9 +1,12 @@
 /** Backups in a folder: written as `NAME.tmp`, synced, then renamed. Only their owner may read them: they hold every Secret. */
 import { createReadStream } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from './backup-error.ts';
 import type { BackupTarget, StoredBackup } from './target.ts';
+
+/** A temporary file that has not been written to for this long is of a process that was killed. */
+const abandonedMs = 3_600_000;
 
 export class FolderTarget implements BackupTarget {
   readonly description: string;
@@ -16,6 +19,7 @@ export class FolderTarget implements BackupTarget {
 
   async write(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
     await mkdir(this.#dir, { recursive: true, mode: 0o700 }).catch(unavailable(this.#dir));
+    await this.#removeAbandoned().catch(unavailable(this.#dir));
     const path = join(this.#dir, name);
     const temporary = `${path}.${process.pid}.tmp`;
     try {
@@ -54,6 +58,20 @@ export class FolderTarget implements BackupTarget {
 
   async remove(name: string): Promise<void> {
     await rm(join(this.#dir, name), { force: true }).catch(unavailable(this.#dir));
+  }
+
+  async freeBytes(): Promise<number> {
+    const { bavail, bsize } = await statfs(this.#dir);
+    return bavail * bsize;
+  }
+
+  async #removeAbandoned(): Promise<void> {
+    for (const name of await readdir(this.#dir)) {
+      if (!/^trimast-.*\.backup\.\d+\.tmp$/.test(name)) continue;
+      // Its writer may rename it just now.
+      const status = await stat(join(this.#dir, name)).catch(() => undefined);
+      if (status && Date.now() - status.mtimeMs > abandonedMs) await rm(join(this.#dir, name), { force: true });
+    }
   }
 }
 

@@ -48,18 +48,27 @@ export function backupName({ clusterId, revision, takenAt }: Manifest): string {
   return `trimast-${clusterId}-r${revision}-${time}${extension}`;
 }
 
+/** Marks a backup that a schedule took, and may therefore delete. */
+export function scheduledName(name: string): string {
+  return `${name.slice(0, -extension.length)}-scheduled${extension}`;
+}
+
 export interface NamedBackup {
   readonly name: string;
   readonly clusterId: string;
   readonly revision: number;
   readonly takenAt: string;
+  /** Has the mark of `scheduledName`. */
+  readonly scheduled?: true;
 }
 
 /** Undefined: the file is not one of ours. */
 export function parseBackupName(name: string): NamedBackup | undefined {
-  const match = /^trimast-([A-Za-z0-9._-]+)-r(\d+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.backup$/.exec(name);
+  const match = /^trimast-([A-Za-z0-9._-]+)-r(\d+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(-scheduled)?\.backup$/.exec(
+    name,
+  );
   if (!match) return undefined;
-  const [, clusterId, revision, year, month, day, hour, minute, second] = match;
+  const [, clusterId, revision, year, month, day, hour, minute, second, mark] = match;
   const takenAt = `${year}-${month}-${day}T${hour}:${minute}:${second}Z`;
-  return { name, clusterId: clusterId!, revision: Number(revision), takenAt };
+  return { name, clusterId: clusterId!, revision: Number(revision), takenAt, ...(mark && { scheduled: true }) };
 }

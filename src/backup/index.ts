@@ -10,8 +10,9 @@ export {
   parseBackupName,
   type Trailer,
 } from './format.ts';
-export { openBackupSource, openTarget } from './open-target.ts';
+export { newestFirst } from './newest.ts';
+export { openBackupSource, openTarget, type S3Access } from './open-target.ts';
 export { surplusBackups } from './retention.ts';
 export type { S3Options } from './s3/credentials.ts';
-export { nextDueMs, parseSchedule, type Schedule } from './schedule.ts';
+export { firstDueMs, nextDueMs, parseSchedule, type Schedule } from './schedule.ts';
 export type { BackupTarget, StoredBackup } from './target.ts';

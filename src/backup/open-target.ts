@@ -2,22 +2,26 @@
 import { basename, dirname, resolve } from 'node:path';
 import { BackupError } from './backup-error.ts';
 import { FolderTarget, readBackupFile } from './folder-target.ts';
-import { resolveS3Settings, type S3Options } from './s3/credentials.ts';
+import { resolveS3Settings, type S3Options, type S3Settings } from './s3/credentials.ts';
 import { S3Client } from './s3/s3-client.ts';
 import { S3Target } from './s3/s3-target.ts';
 import type { BackupTarget } from './target.ts';
 
+/** Where to look for the settings, or the settings themselves. */
+export type S3Access = S3Options | S3Settings;
+
 /** @throws BackupError invalid */
-export function openTarget(place: string, options: S3Options = {}): BackupTarget {
+export function openTarget(place: string, options: S3Access = {}): BackupTarget {
   if (!place.startsWith('s3://')) return new FolderTarget(resolve(place));
   const match = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*))?$/.exec(place);
   if (!match) throw new BackupError('invalid', `"${place}": expected s3://bucket/prefix`);
   const [, bucket, prefix = ''] = match;
-  return new S3Target(new S3Client(resolveS3Settings(options), bucket!), bucket!, prefix);
+  const settings = 'credentials' in options ? options : resolveS3Settings(options);
+  return new S3Target(new S3Client(settings, bucket!), bucket!, prefix);
 }
 
 /** One backup, by its path or `s3://bucket/prefix/NAME`. @throws BackupError */
-export async function openBackupSource(place: string, options: S3Options = {}): Promise<AsyncIterable<Uint8Array>> {
+export async function openBackupSource(place: string, options: S3Access = {}): Promise<AsyncIterable<Uint8Array>> {
   if (!place.startsWith('s3://')) return readBackupFile(resolve(place));
   return openTarget(dirname(place), options).read(basename(place));
 }

@@ -16,6 +16,7 @@ interface CronField {
 }
 
 const shortestIntervalMs = 5_000;
+const longestFirstWaitMs = 24 * 3_600_000;
 /** A date such as February 29 comes at least once in eight years. */
 const searchedDays = 8 * 366;
 
@@ -39,6 +40,12 @@ export function nextDueMs(schedule: Schedule, lastMs: number | undefined, nowMs:
   if (schedule.type === 'interval') return lastMs === undefined ? nowMs : Math.max(nowMs, lastMs + schedule.intervalMs);
   // A time that passed while nobody led is made up for.
   return nextCronMs(schedule.fields, lastMs === undefined ? nowMs : lastMs);
+}
+
+/** When an empty target gets its first backup. A time that was written under a wrong clock must not prevent backups. */
+export function firstDueMs(notBefore: string | undefined, nowMs: number): number {
+  const waitMs = Date.parse(notBefore ?? '') - nowMs;
+  return waitMs > 0 && waitMs <= longestFirstWaitMs ? nowMs + waitMs : nowMs;
 }
 
 function nextCronMs(fields: readonly CronField[], afterMs: number): number {

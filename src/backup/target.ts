@@ -15,4 +15,6 @@ export interface BackupTarget {
   read(name: string): Promise<AsyncIterable<Uint8Array>>;
   /** What is gone already is fine. */
   remove(name: string): Promise<void>;
+  /** Of a directory that exists. Buckets have no such limit. */
+  freeBytes?(): Promise<number>;
 }

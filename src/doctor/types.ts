@@ -50,6 +50,8 @@ export interface BackupFacts {
   readonly place: string;
   readonly schedule?: string | undefined;
   readonly newestMs?: number | undefined;
+  /** Of the first scheduled backup. */
+  readonly notBefore?: string | undefined;
 }
 
 /** Sent as JSON between versions: a part may be absent, and fields are only ever added. It holds no secrets. */

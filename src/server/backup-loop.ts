@@ -5,14 +5,18 @@
 import {
   type BackupTarget,
   type Compression,
+  firstDueMs,
   nextDueMs,
   parseBackupName,
   parseSchedule,
   surplusBackups,
 } from '../backup/index.ts';
+import { type ScheduledTargetOptions, scheduledTarget } from '../backup/scheduled-target.ts';
 import type { LeaderContext } from '../client/types.ts';
 import { type Clock, isFromFuture } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { metrics } from '../lib/metrics/registry.ts';
+import { addBackupMetrics } from './backup-metrics.ts';
 import { type SnapshotSource, takeSnapshot } from './cluster/snapshot-source.ts';
 import { writeBackup } from './cluster/write-backup.ts';
 
@@ -21,7 +25,8 @@ const retryMs = 60_000;
 const longestTimerMs = 15 * 60_000;
 const defaultKeep = 7;
 
-export interface BackupLoopOptions {
+export interface BackupLoopOptions extends ScheduledTargetOptions {
+  readonly notBefore?: string | undefined;
   readonly schedule: string;
   readonly keep?: number | undefined;
   readonly compression?: Compression | undefined;
@@ -43,7 +48,8 @@ export function startBackupLoop(
   { signal }: Pick<LeaderContext, 'signal'>,
   options: BackupLoopOptions,
 ): BackupLoopStatus {
-  const { target, source, clock, logger, keep = defaultKeep, compression = 'zstd' } = options;
+  const target = scheduledTarget(options.target, options);
+  const { source, clock, logger, keep = defaultKeep, compression = 'zstd' } = options;
   const schedule = parseSchedule(options.schedule);
   const status: BackupLoopStatus = {};
   const { clusterId } = source.identity;
@@ -72,23 +78,34 @@ export function startBackupLoop(
     return times.length === 0 ? undefined : Math.max(...times);
   };
   const makeOne = async (): Promise<void> => {
-    const { name, manifest, trailer } = await writeBackup(target, await takeSnapshot(source), compression);
+    const { name: plainName, manifest, trailer } = await writeBackup(target, await takeSnapshot(source), compression);
+    const name = target.storedName(plainName);
     status.lastName = name;
     status.lastAt = manifest.takenAt;
     logger.info({ backup: name, target: target.description, bytes: trailer.storedBytes }, 'backup made');
     for (const surplus of surplusBackups(await listPast(), clusterId, keep)) await target.remove(surplus);
   };
+  /** Returns when the next backup is due, which is in the past while it is late. */
+  const plan = async (): Promise<number> => {
+    const lastMs = await lastTakenMs();
+    if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
+    const nextMs =
+      lastMs === undefined ? firstDueMs(options.notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
+    if (!Number.isFinite(nextMs)) throw new Error(`the schedule "${options.schedule}" names no day that exists`);
+    status.nextAt = new Date(nextMs).toISOString();
+    return nextMs;
+  };
   const round = async (): Promise<void> => {
     if (signal.aborted) return;
     let waitMs = retryMs;
     try {
-      const previousMs = await lastTakenMs();
-      const isDue = previousMs === undefined || nextDueMs(schedule, previousMs, clock.nowMs()) <= clock.nowMs();
-      if (isDue && !signal.aborted) await makeOne();
-      const lastMs = await lastTakenMs();
-      if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
-      const nextMs = nextDueMs(schedule, lastMs ?? clock.nowMs(), clock.nowMs());
-      status.nextAt = new Date(nextMs).toISOString();
+      let nextMs = await plan();
+      if (nextMs <= clock.nowMs() && !signal.aborted) {
+        await makeOne();
+        nextMs = await plan();
+        // A target that does not list it yet must not get a new backup every second.
+        if (nextMs <= clock.nowMs()) nextMs = nextDueMs(schedule, clock.nowMs(), clock.nowMs());
+      }
       waitMs = Math.min(Math.max(1_000, nextMs - clock.nowMs()), longestTimerMs);
       delete status.problem;
     } catch (error) {
@@ -99,6 +116,7 @@ export function startBackupLoop(
     if (!signal.aborted) cancel = clock.setTimer(waitMs, () => void round());
   };
 
+  addBackupMetrics(metrics, status, clock, signal);
   signal.addEventListener('abort', () => cancel(), { once: true });
   void round();
   return status;

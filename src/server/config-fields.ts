@@ -106,6 +106,22 @@ const backup = {
     meaning: 'A directory (shared, or local to each master) or `s3://BUCKET/PREFIX`.',
   },
   keep: { ...positive, default: '7', meaning: 'Backups that are kept.' },
+  keepManual: {
+    type: 'boolean',
+    default: '`false`; `init` and `up` set it',
+    meaning: 'Retention deletes only scheduled backups, whose names then end in `-scheduled.backup`.',
+  },
+  minFreeBytes: {
+    type: 'number',
+    min: 0,
+    max: Number.MAX_SAFE_INTEGER,
+    default: '0; `init` and `up` set 1 GiB',
+    meaning: 'A backup to a directory fails instead of leaving less free space than this.',
+  },
+  notBefore: {
+    type: 'text',
+    meaning: 'The first backup waits until this time (RFC 3339), unless that is more than a day ahead.',
+  },
   compression: {
     type: 'text',
     values: ['none', 'gzip', 'zstd'],

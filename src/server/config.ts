@@ -125,6 +125,12 @@ export interface BackupConfig {
   readonly to: string;
   /** Backups kept; default 7. */
   readonly keep?: number;
+  /** Only scheduled backups count for the schedule and for `keep`. Default false. */
+  readonly keepManual?: boolean;
+  /** A backup to a directory fails instead of leaving less free space than this. Default 0. */
+  readonly minFreeBytes?: number;
+  /** RFC 3339. The first backup waits until then. */
+  readonly notBefore?: string;
   /** Default zstd. */
   readonly compression?: Compression;
   /** Endpoint, region and credentials file; the environment (AWS_...) where they are absent. */

@@ -146,6 +146,8 @@ function checkBackup(
   }
   if (backup.keep !== undefined && !(Number.isSafeInteger(backup.keep) && backup.keep > 0))
     fail('backup.keep', 'must be a whole number from 1 on');
+  if (backup.notBefore !== undefined && Number.isNaN(Date.parse(backup.notBefore)))
+    fail('backup.notBefore', 'must be a time such as 2030-01-31T12:00:00Z');
   return resolved;
 }
 

@@ -22,8 +22,10 @@ export function masterHost(config: MasterConfig, nodes: () => Promise<readonly N
         .flatMap(({ apiAddress, grpcAddress, raftAddress }) => [apiAddress, grpcAddress, raftAddress].map(targetAt)),
       ...nodeTargets(await nodes(), name),
     ],
-    backups: async () =>
-      readBackups(openTarget(backup?.to ?? defaultBackupsDir(dataDir), backup?.s3), clusterId, backup?.schedule),
+    async backups() {
+      const target = openTarget(backup?.to ?? defaultBackupsDir(dataDir), backup?.s3);
+      return { ...(await readBackups(target, clusterId, backup?.schedule)), notBefore: backup?.notBefore };
+    },
   };
 }
 

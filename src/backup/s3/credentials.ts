@@ -29,7 +29,7 @@ export interface S3Options {
 /** @throws BackupError invalid that names what is missing */
 export function resolveS3Settings(options: S3Options, env: NodeJS.ProcessEnv = process.env): S3Settings {
   const file = options.credentialsFile ?? env.AWS_SHARED_CREDENTIALS_FILE;
-  const fromFile = file === undefined ? {} : readCredentialsFile(file);
+  const fromFile = file === undefined ? {} : parseCredentials(decodeText(readNamed('S3 credentials', file)));
   const find = (name: string) =>
     options.credentialsFile ? (fromFile[name] ?? env[name]) : (env[name] ?? fromFile[name]);
   const accessKeyId = find('AWS_ACCESS_KEY_ID');
@@ -61,8 +61,8 @@ function readNamed(what: string, file: string): Buffer {
   }
 }
 
-function readCredentialsFile(file: string): Record<string, string> {
-  const text = decodeText(readNamed('S3 credentials', file));
+/** `NAME=value` lines, or the profile "default" of an AWS credentials file. */
+export function parseCredentials(text: string): Record<string, string> {
   const found: Record<string, string> = {};
   let profile = 'default';
   for (const line of text.split('\n')) {

@@ -1,14 +1,13 @@
 /** `trimast backup restore FILE`: makes a cluster, or the masters of one that is down, begin with the state of a backup. */
 import { existsSync, readdirSync } from 'node:fs';
-import { basename } from 'node:path';
-import { type Manifest, openBackup, openBackupSource } from '../../backup/index.ts';
+import type { Manifest } from '../../backup/index.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { laterRevision } from '../../server/offline/later-than-all.ts';
-import { type OfflineState, seedFolders, stateOfBackup } from '../../server/offline/state-folder.ts';
+import { type OfflineState, seedFolders } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
 import { runningProcess } from '../host/pid-file.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
-import { clusterExists, saveCluster } from '../local-cluster/cluster-file.ts';
+import { clusterExists, loadCluster, saveCluster } from '../local-cluster/cluster-file.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { type ClusterRequest, makeCluster } from '../local-cluster/make-cluster.ts';
 import { clusterPaths, requireRights } from '../local-cluster/open-cluster.ts';
@@ -19,33 +18,36 @@ import { Progress } from '../progress.ts';
 import { machineCluster } from '../reach/machine-cluster.ts';
 import type { MachineCluster } from '../reach/reached-cluster.ts';
 import { adoptKeys } from '../recovery/adopt-keys.ts';
-import { placeKeys, readKeys } from '../recovery/keys-file.ts';
+import { readBackupFile } from '../recovery/find-backup.ts';
+import { findBackupAndKeys, type SourceOptions } from '../recovery/from-backup.ts';
+import { placeKeys } from '../recovery/keys-file.ts';
 import { type PlaceOptions, s3Options } from './backup.ts';
 
-export interface RestoreOptions extends PlaceOptions, ClusterRequest {
+export interface RestoreOptions extends SourceOptions, ClusterRequest {
   /** Data that is there is moved aside. */
   readonly replace?: boolean | undefined;
   /** File with the key that the backup's Secrets are encrypted with. */
   readonly key?: string | undefined;
 }
 
-export async function backupRestore(file: string, options: RestoreOptions): Promise<void> {
+export async function backupRestore(source: string, options: RestoreOptions): Promise<void> {
   const progress = new Progress();
   const place = whereToRestore(options);
   if (place.kind === 'machine') {
     const { restoreOnMachine } = await import('../recovery/restore-machine.ts');
-    return restoreOnMachine(place, file, options);
+    return restoreOnMachine(place, source, options);
   }
   const { paths } = place;
   await withLock(paths.lockFile, async () => {
-    const { manifest, state } = await readBackup(file, options);
-    progress.done(`read ${basename(file)}: cluster ${manifest.clusterId}, revision ${manifest.revision}`);
+    const ownId = clusterExists(paths) ? loadCluster(paths).id : undefined;
+    const { file, manifest, state, keys } = await findBackupAndKeys(source, options, progress, ownId);
+    if (ownId !== undefined && options.keys !== undefined && manifest.clusterId !== ownId)
+      throw new CliError(`the cluster in ${paths.dir} has keys of its own: restore into a new one with --dir`);
 
     const { cluster: before, isNew } = await makeCluster(paths, options);
-    const keys = isNew ? await readKeys(file, s3Options(options)) : undefined;
-    if (keys) {
+    if (keys && isNew) {
       placeKeys(paths.dir, keys);
-      progress.done(`certificates and tokens go on with the keys of cluster ${keys.clusterId}, from beside the backup`);
+      progress.done(`certificates and tokens go on with the keys of cluster ${keys.clusterId}`);
     }
     requireRights(before);
     refuseRunning(before, paths);
@@ -97,8 +99,7 @@ export async function readBackup(
   file: string,
   options: PlaceOptions,
 ): Promise<{ manifest: Manifest; state: OfflineState }> {
-  const { manifest, chunks } = await openBackup(basename(file), await openBackupSource(file, s3Options(options)));
-  return { manifest, state: await stateOfBackup(chunks(), manifest.appliedIndex) };
+  return readBackupFile(file, s3Options(options));
 }
 
 /** A higher epoch than any that the cluster or the backup's members knew under this id. */

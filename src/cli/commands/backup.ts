@@ -12,7 +12,10 @@ import {
 } from '../../backup/index.ts';
 import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
 import { writeBackup } from '../../server/cluster/write-backup.ts';
+import type { BackupConfig } from '../../server/config.ts';
+import { loadMasterConfig } from '../../server/load-config.ts';
 import { CliError } from '../cli-error.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
 import { clusterExists } from '../local-cluster/cluster-file.ts';
 import { clusterPaths, type DirOption } from '../local-cluster/open-cluster.ts';
 import { Progress } from '../progress.ts';
@@ -31,11 +34,26 @@ export function s3Options({ s3Endpoint, s3Region, s3Credentials }: PlaceOptions)
   return { endpoint: s3Endpoint, region: s3Region, credentialsFile: s3Credentials };
 }
 
+/** The schedule's settings apply to its own bucket, unless the options name others. */
+export function s3OptionsFor(place: string, options: PlaceOptions, schedule: BackupConfig | undefined): S3Options {
+  const bucketOf = (address: string) => /^s3:\/\/([^/]+)/.exec(address)?.[1];
+  const isOwn = schedule?.s3 && bucketOf(place) === bucketOf(schedule.to);
+  const namesOther = options.s3Endpoint ?? options.s3Credentials ?? process.env.AWS_ACCESS_KEY_ID;
+  return isOwn && namesOther === undefined ? schedule.s3 : s3Options(options);
+}
+
 /** `--to`, else where the cluster's schedule puts them, else its usual folder for them. */
 function place(options: PlaceOptions, reach: () => Pick<ReachedCluster, 'backup' | 'backupsDir'>): BackupTarget {
-  if (options.to !== undefined) return openTarget(options.to, s3Options(options));
+  if (options.to !== undefined) return openTarget(options.to, accessTo(options.to, options));
   const { backup, backupsDir } = reach();
   return backup ? openTarget(backup.to, backup.s3) : openTarget(backupsDir, s3Options(options));
+}
+
+/** A bucket can be read without any cluster. */
+function accessTo(place: string, options: PlaceOptions): S3Options {
+  const { isMaster, masterConfig } = new MachinePaths();
+  const usesMaster = place.startsWith('s3://') && isMaster && options.dir === undefined;
+  return s3OptionsFor(place, options, usesMaster ? loadMasterConfig(masterConfig).backup : undefined);
 }
 
 /** Backups outlive `down --purge`. */
@@ -68,7 +86,10 @@ export async function backupCreate(
         `  ${trailer.rawBytes} bytes, ${trailer.storedBytes} stored (${compression}), SHA-256 ${trailer.sha256}\n` +
         `  in ${target.description}, after ${progress.seconds()} s`,
     );
-    if (!keys || !config) return;
+    if (!keys || !config)
+      return progress.line(
+        'It holds no volume data, and a restore needs the keys too: export them once with "trimast backup keys FILE".',
+      );
     const written = await keys.writeKeys(target, name, config);
     progress.line(`Keys ${written.name}\n  who has this file can take over the cluster: keep it as you keep passwords`);
     for (const file of written.elsewhere) progress.line(`  not in it, for it lies elsewhere: ${file}`);
@@ -101,7 +122,7 @@ export async function backupList(options: PlaceOptions & { output?: string | und
 }
 
 export async function backupVerify(file: string, options: PlaceOptions): Promise<void> {
-  const source = await openBackupSource(file, s3Options(options));
+  const source = await openBackupSource(file, accessTo(file, options));
   const { manifest, trailer } = await verifyBackup(basename(file), source);
   process.stdout.write(
     `${basename(file)} is whole: cluster ${manifest.clusterId}, epoch ${manifest.epoch}, revision ${manifest.revision}, ` +

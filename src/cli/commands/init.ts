@@ -9,18 +9,16 @@ import { cloudFields } from '../../server/config-fields.ts';
 import { dnsService } from '../../server/dns-service.ts';
 import { type JoinRole, joinRoles } from '../../server/join/join-token.ts';
 import { at, machinePorts } from '../../server/join/machine-ports.ts';
+import { ownSubnets } from '../install/addresses.ts';
+import { planNetwork } from '../install/cluster-network.ts';
+import { hasSystemd } from '../install/end-program.ts';
 import { readFacts } from '../install/facts.ts';
 import { identityFrom } from '../install/identity.ts';
+import { planMachineBackup, serviceDirectoryProblem } from '../install/machine-backup.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from '../install/master-certificates.ts';
 import { preflight } from '../install/preflight.ts';
-import {
-  chooseRanges,
-  networkProblem,
-  nodeMaskSize,
-  presentProblem,
-  rightsProblem,
-} from '../install/preflight-rules.ts';
+import { networkProblem, presentProblem, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, refuse, sayWhereItListens } from '../install/prepare.ts';
 import { renderFounder } from '../install/render-machine.ts';
 import { machineServices, type Services } from '../install/services.ts';
@@ -32,13 +30,16 @@ import { waitFor } from '../install/wait.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { readAgentSettings, readPart } from '../local-cluster/read-part.ts';
 import { Progress } from '../progress.ts';
+import { backupAdvice, type ScheduleOptions } from '../recovery/backup-schedule.ts';
 import { readFromBackup } from '../recovery/from-backup.ts';
 
 const startTimeoutMs = 120_000;
 
-export interface InitOptions {
+export interface InitOptions extends ScheduleOptions {
   /** Its state is what the cluster begins with. */
   readonly fromBackup?: string | undefined;
+  /** A file from `trimast backup keys`. */
+  readonly keys?: string | undefined;
   /** File with the key that the backup's Secrets are encrypted with. */
   readonly key?: string | undefined;
   readonly name?: string | undefined;
@@ -67,6 +68,7 @@ export async function init(options: InitOptions): Promise<void> {
       ? '--key opens the Secrets of a backup: give --from-backup, too'
       : undefined,
   );
+  refuse(options.keys !== undefined && options.fromBackup === undefined ? '--keys needs --from-backup' : undefined);
   const { agentConfig, cloudConfig } = options;
   const settings = agentConfig === undefined ? undefined : readAgentSettings(agentConfig);
   const cloud =
@@ -78,20 +80,20 @@ export async function init(options: InitOptions): Promise<void> {
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
     const chosen = await choosePlace(facts, roles, options);
     const { place, listen } = chosen;
-    const backup =
-      options.fromBackup === undefined ? undefined : await readFromBackup(options.fromBackup, options.key, progress);
-    const old = backup?.config;
-    const { virtualAddress, san: apiNames = old?.apiNames ?? [] } = options;
-    const clusterDomain = options.clusterDomain ?? old?.network?.clusterDomain ?? 'cluster.local';
-    const { podCidr = old?.network?.podCidr, serviceCidr = backup?.serviceCidr } = options;
-    const ranges = chooseRanges(facts.occupied, { podCidr, serviceCidr }, place.address);
-    refuse(networkProblem({ ...ranges, ...place, clusterDomain, virtualAddress, names: apiNames }, facts.occupied));
-    const network: MasterConfig['network'] = {
-      ...ranges,
-      nodeCidrMaskSize: nodeMaskSize.ipv4,
-      clusterDomain,
-      ...(virtualAddress !== undefined && { virtualAddress }),
-    };
+    const { fromBackup, key } = options;
+    const backup = fromBackup === undefined ? undefined : await readFromBackup(fromBackup, key, progress, options);
+    const { backup: _schedule, ...old } = backup?.config ?? {};
+    const apiNames = options.san ?? old.apiNames ?? [];
+    const { network, note } = planNetwork(
+      options,
+      { address: place.address, subnets: ownSubnets(), occupied: facts.occupied },
+      { ...old.network, ...(backup?.serviceCidr !== undefined && { serviceCidr: backup.serviceCidr }) },
+    );
+    const { virtualAddress, clusterDomain } = network;
+    refuse(networkProblem({ ...network, ...place, virtualAddress, names: apiNames }, facts.occupied));
+    const schedule = await planMachineBackup(paths, options, backup?.keys);
+    if (hasSystemd() && !options.foreground) refuse(serviceDirectoryProblem(paths, schedule.config));
+    for (const text of [note, schedule.note]) if (text !== undefined) progress.line(`  Warning: ${text}.`);
     const clusterId = backup?.clusterId ?? randomBytes(3).toString('hex');
     progress.line(
       `${backup?.clusterId ? 'Cluster' : 'New cluster'} ${clusterId}: ${place.name} at ${place.address} is its first master.`,
@@ -104,6 +106,7 @@ export async function init(options: InitOptions): Promise<void> {
       ...(apiNames.length > 0 && { apiNames }),
       ...(options.recoverAfter !== undefined && { recoverAfterMs: options.recoverAfter }),
       ...(cloud && { cloud }),
+      ...(schedule.config && { backup: schedule.config }),
     };
     let epoch: number | undefined;
     await undoOnFailure(paths, services, async () => {
@@ -113,6 +116,7 @@ export async function init(options: InitOptions): Promise<void> {
       await new PkiDirectory(paths.frontProxyDir).initAuthority(`trimast-front-proxy-ca-${clusterId}`);
       await issueMasterCertificates(paths, { clusterId, ...place, network, apiNames });
       progress.done('authority and certificates');
+      schedule.writeFiles();
       writeConfig(paths, config);
       epoch = await backup?.begin(paths, progress);
       await services.start('master');
@@ -131,6 +135,7 @@ export async function init(options: InitOptions): Promise<void> {
       await undoWorkerOnFailure(services, () => setUpWorker(paths, node, services, progress));
       await waitForNode(paths, node, services, progress);
     }
+    progress.line(`\n${backupAdvice(schedule.config)}`);
     progress.line(await nextSteps(paths, place.address, virtualAddress, services));
   });
   await services.hold();
@@ -174,7 +179,7 @@ async function nextSteps(
     join('worker'),
     '',
     'On each further master, best until there are three (good for 2 hours; who has this line can take over the cluster):',
-    join('master'),
+    `${join('master')}${paths.isWorker ? ' --worker' : ''}`,
     '',
     `Here: export KUBECONFIG=${paths.kubeconfig}; trimast status`,
     ...(hint === undefined ? [] : [hint]),

@@ -16,11 +16,12 @@ import { clusterPaths, type DirOption, requireRights } from '../local-cluster/op
 import { type ClusterPaths, defaultDir } from '../local-cluster/paths.ts';
 import { type Cluster, membersOfKind, nodeNames } from '../local-cluster/topology.ts';
 import { Progress } from '../progress.ts';
+import { backupAdvice } from '../recovery/backup-schedule.ts';
 
 export async function up(options: ClusterRequest & DirOption): Promise<void> {
   const progress = new Progress();
   const paths = clusterPaths(options);
-  await withLock(paths.lockFile, async () => {
+  const { cluster, isNew } = await withLock(paths.lockFile, async () => {
     const made = await makeCluster(paths, options);
     progress.line(firstLine(made, paths));
     requireRights(made.cluster);
@@ -28,8 +29,10 @@ export async function up(options: ClusterRequest & DirOption): Promise<void> {
     const formed = { ...made.cluster, formed: true };
     if (!made.cluster.formed) saveCluster(paths, formed);
     if (options.masters !== undefined) await resize(formed, paths, options.masters, progress);
+    return made;
   });
   progress.line(`Up in ${progress.seconds()} s.`);
+  if (isNew && cluster.backup) progress.line(backupAdvice(cluster.backup, commandFor(paths)));
   progress.line(nextSteps(paths));
 }
 
@@ -118,9 +121,13 @@ function firstLine({ cluster, isNew, reason }: MadeCluster, paths: ClusterPaths)
   return `HOLLOW NODES: pods are reported as running, but no containers are started (${reason}). ${which}`;
 }
 
-function nextSteps(paths: ClusterPaths): string {
+function commandFor(paths: ClusterPaths): string {
   const dir = paths.dir === defaultDir ? '' : ` --dir ${paths.dir}`;
-  const command = `${isPackage ? 'trimast' : './trimast'}${dir}`;
+  return `${isPackage ? 'trimast' : './trimast'}${dir}`;
+}
+
+function nextSteps(paths: ClusterPaths): string {
+  const command = commandFor(paths);
   const kubectl = findProgram('kubectl') ? 'kubectl ' : '';
   const example = existsSync(join(process.cwd(), 'examples/hello.yaml')) ? 'examples/hello.yaml' : 'FILE';
   return [

@@ -47,7 +47,9 @@ export function addBackupCommands(program: Command): void {
     async (_, command: Command) =>
       (await import('../commands/encryption.ts')).encryptionRotate(command.optsWithGlobals()),
   );
-  const backup = program.command('backup').description('backups of the cluster state: create, list, verify, restore');
+  const backup = program
+    .command('backup')
+    .description('backups of the cluster state: create, keys, list, verify, restore');
   const placed = (nameAndArgs: string, description: string, command = anywhereCommand) =>
     command(backup, nameAndArgs, description)
       .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
@@ -67,6 +69,10 @@ export function addBackupCommands(program: Command): void {
     .action(async (_, command: Command) =>
       (await import('../commands/backup.ts')).backupCreate(command.optsWithGlobals()),
     );
+  diskCommand(backup, 'keys <file>', 'export the keys and settings that a restore needs ("-": standard output)').action(
+    async (file: string, _, command: Command) =>
+      (await import('../commands/backup-keys.ts')).backupKeys(file, command.optsWithGlobals()),
+  );
   placed('list', 'list backups')
     .option(...to)
     .option('-o, --output <format>', 'json')
@@ -79,12 +85,13 @@ export function addBackupCommands(program: Command): void {
   );
   placed(
     'restore <file>',
-    'restore a backup into a new or stopped cluster (on new hosts, use "init --from-backup")',
+    'restore a backup, or the newest in a directory or bucket, into a new or stopped cluster (on new hosts, use "init --from-backup")',
     diskCommand,
   )
     .option('--masters <n>', 'masters of a new cluster (default 3)', wholeNumber)
     .option('--workers <n>', 'workers of a new cluster (default 2)', wholeNumber)
     .option('--hollow <n>', 'hollow nodes of a new cluster (default 0)', wholeNumber)
+    .option('--keys <file>', 'for a new local cluster: the file from "trimast backup keys"')
     .option('--replace', 'move existing data aside')
     .option('--key <file>', "service-account.key of the backup's cluster, for its Secrets (default: looked for)")
     .action(async (file: string, _, command: Command) =>

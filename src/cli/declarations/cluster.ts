@@ -1,11 +1,12 @@
 /** Commands for a whole cluster: up, down, status, upgrade and the like. */
 import type { Command } from 'commander';
+import { addBackupOptions } from '../recovery/backup-options.ts';
 import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recovery/recover-after.ts';
 import { addImageCommands } from './image.ts';
 import { anywhereCommand, clusterCommand, commaSeparated, disableHelp, wholeNumber } from './shared.ts';
 
 export function addClusterCommands(program: Command): void {
-  clusterCommand(program, 'up', 'create a local cluster, or start its stopped components')
+  const up = clusterCommand(program, 'up', 'create a local cluster, or start its stopped components')
     .option('--masters <n>', 'number of masters (default 3); resizes an existing cluster', wholeNumber)
     .option('--workers <n>', 'workers of a new cluster (default 2)', wholeNumber)
     .option('--hollow <n>', 'simulated nodes that run no containers (default 0)', wholeNumber)
@@ -25,14 +26,10 @@ export function addClusterCommands(program: Command): void {
       'virtual IP held by the leader and used in the kubeconfig, or auto (new clusters)',
     )
     .option('--ip-family <family>', 'ipv4, ipv6 or dual, for hosts, pods and Services (default ipv4; new clusters)')
-    .option('--disable <parts>', `${disableHelp} (new clusters)`, commaSeparated)
-    .option('--backup-schedule <when>', 'backup interval such as 6h, or a cron schedule in UTC (new clusters)')
-    .option('--backup-to <place>', 'directory or s3://bucket/prefix (default: backups in the cluster directory)')
-    .option('--backup-keep <n>', 'number of backups to keep (default 7)', wholeNumber)
-    .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
-    .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
-    .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)')
-    .action(async (_, command: Command) => (await import('../commands/up.ts')).up(command.optsWithGlobals()));
+    .option('--disable <parts>', `${disableHelp} (new clusters)`, commaSeparated);
+  addBackupOptions(up, 'backups in the cluster directory').action(async (_, command: Command) =>
+    (await import('../commands/up.ts')).up(command.optsWithGlobals()),
+  );
   clusterCommand(program, 'down', 'stop the local cluster')
     .option('--purge', 'remove its data too')
     .option(

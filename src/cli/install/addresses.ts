@@ -17,6 +17,11 @@ export function ownAddresses(interfaces = networkInterfaces()): OwnAddress[] {
   );
 }
 
+/** Each as address and prefix length. */
+export function ownSubnets(interfaces = networkInterfaces()): string[] {
+  return Object.values(interfaces).flatMap((infos = []) => infos.flatMap(({ cidr }) => cidr ?? []));
+}
+
 /** That of the way out, IPv4 first; without a way out the first one. */
 export async function mainAddress(own: readonly OwnAddress[]): Promise<string | undefined> {
   for (const family of ['-4', '-6'] as const) {

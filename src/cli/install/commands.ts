@@ -1,5 +1,6 @@
 /** Commands for clusters on machines of their own, as `../declarations/` has the others. */
 import { type Command, Option } from 'commander';
+import { addBackupOptions } from '../recovery/backup-options.ts';
 import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recovery/recover-after.ts';
 
 const collect = (value: string, before: string[] = []): string[] => [...before, value];
@@ -15,7 +16,7 @@ const foregroundHelp = [
 ] as const;
 
 export function addMachineCommands(program: Command): void {
-  program
+  const init = program
     .command('init')
     .description('create a cluster with this host as its first master, and print the join commands')
     .option(...nameHelp)
@@ -29,10 +30,16 @@ export function addMachineCommands(program: Command): void {
     .option('--virtual-address <ip>', "virtual IP held by the leader: a free address in the masters' subnet")
     .option('--san <name>', 'another name or address of the API, for its certificates; once for each', collect)
     .option(recoverAfterFlag, recoverAfterHelp, parseRecoverAfter)
-    .option('--from-backup <file>', 'restore a backup: a file, or s3://bucket/prefix/NAME')
+    .option(
+      '--from-backup <place>',
+      'restore a backup file, or the newest intact one in a directory or s3://bucket/prefix',
+    )
+    .option('--keys <file>', 'the file from "trimast backup keys" (default: looked for beside the backup)')
     .option('--key <file>', "service-account.key of the backup's cluster, for its Secrets (default: looked for)")
-    .option(...foregroundHelp)
-    .action(async (options) => (await import('../commands/init.ts')).init(options));
+    .option(...foregroundHelp);
+  addBackupOptions(init, '/var/lib/trimast/backups on the leader').action(async (options) =>
+    (await import('../commands/init.ts')).init(options),
+  );
   program
     .command('join <master>')
     .description('join this host to a cluster as a worker or master, depending on the token')

@@ -100,6 +100,7 @@ export interface NetworkRequest extends Ranges {
   readonly clusterDomain: string;
   readonly virtualAddress: string | undefined;
   readonly names: readonly string[];
+  readonly nodeCidrMaskSize?: number | undefined;
 }
 
 const options = { podCidr: '--pod-cidr', serviceCidr: '--service-cidr', nodeCidrMaskSize: '--pod-cidr' } as const;
@@ -107,8 +108,16 @@ const domainName = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,6
 
 /** Of a new cluster. */
 export function networkProblem(request: NetworkRequest, occupied: readonly string[]): string | undefined {
-  const { podCidr, serviceCidr, address, clusterDomain, virtualAddress, names } = request;
-  const wrong = rangeProblem({ podCidr, serviceCidr, nodeCidrMaskSize: nodeMaskSize.ipv4, clusterDomain }, [address]);
+  const {
+    podCidr,
+    serviceCidr,
+    address,
+    clusterDomain,
+    virtualAddress,
+    names,
+    nodeCidrMaskSize = nodeMaskSize.ipv4,
+  } = request;
+  const wrong = rangeProblem({ podCidr, serviceCidr, nodeCidrMaskSize, clusterDomain }, [address]);
   if (wrong) return `${options[wrong.field as keyof typeof options]}: ${wrong.problem}`;
   const found = findOverlap(request, occupied);
   if (found)

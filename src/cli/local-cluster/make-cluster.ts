@@ -1,18 +1,23 @@
 /** Plans a new cluster for this machine, or opens the one that is there. */
 import { createServer } from 'node:net';
-import { resolve } from 'node:path';
-import { openTarget, parseSchedule } from '../../backup/index.ts';
+import { openTarget } from '../../backup/index.ts';
 import type { ApiServerConfig } from '../../server/config.ts';
 import { apiServerFields } from '../../server/config-fields.ts';
 import { CliError } from '../cli-error.ts';
 import { detectRuntime } from '../host/detect-runtime.ts';
 import { occupiedRanges } from '../host/namespaces.ts';
+import {
+  applyScheduleOptions,
+  defaultBackup,
+  type ScheduleOptions,
+  storedS3Options,
+} from '../recovery/backup-schedule.ts';
 import { clusterExists, loadCluster, saveCluster } from './cluster-file.ts';
 import type { ClusterPaths } from './paths.ts';
 import { readAgentSettings, readPart } from './read-part.ts';
 import { type Cluster, type IpFamilies, ipFamilies, membersOfKind, planCluster, portBlocks } from './topology.ts';
 
-export interface ClusterRequest {
+export interface ClusterRequest extends ScheduleOptions {
   readonly masters?: number | undefined;
   readonly workers?: number | undefined;
   readonly hollow?: number | undefined;
@@ -22,18 +27,12 @@ export interface ClusterRequest {
   /** Milliseconds. */
   readonly recoverAfter?: number | undefined;
   readonly certificateMinutes?: number | undefined;
-  readonly backupSchedule?: string | undefined;
-  readonly backupTo?: string | undefined;
-  readonly backupKeep?: number | undefined;
   readonly ipFamily?: string | undefined;
   readonly virtualAddress?: string | undefined;
   readonly disable?: readonly string[] | undefined;
   readonly apiserverConfig?: string | undefined;
   readonly agentConfig?: string | undefined;
   readonly cloudProvider?: string | undefined;
-  readonly s3Endpoint?: string | undefined;
-  readonly s3Region?: string | undefined;
-  readonly s3Credentials?: string | undefined;
 }
 
 export interface MadeCluster {
@@ -97,21 +96,15 @@ function ipFamilyOf({ ipFamily }: ClusterRequest): IpFamilies | undefined {
 
 /** @throws CliError when the schedule or the place is none */
 function backupConfig(paths: ClusterPaths, request: ClusterRequest): Cluster['backup'] {
-  const { backupSchedule: schedule, backupTo, backupKeep: keep, s3Endpoint, s3Region, s3Credentials } = request;
-  if (schedule === undefined) return undefined;
-  const s3 = {
-    ...(s3Endpoint !== undefined && { endpoint: s3Endpoint }),
-    ...(s3Region !== undefined && { region: s3Region }),
-    ...(s3Credentials !== undefined && { credentialsFile: resolve(s3Credentials) }),
-  };
-  const to = backupTo === undefined ? paths.backupsDir : backupTo.startsWith('s3://') ? backupTo : resolve(backupTo);
+  const backup = applyScheduleOptions(defaultBackup(paths.backupsDir, request, Date.now()), request);
+  if (!backup) return undefined;
+  const s3 = storedS3Options(request);
   try {
-    parseSchedule(schedule);
-    openTarget(to, s3);
+    openTarget(backup.to, s3);
   } catch (error) {
     throw new CliError((error as Error).message, { cause: error, exitCode: 2 });
   }
-  return { schedule, to, ...(keep !== undefined && { keep }), ...(Object.keys(s3).length > 0 && { s3 }) };
+  return { ...backup, ...(Object.keys(s3).length > 0 && { s3 }) };
 }
 
 /** Its paths are relative to the file. @throws CliError that names the field */

@@ -1,4 +1,5 @@
 /** What masters say about themselves, from each one's own `/debug/status` (the load balancer would hide which one answers). */
+import type { ScheduleState } from '../../backup/health.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { explainFailure } from './explain-failure.ts';
 import type { Identity, ReachedMaster } from './reached-cluster.ts';
@@ -22,6 +23,8 @@ export interface MasterStatus {
   readonly problem?: string;
   /** Its slow disk and its bad links. */
   readonly warnings?: readonly string[];
+  /** From the leader, if backups are scheduled. */
+  readonly backups?: ScheduleState;
   /** What it knows to be wrong with others, by member id. */
   readonly problems?: Readonly<Record<string, string>>;
   /** Where all masters are. Masters of an earlier version do not say it. */

@@ -5,6 +5,7 @@ import { HttpClient } from '../../client/http-client.ts';
 import { splitAddress } from '../../server/load-config.ts';
 import type { ClusterStatus, EtcdAccess, MemberStatus } from '../commands/status.ts';
 import { answerTimeoutMs, leaderOf, MasterQuestions, type MasterStatus } from './master-questions.ts';
+import { warningsOf } from './master-warnings.ts';
 import type { MachineCluster, ReachedMaster, RemoteCluster } from './reached-cluster.ts';
 
 export async function remoteStatus(reached: MachineCluster | RemoteCluster): Promise<ClusterStatus> {
@@ -58,7 +59,7 @@ export function describeMaster(
     ...(status && {
       leader: status.name === leader?.name,
       role: status.role,
-      ...(status.warnings?.length && { warnings: status.warnings }),
+      ...warningsOf(status),
       term: status.term,
       appliedIndex: status.appliedIndex,
       appliedRevision: status.revision,

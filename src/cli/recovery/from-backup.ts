@@ -1,17 +1,21 @@
 /** What a new cluster takes from a backup when `trimast init --from-backup FILE` makes its first master. */
-import { basename } from 'node:path';
 import type { MasterConfig } from '../../server/config.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { beginAlone } from '../../server/offline/begin-alone.ts';
 import { laterEpoch } from '../../server/offline/later-than-all.ts';
 import { serviceCidrOf } from '../../server/offline/state-facts.ts';
-import { readBackup } from '../commands/backup-restore.ts';
+import { CliError } from '../cli-error.ts';
+import { type PlaceOptions, s3Options } from '../commands/backup.ts';
 import type { MachinePaths } from '../install/machine-paths.ts';
 import type { Progress } from '../progress.ts';
 import { adoptKeys, requireKeys } from './adopt-keys.ts';
-import { type KeysFile, placeKeys, readKeys } from './keys-file.ts';
+import { isBucket } from './backup-schedule.ts';
+import { type FoundBackup, findBackup } from './find-backup.ts';
+import { contentIn, type KeysFile, placeKeys, readKeys, readKeysFile } from './keys-file.ts';
+import { s3Access } from './s3-access.ts';
 
 export interface FromBackup {
+  readonly keys?: KeysFile | undefined;
   /** With the keys of the old cluster it is that cluster; else the new one has an id of its own. */
   readonly clusterId: string | undefined;
   /** Addresses of Services stand in the state, so their range stays. */
@@ -24,21 +28,52 @@ export interface FromBackup {
   begin(paths: MachinePaths, progress: Progress): Promise<number>;
 }
 
+export interface SourceOptions extends PlaceOptions {
+  /** A file from `trimast backup keys`. */
+  readonly keys?: string | undefined;
+}
+
 /**
- * Of S3 by the environment (AWS_...). Reads all of it, so that a damaged one changes nothing. `key`: a file with the key for its Secrets.
+ * The backup that `place` names or holds, and the keys that are given or lie beside it. `clusterId`: of an existing
+ * cluster, which has its keys.
+ *
+ * @throws CliError, BackupError
+ */
+export async function findBackupAndKeys(
+  place: string,
+  options: SourceOptions,
+  progress: Progress,
+  clusterId?: string,
+): Promise<FoundBackup & { readonly keys: KeysFile | undefined }> {
+  const given = options.keys === undefined ? undefined : await readKeysFile(options.keys, s3Options(options));
+  const s3 = isBucket(place) ? s3Access(s3Options(options), given) : {};
+  const found = await findBackup(place, { s3, clusterId: given?.clusterId ?? clusterId }, progress);
+  if (given && given.clusterId !== found.manifest.clusterId)
+    throw new CliError(
+      `${options.keys} has the keys of cluster ${given.clusterId}, but the backup is of cluster ${found.manifest.clusterId}`,
+    );
+  return { ...found, keys: given ?? (clusterId === undefined ? await readKeys(found.file, s3) : undefined) };
+}
+
+/**
+ * Reads all of it, so that a damaged one changes nothing. `key`: a file with the key for its Secrets.
  * @throws CliError when that key is nowhere
  */
-export async function readFromBackup(file: string, key: string | undefined, progress: Progress): Promise<FromBackup> {
-  const { manifest, state } = await readBackup(file, {});
-  progress.done(`read ${basename(file)}: cluster ${manifest.clusterId}, revision ${manifest.revision}`);
-  const keys = await readKeys(file, {});
+export async function readFromBackup(
+  place: string,
+  key: string | undefined,
+  progress: Progress,
+  options: SourceOptions = {},
+): Promise<FromBackup> {
+  const { file, manifest, state, keys } = await findBackupAndKeys(place, options, progress);
   requireKeys(state, keys ? keysForSecrets(keys) : [], file, key);
   progress.done(
     keys
-      ? 'its keys lie beside it: certificates, kubeconfigs and tokens of the old cluster stay good'
-      : 'no keys lie beside it: the cluster gets new ones, and workers and kubeconfigs of the old one are not let in',
+      ? 'read its keys: settings, certificates, kubeconfigs and tokens of the old cluster stay good'
+      : 'no keys file (--keys): the cluster gets new keys and default settings, and rejects old workers and kubeconfigs',
   );
   return {
+    keys,
     clusterId: keys?.clusterId,
     serviceCidr: serviceCidrOf(state),
     config: (keys?.config ?? {}) as Partial<MasterConfig>,
@@ -55,10 +90,7 @@ export async function readFromBackup(file: string, key: string | undefined, prog
 }
 
 /** Contents of those that the configuration names. */
-function keysForSecrets({ config, files }: KeysFile): string[] {
-  const { serviceAccountKeyFile, apiServer } = config as Partial<MasterConfig>;
-  const names = [serviceAccountKeyFile, apiServer?.encryption?.keyFile];
-  return files
-    .filter(({ path }) => names.includes(path))
-    .map(({ content }) => Buffer.from(content, 'base64').toString('utf8'));
+function keysForSecrets(keys: KeysFile): string[] {
+  const { serviceAccountKeyFile, apiServer } = keys.config as Partial<MasterConfig>;
+  return [serviceAccountKeyFile, apiServer?.encryption?.keyFile].flatMap((path) => contentIn(keys, path) ?? []);
 }

@@ -1,10 +1,16 @@
 /**
  * What a cluster needs beside its state to be the same one again: the configuration that its masters share, and the files that it names, which are the CA, the
- * key of service-account tokens and all others. `backup create --with-keys` writes it beside the backup, as `NAME.keys` (JSON).
+ * key of service-account tokens and all others. It is JSON. `backup keys` exports it, and `backup create --with-keys` writes it beside the backup as `NAME.keys`.
  */
 import { existsSync, mkdirSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
-import { BackupError, type BackupTarget, openBackupSource, type S3Options } from '../../backup/index.ts';
+import { basename, dirname, resolve } from 'node:path';
+import {
+  BackupError,
+  type BackupTarget,
+  openBackupSource,
+  parseBackupName,
+  type S3Access,
+} from '../../backup/index.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { sharedConfiguration } from '../../server/join/shared-configuration.ts';
@@ -13,6 +19,8 @@ import { loadMasterConfig } from '../../server/load-config.ts';
 import { CliError } from '../cli-error.ts';
 import { membersOfKind } from '../local-cluster/topology.ts';
 import type { ReachedCluster } from '../reach/reached-cluster.ts';
+
+const maxKeysBytes = 16 * 2 ** 20;
 
 export interface KeysFile {
   readonly format: 1;
@@ -27,11 +35,28 @@ function keysName(backup: string): string {
 }
 
 /** @throws CliError where the keys are not at hand */
-export function masterConfigOf(reached: ReachedCluster): MasterConfig {
+export function masterConfigOf(reached: ReachedCluster, asked = '--with-keys'): MasterConfig {
   if (reached.kind === 'machine') return reached.config;
   if (reached.kind === 'folder')
     return loadMasterConfig(reached.paths.configFile(membersOfKind(reached.cluster, 'master')[0]!.name));
-  throw new CliError('--with-keys: only masters have the keys: run the command on one of them', { exitCode: 2 });
+  throw new CliError(`${asked}: only masters have the keys: run the command on one of them`, { exitCode: 2 });
+}
+
+/** The name under which a restore finds the keys of a cluster beside its backups. */
+export function clusterKeysName(clusterId: string): string {
+  return `trimast-${clusterId}.keys`;
+}
+
+/** `elsewhere`: files that the configuration names, but that are not included. */
+export function exportKeys(config: MasterConfig): { readonly text: string; readonly elsewhere: readonly string[] } {
+  const { config: shared, files, elsewhere } = sharedConfiguration(config);
+  const keys: KeysFile = { format: 1, clusterId: config.clusterId, config: shared, files };
+  return { text: `${JSON.stringify(keys, undefined, 2)}\n`, elsewhere };
+}
+
+export function contentIn({ files }: KeysFile, path: string | undefined): string | undefined {
+  const file = files.find((one) => one.path === path);
+  return file && Buffer.from(file.content, 'base64').toString('utf8');
 }
 
 /** Returns its name, and files that somebody has to keep by himself. */
@@ -40,35 +65,50 @@ export async function writeKeys(
   backup: string,
   config: MasterConfig,
 ): Promise<{ readonly name: string; readonly elsewhere: readonly string[] }> {
-  const { config: shared, files, elsewhere } = sharedConfiguration(config);
-  const keys: KeysFile = { format: 1, clusterId: config.clusterId, config: shared, files };
+  const { text, elsewhere } = exportKeys(config);
   const name = keysName(backup);
-  await target.write(name, contentOf(keys));
+  await target.write(name, contentOf(text));
   return { name, elsewhere };
 }
 
-async function* contentOf(keys: KeysFile): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(`${JSON.stringify(keys, undefined, 2)}\n`);
+async function* contentOf(text: string): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(text);
 }
 
 /** What lies beside a backup; undefined: nothing. @throws CliError for a file that is damaged */
-export async function readKeys(backup: string, options: S3Options): Promise<KeysFile | undefined> {
-  const place = keysName(backup);
-  if (place === backup) return undefined;
+export async function readKeys(backup: string, options: S3Access): Promise<KeysFile | undefined> {
+  const clusterId = parseBackupName(basename(backup))?.clusterId;
+  const places = [keysName(backup), ...(clusterId ? [`${dirname(backup)}/${clusterKeysName(clusterId)}`] : [])];
+  for (const place of places.filter((one) => one !== backup)) {
+    try {
+      return await readKeysFile(place, options);
+    } catch (error) {
+      if (!(error instanceof BackupError && error.code === 'not-found')) throw error;
+    }
+  }
+  return undefined;
+}
+
+/** @throws BackupError not-found, CliError for a file that is damaged or something else */
+export async function readKeysFile(place: string, options: S3Access): Promise<KeysFile> {
+  const unreadable = new CliError(
+    `${place} cannot be read: it is damaged, or not a file from "trimast backup keys". Take another copy`,
+  );
   const chunks: Uint8Array[] = [];
-  try {
-    for await (const chunk of await openBackupSource(place, options)) chunks.push(chunk);
-  } catch (error) {
-    if (error instanceof BackupError && error.code === 'not-found') return undefined;
-    throw error;
+  let bytes = 0;
+  for await (const chunk of await openBackupSource(place, options)) {
+    bytes += chunk.length;
+    if (bytes > maxKeysBytes) throw unreadable;
+    chunks.push(chunk);
   }
   try {
     const keys = JSON.parse(Buffer.concat(chunks).toString('utf8')) as KeysFile;
-    if (keys.format === 1) return keys;
+    const hasFiles = keys.files.every(({ path, content }) => typeof path === 'string' && typeof content === 'string');
+    if (keys.format === 1 && typeof keys.clusterId === 'string' && keys.config && hasFiles) return keys;
   } catch {
     // Told below.
   }
-  throw new CliError(`${place} cannot be read: take another copy, or move it away to go on with new keys`);
+  throw unreadable;
 }
 
 /** Below `folder`; what is there stays. */

@@ -1,10 +1,8 @@
 /** `trimast backup restore FILE` on a master of a cluster of machines: it begins alone with the backup's state, and the others join it. */
-import { basename } from 'node:path';
 import { holdsData } from '../../server/offline/begin-alone.ts';
 import { laterEpoch } from '../../server/offline/later-than-all.ts';
 import { CliError } from '../cli-error.ts';
-import type { PlaceOptions } from '../commands/backup.ts';
-import { readBackup } from '../commands/backup-restore.ts';
+import { s3OptionsFor } from '../commands/backup.ts';
 import { machineServices } from '../install/services.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { Progress } from '../progress.ts';
@@ -13,18 +11,22 @@ import { MasterQuestions } from '../reach/master-questions.ts';
 import type { MachineCluster } from '../reach/reached-cluster.ts';
 import { adoptKeys } from './adopt-keys.ts';
 import { beginOnMachine, sayHowOthersJoin } from './begin-on-machine.ts';
+import { findBackup } from './find-backup.ts';
+import type { SourceOptions } from './from-backup.ts';
 
 export async function restoreOnMachine(
   reached: MachineCluster,
-  file: string,
-  options: PlaceOptions & { readonly replace?: boolean | undefined; readonly key?: string | undefined },
+  place: string,
+  options: SourceOptions & { readonly replace?: boolean | undefined; readonly key?: string | undefined },
 ): Promise<void> {
   const progress = new Progress();
   const { config, paths } = reached;
   const services = machineServices(paths);
+  if (options.keys !== undefined)
+    throw new CliError('this master has its keys already: --keys is for "trimast init --from-backup"', { exitCode: 2 });
   await withLock(paths.lockFile, async () => {
-    const { manifest, state } = await readBackup(file, options);
-    progress.done(`read ${basename(file)}: cluster ${manifest.clusterId}, revision ${manifest.revision}`);
+    const s3 = s3OptionsFor(place, options, config.backup);
+    const { file, manifest, state } = await findBackup(place, { s3, clusterId: config.clusterId }, progress);
     await refuseRunning(reached);
     if (holdsData(config.dataDir) && !options.replace)
       throw new CliError(`there is data in ${config.dataDir} already. With --replace it is moved aside (not deleted)`);

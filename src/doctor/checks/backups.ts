@@ -1,12 +1,11 @@
 /** The age of the newest backup on any master: each leader may have written to a directory of its own. */
-import { type BackupTarget, nextDueMs, parseBackupName, parseSchedule } from '../../backup/index.ts';
+import { backupGraceMs as graceMs } from '../../backup/health.ts';
+import { type BackupTarget, firstDueMs, nextDueMs, parseBackupName, parseSchedule } from '../../backup/index.ts';
 import { findingsOf } from '../findings.ts';
 import type { BackupFacts, Finding, HostReport } from '../types.ts';
 
 const { ok, warning, failure } = findingsOf('backups');
 const hourMs = 3_600_000;
-/** Time for a backup that is due to be written. */
-const graceMs = hourMs / 4;
 const maxUnscheduledAgeMs = 24 * hourMs;
 
 export async function readBackups(target: BackupTarget, clusterId: string, schedule?: string): Promise<BackupFacts> {
@@ -25,7 +24,9 @@ export function checkBackups(reports: readonly HostReport[]): Finding[] {
   );
   const [newest] = all.sort((a, b) => (b.newestMs ?? 0) - (a.newestMs ?? 0));
   if (!newest) return [];
-  const { name, place, schedule, newestMs, nowMs } = newest;
+  const { name, place, schedule, newestMs, notBefore, nowMs } = newest;
+  if (newestMs === undefined && firstDueMs(notBefore, nowMs) > nowMs)
+    return [ok(`the first backup in ${place} is due at ${notBefore}`)];
   const next =
     schedule === undefined
       ? 'schedule backups with "backup" in master.json'

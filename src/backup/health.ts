@@ -1,0 +1,21 @@
+/** Whether scheduled backups work, as `trimast status` and the metrics report it. Pure. */
+
+/** Time for a backup that is due to be written. */
+export const backupGraceMs = 15 * 60_000;
+
+export interface ScheduleState {
+  readonly lastAt?: string | undefined;
+  /** Stays in the past until that backup succeeds. */
+  readonly nextAt?: string | undefined;
+  readonly problem?: string | undefined;
+}
+
+export function isOverdue({ nextAt }: ScheduleState, nowMs: number): boolean {
+  return nextAt !== undefined && nowMs > Date.parse(nextAt) + backupGraceMs;
+}
+
+export function backupWarning(state: ScheduleState, nowMs: number): string | undefined {
+  const last = state.lastAt === undefined ? 'No earlier one is known' : `The last one is from ${state.lastAt}`;
+  if (state.problem !== undefined) return `the state backup failed: ${state.problem}. ${last}`;
+  return isOverdue(state, nowMs) ? `the state backup that was due at ${state.nextAt} is overdue. ${last}` : undefined;
+}

@@ -1,0 +1,25 @@
+import { BackupError } from './backup-error.ts';
+import { parseBackupName } from './format.ts';
+import type { StoredBackup } from './target.ts';
+
+/**
+ * Names of one cluster's backups, the newest first. Revisions decide, because they never go backwards and clocks do.
+ * Without `clusterId`, all backups must be of one cluster. Pure.
+ *
+ * @throws BackupError invalid when there are backups, but no cluster can be chosen
+ */
+export function newestFirst(stored: readonly StoredBackup[], place: string, clusterId?: string): string[] {
+  const all = stored.flatMap(({ name }) => parseBackupName(name) ?? []);
+  const ids = [...new Set(all.map((backup) => backup.clusterId))];
+  if (clusterId === undefined && ids.length > 1)
+    throw new BackupError(
+      'invalid',
+      `${place} has backups of the clusters ${ids.join(', ')}: give the keys of one with --keys, or name one backup`,
+    );
+  if (clusterId !== undefined && ids.length > 0 && !ids.includes(clusterId))
+    throw new BackupError('invalid', `${place} has no backup of cluster ${clusterId}, only of ${ids.join(', ')}`);
+  return all
+    .filter((backup) => clusterId === undefined || backup.clusterId === clusterId)
+    .sort((a, b) => b.revision - a.revision || b.takenAt.localeCompare(a.takenAt))
+    .map(({ name }) => name);
+}

@@ -1,0 +1,72 @@
+/** Reads the backup that a restore starts from: the one that is named, or the newest intact one in a directory or bucket. */
+import { statSync } from 'node:fs';
+import { basename } from 'node:path';
+import {
+  BackupError,
+  type Manifest,
+  newestFirst,
+  openBackup,
+  openBackupSource,
+  openTarget,
+  type S3Access,
+} from '../../backup/index.ts';
+import { type OfflineState, stateOfBackup } from '../../server/offline/state-folder.ts';
+import type { Progress } from '../progress.ts';
+import { isBucket } from './backup-schedule.ts';
+
+export interface FoundBackup {
+  /** A path or `s3://bucket/prefix/NAME`. */
+  readonly file: string;
+  readonly manifest: Manifest;
+  readonly state: OfflineState;
+}
+
+/** To the end, with every checksum compared. */
+export async function readBackupFile(file: string, s3: S3Access): Promise<FoundBackup> {
+  const { manifest, chunks } = await openBackup(basename(file), await openBackupSource(file, s3));
+  return { file, manifest, state: await stateOfBackup(chunks(), manifest.appliedIndex) };
+}
+
+/**
+ * Only a damaged backup is passed over. One that cannot be fetched may be intact, and an older one would lose writes.
+ * `clusterId` selects among the backups of a directory or bucket.
+ *
+ * @throws BackupError
+ */
+export async function findBackup(
+  place: string,
+  { s3, clusterId }: { readonly s3: S3Access; readonly clusterId?: string | undefined },
+  progress: Pick<Progress, 'done' | 'line'>,
+): Promise<FoundBackup> {
+  const found = await read();
+  const { clusterId: id, revision, takenAt } = found.manifest;
+  progress.done(`read ${basename(found.file)}: cluster ${id}, revision ${revision}, taken ${takenAt}`);
+  return found;
+
+  async function read(): Promise<FoundBackup> {
+    const mayHoldMany = isBucket(place)
+      ? !place.endsWith('.backup')
+      : statSync(place, { throwIfNoEntry: false })?.isDirectory();
+    if (!mayHoldMany) return readBackupFile(place, s3);
+    const names = newestFirst(await openTarget(place, s3).list(), place, clusterId);
+    if (names.length === 0) return readRenamed(place, s3);
+    for (const name of names) {
+      try {
+        return await readBackupFile(`${place.replace(/\/+$/, '')}/${name}`, s3);
+      } catch (error) {
+        if (!(error instanceof BackupError && error.code === 'damaged')) throw error;
+        progress.line(`  Warning: skipping a damaged backup: ${error.message}`);
+      }
+    }
+    throw new BackupError('damaged', `none of the ${names.length} backups in ${place} is intact`);
+  }
+}
+
+/** An object of any name may be a backup, and its address looks like a prefix. */
+async function readRenamed(place: string, s3: S3Access): Promise<FoundBackup> {
+  const none = new BackupError('not-found', `there is no backup in ${place}`);
+  if (!/^s3:\/\/[^/]+\/.*[^/]$/.test(place)) throw none;
+  return readBackupFile(place, s3).catch((error: unknown) => {
+    throw error instanceof BackupError && ['not-found', 'damaged'].includes(error.code) ? none : error;
+  });
+}

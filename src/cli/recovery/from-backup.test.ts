@@ -1,0 +1,97 @@
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { type BackupTarget, backupName, encodeBackup, type Manifest, openTarget } from '../../backup/index.ts';
+import { TestS3Server } from '../../backup/testing/s3-server.ts';
+import { emptySnapshot } from '../../server/offline/testing/empty-snapshot.ts';
+import { Progress } from '../progress.ts';
+import { findBackupAndKeys } from './from-backup.ts';
+import { s3Access } from './s3-access.ts';
+
+const s3 = new TestS3Server();
+let dir: string;
+let lines: string[];
+const progress = Object.assign(new Progress(), { line: (text: string) => void lines.push(text) });
+
+beforeAll(() => s3.listen());
+afterAll(() => s3.close());
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'trimast-from-backup-'));
+  lines = [];
+  for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(dir, { recursive: true });
+});
+
+async function write(target: BackupTarget, clusterId: string, revision: number, year: number): Promise<string> {
+  const takenAt = `${year}-01-01T00:00:00.000Z`;
+  const position = { clusterId, epoch: 1, revision, appliedIndex: 1 };
+  const manifest: Manifest = { format: 1, ...position, takenAt, version: '1', compression: 'none' };
+  await target.write(
+    backupName(manifest),
+    encodeBackup(manifest, emptySnapshot(), () => undefined),
+  );
+  return backupName(manifest);
+}
+
+function writeKeys(clusterId: string, name = 'keys'): string {
+  const { AWS_ENDPOINT_URL: endpoint, ...credentials } = s3.environment;
+  const content = btoa(
+    Object.entries(credentials)
+      .map((pair) => pair.join('='))
+      .join('\n'),
+  );
+  const config = { backup: { s3: { endpoint, credentialsFile: 's3' } } };
+  writeFileSync(join(dir, name), JSON.stringify({ format: 1, clusterId, config, files: [{ path: 's3', content }] }));
+  return join(dir, name);
+}
+
+const revisionIn = async (place: string, keys?: string) =>
+  (await findBackupAndKeys(place, { keys }, progress)).manifest.revision;
+
+test('the highest revision is restored, whatever the clocks said, and a damaged one is skipped aloud', async () => {
+  const target = openTarget(dir);
+  const names = [
+    await write(target, 'a', 9, 2999),
+    await write(target, 'a', 10, 2020),
+    await write(target, 'a', 11, 2021),
+  ];
+  expect(await revisionIn(dir)).toBe(11);
+  truncateSync(join(dir, names[2]!), readFileSync(join(dir, names[2]!)).length - 5);
+  expect(await revisionIn(dir)).toBe(10);
+  expect(lines).toContainEqual(expect.stringContaining(`skipping a damaged backup: ${names[2]}`));
+  await expect(revisionIn(join(dir, names[2]!))).rejects.toThrow('cut short');
+  for (const name of names) truncateSync(join(dir, name), 0);
+  await expect(revisionIn(dir)).rejects.toThrow('none of the 3 backups');
+});
+
+test('the keys choose the cluster, and those of another one are refused', async () => {
+  await expect(revisionIn(dir)).rejects.toThrow('there is no backup in');
+  const name = await write(openTarget(dir), 'a', 1, 2020);
+  await write(openTarget(dir), 'b', 2, 2021);
+  await expect(revisionIn(dir)).rejects.toThrow('clusters a, b');
+  expect(await revisionIn(dir, writeKeys('a'))).toBe(1);
+  await expect(revisionIn(dir, writeKeys('c'))).rejects.toThrow('no backup of cluster c');
+  await expect(revisionIn(join(dir, name), writeKeys('b'))).rejects.toThrow('keys of cluster b');
+  await expect(revisionIn(dir, join(dir, name))).rejects.toThrow('not a file from');
+  await expect(revisionIn(dir, join(dir, 'missing'))).rejects.toThrow('cannot read');
+  writeKeys('a', 'trimast-a.keys');
+  expect((await findBackupAndKeys(join(dir, name), {}, progress)).keys?.clusterId).toBe('a');
+});
+
+test('the keys file alone opens the bucket; the environment overrides it', async () => {
+  const target = openTarget('s3://bucket/p', s3Access({}, undefined, s3.environment));
+  await write(target, 'a', 1, 2020);
+  const name = await write(target, 'a', 2, 2021);
+  s3.objects.set('bucket/renamed', s3.objects.get(`bucket/p/${name}`)!);
+  const keys = writeKeys('a');
+  for (const place of ['p', 'p/', `p/${name}`, 'renamed'])
+    expect(await revisionIn(`s3://bucket/${place}`, keys)).toBe(2);
+  await expect(revisionIn('s3://bucket/misspelt', keys)).rejects.toThrow('there is no backup in');
+  vi.stubEnv('AWS_ACCESS_KEY_ID', s3.environment.AWS_ACCESS_KEY_ID);
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'wrong');
+  await expect(revisionIn('s3://bucket/p', keys)).rejects.toThrow('SignatureDoesNotMatch');
+});
