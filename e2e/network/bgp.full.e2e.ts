@@ -147,6 +147,21 @@ test.runIf(isThere)('the router sends connections to all nodes, or to those with
   }
 });
 
+test.runIf(isThere)('a cordon and the exclusion label withdraw routes', async () => {
+  const [[front], [near]] = [await addressesOf('front'), await addressesOf('near')];
+  const expectWays = (...counts: number[]) =>
+    waitFor(`${counts} ways`, async () => [front!, near!].every((to, index) => waysTo(to).length === counts[index]));
+  const label = 'node.kubernetes.io/exclude-from-external-load-balancers';
+  await cluster.kubectl('cordon worker-1');
+  await expectWays(1, 1);
+  await cluster.kubectl('uncordon worker-1');
+  await expectWays(2, 1);
+  await cluster.kubectl(`label node worker-1 ${label}=true`);
+  await expectWays(1, 0);
+  await cluster.kubectl(`label node worker-1 ${label}-`);
+  await expectWays(2, 1);
+});
+
 test.runIf(isThere)('routes stay while an agent is restarted, and go with the last endpoint', async () => {
   const [address] = await addressesOf('near');
   await cluster.must('kill', 'worker-1');

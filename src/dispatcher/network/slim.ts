@@ -5,7 +5,8 @@ import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
 import type { ObjectMeta, TypedObject } from '../../api/types.ts';
 
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
-const topologyLabel = /^topology\.kubernetes\.io\/|^kubernetes\.io\/hostname$/;
+const networkLabel =
+  /^topology\.kubernetes\.io\/|^kubernetes\.io\/hostname$|^node\.kubernetes\.io\/exclude-from-external-load-balancers$/;
 const networkAnnotation = /^network\.trimast\.io\//;
 
 export function slimService({ metadata, spec, status }: Service): Service {
@@ -25,13 +26,13 @@ export function slimNamespace({ metadata }: Namespace): Namespace {
 }
 
 export function slimNetworkNode({ metadata, spec, status }: Node): Node {
-  const { podCIDR, podCIDRs } = spec ?? {};
-  const own = filtered(metadata?.labels, topologyLabel);
+  const { podCIDR, podCIDRs, unschedulable } = spec ?? {};
+  const own = filtered(metadata?.labels, networkLabel);
   const annotations = filtered(metadata?.annotations, networkAnnotation);
   const ready = status?.conditions?.find(({ type }) => type === 'Ready');
   return {
     metadata: { ...identity(metadata), ...(own && { labels: own }), ...(annotations && { annotations }) },
-    spec: { podCIDR, podCIDRs },
+    spec: { podCIDR, podCIDRs, ...(unschedulable && { unschedulable }) },
     status: {
       addresses: status?.addresses,
       daemonEndpoints: status?.daemonEndpoints,

@@ -1,7 +1,9 @@
 /** Which addresses of load balancers a node announces to routers. Pure. */
-import type { Service } from '../../api/generated/types/core-v1.ts';
+import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { holderAnnotation } from '../addresses/claims.ts';
+import type { BgpPeer } from './config.ts';
+import { isActive, isExcluded } from './node-state.ts';
 
 /** In the place of a node's name: nobody answers on the link, routers know the way. No node can have this name. */
 export const routedHolder = 'all nodes (BGP)';
@@ -16,6 +18,36 @@ export function routedAddresses(
   slices: Iterable<EndpointSlice>,
   nodeName: string,
 ): string[] {
+  return addressesServedBy(services, slices, new Set([nodeName]));
+}
+
+export interface RoutedCluster {
+  readonly services: ReadonlyMap<string, Service>;
+  readonly endpointSlices: ReadonlyMap<string, EndpointSlice>;
+  readonly nodes: ReadonlyMap<string, Node>;
+}
+
+/**
+ * {@link routedAddresses}, unless the node is taken out of service. An excluded node announces nothing. A cordoned one
+ * keeps only the addresses that no other node announces: a cordon must not cut off pods that still run.
+ */
+export function announcedAddresses(cluster: RoutedCluster, peers: readonly BgpPeer[], nodeName: string): string[] {
+  const { services, endpointSlices, nodes } = cluster;
+  const node = nodes.get(nodeName);
+  if (isExcluded(node)) return [];
+  const own = routedAddresses(services.values(), endpointSlices.values(), nodeName);
+  if (!node?.spec?.unschedulable) return own;
+  const active = new Set([...nodes].filter(([, other]) => isActive(other, peers)).map(([name]) => name));
+  if (active.size === 0) return own;
+  const covered = new Set(addressesServedBy(services.values(), endpointSlices.values(), active));
+  return own.filter((address) => !covered.has(address));
+}
+
+function addressesServedBy(
+  services: Iterable<Service>,
+  slices: Iterable<EndpointSlice>,
+  nodeNames: ReadonlySet<string>,
+): string[] {
   const routed = new Map<string, Service>();
   for (const service of services) {
     const { metadata, spec } = service;
@@ -29,7 +61,7 @@ export function routedAddresses(
     if (!service) continue;
     const isLocal = service.spec?.externalTrafficPolicy === 'Local';
     const isServed = endpoints?.some(
-      (endpoint) => endpoint.conditions?.ready !== false && (!isLocal || endpoint.nodeName === nodeName),
+      (endpoint) => endpoint.conditions?.ready !== false && (!isLocal || nodeNames.has(endpoint.nodeName ?? '')),
     );
     if (isServed) for (const { ip } of service.status?.loadBalancer?.ingress ?? []) if (ip) addresses.add(ip);
   }

@@ -82,6 +82,8 @@ export interface Networking {
   routes(): readonly Route[];
   /** For Prometheus. */
   metrics(): Promise<string>;
+  /** For a shutdown of the machine: routers stop sending it the traffic of load balancers. */
+  withdrawRoutes(): void;
   /** Leaves routes and rules as they are: existing connections go on, and the next agent adopts them. */
   stop(): Promise<void>;
 }
@@ -191,6 +193,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     metrics: () => metrics.text(),
     firewall: () => firewall.status(),
     routes: () => pods.routes,
+    withdrawRoutes: () => routers.leave(),
     async stop() {
       stopMonitor();
       cancelCheck?.();

@@ -4,11 +4,11 @@ import type { IpFamily } from '../../api/meta/address-range.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type BgpConfig, type BgpPeer, defaultPort } from '../../network/bgp/config.ts';
-import { routedAddresses } from '../../network/bgp/routes.ts';
+import { peersOf } from '../../network/bgp/node-state.ts';
+import { announcedAddresses } from '../../network/bgp/routes.ts';
 import { BgpSession, type SessionState } from '../../network/bgp/session.ts';
 import type { NetworkView } from '../../network/view.ts';
 
-const zoneLabel = 'topology.kubernetes.io/zone';
 /** Changes that come within this time are told together. */
 const settleMs = 50;
 
@@ -34,6 +34,7 @@ export class Routers {
   readonly #sessions = new Map<string, Kept>();
   #addresses: readonly string[] = [];
   #cancelCheck: (() => void) | undefined;
+  #hasLeft = false;
 
   constructor(options: RoutersOptions) {
     this.#options = options;
@@ -69,10 +70,16 @@ export class Routers {
     for (const { session } of this.#sessions.values()) session.stop(false);
   }
 
+  /** The machine is shutting down: routers forget its routes at once, and no session is opened again. */
+  leave(): void {
+    this.#hasLeft = true;
+    this.#apply();
+  }
+
   #apply(): void {
     const { view, nodeName } = this.#options;
-    const { bgp } = view;
-    this.#addresses = bgp ? routedAddresses(view.services.values(), view.endpointSlices.values(), nodeName) : [];
+    const bgp = this.#hasLeft ? undefined : view.bgp;
+    this.#addresses = bgp ? announcedAddresses(view, bgp.peers, nodeName) : [];
     const wanted = new Map(bgp ? this.#peers(bgp) : []);
     for (const [key, { session }] of this.#sessions) {
       if (wanted.has(key)) continue;
@@ -94,10 +101,10 @@ export class Routers {
       if (!nextHops.has(family)) nextHops.set(family, address);
     }
     if (nextHops.size === 0) return [];
-    const zone = node?.metadata?.labels?.[zoneLabel];
-    return peers
-      .filter((peer) => peer.zone === undefined || peer.zone === zone)
-      .map((peer) => [JSON.stringify([peer, asn, ...nextHops]), () => this.#start(peer, asn, nextHops)]);
+    return peersOf(node, peers).map((peer) => [
+      JSON.stringify([peer, asn, ...nextHops]),
+      () => this.#start(peer, asn, nextHops),
+    ]);
   }
 
   #start(peer: BgpPeer, asn: number, nextHops: ReadonlyMap<IpFamily, string>): Kept {
