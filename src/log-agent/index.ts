@@ -4,6 +4,7 @@ export { logsInOrder } from './files/log-folder.ts';
 export type { KeptFiles } from './kept-files.ts';
 export { LogAgent, type LogAgentOptions, type RemovedPod } from './log-agent.ts';
 export type { SpooledKind } from './other-logs.ts';
+export { addressesOfNodes } from './outputs/config/forbidden-addresses.ts';
 export { PipelineStatuses } from './pipeline-statuses.ts';
 export type { LoggedPod } from './pod-choice.ts';
 export { ForwardReceiver } from './receivers/forward.ts';

@@ -116,7 +116,11 @@ export class PipelineStatuses {
       known.written = { problem, drops };
       known.failures = 0;
     } catch (error) {
-      if (isReason(error, 'NotFound')) return;
+      // The pipeline is gone, or no longer runs on this node. Its next news starts a new attempt.
+      if (isReason(error, 'NotFound') || isReason(error, 'Forbidden')) {
+        known.cancelTimer = undefined;
+        return;
+      }
       logger.debug({ err: error, pipeline: nameOf(pipeline) }, 'status of a log pipeline not written');
       known.failures++;
     }

@@ -1,9 +1,23 @@
 /** A connection to a host and port: straight, or through the proxy that the environment names. */
-import { type BlockList, connect as connectTcp, type LookupFunction } from 'node:net';
+import { type BlockList, connect as connectTcp, isIP, type LookupFunction } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { request } from '../http/node-http.ts';
 import { trustContext } from './trust.ts';
+
+export interface Destination {
+  readonly host: string;
+  readonly port: number;
+  readonly protocol: 'tcp' | 'udp';
+  /** A proxy makes the connection, so the route is only checked. The name may be one that only the proxy knows. */
+  readonly isProxied?: boolean | undefined;
+}
+
+export interface Route {
+  /** IP addresses, in order of preference. Empty only for a proxied destination. */
+  readonly addresses: readonly string[];
+  readonly port: number;
+}
 
 /** What names mean and what may be reached, where that is not what the machine says. */
 export interface Reach {
@@ -11,6 +25,8 @@ export interface Reach {
   readonly lookup?: LookupFunction | undefined;
   /** Addresses that are refused, whatever name leads there. Through a proxy, that one decides. */
   readonly forbidden?: BlockList | undefined;
+  /** Decides where a connection goes, in place of `lookup`. @throws Error for a destination that is not allowed */
+  readonly route?: ((destination: Destination) => Promise<Route>) | undefined;
 }
 
 /** @throws Error of the system, or one that says what the proxy answered */
@@ -19,8 +35,14 @@ export async function dial(
   port: number,
   proxy: URL | undefined,
   signal: AbortSignal,
-  { lookup, forbidden }: Reach = {},
+  { lookup, forbidden, route }: Reach = {},
 ): Promise<Duplex> {
+  if (route && !proxy) {
+    const chosen = await route({ host, port, protocol: 'tcp' });
+    // The addresses that were checked are the ones that are dialed: a second lookup might give others.
+    const target = isIP(host) === 0 ? host : chosen.addresses[0]!;
+    return dial(target, chosen.port, undefined, signal, { lookup: fixedLookup(chosen), forbidden });
+  }
   if (!proxy) {
     const reach = { ...(lookup && { lookup }), ...(forbidden && { blockList: forbidden }) };
     return connected(connectTcp({ host, port, signal, noDelay: true, ...reach }), 'connect', signal);
@@ -32,6 +54,12 @@ export async function dial(
     ? await secure(tcp, { host: proxyHost, servername: proxyHost, secureContext: trustContext() }, signal)
     : tcp;
   return tunnel(socket, `${host.includes(':') ? `[${host}]` : host}:${port}`, proxy, signal);
+}
+
+function fixedLookup({ addresses }: Route): LookupFunction {
+  const all = addresses.map((address) => ({ address, family: isIP(address) }));
+  return (_, options, callback) =>
+    process.nextTick(() => (options.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)));
 }
 
 /** TLS over a connection that is there. */

@@ -1,6 +1,6 @@
 export { cleanPath } from './clean-path.ts';
 export { connectStream, type StreamOptions } from './connect-stream.ts';
-export type { Reach } from './dial.ts';
+export type { Destination, Reach, Route } from './dial.ts';
 export { splitHostPort } from './host-port.ts';
 export { bodyOf, OutgoingClient, type OutgoingOptions, type OutgoingRequest } from './outgoing-client.ts';
 export { retrying } from './retrying.ts';

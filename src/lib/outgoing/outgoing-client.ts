@@ -55,6 +55,12 @@ export class OutgoingClient {
 
   /** The answer, whatever its status. @throws Error with the system's code, or the signal's reason */
   async send(outgoing: OutgoingRequest): Promise<IncomingMessage> {
+    const { url } = outgoing;
+    const { route } = this.#options;
+    if (route && this.#proxyOf(url)) {
+      const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+      await route({ host: url.hostname.replace(/^\[|\]$/g, ''), port, protocol: 'tcp', isProxied: true });
+    }
     for (let attempt = 1; ; attempt++) {
       const asked = this.#ask(outgoing);
       try {
@@ -71,8 +77,12 @@ export class OutgoingClient {
     this.#agents.clear();
   }
 
+  #proxyOf(url: URL): URL | undefined {
+    return this.#options.connect ? undefined : proxyOf(url, this.#options.env ?? process.env);
+  }
+
   #ask({ method, url, headers = {}, body, signal }: OutgoingRequest): ClientRequest {
-    const proxy = this.#options.connect ? undefined : proxyOf(url, this.#options.env ?? process.env);
+    const proxy = this.#proxyOf(url);
     const isSecure = url.protocol === 'https:';
     const path = `${url.pathname}${url.search}`;
     // Without TLS the proxy is asked for the whole URL.
@@ -111,8 +121,8 @@ export class OutgoingClient {
     const timer = setTimeout(() => limit.abort(late), connectTimeoutMs);
     try {
       // Without TLS it is the proxy itself that is connected to.
-      const opening =
-        connect?.(limit.signal) ?? dial(host, port, isSecure ? proxy : undefined, limit.signal, this.#options);
+      const reach = proxy ? { ...this.#options, route: undefined } : this.#options;
+      const opening = connect?.(limit.signal) ?? dial(host, port, isSecure ? proxy : undefined, limit.signal, reach);
       const socket = await within(opening, limit.signal);
       if (!isSecure && proxy?.protocol !== 'https:') return socket;
       this.#context ??= trustContext(this.#options);

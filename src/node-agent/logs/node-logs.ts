@@ -3,10 +3,11 @@ import { readlinkSync, statSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { replaceSecrets } from '../../api/log-pipelines/secret-texts.ts';
-import type { LogPipeline } from '../../api/log-pipelines/types.ts';
+import { type LogPipeline, logSystemNamespace } from '../../api/log-pipelines/types.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import {
+  addressesOfNodes,
   type KeptFiles,
   LogAgent,
   type LoggedPod,
@@ -20,6 +21,8 @@ import type { WantedPod } from '../pod/types.ts';
 import { allContainers } from '../pod/types.ts';
 import type { NodeApi } from '../session/node-api.ts';
 import type { WantedChange, WantedSet } from '../session/wanted-set.ts';
+import { tenantRoute } from './tenant-route.ts';
+import type { KnownNetwork } from './tenant-rules.ts';
 
 export interface LogSettings {
   /** What all files together may take that are kept for pipelines that have not sent them. Default 2 GiB. */
@@ -35,6 +38,8 @@ export interface NodeLogsOptions {
   readonly settings: LogSettings;
   /** Finds receivers by their names. */
   readonly lookup: LookupFunction;
+  /** Decides where pipelines outside kube-system may connect. Without it, only loopback and link-local are refused. */
+  readonly network?: KnownNetwork | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -52,7 +57,7 @@ export class NodeLogs {
   #isConfirmed = false;
 
   /** @throws Error when positions on disk cannot be read */
-  constructor({ nodeName: node, settings, lookup, ...options }: NodeLogsOptions) {
+  constructor({ nodeName: node, settings, lookup, network, ...options }: NodeLogsOptions) {
     const { clock, logger } = options;
     this.#statuses = new PipelineStatuses({ node, api: () => this.#host?.api, clock, logger });
     this.#agent = new LogAgent({
@@ -65,7 +70,12 @@ export class NodeLogs {
         const pod = this.#host?.pod(uid);
         return pod && loggedPod(pod);
       },
-      createOutput: (pipeline) => outputOf(pipeline, { node, reach: { lookup } }),
+      createOutput: (pipeline) => {
+        const { namespace = '' } = pipeline.metadata;
+        const view = namespace === logSystemNamespace ? undefined : network;
+        const route = view && tenantRoute({ namespace, view, lookup, forbidden: addressesOfNodes() });
+        return outputOf(pipeline, { node, reach: { lookup, route } });
+      },
       onState: (pipeline, problem) => this.#statuses.note(pipeline, problem),
       onDropped: (pipeline, total) => this.#statuses.noteDropped(pipeline, total),
     });

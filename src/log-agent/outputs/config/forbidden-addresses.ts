@@ -11,6 +11,10 @@ export function addressesOfNodes(): BlockList {
   list.addSubnet('169.254.0.0', 16);
   list.addSubnet('::', 127, 'ipv6');
   list.addSubnet('fe80::', 10, 'ipv6');
+  // Multicast and broadcast datagrams reach the node itself.
+  list.addSubnet('224.0.0.0', 4);
+  list.addAddress('255.255.255.255');
+  list.addSubnet('ff00::', 8, 'ipv6');
   // Where Amazon's machines ask over IPv6.
   list.addAddress('fd00:ec2::254', 'ipv6');
   return list;

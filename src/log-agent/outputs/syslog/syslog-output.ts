@@ -2,7 +2,7 @@
  * Sends events to a syslog server. Syslog confirms nothing: a batch counts as sent when the system has taken it, and what is on its way when a connection
  * breaks is lost.
  */
-import { createSocket, type Socket } from 'node:dgram';
+import { createSocket, type Socket, type SocketType } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connectStream, splitHostPort } from '../../../lib/outgoing/index.ts';
@@ -25,7 +25,7 @@ export class SyslogOutput implements LogOutput {
   readonly #encoder: MessageEncoder;
   readonly #closing = new AbortController();
   #stream: Duplex | undefined;
-  #datagrams: Socket | undefined;
+  readonly #datagrams = new Map<SocketType, Socket>();
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(config: SyslogConfig, context: OutputContext) {
@@ -53,7 +53,8 @@ export class SyslogOutput implements LogOutput {
     this.#closing.abort(new Error('the output was closed'));
     this.#stream?.destroy();
     await this.#last;
-    this.#datagrams?.close();
+    for (const socket of this.#datagrams.values()) socket.close();
+    this.#datagrams.clear();
   }
 
   #messagesOf(record: LogRecord): string[] {
@@ -94,14 +95,20 @@ export class SyslogOutput implements LogOutput {
   }
 
   async #sendDatagrams(records: readonly LogRecord[]): Promise<void> {
-    const { host, port } = splitHostPort(this.#config.server);
-    const { lookup, forbidden } = this.#context.reach ?? {};
-    this.#datagrams ??= createSocket({
-      type: isIPv6(host) ? 'udp6' : 'udp4',
-      ...(lookup && { lookup: lookup as never }),
-      ...(forbidden && { sendBlockList: forbidden }),
-    });
-    const socket = this.#datagrams;
+    const named = splitHostPort(this.#config.server);
+    const { lookup, forbidden, route } = this.#context.reach ?? {};
+    const { addresses, port } = (await route?.({ ...named, protocol: 'udp' })) ?? { ...named, addresses: [named.host] };
+    // Nothing tells whether a datagram has arrived, so the family that servers most often listen on is preferred.
+    const host = addresses.find((address) => !isIPv6(address)) ?? addresses[0]!;
+    const type = isIPv6(host) ? 'udp6' : 'udp4';
+    const socket =
+      this.#datagrams.get(type) ??
+      createSocket({
+        type,
+        ...(lookup && { lookup: lookup as never }),
+        ...(forbidden && { sendBlockList: forbidden }),
+      });
+    this.#datagrams.set(type, socket);
     for (const [place, record] of records.entries()) {
       for (const text of this.#messagesOf(record)) {
         const message = Buffer.from(text).subarray(0, datagramBytes);

@@ -1,0 +1,68 @@
+/** Resolves the destinations of a pipeline outside kube-system to addresses that {@link TenantRules} allow. */
+import { randomInt } from 'node:crypto';
+import type { LookupAddress } from 'node:dns';
+import { type BlockList, isIP, type LookupFunction } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import type { Destination, Route } from '../../lib/outgoing/index.ts';
+import { type KnownNetwork, normalized, type Target, TenantRules } from './tenant-rules.ts';
+
+export interface TenantRouteOptions {
+  readonly namespace: string;
+  readonly view: KnownNetwork;
+  readonly lookup: LookupFunction;
+  /** Refused in every cluster: loopback, link-local and multicast. */
+  readonly forbidden: BlockList;
+}
+
+/** For `Reach.route`. */
+export function tenantRoute({
+  namespace,
+  view,
+  lookup,
+  forbidden,
+}: TenantRouteOptions): (to: Destination) => Promise<Route> {
+  return async ({ host, port, protocol, isProxied }) => {
+    const found = await addressesOf(host, lookup).catch((error: unknown) => {
+      if (isProxied) return [];
+      throw error;
+    });
+    if (!view.complete) throw new Error("the node has not received the cluster's network policies yet");
+    const local = Object.values(networkInterfaces()).flatMap((all) => all?.map(({ address }) => address) ?? []);
+    const rules = new TenantRules(view, namespace, local);
+    const refusals: string[] = [];
+    const isAllowed = (target: Target): boolean => {
+      const isForbidden = forbidden.check(target.address, isIP(target.address) === 6 ? 'ipv6' : 'ipv4');
+      const refusal = isForbidden
+        ? 'pipelines of a namespace may not send to the nodes themselves'
+        : rules.refusal(target);
+      if (refusal !== undefined) refusals.push(refusal);
+      return refusal === undefined;
+    };
+    const allowed = found.flatMap((address): Target | [] => {
+      const target = { address: normalized(address), port, protocol };
+      return rotated(rules.endpointsOf(target) ?? [target]).find(isAllowed) ?? [];
+    });
+    const [first] = allowed;
+    // A proxy may choose any address of the name, and any endpoint.
+    if (refusals.length > 0 && (!first || isProxied)) throw new Error(refusals[0]);
+    if (!first && !isProxied) throw new Error('the Service has no ready endpoint');
+    const samePort = allowed.filter((target) => target.port === first?.port);
+    return { addresses: samePort.map(({ address }) => address), port: first?.port ?? port };
+  };
+}
+
+/** Begins at a random endpoint, which spreads the nodes' connections. */
+function rotated<T>(all: readonly T[]): T[] {
+  const start = all.length > 1 ? randomInt(all.length) : 0;
+  return [...all.slice(start), ...all.slice(0, start)];
+}
+
+function addressesOf(host: string, lookup: LookupFunction): Promise<string[]> {
+  if (isIP(host) !== 0) return Promise.resolve([host]);
+  return new Promise((resolve, reject) => {
+    lookup(host, { all: true }, (error, found) => {
+      if (error) reject(error);
+      else resolve((found as LookupAddress[]).map(({ address }) => address));
+    });
+  });
+}

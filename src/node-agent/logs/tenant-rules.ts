@@ -1,0 +1,136 @@
+/**
+ * Where a pipeline outside kube-system may connect. The agent connects from the node's own network, which policies do
+ * not restrict, so it applies them itself: a pipeline reaches what a pod of its namespace can reach, but no node and
+ * no master. Pure.
+ */
+import { isIP } from 'node:net';
+import { publishedHosts } from '../../api/image-registry/hosts.ts';
+import { canonicalAddress, familyOf } from '../../api/meta/address-range.ts';
+import { splitHostPort } from '../../lib/outgoing/index.ts';
+import { judge } from '../../network/explain/judge.ts';
+import { compilePolicy, type PolicyPod } from '../../network/policies/compile.ts';
+import { policyPod } from '../../network/policies/planner.ts';
+import { rangeContains } from '../../network/range.ts';
+import { backendsOf } from '../../network/services/backends.ts';
+import { frontsOf, isProxied } from '../../network/services/fronts.ts';
+import type { NetworkView } from '../../network/view.ts';
+
+export type KnownNetwork = Pick<
+  NetworkView,
+  'complete' | 'namespaces' | 'nodes' | 'pods' | 'policies' | 'services' | 'endpointSlices'
+>;
+
+export interface Target {
+  readonly address: string;
+  readonly port: number;
+  readonly protocol: 'tcp' | 'udp';
+}
+
+const ofNodes = 'pipelines of a namespace may not send to nodes or masters';
+
+export class TenantRules {
+  readonly #view: KnownNetwork;
+  readonly #namespace: string;
+  readonly #localAddresses: readonly string[];
+
+  /** `localAddresses`: those of this machine's interfaces. */
+  constructor(view: KnownNetwork, namespace: string, localAddresses: readonly string[]) {
+    this.#view = view;
+    this.#namespace = namespace;
+    this.#localAddresses = localAddresses;
+  }
+
+  /**
+   * The ready endpoints behind a Service's address and port; undefined for any other target. The caller dials one of
+   * them itself, because the kernel might choose one that is not allowed.
+   */
+  endpointsOf({ address, port, protocol }: Target): Target[] | undefined {
+    const family = familyOf(address);
+    for (const service of this.#view.services.values()) {
+      const key = `${address} . ${protocol} . ${port}`;
+      const front = isProxied(service) ? frontsOf(service, family).find((one) => one.key === key) : undefined;
+      if (!front) continue;
+      const slices = [...this.#view.endpointSlices.values()].filter(
+        ({ metadata }) =>
+          metadata?.namespace === service.metadata?.namespace &&
+          metadata?.labels?.['kubernetes.io/service-name'] === service.metadata?.name,
+      );
+      const { cluster } = backendsOf(service, front.port, slices, family, { node: '', zone: undefined });
+      return cluster.map((backend) => ({ address: normalized(backend.address), port: backend.port, protocol }));
+    }
+    return undefined;
+  }
+
+  /** Why the pipeline may not connect to the target itself; undefined: it may. */
+  refusal(target: Target): string | undefined {
+    const isTarget = (address: string | undefined) => !!address && normalized(address) === target.address;
+    if (this.#machineAddresses().some(isTarget)) return ofNodes;
+    // A node answers at a load balancer's address, and the kernel would translate a Service that is an endpoint.
+    if (this.#serviceAddresses().some(isTarget) || this.endpointsOf(target))
+      return 'no Service has an endpoint for that port';
+    const pods = [...this.#view.pods.values()].filter(({ spec }) => !spec?.hostNetwork);
+    const receivers = pods.filter(({ status }) => status?.podIPs?.some(({ ip }) => isTarget(ip))).map(policyPod);
+    // The node's bridge is in that range, and so are pods whose labels are not known yet.
+    if (receivers.length === 0 && this.#podRanges().some((range) => rangeContains(range, target.address)))
+      return 'no pod has that address';
+    const own = pods.filter(({ metadata }) => metadata?.namespace === this.#namespace).map(policyPod);
+    // Two pods have one address while it is being reused.
+    const isAllowed = (receivers.length > 0 ? receivers : [undefined]).every((pod) => this.#mayReach(own, pod, target));
+    return isAllowed ? undefined : `NetworkPolicies let no pod of namespace ${this.#namespace} connect there`;
+  }
+
+  #mayReach(own: readonly PolicyPod[], receiver: PolicyPod | undefined, { address, port, protocol }: Target): boolean {
+    const { namespaces, policies: all } = this.#view;
+    const policies = [...all.values()]
+      .filter(({ metadata }) => metadata?.namespace === this.#namespace || metadata?.namespace === receiver?.namespace)
+      .map(compilePolicy);
+    const labelsOf = (name: string) =>
+      namespaces.has(name) ? (namespaces.get(name)!.metadata?.labels ?? {}) : undefined;
+    // A pod always reaches itself, which proves nothing.
+    const others = own.filter(({ key }) => key !== receiver?.key);
+    return (others.length > 0 ? others : [unlabeledPod(this.#namespace)]).some((pod) => {
+      const from = { pod, address: pod.addresses.find((one) => familyOf(one) === familyOf(address)) ?? '' };
+      const packet = { from, to: { pod: receiver, address }, protocol, port };
+      return (
+        judge(policies, 'egress', packet, labelsOf).allowed && judge(policies, 'ingress', packet, labelsOf).allowed
+      );
+    });
+  }
+
+  #machineAddresses(): string[] {
+    const api = this.#view.endpointSlices.get('default/kubernetes');
+    return [
+      ...this.#localAddresses,
+      ...[...this.#view.nodes.values()].flatMap(({ status }) => status?.addresses?.map(({ address }) => address) ?? []),
+      ...(api?.endpoints?.flatMap(({ addresses }) => addresses) ?? []),
+      ...publishedHosts(api).map((host) => splitHostPort(host).host),
+    ];
+  }
+
+  #serviceAddresses(): (string | undefined)[] {
+    return [...this.#view.services.values()].flatMap(({ spec, status }) => [
+      ...(spec?.clusterIPs ?? [spec?.clusterIP]),
+      ...(status?.loadBalancer?.ingress ?? []).filter(({ ipMode }) => ipMode !== 'Proxy').map(({ ip }) => ip),
+    ]);
+  }
+
+  #podRanges(): string[] {
+    return [...this.#view.nodes.values()].flatMap(
+      ({ spec }) => spec?.podCIDRs ?? (spec?.podCIDR ? [spec.podCIDR] : []),
+    );
+  }
+}
+
+/** Stands in for the pods of a namespace that has none left, whose logs are still to be sent. */
+function unlabeledPod(namespace: string): PolicyPod {
+  return { key: '', uid: '', namespace, labels: {}, addresses: [], node: '', hostNetwork: false, ports: [] };
+}
+
+/** One spelling for each address: canonical, without a zone, and IPv4 for one that is mapped to IPv6. */
+export function normalized(address: string): string {
+  if (isIP(address) !== 6) return address;
+  const canonical = canonicalAddress(address.replace(/%.*/, ''));
+  const [, high, low] = /^::ffff:([\da-f]+):([\da-f]+)$/.exec(canonical) ?? [];
+  if (high === undefined || low === undefined) return canonical;
+  return [high, low].flatMap((group) => [Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 255]).join('.');
+}
