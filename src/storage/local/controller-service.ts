@@ -19,6 +19,7 @@ import type { UnaryMethods } from './serve-unary.ts';
 import { minVolumeBytes, type SizeRange } from './sizes.ts';
 import type { Snapshots } from './snapshots.ts';
 import { isReachable, topologyOf } from './topology.ts';
+import { claimOf, contextOf } from './volume-context.ts';
 import type { Volumes } from './volumes.ts';
 
 const abilities = [
@@ -31,6 +32,7 @@ const abilities = [
   Rpc.GET_SNAPSHOT,
   Rpc.CLONE_VOLUME,
   Rpc.EXPAND_VOLUME,
+  Rpc.MODIFY_VOLUME,
   Rpc.SINGLE_NODE_MULTI_WRITER,
 ];
 
@@ -61,9 +63,15 @@ export function controllerService(parts: ControllerParts): UnaryMethods<typeof C
       if (!isReachable(nodeName, where?.requisite ?? []))
         throw new GrpcError(grpcStatus.resourceExhausted, `volumes of node "${nodeName}" cannot be reached from there`);
       const source = sourceOf(request.volumeContentSource);
-      return {
-        volume: describe(await volumes.create({ name, size: rangeOf(request.capacityRange), isBlock, source })),
-      };
+      const [size, claim] = [rangeOf(request.capacityRange), claimOf(request.parameters)];
+      return { volume: describe(await volumes.create({ name, size, isBlock, source, claim })) };
+    },
+    async controllerModifyVolume({ volumeId, mutableParameters }) {
+      required(volumeId, 'volume_id');
+      refuseParameters(mutableParameters);
+      const claim = claimOf(mutableParameters);
+      await (claim ? volumes.setClaim(volumeId, claim) : volumes.find(volumeId));
+      return {};
     },
     async deleteVolume({ volumeId }) {
       await volumes.delete(required(volumeId, 'volume_id'));
@@ -81,10 +89,11 @@ export function controllerService(parts: ControllerParts): UnaryMethods<typeof C
       return { volume: describe((await volumes.find(required(volumeId, 'volume_id'))).record), status: {} };
     },
     async listVolumes({ maxEntries, startingToken }) {
-      await pool.open();
-      const all = pool.disks.flatMap((disk) => [...disk.volumes.records]);
-      const { entries, nextToken } = pageOf(all, maxEntries, startingToken);
-      return { entries: entries.map((record) => ({ volume: describe(record) })), nextToken };
+      const { entries, nextToken } = pageOf(await volumes.list(), maxEntries, startingToken);
+      return {
+        entries: entries.map((record) => ({ volume: { ...describe(record), volumeContext: contextOf(record) } })),
+        nextToken,
+      };
     },
     async getCapacity({ volumeCapabilities, accessibleTopology }) {
       await pool.open();

@@ -1,6 +1,7 @@
 /** One disk: a folder with volumes and snapshots, and how much it can still promise. */
 import { mkdir, stat, statfs } from 'node:fs/promises';
 import { allocatedBytes } from './images.ts';
+import { rebuildRecord } from './rebuild-record.ts';
 import type { SnapshotRecord, VolumeRecord } from './records.ts';
 import { type Held, roomOf } from './room.ts';
 import { Shelf } from './shelf.ts';
@@ -24,7 +25,7 @@ export class Disk {
   /** Resolves to what is there and cannot be read. */
   async load(): Promise<string[]> {
     await mkdir(this.folder, { recursive: true, mode: 0o700 });
-    return [...(await this.volumes.load()), ...(await this.snapshots.load())];
+    return [...(await this.volumes.load(rebuildRecord)), ...(await this.snapshots.load())];
   }
 
   /** Of the largest volume that can be made here, in bytes. */

@@ -5,6 +5,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   symlinkSync,
   truncateSync,
@@ -32,7 +33,8 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
   afterEach(() => driver.remove());
 
   const { createVolume, createSnapshot, controllerExpandVolume, getCapacity, listVolumes } = Controller.method;
-  const { nodeExpandVolume, nodeGetVolumeStats, nodePublishVolume } = Node.method;
+  const { controllerGetVolume, controllerModifyVolume } = Controller.method;
+  const { nodeExpandVolume, nodeGetVolumeHealth, nodeGetVolumeStats, nodePublishVolume } = Node.method;
   const leftOver = () => ['volumes', 'unfinished'].flatMap((name) => entries(join(driver.disk, name)));
 
   const write = (place: string) => writeFileSync(join(place, 'large'), Buffer.alloc(30 * 1024 ** 2, 1));
@@ -64,6 +66,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
       await driver.mount(volumeId);
       await driver.node.unary(nodeExpandVolume, { volumeId, volumePath: place, capacityRange });
     }
+    expect(readdirSync(place)).toEqual(['large']);
     write(place);
     const { usage } = await driver.node.unary(nodeGetVolumeStats, { volumeId, volumePath: place });
     expect(Number(usage[0]!.used)).toBeGreaterThan(30 * 1024 ** 2);
@@ -247,10 +250,81 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     await driver.start();
     await expect(driver.createVolume('other', 32n)).rejects.toMatchObject({ code: grpcStatus.resourceExhausted });
     await expect(driver.deleteVolume(volumeId)).rejects.toThrow('is it mounted?');
+    await expect(driver.controller.unary(controllerGetVolume, { volumeId })).rejects.toThrow('is it mounted?');
     expect(readdirSync(driver.disk)).toEqual([]);
     await run('rmdir', [driver.disk]);
     await run('mv', [away, driver.disk]);
     expect(await driver.createVolume('claim', 32n)).toBe(volumeId);
+  });
+
+  test('every user can write to a new volume', async () => {
+    const place = await driver.mount(await driver.createVolume('claim', 32n));
+    expect(statSync(place).mode & 0o7777).toBe(0o777);
+  });
+
+  test('staging a volume again leaves it alone while a pod uses it, even if it cannot grow', async () => {
+    const volumeId = await driver.createVolume('claim', 32n);
+    const place = await driver.mount(volumeId);
+    writeFileSync(join(place, 'file'), 'kept');
+    await driver.controller.unary(controllerExpandVolume, { volumeId, capacityRange: { requiredBytes: 96n * mib } });
+    const second = `${driver.target}-2`;
+    const request = { volumeId, stagingTargetPath: driver.staging, volumeCapability: asFileSystem };
+    await driver.node.unary(Node.method.nodeStageVolume, request);
+    await driver.node.unary(nodePublishVolume, { ...request, targetPath: second });
+    expect(readFileSync(join(second, 'file'), 'utf8')).toBe('kept');
+    const record = JSON.parse(readFileSync(join(driver.disk, 'volumes', volumeId, 'record.json'), 'utf8'));
+    expect(record.fileSystemBytes).toBe((canGrowMounted ? 96 : 32) * 1024 ** 2);
+  });
+
+  test('a volume without reserved space says so, and so does one that lost writes', async () => {
+    const disk = await useSmallDisk();
+    const volumeId = await driver.createVolume('claim', 64n);
+    const place = await driver.mount(volumeId);
+    const reasons = async () =>
+      (await driver.node.unary(nodeGetVolumeHealth, { volumeId })).volumeHealth!.healthStatuses.map(
+        ({ reason }) => reason,
+      );
+    expect(await reasons()).toEqual([]);
+    await run('fstrim', [place]);
+    await run('sync', ['--file-system', disk]);
+    await expect(writeFile(join(disk, 'filler'), Buffer.alloc(128 * 1024 ** 2, 1))).rejects.toThrow('ENOSPC');
+    expect(await reasons()).toEqual(['SpaceNotReserved']);
+    await expect(writeFile(join(place, 'data'), Buffer.alloc(30 * 1024 ** 2, 1), { flush: true })).rejects.toThrow();
+    expect(await reasons()).toContainEqual(expect.stringMatching(/^FileSystem/));
+  });
+
+  const listed = async () => (await driver.controller.unary(listVolumes, {})).entries.map(({ volume }) => volume!);
+  const claimNamed = (name: string) => ({
+    'csi.storage.k8s.io/pvc/namespace': 'shop',
+    'csi.storage.k8s.io/pvc/name': name,
+  });
+
+  test('a volume remembers its claim', async () => {
+    const request = { name: 'pvc-1', volumeCapabilities: [asDevice], capacityRange: { requiredBytes: 16n * mib } };
+    const { volume } = await driver.controller.unary(createVolume, { ...request, parameters: claimNamed('data') });
+    const context = { 'csi.storage.k8s.io/pv/name': 'pvc-1', volumeMode: 'Block' };
+    expect(await listed()).toMatchObject([{ volumeContext: { ...context, ...claimNamed('data') } }]);
+    const mutableParameters = claimNamed('other');
+    await driver.controller.unary(controllerModifyVolume, { volumeId: volume!.volumeId, mutableParameters });
+    await driver.start();
+    expect(await listed()).toMatchObject([{ volumeContext: { ...context, ...mutableParameters } }]);
+  });
+
+  test('an image with a damaged record is a volume, and a record without an image is none', async () => {
+    const [volumeId, empty] = [await driver.createVolume('claim', 32n), await driver.createVolume('empty', 16n)];
+    writeFileSync(join(await driver.mount(volumeId), 'file'), 'kept');
+    await driver.unmount(volumeId);
+    rmSync(join(driver.disk, 'volumes', empty, 'image'));
+    expect(await listed()).toMatchObject([{ volumeId }]);
+    await expect(driver.controller.unary(controllerGetVolume, { volumeId: empty })).rejects.toMatchObject({
+      code: grpcStatus.notFound,
+    });
+    writeFileSync(join(driver.disk, 'volumes', volumeId, 'record.json'), '{"id');
+    await driver.start();
+    expect(await listed()).toMatchObject([
+      { volumeId, capacityBytes: 32n * mib, volumeContext: { volumeMode: 'Filesystem' } },
+    ]);
+    expect(readFileSync(join(await driver.mount(volumeId), 'file'), 'utf8')).toBe('kept');
   });
 
   test('what a call lacks is told before it is looked for', async () => {

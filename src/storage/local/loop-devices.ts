@@ -1,6 +1,7 @@
 /** The kernel's devices that show an image, and where they can be seen. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import type { MountPoint } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 
@@ -12,6 +13,8 @@ export interface LoopDevice {
 }
 
 const blockDevices = '/sys/block';
+/** The kernel detaches a device when it is closed last, which may be by udev, shortly after an unmount. */
+const detachWait = { tries: 20, pauseMs: 100 };
 
 /**
  * Those that show this image; more than one only if somebody else made them. Asked for with each step of a pod's start, so no program is run for it. The
@@ -29,6 +32,15 @@ export async function loopDevicesOf(image: string): Promise<LoopDevice[]> {
     }),
   );
   return found.flat();
+}
+
+/** True only if no mount namespace has the image mounted. */
+export async function isDetached(image: string): Promise<boolean> {
+  for (let tries = 0; tries < detachWait.tries; tries++) {
+    if ((await loopDevicesOf(image)).length === 0) return true;
+    await setTimeout(detachWait.pauseMs);
+  }
+  return false;
 }
 
 export async function attachLoop(image: string): Promise<LoopDevice> {

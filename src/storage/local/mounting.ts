@@ -12,7 +12,15 @@ import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import { run } from './commands.ts';
 import { growFileSystem, growUnmounted, mountImage } from './file-system.ts';
 import { growImage } from './images.ts';
-import { attachLoop, detachLoop, type LoopDevice, loopDevicesOf, placesOf, refreshLoopSize } from './loop-devices.ts';
+import {
+  attachLoop,
+  detachLoop,
+  isDetached,
+  type LoopDevice,
+  loopDevicesOf,
+  placesOf,
+  refreshLoopSize,
+} from './loop-devices.ts';
 import type { Found } from './pool.ts';
 import type { VolumeRecord } from './records.ts';
 import type { Volumes } from './volumes.ts';
@@ -35,11 +43,11 @@ export class Mounting {
     this.#turns = turns;
   }
 
-  /** `options`: as for mount -o. */
-  stage(id: string, path: string, options: readonly string[]): Promise<void> {
+  /** `options`: as for mount -o. `asBlock`: how the volume is wanted, which settles the mode of a rebuilt record. */
+  stage(id: string, path: string, options: readonly string[], asBlock?: boolean): Promise<void> {
     return this.#turns.run(id, async () => {
       const staging = await newPlace(path);
-      const found = await this.#volumes.find(id);
+      const found = await settled(await this.#volumes.find(id), asBlock);
       const image = found.disk.volumes.imageOf(id);
       await growImage(image, found.record.capacityBytes);
       await this.#volumes.reallocate(found);
@@ -47,20 +55,23 @@ export class Mounting {
         await attachLoop(image);
         return;
       }
-      if (!(await placesOfImage(image)).includes(staging)) {
+      const places = await placesOfImage(image);
+      if (!places.includes(staging)) {
         await mkdir(staging, { recursive: true });
         await mountImage(image, staging, options);
       }
       if (options.includes('ro')) return;
+      await this.#grow(found).catch(async () => {
+        // A volume that pods may be using keeps its size, and NodeExpandVolume says why.
+        if (places.some((place) => place !== staging)) return;
+        await unmountAll(staging);
+        const isUnused = await isDetached(image);
+        if (isUnused) await growUnmounted(image);
+        await mountImage(image, staging, options);
+        if (isUnused) await this.#hasGrown(found);
+      });
       // For programs that want an empty folder. When it is needed, e2fsck makes it.
       await rmdir(join(staging, 'lost+found')).catch(() => undefined);
-      await this.#grow(found).catch(async () => {
-        // Where a mounted one may not grow, it does now, before pods have it.
-        await unmountAll(staging);
-        await growUnmounted(image);
-        await mountImage(image, staging, options);
-        await this.#hasGrown(found);
-      });
     });
   }
 
@@ -153,6 +164,14 @@ export async function usageAt(path: string, { isBlock, capacityBytes }: VolumeRe
     bytes: { total: blocks * bsize, used: (blocks - bfree) * bsize, available: bavail * bsize },
     inodes: { total: files, used: files - ffree, available: ffree },
   };
+}
+
+async function settled(found: Found<VolumeRecord>, isBlock: boolean | undefined): Promise<Found<VolumeRecord>> {
+  const { isRebuilt, ...known } = found.record;
+  if (!isRebuilt || isBlock === undefined) return found;
+  const record = { ...known, isBlock };
+  await found.disk.volumes.replace(record);
+  return { disk: found.disk, record };
 }
 
 async function placesOfImage(image: string): Promise<string[]> {

@@ -8,13 +8,20 @@ import {
 } from '../../gen/csi/v1/csi_pb.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import { isBlockWanted } from './capabilities.ts';
+import { problemsOf } from './health.ts';
 import { type Mounting, type Usage, usageAt } from './mounting.ts';
 import { required } from './required.ts';
 import type { UnaryMethods } from './serve-unary.ts';
 import { topologyOf } from './topology.ts';
 import type { Volumes } from './volumes.ts';
 
-const abilities = [Rpc.STAGE_UNSTAGE_VOLUME, Rpc.GET_VOLUME_STATS, Rpc.EXPAND_VOLUME, Rpc.SINGLE_NODE_MULTI_WRITER];
+const abilities = [
+  Rpc.STAGE_UNSTAGE_VOLUME,
+  Rpc.GET_VOLUME_STATS,
+  Rpc.GET_VOLUME_HEALTH,
+  Rpc.EXPAND_VOLUME,
+  Rpc.SINGLE_NODE_MULTI_WRITER,
+];
 
 export interface NodeParts {
   readonly nodeName: string;
@@ -33,7 +40,7 @@ export function nodeService({ nodeName, volumes, mounting }: NodeParts): UnaryMe
       required(stagingTargetPath, 'staging_target_path');
       const wanted = checked(volumeCapability);
       const options = wanted.accessType.case === 'mount' ? wanted.accessType.value.mountFlags : [];
-      await mounting.stage(volumeId, stagingTargetPath, options);
+      await mounting.stage(volumeId, stagingTargetPath, options, wanted.accessType.case === 'block');
       return {};
     },
     async nodeUnstageVolume({ volumeId, stagingTargetPath }) {
@@ -62,6 +69,10 @@ export function nodeService({ nodeName, volumes, mounting }: NodeParts): UnaryMe
       const { record } = await volumes.find(volumeId);
       const { bytes, inodes } = await usageAt(volumePath, record);
       return { usage: [usage(bytes, Unit.BYTES), ...(inodes ? [usage(inodes, Unit.INODES)] : [])] };
+    },
+    async nodeGetVolumeHealth({ volumeId }) {
+      const healthStatuses = await problemsOf(await volumes.find(required(volumeId, 'volume_id')));
+      return { volumeHealth: { volumeId, healthStatuses } };
     },
     async nodeExpandVolume({ volumeId, volumePath }) {
       required(volumeId, 'volume_id');

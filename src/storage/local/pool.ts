@@ -1,5 +1,7 @@
 /** All disks of the node. A volume goes where there is most room, one that is made of another's data best to where that lies. */
+import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Semaphore } from '../../lib/async/semaphore.ts';
 import { writeKept } from '../../lib/fs/state-file.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
@@ -67,7 +69,9 @@ export class Pool {
   /** What was not found may be on a disk that is missing. @throws GrpcError FAILED_PRECONDITION */
   requireAllDisks(): void {
     const used = readUsedDisks(this.#options.stateFolder);
-    const missing = this.#missing.find((folder) => used.includes(folder));
+    // A disk may also be unmounted while the driver runs.
+    const unmounted = this.configuredDisks.find(({ folder }) => !existsSync(join(folder, 'volumes')))?.folder;
+    const missing = this.#missing.find((folder) => used.includes(folder)) ?? unmounted;
     if (missing !== undefined)
       throw new GrpcError(
         grpcStatus.failedPrecondition,
@@ -189,7 +193,8 @@ export class Pool {
       if (used.includes(folder) && !(await isShelved(folder)))
         throw new Error('it held volumes, and none of them is there: is it mounted?');
       const unreadable = await disk.load();
-      if (unreadable.length > 0) logger.error({ folders: unreadable }, 'volumes whose record cannot be read');
+      if (unreadable.length > 0)
+        logger.error({ folders: unreadable }, 'volumes or snapshots without a readable record or image');
       await recoverDisk(disk);
     } catch (error) {
       logger.error({ error, folder }, 'a disk for volumes cannot be used');

@@ -13,6 +13,15 @@ export interface VolumeRecord {
   /** Of its data, how much lay in another image when it was copied, and takes no room of its own until one of them is written. */
   readonly sharedBytes: number;
   readonly source?: ContentSource;
+  /** The claim that last had it, so that it can be recognized once its PersistentVolume is gone. */
+  readonly claim?: ClaimName;
+  /** The record was lost and is derived from the image. `isBlock` is a guess until the volume is staged. */
+  readonly isRebuilt?: boolean;
+}
+
+export interface ClaimName {
+  readonly namespace: string;
+  readonly name: string;
 }
 
 export interface ContentSource {

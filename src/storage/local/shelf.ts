@@ -23,13 +23,17 @@ export class Shelf<R extends AnyRecord> {
     this.#unfinished = join(disk, 'unfinished');
   }
 
-  /** Reads what is there. Resolves to the folders whose record cannot be read: they are left alone. */
-  async load(): Promise<string[]> {
+  /**
+   * Reads what is there. `rebuild` stands in for a record that cannot be read. Resolves to the directories without a
+   * record or an image: they are left alone.
+   */
+  async load(rebuild?: (id: string, image: string) => Promise<R | undefined>): Promise<string[]> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     const unreadable: string[] = [];
     for (const id of await readdir(this.#folder)) {
-      const record = await readRecord<R>(join(this.#folder, id));
-      if (record?.id === id) this.#records.set(id, record);
+      const stored = await readRecord<R>(join(this.#folder, id));
+      const record = stored?.id === id ? stored : await rebuild?.(id, this.imageOf(id));
+      if (record && (await this.hasImage(id))) this.#records.set(id, record);
       else unreadable.push(join(this.#folder, id));
     }
     return unreadable;
@@ -45,6 +49,14 @@ export class Shelf<R extends AnyRecord> {
 
   imageOf(id: string): string {
     return join(this.#folder, id, 'image');
+  }
+
+  /** False only if it is known to be gone. */
+  hasImage(id: string): Promise<boolean> {
+    return stat(this.imageOf(id)).then(
+      () => true,
+      ({ code }: NodeJS.ErrnoException) => code !== 'ENOENT' && code !== 'ENOTDIR',
+    );
   }
 
   /** `make` fills the image, and resolves to the record as it is then. @throws what `make` throws; then nothing is left of it */

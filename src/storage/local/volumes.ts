@@ -8,7 +8,7 @@ import { formatImage } from './file-system.ts';
 import { allocatedBytes, allocateImage, copyImage, growImage, makeImage } from './images.ts';
 import { detachLoop, loopDevicesOf, placesOf } from './loop-devices.ts';
 import type { Found, Pool } from './pool.ts';
-import type { ContentSource, VolumeRecord } from './records.ts';
+import type { ClaimName, ContentSource, VolumeRecord } from './records.ts';
 import { chooseSize, fits, type SizeRange } from './sizes.ts';
 
 export interface VolumeRequest {
@@ -16,6 +16,7 @@ export interface VolumeRequest {
   readonly size: SizeRange;
   readonly isBlock: boolean;
   readonly source?: ContentSource | undefined;
+  readonly claim?: ClaimName | undefined;
 }
 
 /** What a new volume begins with. */
@@ -37,11 +38,29 @@ export class Volumes {
     this.#turns = turns;
   }
 
-  /** @throws GrpcError NOT_FOUND */
+  /** @throws GrpcError NOT_FOUND, or FAILED_PRECONDITION while it may be on a disk that is missing */
   async find(id: string): Promise<Found<VolumeRecord>> {
     const found = await this.#pool.volume(id);
-    if (!found) throw new GrpcError(grpcStatus.notFound, `this node has no volume "${id}"`);
-    return found;
+    if (found && (await found.disk.volumes.hasImage(id))) return found;
+    this.#pool.requireAllDisks();
+    throw new GrpcError(grpcStatus.notFound, `this node has no volume "${id}"`);
+  }
+
+  /** Those whose image is on a disk now. */
+  async list(): Promise<VolumeRecord[]> {
+    await this.#pool.open();
+    const present: VolumeRecord[] = [];
+    for (const { volumes } of this.#pool.disks)
+      for (const record of [...volumes.records]) if (await volumes.hasImage(record.id)) present.push(record);
+    return present;
+  }
+
+  /** @throws GrpcError as {@link find} */
+  setClaim(id: string, claim: ClaimName): Promise<void> {
+    return this.#turns.run(id, async () => {
+      const { disk, record } = await this.find(id);
+      await disk.volumes.replace({ ...record, claim });
+    });
   }
 
   /** @throws GrpcError ALREADY_EXISTS when there is another of this name */
@@ -108,7 +127,8 @@ export class Volumes {
     });
   }
 
-  async #make({ name, size, isBlock, source }: VolumeRequest, content: Content | undefined): Promise<VolumeRecord> {
+  async #make(request: VolumeRequest, content: Content | undefined): Promise<VolumeRecord> {
+    const { name, size, isBlock, source, claim } = request;
     if (content && content.isBlock !== isBlock)
       throw new GrpcError(
         grpcStatus.invalidArgument,
@@ -123,6 +143,7 @@ export class Volumes {
       fileSystemBytes: isBlock ? 0 : (content?.fileSystemBytes ?? capacityBytes),
       sharedBytes: 0,
       ...(source && { source }),
+      ...(claim && { claim }),
     };
     return this.#pool.withRoom(capacityBytes, content?.disk, (disk) =>
       disk.volumes.add(draft, async (image) => {

@@ -1,0 +1,45 @@
+/** What is wrong with a staged volume. The kernel counts errors per ext4 file system, in `/sys/fs/ext4/DEVICE`. */
+import { readFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { VolumeHealthErrorType as Health } from '../../gen/csi/v1/csi_pb.ts';
+import { allocatedBytes } from './images.ts';
+import { loopDevicesOf } from './loop-devices.ts';
+import type { Found } from './pool.ts';
+import type { VolumeRecord } from './records.ts';
+
+export interface Problem {
+  readonly status: Health;
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** Empty: nothing is known to be wrong. */
+export async function problemsOf({ disk, record }: Found<VolumeRecord>): Promise<Problem[]> {
+  const image = disk.volumes.imageOf(record.id);
+  const problems: Problem[] = [];
+  for (const { path } of record.isBlock ? [] : await loopDevicesOf(image)) {
+    const device = basename(path);
+    const log = `See "dmesg | grep ${device}" on its node`;
+    // Stored in the superblock until e2fsck has run.
+    if ((await counter(device, 'errors_count')) > 0) {
+      const message = `its file system has errors. ${log}, stop its pods and run "e2fsck -f ${image}" there`;
+      problems.push({ status: Health.DATA_LOSS, reason: 'FileSystemErrors', message });
+    }
+    // A failed write of file content is only a warning to ext4.
+    else if ((await counter(device, 'warning_count')) > 0) {
+      const message = `the kernel warned about its file system, as it does when a write fails. ${log}`;
+      problems.push({ status: Health.DEGRADED, reason: 'FileSystemWarnings', message });
+    }
+  }
+  const missingBytes = record.capacityBytes - (await allocatedBytes(image));
+  if (missingBytes > 0 && missingBytes > (await disk.allocatable())) {
+    const message = `${missingBytes} bytes of it are not reserved, so it can lose writes. Free space in ${disk.folder}`;
+    problems.push({ status: Health.DEGRADED, reason: 'SpaceNotReserved', message });
+  }
+  return problems;
+}
+
+/** 0 on kernels without it. */
+async function counter(device: string, name: string): Promise<number> {
+  return Number(await readFile(join('/sys/fs/ext4', device, name), 'utf8').catch(() => 0));
+}

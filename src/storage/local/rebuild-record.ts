@@ -1,0 +1,25 @@
+/** The disk is believed: an image whose record is lost or damaged is still a volume. */
+import { open } from 'node:fs/promises';
+import type { VolumeRecord } from './records.ts';
+
+const volumeId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+/** `s_magic` of the superblock. */
+const ext4Magic = { offset: 1080, value: 0xef53 };
+
+/** Writes nothing, because the record may be readable again later. Undefined: this is no image of a volume. */
+export async function rebuildRecord(id: string, image: string): Promise<VolumeRecord | undefined> {
+  const file = volumeId.test(id) ? await open(image, 'r').catch(() => undefined) : undefined;
+  if (!file) return undefined;
+  try {
+    const { size } = await file.stat();
+    const { buffer } = await file.read(Buffer.alloc(2), 0, 2, ext4Magic.offset);
+    const isBlock = buffer.readUInt16LE() !== ext4Magic.value;
+    const name = `recovered-${id}`;
+    return { id, name, capacityBytes: size, isBlock, fileSystemBytes: 0, sharedBytes: 0, isRebuilt: true };
+  } catch {
+    // The caller reports the directory as unreadable.
+    return undefined;
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,19 @@
+/** What the driver is told about a volume's claim, and what it tells those who compare its disks with the cluster. */
+import type { ClaimName, VolumeRecord } from './records.ts';
+
+const claimName = 'csi.storage.k8s.io/pvc/name';
+const claimNamespace = 'csi.storage.k8s.io/pvc/namespace';
+
+export function claimOf(parameters: Readonly<Record<string, string>>): ClaimName | undefined {
+  const { [claimName]: name, [claimNamespace]: namespace } = parameters;
+  return name && namespace ? { namespace, name } : undefined;
+}
+
+/** The `volume_context` of ListVolumes. `src/controllers/volumes/inventory/plan.ts` reads it. */
+export function contextOf({ name, isBlock, claim }: VolumeRecord): Record<string, string> {
+  return {
+    'csi.storage.k8s.io/pv/name': name,
+    volumeMode: isBlock ? 'Block' : 'Filesystem',
+    ...(claim && { [claimName]: claim.name, [claimNamespace]: claim.namespace }),
+  };
+}
