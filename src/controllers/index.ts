@@ -49,6 +49,7 @@ import { volumeAttachmentController } from './volumes/attachment/controller.ts';
 import { volumeBinderController } from './volumes/binder/controller.ts';
 import type { CallDriver } from './volumes/drivers/call-driver.ts';
 import { ephemeralVolumeController } from './volumes/ephemeral/controller.ts';
+import { volumeInventoryController } from './volumes/inventory/controller.ts';
 import { volumeProvisionerController } from './volumes/provisioner/controller.ts';
 import { volumeResizerController } from './volumes/resizer/controller.ts';
 import { volumeSnapshotController } from './volumes/snapshots/controller.ts';
@@ -182,7 +183,10 @@ const controllers: Record<string, (context: ControllerContext, env: Environment)
   'volume-takeover': (its) => volumeTakeoverController(its),
   'volume-attacher': (its, { options }) => withDrivers(options, (call) => volumeAttacherController(its, call)),
   'volume-resizer': (its, { options }) => withDrivers(options, (call) => volumeResizerController(its, call)),
-  'volume-provisioner': (its, { options }) => withDrivers(options, (call) => volumeProvisionerController(its, call)),
+  'volume-provisioner': (its, { options }) =>
+    withDrivers(options, (call) =>
+      together(volumeProvisionerController(its, call), volumeInventoryController(its, call)),
+    ),
   'volume-snapshots': (its, { options, custom }) =>
     withDrivers(options, (call) =>
       whileServed(its, custom, Object.values(snapshotResources), (served) => volumeSnapshotController(served, call)),

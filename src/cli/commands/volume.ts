@@ -6,7 +6,6 @@ import { compareQuantities, parseQuantity } from '../../api/meta/quantity.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
-import { isAnswering } from '../../api/volume-binding/home.ts';
 import {
   snapshotApiVersion,
   snapshotGroup,
@@ -15,62 +14,16 @@ import {
   type VolumeSnapshotContent,
 } from '../../api/volume-snapshots/types.ts';
 import type { HttpClient } from '../../client/http-client.ts';
-import { parseKey } from '../../client/object-cache.ts';
 import { type ApiOptions, type ApiSession, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
-import { confirmRecovery } from '../recovery/confirm.ts';
-import { renderTable } from '../render-table.ts';
-import { explainClaim, explainSnapshot } from '../volumes/explain.ts';
-import { readFacts, type VolumeFacts } from '../volumes/facts.ts';
-import { giveUp, type Loss, planLoss } from '../volumes/give-up.ts';
-import { rowsOf, tableOf } from '../volumes/rows.ts';
+import { readFacts } from '../volumes/facts.ts';
+
+export { volumeGiveUp } from './volume-give-up.ts';
+export { type ListOptions, volumeExplain, volumeList } from './volume-inspect.ts';
 
 const snapshotWaitMs = 120_000;
 
-export interface ListOptions extends ApiOptions {
-  readonly output?: string | undefined;
-  readonly allNamespaces?: boolean | undefined;
-}
-
 const print = (text: string) => void process.stdout.write(text);
-
-function checkOutput(output: string | undefined): void {
-  if (output !== undefined && output !== 'json')
-    throw new CliError(`--output ${output}: expected json`, { exitCode: 2 });
-}
-
-export async function volumeList(options: ListOptions): Promise<void> {
-  checkOutput(options.output);
-  await withSession(options, async ({ client, namespace }) => {
-    const facts = await readFacts(client, options.allNamespaces ? undefined : namespace);
-    const rows = rowsOf(facts);
-    if (options.output) print(`${JSON.stringify(rows, undefined, 2)}\n`);
-    else if (rows.length === 0) print('No claims found.\n');
-    else print(renderTable(tableOf(rows, facts.nowMs, options.allNamespaces === true)));
-  });
-}
-
-export async function volumeExplain(typed: string, options: ApiOptions & { output?: string }): Promise<void> {
-  checkOutput(options.output);
-  await withSession(options, async ({ client, namespace: usual }) => {
-    const { namespace = usual, name } = parseKey(typed);
-    let facts = await readFacts(client, namespace);
-    // A volume may belong to a claim of any namespace.
-    const volume = facts.volumes.find(({ metadata }) => metadata?.name === name);
-    const owner = volume?.spec?.claimRef;
-    if (owner && owner.namespace !== namespace) facts = await readFacts(client, owner.namespace);
-    const claim = facts.claims.find(({ metadata }) => metadata?.name === (owner?.name ?? name));
-    const snapshot = facts.snapshots.find(({ metadata }) => metadata?.name === name);
-    if (volume && !claim)
-      throw new CliError(`volume "${name}" belongs to no claim that is there: see "kubectl describe pv ${name}"`);
-    if (!claim && !snapshot)
-      throw new CliError(
-        `namespace "${namespace}" has no claim, volume or snapshot "${name}": see "trimast volume list -A"`,
-      );
-    const sentences = claim ? explainClaim(claim, facts) : explainSnapshot(snapshot!, facts);
-    print(options.output ? `${JSON.stringify({ name, sentences }, undefined, 2)}\n` : `${sentences.join('\n')}\n`);
-  });
-}
 
 export async function volumeSnapshot(
   claim: string,
@@ -166,38 +119,4 @@ async function restoredClaim(
 function classFor(content: VolumeSnapshotContent | undefined, classes: readonly StorageClass[]): string | undefined {
   const own = classes.filter(({ provisioner }) => provisioner === content?.spec.driver);
   return defaultStorageClassOf(own) ?? own[0]?.metadata?.name;
-}
-
-export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: boolean }): Promise<void> {
-  await withSession(options, async ({ client }) => {
-    const facts = await readFacts(client, undefined, false);
-    const there = facts.nodes.find(({ metadata }) => metadata?.name === node);
-    if (there && isAnswering(there))
-      throw new CliError(
-        `node "${node}" answers, and so do its volumes: stop the machine for good first, or delete single claims`,
-      );
-    const loss = planLoss(node, facts);
-    if (loss.volumes.length + loss.contents.length === 0)
-      throw new CliError(`no volume lies on the disk of a node "${node}": see "trimast volume list -A"`);
-    print(describeLoss(loss, facts));
-    const question = `Is the machine of node "${node}" gone for good, and may all data above be lost?`;
-    if (!options.yes && !(await confirmRecovery(question))) throw new CliError('nothing was changed');
-    await giveUp(client, loss, (line) => print(`${line}\n`));
-    print(there ? `Node "${node}" itself is still listed: "kubectl delete node ${node}" takes it out.\n` : '');
-  });
-}
-
-function describeLoss({ node, volumes, claims, snapshots, contents }: Loss, facts: VolumeFacts): string {
-  const rows = tableOf(rowsOf({ ...facts, claims }), facts.nowMs, true);
-  const unclaimed = volumes.filter(({ metadata }) => !claims.some(({ spec }) => spec?.volumeName === metadata?.name));
-  const parts = [
-    `On the disks of node "${node}" lie:\n`,
-    claims.length > 0 ? renderTable(rows) : '',
-    ...unclaimed.map(({ metadata }) => `volume ${metadata?.name}, which no claim has\n`),
-    ...snapshots.map(({ metadata }) => `snapshot ${metadata?.namespace}/${metadata?.name}\n`),
-    contents.length > snapshots.length
-      ? `${contents.length - snapshots.length} snapshots that nobody names any more\n`
-      : '',
-  ];
-  return `${parts.join('')}\n`;
 }

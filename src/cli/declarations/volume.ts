@@ -1,6 +1,7 @@
 /** `trimast volume`. */
 import type { Command } from 'commander';
 import { anywhereCommand } from './shared.ts';
+import { addOrphanedVolumeCommands } from './volume-orphans.ts';
 
 export function addVolumeCommands(program: Command): void {
   const volume = program.command('volume').description('persistent volumes: list, explain, snapshot, restore, give-up');
@@ -27,11 +28,8 @@ export function addVolumeCommands(program: Command): void {
     async (snapshot: string, claim: string | undefined, _, command: Command) =>
       (await load()).volumeRestore(snapshot, claim, command.optsWithGlobals()),
   );
-  anywhereCommand(
-    volume,
-    'give-up <node>',
-    'abandon the volumes of a permanently lost node and recreate their claims empty',
-  )
+  anywhereCommand(volume, 'give-up <node>', 'abandon the lost volumes of a node and recreate their claims empty')
     .option('--yes', 'skip the confirmation')
     .action(async (node: string, _, command: Command) => (await load()).volumeGiveUp(node, command.optsWithGlobals()));
+  addOrphanedVolumeCommands(volume);
 }

@@ -5,10 +5,12 @@ import { humanDuration } from '../../api/table/duration.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
 import { type Home, homeOf, homeOn } from '../../api/volume-binding/home.ts';
+import { dataProblemOf, describeDataProblem } from '../../api/volume-binding/inventory.ts';
 import { snapshotFinalizers, snapshotNodeLabel, type VolumeSnapshot } from '../../api/volume-snapshots/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { restoredBy } from '../../controllers/volumes/snapshots/plan.ts';
 import { usersOf, type VolumeFacts } from './facts.ts';
+import { findOrphans } from './orphans.ts';
 import { newestSnapshot, sizeText, takenAt } from './rows.ts';
 
 /** A problem that is older may be over. */
@@ -25,11 +27,22 @@ export function explainClaim(claim: PersistentVolumeClaim, facts: VolumeFacts): 
     ...endingProblem(claim, users, facts),
     ...(volume ? boundProblems(claim, volume, users, facts) : [whyItWaits(claim, users, facts)]),
     ...snapshotSentence(claim, volume, facts),
+    ...formerVolumes(claim, facts).map(
+      (orphan) => `An orphaned volume belonged to a claim of this name: see "trimast volume explain ${orphan.name}".`,
+    ),
   ];
+}
+
+function formerVolumes({ metadata }: PersistentVolumeClaim, facts: VolumeFacts) {
+  return findOrphans(facts).filter(
+    ({ claim }) => claim && claim.namespace === metadata?.namespace && claim.name === metadata.name,
+  );
 }
 
 function whereItLies(claim: PersistentVolumeClaim, volume: PersistentVolume, facts: VolumeFacts): string {
   const home = homeOf(volume, facts.nodes);
+  if (home && dataProblemOf(volume))
+    return `Claim "${claim.metadata?.name}" is bound to a volume of node ${home.node}.`;
   const { csi, nfs } = volume.spec ?? {};
   const place = home
     ? `on the disk of node ${home.node}`
@@ -79,6 +92,8 @@ function boundProblems(
 ): string[] {
   const home = homeOf(volume, facts.nodes);
   if (home?.problem) return [unreachable(home)];
+  const problem = dataProblemOf(volume);
+  if (home && problem) return [describeDataProblem(problem, home.node)];
   const sentences: string[] = [];
   const usage = facts.usage.get(keyOf(claim));
   if (usage && usage.usedBytes > usage.capacityBytes * fullShare) {
@@ -101,6 +116,8 @@ function unreachable({ node, problem }: Home): string {
 }
 
 function whyItWaits(claim: PersistentVolumeClaim, users: readonly Pod[], facts: VolumeFacts): string {
+  if (findOrphans(facts).some(({ name }) => name === claim.spec?.volumeName))
+    return `Its PersistentVolume is gone, but the data is not: run "trimast volume adopt ${claim.spec?.volumeName} ${claim.metadata?.name} -n ${claim.metadata?.namespace}".`;
   if (claim.status?.phase === 'Lost')
     return `Its volume ${claim.spec?.volumeName} is gone, and the data with it: delete the claim and make it anew.`;
   if (claim.spec?.volumeName) return `It waits for volume ${claim.spec.volumeName}: see "kubectl describe pvc".`;

@@ -1,12 +1,13 @@
 /**
- * Gives up the volumes on the disks of a node that is gone for good: their claims are made anew, so that the pods that need them start elsewhere, with empty
+ * Gives up the volumes of a node that is gone for good, or those that a reachable node no longer has: their claims are made anew, so that the pods that need them start elsewhere, with empty
  * volumes. Each step may be repeated: what an interrupted run has left, the next one does.
  */
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
 import { volumeAnnotations } from '../../api/volume-binding/facts.ts';
-import { homeOf } from '../../api/volume-binding/home.ts';
+import { homeOf, homeOn } from '../../api/volume-binding/home.ts';
+import { dataProblemOf } from '../../api/volume-binding/inventory.ts';
 import {
   snapshotNodeLabel,
   snapshotResources,
@@ -17,11 +18,15 @@ import type { HttpClient } from '../../client/http-client.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { CliError } from '../cli-error.ts';
 import { usersOf, type VolumeFacts } from './facts.ts';
+import { untilGone } from './until-gone.ts';
 
 const endTimeoutMs = 60_000;
+const retained = { spec: { persistentVolumeReclaimPolicy: 'Retain' } };
 
 export interface Loss {
   readonly node: string;
+  /** The node answers, so only volumes that it says it does not have are lost. */
+  readonly isReachable?: boolean;
   readonly volumes: readonly PersistentVolume[];
   readonly claims: readonly PersistentVolumeClaim[];
   /** On the node: they hold the claims. */
@@ -30,7 +35,7 @@ export interface Loss {
   readonly contents: readonly VolumeSnapshotContent[];
 }
 
-/** Pure. */
+/** Everything on the disks of the node. Pure. */
 export function planLoss(node: string, facts: VolumeFacts): Loss {
   const volumes = facts.volumes.filter((volume) => homeOf(volume, facts.nodes)?.node === node);
   const names = new Set(volumes.map(({ metadata }) => metadata?.name));
@@ -47,6 +52,13 @@ export function planLoss(node: string, facts: VolumeFacts): Loss {
     snapshots: facts.snapshots.filter(({ status }) => bound.has(status?.boundVolumeSnapshotContentName)),
     contents,
   };
+}
+
+/** What may be given up now. Pure. */
+export function planGiveUp(node: string, facts: VolumeFacts): Loss {
+  if (homeOn(node, facts.nodes).problem) return planLoss(node, facts);
+  const volumes = facts.volumes.filter((volume) => dataProblemOf(volume) === 'DataMissing');
+  return { ...planLoss(node, { ...facts, volumes, contents: [] }), isReachable: true };
 }
 
 /** A claim that asks for the same again, and begins empty. Pure. */
@@ -70,14 +82,20 @@ export function claimAnew({ metadata, spec }: PersistentVolumeClaim): Persistent
 
 export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string) => void): Promise<void> {
   const { claims, pods, volumes, snapshots, contents } = loss;
+  // Data that turns up after all becomes an orphaned volume.
+  for (const volume of volumes) await patch(client, resources.persistentVolumes, volume, {}, retained);
   // Claims first: whoever makes the pods anew must not find the old ones.
   for (const claim of claims) await remove(client, resources.persistentVolumeClaims, claim);
-  for (const pod of pods) await remove(client, resources.pods, pod, 0);
+  for (const pod of pods) await remove(client, resources.pods, pod, loss.isReachable ? undefined : 0);
   for (const snapshot of snapshots) await remove(client, snapshotResources.snapshots, snapshot);
   // Nobody is left whom their drivers could ask.
   for (const content of contents) await forget(client, snapshotResources.contents, content);
   for (const claim of claims) {
-    await untilGone(client, claim);
+    const held = await untilGone(client, resources.persistentVolumeClaims, claim, endTimeoutMs);
+    if (held)
+      throw new CliError(
+        `claim "${keyOf(claim)}" does not go: ${held.metadata?.finalizers?.join(', ')} holds it. Run this again once that is settled`,
+      );
     const isMade = await client.create(resources.persistentVolumeClaims, claimAnew(claim)).then(
       () => true,
       (error: unknown) => {
@@ -109,34 +127,21 @@ async function remove(
 /** Deletes the object, whoever wanted to do something before. */
 async function forget(client: HttpClient, resource: GroupVersionResource, object: TypedObject): Promise<void> {
   await remove(client, resource, object);
-  const { name = '' } = object.metadata!;
-  try {
-    await client.patch(resource, { name }, 'merge', { metadata: { uid: object.metadata?.uid, finalizers: null } });
-  } catch (error) {
-    if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
-  }
+  await patch(client, resource, object, { finalizers: null });
 }
 
-/** @throws CliError when something holds it for too long */
-async function untilGone(client: HttpClient, claim: PersistentVolumeClaim): Promise<void> {
-  const { namespace, name = '', uid } = claim.metadata!;
-  const fieldSelector = `metadata.name=${name}`;
-  const late = AbortSignal.timeout(endTimeoutMs);
-  for (;;) {
-    const { items, resourceVersion } = await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, {
-      namespace,
-      fieldSelector,
-    });
-    const metadata = items[0]?.metadata;
-    if (metadata?.uid !== uid) return;
-    if (late.aborted)
-      throw new CliError(
-        `claim "${keyOf(claim)}" does not go: ${metadata?.finalizers?.join(', ')} holds it. Run this again once that is settled`,
-      );
-    const end = new AbortController();
-    const signal = AbortSignal.any([late, end.signal]);
-    const options = { namespace, fieldSelector, resourceVersion, signal };
-    for await (const { type } of client.watch(resources.persistentVolumeClaims, options)) if (type === 'DELETED') break;
-    end.abort();
+/** Does nothing if the object is gone or replaced. */
+async function patch(
+  client: HttpClient,
+  resource: GroupVersionResource,
+  object: TypedObject,
+  metadata: object,
+  rest: object = {},
+): Promise<void> {
+  const { name = '', uid } = object.metadata!;
+  try {
+    await client.patch(resource, { name }, 'merge', { ...rest, metadata: { uid, ...metadata } });
+  } catch (error) {
+    if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
   }
 }

@@ -3,6 +3,7 @@ import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts
 import { humanDuration } from '../../api/table/duration.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
 import { homeOf } from '../../api/volume-binding/home.ts';
+import { dataProblemOf } from '../../api/volume-binding/inventory.ts';
 import type { VolumeSnapshot } from '../../api/volume-snapshots/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { type Usage, usersOf, type VolumeFacts } from './facts.ts';
@@ -32,6 +33,7 @@ function rowOf(claim: PersistentVolumeClaim, facts: VolumeFacts): VolumeRow {
   const home = volume && homeOf(volume, facts.nodes);
   const pods = usersOf(claim, facts.pods);
   const newest = newestSnapshot(claim, facts.snapshots);
+  const problem = home?.problem ? 'Unreachable' : dataProblemOf(volume);
   return {
     namespace: metadata?.namespace ?? '',
     claim: metadata?.name ?? '',
@@ -41,7 +43,7 @@ function rowOf(claim: PersistentVolumeClaim, facts: VolumeFacts): VolumeRow {
     nodes: home ? [home.node] : [...new Set(pods.flatMap((pod) => pod.spec?.nodeName ?? []))],
     pods: pods.map((pod) => pod.metadata!.name!),
     class: claimClass(claim),
-    state: metadata?.deletionTimestamp ? 'Terminating' : home?.problem ? 'Unreachable' : (status?.phase ?? 'Pending'),
+    state: metadata?.deletionTimestamp ? 'Terminating' : (problem ?? status?.phase ?? 'Pending'),
     ...(newest && { newestSnapshot: { name: newest.metadata!.name!, time: takenAt(newest) } }),
   };
 }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Event, Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
+import { dataProblemAnnotation, orphansAnnotation } from '../../api/volume-binding/inventory.ts';
 import {
   snapshotNodeLabel,
   type VolumeSnapshot,
@@ -9,7 +10,8 @@ import {
 import { renderTable } from '../render-table.ts';
 import { explainClaim, explainSnapshot } from './explain.ts';
 import { readSeries, type VolumeFacts } from './facts.ts';
-import { claimAnew, planLoss } from './give-up.ts';
+import { claimAnew, planGiveUp, planLoss } from './give-up.ts';
+import { findOrphans, orphanNamed, planAdoption, planDeletion } from './orphans.ts';
 import { rowsOf, sizeText, tableOf } from './rows.ts';
 
 const nowMs = Date.parse('2030-01-01T12:00:00Z');
@@ -169,4 +171,50 @@ it('sizes are short, and the series of nodes are read', () => {
   expect(readSeries(`# HELP\n${text.join('\n')}\n`)).toEqual(
     new Map([['shop/data', { usedBytes: 1, capacityBytes: 2 }]]),
   );
+});
+
+it('a claim without data says so, and only such claims of a reachable node can be given up', () => {
+  const having = (problem: string) =>
+    facts({ volumes: [{ ...volume, metadata: { name: 'pv', annotations: { [dataProblemAnnotation]: problem } } }] });
+  expect(rowsOf(having('DataMissing'))).toMatchObject([{ state: 'DataMissing' }]);
+  expect(explainClaim(claim, having('DataMissing')).join(' ')).toContain('"trimast volume give-up a"');
+  expect(explainClaim(claim, having('DiskMissing')).join(' ')).toContain('is not mounted');
+  expect(planGiveUp('a', having('DataMissing'))).toMatchObject({ claims: [claim], pods: [pod], snapshots: [] });
+  for (const intact of [facts(), having('DiskMissing')])
+    expect(planGiveUp('a', intact)).toMatchObject({ volumes: [], claims: [], contents: [] });
+});
+
+const orphan = { handle: 'o', name: 'pvc-old', capacityBytes: 2 ** 30, volumeMode: 'Filesystem', node: 'a' } as const;
+const reporting = (name: string, ...orphans: unknown[]) => ({
+  metadata: { name, annotations: { [orphansAnnotation]: JSON.stringify(orphans) } },
+  spec: { drivers: [] },
+});
+
+it('a reported orphan that has a volume or a claim by now is none, nor is a malformed one', () => {
+  const others = [{ ...orphan, handle: 'v' }, { ...orphan, name: 'pvc-c1' }, { ...orphan, name: '\u001b[2J' }, null];
+  expect(findOrphans(facts({ claims: [waiting], csiNodes: [reporting('a', orphan, ...others)] }))).toEqual([orphan]);
+  const twice = facts({ csiNodes: [reporting('a', orphan), reporting('b', orphan)] });
+  expect(() => orphanNamed('pvc-old', twice)).toThrow('name one of a/pvc-old, b/pvc-old');
+  expect(orphanNamed('b/pvc-old', twice).node).toBe('b');
+  expect(() => orphanNamed('', twice)).toThrow('there is no orphaned volume');
+});
+
+it('an orphan goes to a new claim, or to the one that has lost it, and to no other', () => {
+  expect(planAdoption(orphan, { namespace: 'shop', name: 'new' }, facts())).toMatchObject({
+    claim: { spec: { volumeName: 'pvc-old', storageClassName: 'local', resources: { requests: { storage: '1Gi' } } } },
+    volume: {
+      spec: { claimRef: { name: 'new' }, persistentVolumeReclaimPolicy: 'Retain', csi: { volumeHandle: 'o' } },
+    },
+  });
+  const existing = { namespace: 'shop', name: 'data' };
+  expect(() => planAdoption(orphan, existing, facts())).toThrow('claim "shop/data" exists');
+  expect(planAdoption({ ...orphan, name: 'pv' }, existing, facts({ volumes: [] }))).toEqual({
+    volume: expect.objectContaining({ metadata: expect.objectContaining({ name: 'pv' }) }),
+  });
+});
+
+it('the volume of a renamed node can be adopted, but not deleted', () => {
+  const moved = { ...orphan, name: 'pv', handle: 'v', node: 'b' };
+  expect(planAdoption(moved, { namespace: 'shop', name: 'new' }, facts()).volume.metadata?.name).toBe('adopted-v');
+  expect(() => planDeletion(moved, facts(), 'uid')).toThrow('it may be the only copy');
 });

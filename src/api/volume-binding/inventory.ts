@@ -1,0 +1,84 @@
+/**
+ * Differences between the nodes' disks and the PersistentVolumes, as the leader records them in annotations. Pure.
+ * They are only reported: nothing is deleted because of them.
+ */
+import type { PersistentVolume, PersistentVolumeClaim } from '../generated/types/core-v1.ts';
+import type { CSINode } from '../generated/types/storage-v1.ts';
+
+export const localDriver = 'local.trimast.io';
+/** The node label that ties a local volume to its node. */
+export const localTopologyKey = `topology.${localDriver}/node`;
+
+/** On a CSINode: a JSON array of {@link OrphanedVolume}. */
+export const orphansAnnotation = 'trimast.io/orphaned-volumes';
+/** On a PersistentVolume: a {@link DataProblem}. */
+export const dataProblemAnnotation = 'trimast.io/data-problem';
+
+/** `DataMissing`: no disk of its node has it. `DiskMissing`: it may be on a disk that is not mounted. */
+export type DataProblem = 'DataMissing' | 'DiskMissing';
+
+/** A volume on a node's disk that no PersistentVolume refers to. */
+export interface OrphanedVolume {
+  readonly handle: string;
+  /** Of the PersistentVolume that it was created for. */
+  readonly name: string;
+  readonly capacityBytes: number;
+  readonly volumeMode: 'Filesystem' | 'Block';
+  /** The last claim that had it, if known. */
+  readonly claim?: { readonly namespace: string; readonly name: string };
+}
+
+export function dataProblemOf(volume: PersistentVolume | undefined): DataProblem | undefined {
+  const value = volume?.metadata?.annotations?.[dataProblemAnnotation];
+  return value === 'DataMissing' || value === 'DiskMissing' ? value : undefined;
+}
+
+/** What happened, and what to do. */
+export function describeDataProblem(problem: DataProblem, node: string): string {
+  return problem === 'DiskMissing'
+    ? `Its volume was not found on node ${node}, and a disk of that node is not mounted: mount it, or remove it from "disks" if it is gone.`
+    : `Its data is on no disk of node ${node}: restore it from a backup, or start empty with "trimast volume give-up ${node}".`;
+}
+
+/** Nodes can write their CSINode, so entries that are not well-formed are dropped. */
+export function orphansOf({ metadata }: CSINode): OrphanedVolume[] {
+  try {
+    const entries: unknown = JSON.parse(metadata?.annotations?.[orphansAnnotation] ?? '[]');
+    return Array.isArray(entries) ? entries.filter(isOrphan) : [];
+  } catch {
+    // The leader rewrites it.
+    return [];
+  }
+}
+
+function isOrphan(entry: Partial<OrphanedVolume> | null): entry is OrphanedVolume {
+  const { handle, name, capacityBytes, volumeMode, claim } = entry ?? {};
+  const names = [handle, name, ...(claim === undefined ? [] : [claim?.namespace, claim?.name])];
+  const hasSize = Number.isSafeInteger(capacityBytes) && capacityBytes! > 0;
+  return names.every(isObjectName) && hasSize && (volumeMode === 'Filesystem' || volumeMode === 'Block');
+}
+
+export function isObjectName(value: unknown): value is string {
+  return typeof value === 'string' && /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/.test(value);
+}
+
+/** The node that a volume of the local driver names. Undefined for other volumes, and for those that name none. */
+export function localNodeOf({ spec }: PersistentVolume): string | undefined {
+  if (spec?.csi?.driver !== localDriver) return undefined;
+  const expressions = spec.nodeAffinity?.required?.nodeSelectorTerms.flatMap((term) => term.matchExpressions ?? []);
+  const nodes = expressions?.flatMap(({ key, operator, values = [] }) =>
+    key === localTopologyKey && operator === 'In' ? values : [],
+  );
+  return nodes?.length === 1 ? nodes[0] : undefined;
+}
+
+/** Whether the PersistentVolume refers to the volume with this handle on this node. */
+export function refersTo(volume: PersistentVolume, node: string, handle: string): boolean {
+  const { driver, volumeHandle } = volume.spec?.csi ?? {};
+  return driver === localDriver && volumeHandle === handle && (localNodeOf(volume) ?? node) === node;
+}
+
+/** The name of the volume that may be on a disk for this claim before its PersistentVolume exists. */
+export function provisioningName({ metadata, spec }: PersistentVolumeClaim): string | undefined {
+  return spec?.volumeName ? undefined : `pvc-${metadata?.uid}`;
+}

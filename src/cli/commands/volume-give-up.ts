@@ -1,0 +1,46 @@
+/** `trimast volume give-up`. */
+import { type ApiOptions, withSession } from '../api/api-session.ts';
+import { CliError } from '../cli-error.ts';
+import { confirmRecovery } from '../recovery/confirm.ts';
+import { renderTable } from '../render-table.ts';
+import { readFacts, type VolumeFacts } from '../volumes/facts.ts';
+import { giveUp, type Loss, planGiveUp } from '../volumes/give-up.ts';
+import { rowsOf, tableOf } from '../volumes/rows.ts';
+
+const print = (text: string) => void process.stdout.write(text);
+
+export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: boolean }): Promise<void> {
+  await withSession(options, async ({ client }) => {
+    const facts = await readFacts(client, undefined, false);
+    const loss = planGiveUp(node, facts);
+    if (loss.volumes.length + loss.contents.length === 0)
+      throw new CliError(
+        loss.isReachable
+          ? `node "${node}" answers, and none of its volumes is DataMissing: stop the machine for good first, or delete single claims`
+          : `no volume lies on the disk of a node "${node}": see "trimast volume list -A"`,
+      );
+    print(describeLoss(loss, facts));
+    const question = loss.isReachable
+      ? 'Delete the pods of the claims above, and recreate the claims empty?'
+      : `Is the machine of node "${node}" gone for good, and may all data above be lost?`;
+    if (!options.yes && !(await confirmRecovery(question))) throw new CliError('nothing was changed');
+    await giveUp(client, loss, (line) => print(`${line}\n`));
+    if (!loss.isReachable && facts.nodes.some(({ metadata }) => metadata?.name === node))
+      print(`Node "${node}" itself is still listed: "kubectl delete node ${node}" takes it out.\n`);
+  });
+}
+
+function describeLoss({ node, isReachable, volumes, claims, snapshots, contents }: Loss, facts: VolumeFacts): string {
+  const rows = tableOf(rowsOf({ ...facts, claims }), facts.nowMs, true);
+  const unclaimed = volumes.filter(({ metadata }) => !claims.some(({ spec }) => spec?.volumeName === metadata?.name));
+  const parts = [
+    isReachable ? `No disk of node "${node}" has the data of:\n` : `On the disks of node "${node}" lie:\n`,
+    claims.length > 0 ? renderTable(rows) : '',
+    ...unclaimed.map(({ metadata }) => `volume ${metadata?.name}, which no claim has\n`),
+    ...snapshots.map(({ metadata }) => `snapshot ${metadata?.namespace}/${metadata?.name}\n`),
+    contents.length > snapshots.length
+      ? `${contents.length - snapshots.length} snapshots that nobody names any more\n`
+      : '',
+  ];
+  return `${parts.join('')}\n`;
+}

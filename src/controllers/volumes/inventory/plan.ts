@@ -1,0 +1,79 @@
+/** Compares the volumes on a node's disks with the PersistentVolumes. Pure. */
+import type { PersistentVolume } from '../../../api/generated/types/core-v1.ts';
+import { isObjectName, localNodeOf, type OrphanedVolume, refersTo } from '../../../api/volume-binding/inventory.ts';
+import type { Volume } from '../../../gen/csi/v1/csi_pb.ts';
+
+/** Keeps the annotation below the 256 KiB of an object. The rest is listed once these are adopted or deleted. */
+export const maxOrphans = 200;
+
+const keys = {
+  name: 'csi.storage.k8s.io/pv/name',
+  claimName: 'csi.storage.k8s.io/pvc/name',
+  claimNamespace: 'csi.storage.k8s.io/pvc/namespace',
+} as const;
+
+export type DiskVolume = Pick<Volume, 'volumeId' | 'capacityBytes' | 'volumeContext'>;
+
+export interface Inventory {
+  readonly node: string;
+  readonly onDisk: readonly DiskVolume[];
+  /** The PersistentVolumes from before and after the listing. One that is in only one of them came or went meanwhile. */
+  readonly before: readonly PersistentVolume[];
+  readonly after: readonly PersistentVolume[];
+  /** A claim is about to get the volume of this name. */
+  readonly isProvisioning: (name: string) => boolean;
+}
+
+export interface InventoryPlan {
+  readonly orphans: readonly OrphanedVolume[];
+  readonly present: readonly PersistentVolume[];
+  readonly absent: readonly PersistentVolume[];
+  /** ControllerModifyVolume requests for volumes whose record names no claim, or another one. */
+  readonly relabel: readonly { readonly volumeId: string; readonly mutableParameters: Record<string, string> }[];
+}
+
+export function planInventory({ node, onDisk, before, after, isProvisioning }: Inventory): InventoryPlan {
+  const found = new Map(onDisk.map((volume) => [volume.volumeId, volume]));
+  const known = new Set([...before, ...after].filter((one) => refersTo(one, node, handleOf(one))).map(handleOf));
+  const existed = new Set(before.map(({ metadata }) => metadata?.uid));
+  const own = after.filter((one) => localNodeOf(one) === node && existed.has(one.metadata?.uid) && !isEnding(one));
+  const present = own.filter((one) => found.has(handleOf(one)));
+  const orphans = onDisk
+    // An agent of an earlier version tells no names, so a new volume cannot be told from an orphan.
+    .filter(({ volumeId, volumeContext }) => !known.has(volumeId) && keys.name in volumeContext)
+    .filter(({ volumeContext }) => !isProvisioning(volumeContext[keys.name]!));
+  return {
+    orphans: orphans.slice(0, maxOrphans).map(orphanOf),
+    present,
+    absent: own.filter((one) => !found.has(handleOf(one))),
+    relabel: present.flatMap((one) => relabelling(one, found.get(handleOf(one))!)),
+  };
+}
+
+function handleOf({ spec }: PersistentVolume): string {
+  return spec?.csi?.volumeHandle ?? '';
+}
+
+/** The driver deletes the data before the object goes. */
+function isEnding({ metadata, spec, status }: PersistentVolume): boolean {
+  if (status?.phase === 'Bound') return false;
+  return metadata?.deletionTimestamp !== undefined || spec?.persistentVolumeReclaimPolicy === 'Delete';
+}
+
+function orphanOf({ volumeId, capacityBytes, volumeContext }: DiskVolume): OrphanedVolume {
+  const { [keys.name]: name, [keys.claimName]: claim, [keys.claimNamespace]: namespace, volumeMode } = volumeContext;
+  return {
+    handle: volumeId,
+    name: isObjectName(name) ? name : `recovered-${volumeId}`,
+    capacityBytes: Number(capacityBytes),
+    volumeMode: volumeMode === 'Block' ? 'Block' : 'Filesystem',
+    ...(isObjectName(claim) && isObjectName(namespace) && { claim: { namespace, name: claim } }),
+  };
+}
+
+function relabelling({ spec, status }: PersistentVolume, { volumeId, volumeContext }: DiskVolume) {
+  const { namespace, name } = spec?.claimRef ?? {};
+  if (status?.phase !== 'Bound' || !namespace || !name || !(keys.name in volumeContext)) return [];
+  if (volumeContext[keys.claimName] === name && volumeContext[keys.claimNamespace] === namespace) return [];
+  return [{ volumeId, mutableParameters: { [keys.claimName]: name, [keys.claimNamespace]: namespace } }];
+}
