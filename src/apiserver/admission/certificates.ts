@@ -1,12 +1,18 @@
 /** Who may approve and sign for a signer, and whom no signer of client certificates may name (Kubernetes, "CertificateApproval", "-Signing", "-SubjectRestriction"). */
+
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import { forbidden } from '../errors.ts';
 import { type Authorizer, identities } from '../types.ts';
+import { requestedSubject } from './requested-subject.ts';
 import { concerns, isAbout, objectOf } from './scope.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './types.ts';
 
 const requests = { group: 'certificates.k8s.io', resource: 'certificatesigningrequests' };
 const clientSigner = 'kubernetes.io/kube-apiserver-client';
+/** Those that sign with the cluster CA. */
+const clusterSigners = new Set([clientSigner, `${clientSigner}-kubelet`, 'kubernetes.io/kubelet-serving']);
+/** How pods name the API. */
+const apiName = /^(kubernetes|\*)\.default(\.svc(\.|$)|$)/i;
 
 export function certificateApproval(authorizer: Authorizer): AdmissionPlugin {
   return {
@@ -34,31 +40,27 @@ export const certificateSubjectRestriction: AdmissionPlugin = {
   ...concerns(requests, 'CREATE'),
   async validate(request) {
     const { spec } = objectOf<CertificateSigningRequest>(request);
-    if (spec.signerName !== clientSigner) return;
-    const refuse = (why: string) => forbidden(request.definition, request.name, why);
-    let organizations: string[];
-    try {
-      organizations = await organizationsOf(spec.request);
-    } catch (error) {
-      throw refuse(`failed to parse CSR: ${(error as Error).message}`);
-    }
-    if (organizations.includes(identities.mastersGroup)) {
-      throw refuse(`use of ${clientSigner} signer with ${identities.mastersGroup} group is not allowed`);
-    }
+    const { signerName } = spec;
+    if (!clusterSigners.has(signerName)) return;
+    const refuse = (what: string) =>
+      forbidden(request.definition, request.name, `use of ${signerName} signer with ${what} is not allowed`);
+    const { commonNames, organizations, dnsNames } = await requestedSubject(request);
+    if (signerName === clientSigner && organizations.includes(identities.mastersGroup))
+      throw refuse(`${identities.mastersGroup} group`);
+    // These open Raft, the etcd API and the agents without RBAC, so an approver must not be able to grant them.
+    const group = organizations.find(isTrimastName);
+    if (group !== undefined) throw refuse(`${group} group`);
+    const name = commonNames.find(isTrimastName) ?? dnsNames.find((one) => apiName.test(one));
+    if (name !== undefined) throw refuse(`the name ${name}`);
   },
 };
 
-function statusOf(object: AdmissionRequest['object']) {
-  return (object as CertificateSigningRequest | undefined)?.status;
+function isTrimastName(name: string): boolean {
+  return name.startsWith('trimast:');
 }
 
-/** `request`: base64 of a PEM. */
-async function organizationsOf(request: string): Promise<string[]> {
-  // Large, and seldom needed.
-  await import('reflect-metadata');
-  const { Pkcs10CertificateRequest } = await import('@peculiar/x509');
-  const pem = Buffer.from(request, 'base64').toString();
-  return new Pkcs10CertificateRequest(pem).subjectName.getField('O');
+function statusOf(object: AdmissionRequest['object']) {
+  return (object as CertificateSigningRequest | undefined)?.status;
 }
 
 /** By the name of the signer, or of all signers of its domain. */

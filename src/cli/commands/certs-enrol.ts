@@ -11,6 +11,7 @@ import { keyPurpose, type WorkerAnswer } from '../../server/join/types.ts';
 import { readAgentConfig } from '../config-file.ts';
 import { contactMaster, parseTarget } from '../install/contact.ts';
 import { readMachineId } from '../install/facts.ts';
+import { identityFrom } from '../install/identity.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 
 const lockPauseMs = 100;
@@ -37,11 +38,12 @@ export async function enrolNode(config: AgentConfig, master: string, token: stri
   const key = createKey();
   const machine = { name: nodeName, address, moreAddresses, machineId: readMachineId() };
   const proof = Buffer.from(proveKey(key, keyPurpose(machine))).toString('base64');
-  const answer = await contact.ask<WorkerAnswer>('/trimast/join/worker', {
-    ...machine,
-    publicKey: key.publicKeyPem,
-    proof,
-  });
+  const paths = new MachinePaths(process.env.TRIMAST_ROOT || undefined);
+  // A worker token alone does not obtain a master's name or address.
+  const isOnMaster = paths.isMaster && tls.certFile.startsWith(`${paths.pkiDir}/`);
+  const request = { ...machine, publicKey: key.publicKeyPem, proof };
+  const administrator = isOnMaster ? identityFrom(paths, 'admin') : undefined;
+  const answer = await contact.ask<WorkerAnswer>('/trimast/join/worker', request, administrator);
   const pair = { certificatePem: answer.certificate, keyPem: key.keyPem };
   while (!replacePair(tls, pair)) await new Promise((resolve) => setTimeout(resolve, lockPauseMs));
   updateAuthorities(tls.caFile, { trust: answer.authorities, drop: [] });

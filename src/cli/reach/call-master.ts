@@ -1,7 +1,7 @@
 /** `trimast.cluster.v1` of whichever master answers, as the cluster's administrator. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
-import { checkDialledIdentity, GrpcClient } from '../../lib/grpc/service.ts';
+import { checkMasterIdentity, GrpcClient } from '../../lib/grpc/service.ts';
 import { CliError } from '../cli-error.ts';
 import { leaderOf, MasterQuestions, type MasterStatus } from './master-questions.ts';
 import type { Identity, ReachedCluster, ReachedMaster } from './reached-cluster.ts';
@@ -62,7 +62,7 @@ export function credentialsOf({ ca, cert, key }: Identity): grpc.ChannelCredenti
       'the kubeconfig holds no client certificate, and masters take no tokens for this: use that of an administrator',
     );
   const [root, privateKey, chain] = [ca, key, cert].map((pem) => Buffer.from(pem));
-  return grpc.credentials.createSsl(root, privateKey, chain, { checkServerIdentity: checkDialledIdentity });
+  return grpc.credentials.createSsl(root, privateKey, chain, { checkServerIdentity: checkMasterIdentity });
 }
 
 async function chooseMaster(reached: ReachedCluster, preference: Preference): Promise<ReachedMaster> {

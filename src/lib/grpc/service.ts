@@ -1,4 +1,5 @@
 /** Joins protobuf-es service descriptors to @grpc/grpc-js: service definitions for servers, typed calls for clients. */
+
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
@@ -17,6 +18,7 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
+import { checkMasterServer } from '../tls/master-server.ts';
 import { withoutChannelz } from './server.ts';
 
 type Init<M extends DescMessage> = MessageInitShape<M>;
@@ -57,7 +59,6 @@ export function addService<S extends DescService>(server: grpc.Server, service: 
 
 const targetNameOverride = 'grpc.ssl_target_name_override';
 const addressPrefix = 'address--';
-const mastersOrganization = 'trimast:masters';
 
 /**
  * grpc-js sends the host of an address as TLS server name, but a server name must not be an IP address (RFC 6066, section 3), and
@@ -214,21 +215,16 @@ export function clientCredentials(tls: TlsFiles): grpc.ChannelCredentials {
 }
 
 /** The server's certificate must name what {@link GrpcClient} was given, an IP address too. */
-export const checkDialledIdentity: NonNullable<grpc.VerifyOptions['checkServerIdentity']> = (name, certificate) => {
-  const isAddress = name.startsWith(addressPrefix);
-  const host = isAddress ? Buffer.from(name.slice(addressPrefix.length), 'hex').toString() : name;
-  return checkServerIdentity(host, certificate);
-};
+export const checkDialledIdentity: NonNullable<grpc.VerifyOptions['checkServerIdentity']> = (name, certificate) =>
+  checkServerIdentity(dialledHost(name), certificate);
 
-/**
- * As {@link checkDialledIdentity}, and the server must be a master. Nodes have server certificates of the same CA, so
- * the address alone does not prove that.
- */
-export const checkMasterIdentity: typeof checkDialledIdentity = (name, certificate) => {
-  const { CN: commonName, O: organizations } = certificate.subject;
-  if ([organizations].flat().includes(mastersOrganization)) return checkDialledIdentity(name, certificate);
-  return new Error(`the server is "${commonName}", not a master: its certificate lacks "${mastersOrganization}"`);
-};
+/** As {@link checkDialledIdentity}, and the server must be a master. */
+export const checkMasterIdentity: typeof checkDialledIdentity = (name, certificate) =>
+  checkMasterServer(dialledHost(name), certificate);
+
+function dialledHost(name: string): string {
+  return name.startsWith(addressPrefix) ? Buffer.from(name.slice(addressPrefix.length), 'hex').toString() : name;
+}
 
 /** Mutual TLS: a client without a certificate of our CA is refused at the handshake. */
 export function serverCredentials(tls: TlsFiles): grpc.ServerCredentials {

@@ -1,7 +1,9 @@
 /** One question to a master, with the certificate that this member has now. Rare, so each has a connection of its own, and no library stays in memory for it. */
+
 import { request } from 'node:https';
 import { isCertificateError } from '../../lib/tls/certificate-problem.ts';
 import { explainConnection } from '../../lib/tls/explain-connection.ts';
+import { checkMasterServer } from '../../lib/tls/master-server.ts';
 import type { IdentityPems } from '../../lib/tls/reloading-certificates.ts';
 
 const timeoutMs = 10_000;
@@ -26,7 +28,8 @@ function send(where: { host: string; port: number } & IdentityPems, path: string
   return new Promise((resolve, reject) => {
     const method = question ? 'POST' : 'GET';
     const headers = { 'content-type': 'application/json' };
-    const call = request({ ...where, path, method, headers, agent: false, timeout: timeoutMs }, (response) => {
+    const options = { ...where, path, method, headers, agent: false, timeout: timeoutMs };
+    const call = request({ ...options, checkServerIdentity: checkMasterServer }, (response) => {
       let text = '';
       response.setEncoding('utf8');
       response.on('data', (piece: string) => {

@@ -1,7 +1,8 @@
 /**
- * What masters answer about certificates, below `/trimast/certificates` on both ports. A member renews only itself: names, addresses and purposes are those of the
- * certificate with which it asks. Everything about the authority is the administrators'.
+ * What masters answer about certificates, below `/trimast/certificates` on both ports. Only current members renew, and
+ * only their own identity (`renewed-identity.ts`). Everything about the CA is for administrators.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { ApiError } from '../../api/status.ts';
@@ -23,6 +24,7 @@ import { requestLike } from '../../pki/renewal/request-like.ts';
 import { type AuthorityChange, instructionsOf, takeBack, waitingFor } from './authority-change.ts';
 import { type CertificateRecord, type CertificateRegistry, kindOf, recordOf } from './certificate-registry.ts';
 import { nextKeyFile, prepareNext, presentAuthority } from './next-authority.ts';
+import { type CurrentMembers, renewedIdentity, requireCurrentMaster } from './renewed-identity.ts';
 import type { SigningAuthority } from './signing-authority.ts';
 
 /** While an authority is replaced everybody is quick. */
@@ -40,6 +42,7 @@ export interface CertificateApiOptions {
   /** Life of what is signed here. */
   readonly days: number;
   readonly expected: () => Promise<readonly string[]>;
+  readonly members: CurrentMembers;
   readonly logger: Logger;
 }
 
@@ -99,7 +102,7 @@ export class CertificateApi {
       case 'POST /report':
         return this.#report(memberOf(certificate), body as MemberReport);
       case 'POST /renew':
-        return this.#renew(memberOf(certificate).certificate, body as RenewRequest);
+        return this.#renew(memberOf(certificate), body as RenewRequest);
       case 'GET ':
         administrator();
         return this.#overview();
@@ -111,7 +114,9 @@ export class CertificateApi {
         administrator();
         return this.#order(body as AuthorityOrder);
       case 'POST /authority-key':
-        if (!groups.includes(identities.peersOrganization)) throw new ApiError('Forbidden', 'only masters may');
+        if (!certificate || kindOf(certificate) !== 'master') throw new ApiError('Forbidden', 'only masters may');
+        await this.#options.registry.catchUp();
+        requireCurrentMaster(commonName(certificate.subject), this.#options.members);
         return this.#key(String((body as { authority?: unknown }).authority));
       default:
         throw new ApiError('NotFound', `${method} ${path} is nothing that this master knows`);
@@ -134,14 +139,16 @@ export class CertificateApi {
     return { ...instructions, renew: replaced || asked, againMs };
   }
 
-  async #renew(present: X509Certificate, { publicKey, proof }: RenewRequest): Promise<RenewAnswer> {
-    const { days, logger } = this.#options;
+  async #renew({ certificate: present, kind }: Member, { publicKey, proof }: RenewRequest): Promise<RenewAnswer> {
+    const { days, logger, members, registry } = this.#options;
     const name = commonName(present.subject);
+    await registry.catchUp();
+    const identity = renewedIdentity(requestLike(present), kind, members);
     if (!hasKey(String(publicKey), renewalPurpose(name), Buffer.from(String(proof), 'base64')))
       throw new ApiError('BadRequest', 'the member does not have the key that it asks a certificate for');
     const authority = await this.#signing().load();
     const { issueForKey } = await import('../../pki/certificate-authority.ts');
-    const certificate = await issueForKey(authority, { ...requestLike(present), days }, publicKey);
+    const certificate = await issueForKey(authority, { ...identity, days }, publicKey);
     logger.info({ member: name, until: new X509Certificate(certificate).validTo }, 'a member renewed its certificate');
     return { certificate };
   }

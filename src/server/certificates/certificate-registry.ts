@@ -118,6 +118,11 @@ export class CertificateRegistry {
     return found && (JSON.parse(Buffer.from(found.value).toString('utf8')) as AuthorityChange);
   }
 
+  /** Resolves when this replica has applied every acknowledged write. */
+  async catchUp(): Promise<void> {
+    await this.#store.linearizable();
+  }
+
   /** As of now, whichever replica this is. */
   async latestChange(): Promise<AuthorityChange | undefined> {
     await this.#store.linearizable();

@@ -1,20 +1,27 @@
 /** Two masters with folders of their own, and an agent: as on three machines. */
+
 import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { type GrpcListener, listenForGrpc } from '../../lib/grpc/listener.ts';
-import type { TlsFiles } from '../../lib/grpc/service.ts';
+import { checkMasterIdentity, GrpcClient, type TlsFiles } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import { reloadingClientCredentials } from '../../lib/tls/reloading-credentials.ts';
 import { fingerprintsOf } from '../../lib/tls/trusted-authorities.ts';
+import type { CertificateRequest } from '../../pki/certificate-authority.ts';
 import {
   agentCertificate,
   etcdClientCertificate,
   frontProxyCertificate,
+  loadBalancerCertificate,
   masterCertificate,
+  userCertificate,
 } from '../../pki/identities.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
@@ -74,6 +81,11 @@ beforeAll(async () => {
     ...{ clusterId: 'test', caFile: pki.caFile, signing: one.signing, registry, days: 30, logger: silentLogger },
     frontProxy: frontProxyAuthority(frontOf(pki)),
     expected: async () => everybody,
+    members: {
+      network: { serviceCidr: '10.96.0.0/16', clusterDomain: 'cluster.local', virtualAddress: '10.0.0.100' },
+      hasMaster: (name) => everybody.includes(`trimast:master:${name}`),
+      hasNode: (name) => name.startsWith('worker-'),
+    },
   });
   shown = new ReloadingCertificates(one.tls);
   listener = await listenForGrpc(server, {
@@ -88,10 +100,10 @@ afterAll(() => {
   rmSync(root, { recursive: true });
 });
 
-function ask<T>(files: TlsFiles, path: string, question?: object): Promise<T> {
+function ask<T>(files: TlsFiles, path: string, question?: object, { port } = listener): Promise<T> {
   const [ca, cert, key] = [files.caFile, files.certFile, files.keyFile].map((file) => readFileSync(file));
   const pems = { ca: ca!, cert: cert!, key: key! };
-  return askMaster<T>(`127.0.0.1:${listener.port}`, pems, certificatesPath + path, question);
+  return askMaster<T>(`127.0.0.1:${port}`, pems, certificatesPath + path, question);
 }
 
 const worker = pki.files('worker-1');
@@ -110,6 +122,56 @@ test('an agent renews itself, and nobody else', async () => {
   await expect(ask(worker, '/authority', { action: 'replace' })).rejects.toThrow('only administrators');
   await expect(ask(worker, '/authority-key', { authority: '' })).rejects.toThrow('only masters');
   await expect(ask(worker, '')).rejects.toThrow('only administrators');
+});
+
+async function renewAs(request: CertificateRequest): Promise<X509Certificate> {
+  await pki.ensure('caller', request, { force: true });
+  const key = createKey();
+  const proof = Buffer.from(proveKey(key, renewalPurpose(request.commonName))).toString('base64');
+  const answer = await ask<RenewAnswer>(pki.files('caller'), '/renew', { publicKey: key.publicKeyPem, proof });
+  return new X509Certificate(answer.certificate);
+}
+
+const masterNamed = (name: string) => masterCertificate({ name, addresses: [], clusterDomain: 'cluster.local' });
+
+test('users, deleted nodes and removed masters do not renew', async () => {
+  for (const group of ['system:masters', 'system:nodes', 'trimast:load-balancers'])
+    await expect(renewAs(userCertificate('alice', [group]))).rejects.toThrow('"alice" is a user');
+  await expect(renewAs(agentCertificate('deleted', ['10.0.0.9']))).rejects.toThrow('there is no Node "deleted"');
+  await expect(renewAs(masterNamed('removed'))).rejects.toThrow('is not a master of this cluster');
+  await expect(ask(pki.files('caller'), '/authority-key', { authority: '' })).rejects.toThrow('is not a master');
+  expect((await renewAs(masterNamed('two'))).subject).toContain('CN=trimast:master:two');
+  expect((await renewAs(loadBalancerCertificate('lb'))).subject).toContain('CN=trimast:lb:lb');
+});
+
+test("a node's renewed certificate has neither other groups nor the API's names", async () => {
+  const renewed = await renewAs({
+    ...agentCertificate('worker-3', ['10.0.0.3', '10.96.0.1', '10.0.0.100']),
+    organizations: ['system:nodes', 'system:masters'],
+    dnsNames: ['worker-3', 'kubernetes.default.svc'],
+  });
+  expect(renewed.subject).toBe('O=system:nodes\nCN=system:node:worker-3');
+  expect(renewed.subjectAltName).toBe('DNS:worker-3, IP Address:10.0.0.3');
+});
+
+test("an agent does not take a node at a master's address for a master", async () => {
+  const certificates = new ReloadingCertificates(worker);
+  const node = await listenForGrpc(server, {
+    host: '127.0.0.1',
+    port: 0,
+    logger: silentLogger,
+    certificates,
+    http: createServer(),
+  });
+  onTestFinished(() => node.close());
+  await expect(ask(worker, '/report', { trusted: [] }, node)).rejects.toThrow('not a master');
+  const call = ({ port }: GrpcListener) => {
+    const credentials = reloadingClientCredentials(certificates, checkMasterIdentity);
+    const client = new GrpcClient(ClusterService, `127.0.0.1:${port}`, credentials);
+    return client.unary(ClusterService.method.getCluster, {}).finally(() => client.close());
+  };
+  await expect(call(node)).rejects.toThrow('not a master');
+  await expect(call(listener)).rejects.toMatchObject({ code: grpc.status.UNIMPLEMENTED });
 });
 
 test('an agent whose certificate has expired hears so', async () => {

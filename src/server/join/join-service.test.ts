@@ -12,6 +12,7 @@ import { ManualClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { freePort } from '../../lib/testing/free-port.ts';
 import { ownHost } from '../../lib/testing/own-host.ts';
+import { masterCertificate } from '../../pki/identities.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import type { DirectoryMember } from '../cluster/member-directory.ts';
@@ -41,6 +42,10 @@ const member = (id: number, name: string, host: string): DirectoryMember => ({
 
 beforeAll(async () => {
   await pki.init('test');
+  await pki.ensure(
+    'm1',
+    masterCertificate({ name: 'm1', addresses: ['10.0.0.5', 'lb.test'], clusterDomain: 'c.test' }),
+  );
   writeFileSync(join(folder, 'audit.yaml'), 'rules');
   api = await createTestApi({ policy: true });
   members = [member(1, 'm1', '127.0.0.1')];
@@ -55,7 +60,14 @@ beforeAll(async () => {
     signing: { certFile: pki.caFile, keyFile: join(pki.path, 'ca.key') },
     serviceAccountKeyFile: pki.serviceAccountKeyFile,
     apiServer: { audit: { policyFile: join(folder, 'audit.yaml') }, other: { file: '/etc/hostname' } },
-    network: { podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16', clusterDomain: 'c.test', nodeCidrMaskSize: 24 },
+    apiNames: ['API.test', 'fd00::7'],
+    network: {
+      podCidr: '10.128.0.0/16',
+      serviceCidr: '10.96.0.0/16',
+      clusterDomain: 'c.test',
+      nodeCidrMaskSize: 24,
+      virtualAddress: '10.0.0.100',
+    },
   } as unknown as MasterConfig;
   const machines: JoinService = createJoinService({
     config,
@@ -82,17 +94,17 @@ const post = (path: string, body: object, as = 'none') => http.call('POST', `/tr
 const tokenFor = async (role: string, lifeMs = hourMs) =>
   (await post('tokens', { role, lifeMs }, 'admin')).body.token as string;
 
-function enrol(token: string, change: object = {}) {
+function enrol(token: string, change: object = {}, as = 'none') {
   const machine = { name: 'w1', address: '10.0.0.21', machineId: 'x', moreAddresses: [], ...change };
   const key = createKey();
   const proof = Buffer.from(proveKey(key, keyPurpose(machine))).toString('base64');
-  return post('join/worker', { token, publicKey: key.publicKeyPem, proof, ...machine });
+  return post('join/worker', { token, publicKey: key.publicKeyPem, proof, ...machine }, as);
 }
 
-async function addNode(name: string, address: string, ready: 'True' | 'Unknown', machineID = 'x') {
-  const nodeInfo = { machineID } as NonNullable<NonNullable<Node['status']>['nodeInfo']>;
+async function addNode(name: string, address: string, ready: 'True' | 'Unknown', ...more: string[]) {
+  const nodeInfo = { machineID: 'x' } as NonNullable<NonNullable<Node['status']>['nodeInfo']>;
   const status = {
-    addresses: [{ type: 'InternalIP', address }],
+    addresses: [address, ...more].map((one) => ({ type: 'InternalIP', address: one })),
     conditions: [{ type: 'Ready', status: ready }],
     nodeInfo,
   };
@@ -168,7 +180,11 @@ describe('a worker', () => {
     await addNode('gone', '10.0.0.31', 'Unknown');
     await addNode('alive', '10.0.0.32', 'True');
     expect((await enrol(token, { name: 'gone', address: '10.0.0.99' })).status).toBe(200);
-    expect((await enrol(token, { name: 'alive', address: '10.0.0.32' })).status).toBe(200);
+    // Knowing what the Node object says is not enough: the request must come from that machine, as the test's do here.
+    expect((await enrol(token, { name: 'alive', address: '10.0.0.32' })).status).toBe(409);
+    await addNode('here', '10.0.0.34', 'True', '127.0.0.1');
+    expect((await enrol(token, { name: 'here', address: '10.0.0.34' })).status).toBe(200);
+    expect((await enrol(token, { moreAddresses: ['10.0.0.32'] })).body.message).toContain('address of node alive');
     const clone = await enrol(token, { name: 'alive', address: '10.0.0.33' });
     expect([clone.status, clone.body.message]).toEqual([
       409,
@@ -176,6 +192,25 @@ describe('a worker', () => {
     ]);
     const twin = await enrol(token, { name: 'twin', address: '10.0.0.32' });
     expect([twin.status, twin.body.message]).toEqual([409, expect.stringContaining('address of node alive')]);
+  });
+
+  test('gets no name or address by which the API is reached', async () => {
+    const token = await tokenFor('worker');
+    members.push(member(9, 'm9', '10.0.0.19'));
+    const names = ['kubernetes', 'kubernetes.default', 'kubernetes.default.svc', 'kubernetes.default.svc.c.test'];
+    for (const name of [...names, 'hook.shop.svc', 'localhost', 'm1', 'm9', 'api.test', 'lb.test'])
+      expect((await enrol(token, { name })).body.message).toContain(`the name "${name}" belongs to`);
+    const addresses = ['10.0.0.19', '10.0.0.5', '10.0.0.100', '10.96.0.1', '10.96.3.3', '127.0.0.9', 'fd00:0::0007'];
+    for (const address of addresses)
+      for (const change of [{ address }, { moreAddresses: [address] }])
+        expect((await enrol(token, change)).body.message).toContain(`the address ${address} belongs to`);
+    expect((await enrol(token, { address: '::ffff:10.0.0.19' })).status).toBe(400);
+    expect((await enrol(token, { moreAddresses: 'x' })).status).toBe(400);
+    const onMaster = { name: 'm9', address: '10.0.0.19' };
+    expect((await enrol(token, onMaster, 'node1')).status).toBe(403);
+    expect((await enrol(token, onMaster, 'admin')).status).toBe(200);
+    expect((await enrol(await tokenFor('master'), onMaster)).status).toBe(200);
+    members.pop();
   });
 
   test('gets nothing of a master', async () => {

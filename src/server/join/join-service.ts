@@ -2,6 +2,7 @@
  * Machines come to the cluster and leave it: everything below `/trimast/` on the API's port, the one address that a new machine has to know. It has no
  * certificate yet, only a token in the body of its request. What a token allows is checked here and nowhere else.
  */
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
@@ -16,6 +17,7 @@ import { agentCertificate } from '../../pki/identities.ts';
 import { hasKey } from '../../pki/new-key.ts';
 import type { Store } from '../../store/types.ts';
 import { lifeDays } from '../certificates/life-days.ts';
+import { reservedProblem } from '../certificates/reserved-names.ts';
 import { SigningAuthority } from '../certificates/signing-authority.ts';
 import type { MemberDirectory } from '../cluster/member-directory.ts';
 import type { MemberRegistry } from '../cluster/member-registry.ts';
@@ -44,6 +46,7 @@ import {
 } from './types.ts';
 
 export const joinPrefix = '/trimast/';
+const maxMoreAddresses = 8;
 
 export interface JoinServiceOptions {
   /** With `signing`: without the authority's key nobody can be let in. */
@@ -93,7 +96,7 @@ class Joining {
       case 'POST /trimast/join/reach':
         return this.#reach(await body<ReachRequest>());
       case 'POST /trimast/join/worker':
-        return this.#worker(await body<WorkerRequest>());
+        return this.#worker(exchange, await body<WorkerRequest>());
       case 'POST /trimast/join/master':
         return this.#master(await body<MasterRequest>());
       case 'POST /trimast/leave':
@@ -154,16 +157,22 @@ class Joining {
     return { from: splitAddress(members.find(({ id }) => id === memberId)!.apiAddress).host, problems, ranges };
   }
 
-  async #worker(request: WorkerRequest): Promise<WorkerAnswer> {
+  async #worker(exchange: Exchange, request: WorkerRequest): Promise<WorkerAnswer> {
     const { config, client, logger } = this.#options;
     // A master's token may do all that a worker's may.
-    const { id } = await this.#tokens.check(request.token);
+    const { id, role } = await this.#tokens.check(request.token);
     const { name, address, moreAddresses, publicKey, proof } = request;
+    if (!Array.isArray(moreAddresses) || moreAddresses.length > maxMoreAddresses)
+      throw new ApiError('BadRequest', `moreAddresses must be a list of at most ${maxMoreAddresses} addresses`);
     refuse(nameProblem(name) ?? addressProblem(address) ?? moreAddresses.map(addressProblem).find(Boolean));
+    // Both could obtain the CA key. This is how a master becomes a worker too.
+    const isTrusted = role === 'master' || exchange.context.user.groups.includes(identities.mastersGroup);
+    if (!isTrusted) this.#refuseReserved(name, [address, ...moreAddresses]);
     if (!hasKey(publicKey, keyPurpose(request), Buffer.from(proof, 'base64')))
       throw new ApiError('BadRequest', 'the machine does not have the key that it asks a certificate for');
     const { items } = await client.list<Node>(resources.nodes);
-    const problem = workerProblem(request, items);
+    const source = exchange.request.socket?.remoteAddress?.replace(/^::ffff:/, '') ?? '';
+    const problem = workerProblem(request, items, isTrusted ? undefined : source);
     if (problem !== undefined) throw new ApiError('Conflict', problem);
     const authority = await this.#signing().load();
     const { issueForKey } = await import('../../pki/certificate-authority.ts');
@@ -179,6 +188,18 @@ class Joining {
       clusterDomain: config.network.clusterDomain,
       clusterDns: dnsService(config.network.serviceCidr).spec!.clusterIPs!,
     };
+  }
+
+  #refuseReserved(name: string, addresses: readonly string[]): void {
+    const { config, directory } = this.#options;
+    const { network, apiNames = [], tls } = config;
+    const certificate = new X509Certificate(readFileSync(tls.certFile));
+    const problem = reservedProblem(name, addresses, { network, apiNames, masters: directory.list(), certificate });
+    if (problem !== undefined)
+      throw new ApiError(
+        'Forbidden',
+        `${problem}, and a worker token cannot obtain it: use another --name or --address`,
+      );
   }
 
   async #master(request: MasterRequest): Promise<MasterAnswer> {

@@ -1,6 +1,8 @@
 /** Whether a machine may have the name and address with which it comes. Pure. */
-import { isIP } from 'node:net';
+
 import type { Node } from '../../api/generated/types/core-v1.ts';
+import { parseAddress } from '../../api/meta/address.ts';
+import { isSameAddress } from '../certificates/reserved-names.ts';
 import type { JoiningMachine } from './types.ts';
 
 const labelPattern = '[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?';
@@ -13,32 +15,47 @@ export function nameProblem(name: unknown): string | undefined {
   return `"${String(name)}" cannot name a machine: use at most 63 lower-case letters, digits, "-" and ".", as in --name worker-1`;
 }
 
-/** Why the node cannot come; undefined when it can, also in the place of one that is gone. */
-export function workerProblem(machine: JoiningMachine, nodes: readonly Node[]): string | undefined {
-  const { name, address } = machine;
+/**
+ * Why the node cannot come; undefined when it can, also in the place of one that is gone. `source`: where the request
+ * comes from; absent for a caller who is trusted.
+ */
+export function workerProblem(
+  machine: JoiningMachine & { readonly moreAddresses?: readonly string[] },
+  nodes: readonly Node[],
+  source?: string,
+): string | undefined {
+  const { name, address, moreAddresses = [] } = machine;
   const wrong = nameProblem(name) ?? addressProblem(address);
   if (wrong !== undefined) return wrong;
-  const living = nodes.filter((node) => isReady(node) && !isSame(node, machine));
+  // Address and machine ID stand in the Node object, so they alone prove nothing.
+  const isOwn = (node: Node) => isSame(node, machine) && (source === undefined || hasAddress(node, source));
+  const living = nodes.filter((node) => isReady(node) && !isOwn(node));
   const namesake = living.find((node) => node.metadata?.name === name);
   if (namesake)
     return (
       `the name "${name}" is taken: that node is Ready, at ${addressesOf(namesake).join(', ') || 'another machine'}. ` +
       'Give this machine another one with --name, or end the other with "trimast leave" there'
     );
-  const neighbour = living.find((node) => node.metadata?.name !== name && addressesOf(node).includes(address));
-  if (neighbour)
-    return `${address} is the address of node ${neighbour.metadata?.name}, which is Ready: two machines cannot share it, and one machine cannot be two nodes`;
+  for (const wanted of [address, ...moreAddresses]) {
+    const neighbour = living.find((node) => hasAddress(node, wanted));
+    if (neighbour)
+      return `${wanted} is the address of node ${neighbour.metadata?.name}, which is Ready: two machines cannot share it, and one machine cannot be two nodes`;
+  }
   return undefined;
 }
 
 export function addressProblem(address: unknown): string | undefined {
-  return typeof address === 'string' && isIP(address) !== 0 ? undefined : `"${String(address)}" is no IP address`;
+  return typeof address === 'string' && parseAddress(address) ? undefined : `"${String(address)}" is no IP address`;
 }
 
 /** The machine was set up anew. A clone has the id of its original, but another address. */
 function isSame(node: Node, { name, address, machineId }: JoiningMachine): boolean {
   const known = node.status?.nodeInfo?.machineID ?? '';
-  return node.metadata?.name === name && addressesOf(node).includes(address) && known === machineId;
+  return node.metadata?.name === name && hasAddress(node, address) && known === machineId;
+}
+
+function hasAddress(node: Node, address: string): boolean {
+  return addressesOf(node).some((own) => isSameAddress(own, address));
 }
 
 function addressesOf({ status }: Node): string[] {

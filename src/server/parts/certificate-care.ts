@@ -1,4 +1,6 @@
 /** Certificates that nobody thinks about: this master's own are renewed, members get theirs, and the authority can be replaced while all runs. */
+import { resources } from '../../api/types.ts';
+import { objectKey } from '../../apiserver/keys.ts';
 import { identities } from '../../apiserver/types.ts';
 import { delay } from '../../client/backoff.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -72,6 +74,11 @@ export function careForCertificates(
       ...{ clusterId: config.clusterId, caFile: config.tls.caFile, signing, registry, days, logger },
       frontProxy: front,
       expected: () => expected(client),
+      members: {
+        network: config.network,
+        hasMaster: (name) => directory.list().some((member) => member.name === name),
+        hasNode: (name) => store.get(objectKey(resources.nodes, undefined, name)) !== undefined,
+      },
     }),
     start() {
       if (caretaker) void repeat(() => caretaker.look(), ending);

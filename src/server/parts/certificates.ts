@@ -1,6 +1,6 @@
 /** What this master shows to others, followed on disk: a changed file counts for new connections, as server and as client. */
 import type * as grpc from '@grpc/grpc-js';
-import { checkDialledIdentity, type TlsFiles } from '../../lib/grpc/service.ts';
+import { checkMasterIdentity, type TlsFiles } from '../../lib/grpc/service.ts';
 import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { reloadingClientCredentials } from '../../lib/tls/reloading-credentials.ts';
 import type { MasterContext, Part } from './part.ts';
@@ -24,6 +24,6 @@ export function followCertificates({ config, logger }: MasterContext): Certifica
     name: 'certificates',
     own,
     front,
-    peerCredentials: reloadingClientCredentials(own, checkDialledIdentity),
+    peerCredentials: reloadingClientCredentials(own, checkMasterIdentity),
   };
 }

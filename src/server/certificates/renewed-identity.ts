@@ -1,0 +1,52 @@
+/** What a renewed certificate says. The cluster decides that, not the certificate that is presented. Pure. */
+import { ApiError } from '../../api/status.ts';
+import { identities } from '../../apiserver/types.ts';
+import type { CertificateRequest } from '../../pki/certificate-authority.ts';
+import type { MemberKind } from './certificate-registry.ts';
+import { masterPrefix } from './expected-members.ts';
+import { type ApiNetwork, isServiceName, isSharedApiAddress } from './reserved-names.ts';
+
+export interface CurrentMembers {
+  readonly network: ApiNetwork;
+  hasMaster(name: string): boolean;
+  hasNode(name: string): boolean;
+}
+
+const balancerPrefix = 'trimast:lb:';
+
+/** `present`: what the caller's certificate says. @throws ApiError Forbidden unless the caller is a current member */
+export function renewedIdentity(
+  present: CertificateRequest,
+  kind: MemberKind,
+  members: CurrentMembers,
+): CertificateRequest {
+  const { commonName, dnsNames = [], ips = [] } = present;
+  if (kind === 'master') {
+    requireCurrentMaster(commonName, members);
+    return present;
+  }
+  if (kind === 'node' && commonName.startsWith(identities.nodeUserPrefix)) {
+    const name = commonName.slice(identities.nodeUserPrefix.length);
+    if (!members.hasNode(name))
+      throw new ApiError('Forbidden', `there is no Node "${name}": its certificate is renewed once it has registered`);
+    return {
+      ...present,
+      organizations: [identities.nodesGroup],
+      // Released versions signed these for a node that asked for them.
+      dnsNames: dnsNames.filter((one) => !isServiceName(one, members.network)),
+      ips: ips.filter((one) => !isSharedApiAddress(one, members.network)),
+    };
+  }
+  if (kind === 'load-balancer' && commonName.startsWith(balancerPrefix))
+    return { ...present, organizations: [identities.loadBalancersGroup] };
+  throw new ApiError(
+    'Forbidden',
+    `"${commonName}" is a user, and only masters, nodes and load balancers renew: ask an administrator for a new certificate`,
+  );
+}
+
+/** @throws ApiError Forbidden */
+export function requireCurrentMaster(commonName: string, members: Pick<CurrentMembers, 'hasMaster'>): void {
+  if (commonName.startsWith(masterPrefix) && members.hasMaster(commonName.slice(masterPrefix.length))) return;
+  throw new ApiError('Forbidden', `"${commonName}" is not a master of this cluster: see "trimast member list"`);
+}

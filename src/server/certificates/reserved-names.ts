@@ -1,0 +1,80 @@
+/**
+ * The names and addresses by which clients reach the API. A node's certificate is also a server certificate of the
+ * cluster CA, so one that contained them would let its holder pose as the API. Pure.
+ */
+import type { X509Certificate } from 'node:crypto';
+import { formatAddress, maskAddress, parseAddress, parsePrefix } from '../../api/meta/address.ts';
+import { rangeContains } from '../../network/range.ts';
+import type { MemberAddresses } from '../cluster/member-record.ts';
+import type { MasterConfig } from '../config.ts';
+import { splitAddress } from '../load-config.ts';
+
+export type ApiNetwork = Pick<MasterConfig['network'], 'serviceCidr' | 'clusterDomain' | 'virtualAddress'>;
+
+export interface ApiEndpoints {
+  readonly network: ApiNetwork;
+  readonly apiNames: readonly string[];
+  readonly masters: readonly MemberAddresses[];
+  /** This master's. It also has names that only `pki issue-master` was told, such as a load balancer's. */
+  readonly certificate: Pick<X509Certificate, 'checkHost' | 'checkIP'>;
+}
+
+const localRanges = ['127.0.0.0/8', '0.0.0.0/32', '::1/128', '::/128'];
+
+/** Why a node may not have this name or one of these addresses; undefined if it may. */
+export function reservedProblem(name: string, addresses: readonly string[], api: ApiEndpoints): string | undefined {
+  const owner = nameOwner(name, api);
+  if (owner !== undefined) return `the name "${name}" belongs to ${owner}`;
+  for (const address of addresses) {
+    const holder = addressOwner(address, api);
+    if (holder !== undefined) return `the address ${address} belongs to ${holder}`;
+  }
+  return undefined;
+}
+
+function nameOwner(name: string, { network, apiNames, masters, certificate }: ApiEndpoints): string | undefined {
+  const isName = (other: string) => other.toLowerCase() === name;
+  const master = masters.find((one) => [one.name, ...hostsOf(one)].some(isName));
+  if (master) return `master ${master.name}`;
+  if (isServiceName(name, network)) return "the cluster's Services";
+  const isApi = name === 'localhost' || apiNames.some(isName) || certificate.checkHost(name, { wildcards: false });
+  return isApi ? 'the API' : undefined;
+}
+
+function addressOwner(address: string, { network, apiNames, masters, certificate }: ApiEndpoints): string | undefined {
+  const isAddress = (other: string | undefined) => isSameAddress(address, other);
+  const master = masters.find((one) => hostsOf(one).some(isAddress));
+  if (master) return `master ${master.name}`;
+  if (serviceRanges(network).some((range) => rangeContains(range, address))) return "the cluster's Services";
+  if (localRanges.some((range) => rangeContains(range, address))) return 'every host';
+  return [network.virtualAddress, ...apiNames].some(isAddress) || certificate.checkIP(address) ? 'the API' : undefined;
+}
+
+/** Names that cluster DNS resolves to a Service. */
+export function isServiceName(name: string, { clusterDomain }: Pick<ApiNetwork, 'clusterDomain'>): boolean {
+  return /^kubernetes(\.default)?$|\.svc$/.test(name) || name.endsWith(`.svc.${clusterDomain}`);
+}
+
+/** The API's Service addresses and the virtual address. Not even a node on a master's host has one of them. */
+export function isSharedApiAddress(address: string, network: ApiNetwork): boolean {
+  const services = serviceRanges(network).flatMap((range) => {
+    const prefix = parsePrefix(range);
+    const base = prefix && maskAddress(prefix.address, prefix.length);
+    return base ? [formatAddress({ ...base, value: base.value + 1n })] : [];
+  });
+  return [network.virtualAddress, ...services].some((other) => isSameAddress(address, other));
+}
+
+/** An IPv6 address has several spellings. */
+export function isSameAddress(address: string, other: string | undefined): boolean {
+  const [a, b] = [parseAddress(address), parseAddress(other ?? '')];
+  return a !== undefined && a.family === b?.family && a.value === b.value;
+}
+
+function serviceRanges({ serviceCidr }: ApiNetwork): string[] {
+  return serviceCidr.split(',').map((range) => range.trim());
+}
+
+function hostsOf({ apiAddress, grpcAddress, raftAddress, etcdAddress }: MemberAddresses): string[] {
+  return [apiAddress, grpcAddress, raftAddress, etcdAddress].flatMap((one) => (one ? [splitAddress(one).host] : []));
+}
