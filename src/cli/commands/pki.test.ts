@@ -1,11 +1,12 @@
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { adminCertificate } from '../../pki/identities.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
-import { pkiIssueUser } from './pki.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
+import { findPki, pkiIssueUser } from './pki.ts';
 
 const pki = mkdtempSync(join(tmpdir(), 'pki-commands-'));
 const options = { pki, clusterName: 'c' };
@@ -41,4 +42,14 @@ it.each(['admin', 'service-account', 'ca'])('the key "%s" is neither handed out 
   for (const force of [false, true])
     await expect(pkiIssueUser(name, { ...options, force })).rejects.toThrow('another name');
   expect(read(`${name}.key`)).toBe(key);
+});
+
+it("without --pki, a master uses its cluster's CA unless there is one in the default directory", () => {
+  const paths = new MachinePaths(join(pki, 'root'));
+  const missing = join(pki, 'none');
+  expect(findPki(missing, paths)).toBe(missing);
+  mkdirSync(paths.configDir, { recursive: true });
+  writeFileSync(paths.masterConfig, '{}');
+  expect(findPki(missing, paths)).toBe(paths.pkiDir);
+  expect(findPki(pki, paths)).toBe(pki);
 });

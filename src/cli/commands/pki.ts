@@ -1,4 +1,5 @@
 /** `trimast pki …`: certificates for a cluster on machines of its own. `up` does the same by itself. */
+
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { CertificateRequest } from '../../pki/certificate-authority.ts';
@@ -8,6 +9,7 @@ import { writeKubeconfig } from '../../pki/kubeconfig.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { CliError } from '../cli-error.ts';
 import { hostAt } from '../host/cidr.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
 
 const maxNodeName = 253;
 
@@ -17,6 +19,11 @@ export interface PkiOptions {
   readonly address?: string[] | undefined;
   readonly days?: number | undefined;
   readonly force?: boolean | undefined;
+}
+
+/** Without `--pki`: the default directory if it has a CA, or else that of the master on this machine. */
+export function findPki(usual: string, paths = new MachinePaths(process.env.TRIMAST_ROOT || undefined)): string {
+  return !new PkiDirectory(usual).exists && paths.isMaster ? paths.pkiDir : usual;
 }
 
 export async function pkiInit(options: { pki: string; name: string }): Promise<void> {
@@ -92,7 +99,7 @@ async function issue(name: string, request: CertificateRequest, options: PkiOpti
   process.stdout.write(
     isNew
       ? `Wrote ${certFile} and its key for ${request.commonName}.\n`
-      : `${certFile} is there and valid for more than 30 days; nothing was changed (--force makes it anew).\n`,
+      : `${certFile} exists and is not about to expire; nothing was changed (--force makes it anew).\n`,
   );
   return pki;
 }

@@ -1,5 +1,7 @@
 /** Commands for certificates. */
+
 import type { Command } from 'commander';
+import type { MasterOptions, UserOptions } from '../commands/pki.ts';
 import { anywhereCommand, clusterCommand, collect, wholeNumber } from './shared.ts';
 
 function addCertificateCommands(program: Command): void {
@@ -49,6 +51,13 @@ export function addPkiCommands(program: Command): void {
       .option('--force', 'replace a certificate that is still valid');
   addCertificateCommands(program);
   const load = () => import('../commands/pki.ts');
+  const issuing =
+    (action: 'pkiIssueMaster' | 'pkiIssueAgent' | 'pkiIssueLoadBalancer' | 'pkiIssueUser') =>
+    async (name: string, options: MasterOptions & UserOptions, command: Command) => {
+      const commands = await load();
+      const isDefault = command.getOptionValueSource('pki') === 'default';
+      await commands[action](name, { ...options, pki: isDefault ? commands.findPki(options.pki) : options.pki });
+    };
   clusterCommand(pki, 'renew', 'reissue all certificates of a local cluster').action(async (_, command: Command) =>
     (await import('../commands/pki-renew.ts')).pkiRenew(command.optsWithGlobals()),
   );
@@ -62,16 +71,12 @@ export function addPkiCommands(program: Command): void {
       'addresses of Services, as in master.json; pods use the first one',
       '10.96.0.0/16',
     )
-    .action(async (name: string, options) => (await load()).pkiIssueMaster(name, options));
-  issue('issue-agent <node>', 'certificate of a node').action(async (name: string, options) =>
-    (await load()).pkiIssueAgent(name, options),
-  );
-  issue('issue-lb <name>', 'certificate of a load balancer').action(async (name: string, options) =>
-    (await load()).pkiIssueLoadBalancer(name, options),
-  );
+    .action(issuing('pkiIssueMaster'));
+  issue('issue-agent <node>', 'certificate of a node').action(issuing('pkiIssueAgent'));
+  issue('issue-lb <name>', 'certificate of a load balancer').action(issuing('pkiIssueLoadBalancer'));
   issue('issue-user <name>', 'client certificate of a user')
     .option('--group <group>', 'group, such as system:masters; once for each', collect)
     .option('--server <address>', 'also write a kubeconfig for this API server')
     .option('--cluster-name <name>', 'name of the cluster in the kubeconfig', 'trimast')
-    .action(async (name: string, options) => (await load()).pkiIssueUser(name, options));
+    .action(issuing('pkiIssueUser'));
 }
