@@ -238,7 +238,7 @@ async function handleProxy(
 ): Promise<void> {
   const { request, response, signal } = exchange;
   const proxy = await proxyFor(options, exchange.context, target, verb, rest);
-  await proxy.handle(target, request.url ?? '/', request, response, signal);
+  await proxy.handle(target, request.url ?? '/', request, response, signal, exchange.context.user);
 }
 
 /** @throws ApiError NotFound, Forbidden */

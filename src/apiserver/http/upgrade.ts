@@ -28,7 +28,7 @@ export async function handleUpgrade(
   if (info.kind === 'resource' && info.subresource === 'proxy' && info.name !== undefined) {
     const target = { resource: info.resource, subresource: 'proxy', namespace: info.namespace, name: info.name };
     const proxy = await proxyFor(options, context, target, info.verb, info.rest);
-    return proxy.handleUpgrade(target, request.url ?? '/', request, socket, head);
+    return proxy.handleUpgrade(target, request.url ?? '/', request, socket, head, context.user);
   }
   if (info.kind === 'resource' && info.verb === 'watch' && info.subresource === undefined) {
     const { resource, namespace, name } = info;

@@ -1,4 +1,6 @@
 /** The `proxy` subresource of pods, services and nodes: any HTTP verb, any path below it, upgrades too. */
+
+import { lookup } from 'node:dns/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
@@ -7,15 +9,25 @@ import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { anonymousUser } from '../authentication/index.ts';
 import { resourceNotServed } from '../errors.ts';
 import type { AgentClient } from '../streaming/agent-client.ts';
 import { nodeEndpoint } from '../streaming/agent-endpoint.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
 import type { NamedTarget } from '../target.ts';
+import type { UserInfo } from '../types.ts';
 import { forwardRequest, forwardUpgrade, type Upstream } from './forward.ts';
-import { nodeAddress, type ProxyName, parseProxyName, podAddress, serviceAddress } from './locate.ts';
+import {
+  addressNotAllowed,
+  isGlobalUnicast,
+  nodeAddress,
+  type ProxyName,
+  parseProxyName,
+  podAddress,
+} from './locate.ts';
 import { type DialPod, dialTcp, type PodAddress, podDialer, unreachable } from './pod-dialer.ts';
 import { rewriteAnswers } from './rewrite.ts';
+import { servicePod } from './service-pod.ts';
 
 export { type ConnectService, type ServicePort, serviceConnector } from './service-connector.ts';
 export type { DialPod, PodAddress };
@@ -34,6 +46,7 @@ export interface ResourceProxy {
     request: HttpRequest,
     response: HttpResponse,
     signal: AbortSignal,
+    user?: UserInfo,
   ): Promise<void>;
   handleUpgrade(
     target: NamedTarget,
@@ -41,6 +54,7 @@ export interface ResourceProxy {
     request: IncomingMessage,
     socket: Duplex,
     head: Buffer,
+    user?: UserInfo,
   ): Promise<void>;
 }
 
@@ -50,6 +64,16 @@ export interface ResourceProxyOptions {
   readonly agents: AgentClient;
   readonly dial: DialPod;
   readonly random: () => number;
+  /** An agent sees only the master's certificate, so the caller's right to a path is checked here. @throws ApiError */
+  readonly authorizeAgentCall?: ((call: AgentCall) => Promise<void>) | undefined;
+}
+
+export interface AgentCall {
+  readonly user: UserInfo;
+  readonly node: string;
+  readonly method: string;
+  /** With the query, exactly as the agent receives it. */
+  readonly path: string;
 }
 
 const rootOf = /^(\/+api\/+v1\/+(?:namespaces\/+[^/]+\/+)?[^/]+\/+[^/]+\/+proxy)(\/.*)?$/;
@@ -75,21 +99,22 @@ export function createResourceProxy(options: ResourceProxyOptions): ResourceProx
       exchanges--;
     }
   };
-  const reach = async (target: NamedTarget, url: string, signal?: AbortSignal) => {
+  const reach = async (target: NamedTarget, url: string, method: string, user: UserInfo, signal?: AbortSignal) => {
     const [path = '', query] = split(url);
     const { root, below = '/' } = splitProxyPath(path);
     const name = parseProxyName(target.name, target.resource.resource.slice(0, -1));
-    const { socket, host } = await connectTo(options, target, name, signal);
+    const call = { user, node: name.name, method, path: `${below}${query}` };
+    const { socket, host } = await connectTo(options, target, name, call, signal);
     const upstream: Upstream = {
       socket,
       host,
-      path: `${below}${query}`,
+      path: call.path,
       headers: { 'x-forwarded-uri': path, 'accept-encoding': 'identity' },
     };
     return { upstream, root };
   };
   return {
-    handle: (target, url, request, response, signal) =>
+    handle: (target, url, request, response, signal, user = anonymousUser) =>
       limited(async () => {
         const [path = '', query] = split(url);
         const isRead = request.method === 'GET' || request.method === 'HEAD';
@@ -99,11 +124,14 @@ export function createResourceProxy(options: ResourceProxyOptions): ResourceProx
           response.end();
           return;
         }
-        const { upstream, root } = await reach(target, url, signal);
+        const { upstream, root } = await reach(target, url, request.method ?? 'GET', user, signal);
         await forwardRequest(request, response, upstream, signal, rewriteAnswers(root, upstream.host));
       }),
-    handleUpgrade: (target, url, request, socket, head) =>
-      limited(async () => forwardUpgrade(request, socket, head, (await reach(target, url)).upstream)),
+    handleUpgrade: (target, url, request, socket, head, user = anonymousUser) =>
+      limited(async () => {
+        const { upstream } = await reach(target, url, request.method ?? 'GET', user);
+        await forwardUpgrade(request, socket, head, upstream);
+      }),
   };
 }
 
@@ -113,9 +141,10 @@ function split(url: string): [path: string, query: string] {
 }
 
 async function connectTo(
-  { client, agents, dial, random }: ResourceProxyOptions,
+  { client, agents, dial, random, authorizeAgentCall }: ResourceProxyOptions,
   { resource, namespace }: NamedTarget,
   proxyName: ProxyName,
+  call: AgentCall,
   signal: AbortSignal | undefined,
 ): Promise<{ socket: Duplex; host: string }> {
   const key = { namespace, name: proxyName.name };
@@ -133,19 +162,30 @@ async function connectTo(
         labelSelector,
         resourceVersion: '0',
       });
-      const address = serviceAddress(service, proxyName.port, slices.items, random());
+      const address = await servicePod(client, service, proxyName.port, slices.items, random());
       return secured(await dial(address, signal), address, proxyName);
     }
     case 'nodes': {
       const node = await client.get<Node>(resources.nodes, { name: proxyName.name }, fresh);
       const { ip, port } = nodeAddress(node, proxyName);
-      if (port !== undefined) return secured(await dialTcp(ip, port, signal), { ip, port }, proxyName);
+      if (port !== undefined)
+        return secured(await dialTcp(await allowedAddress(ip), port, signal), { ip, port }, proxyName);
+      await authorizeAgentCall?.(call);
       const endpoint = nodeEndpoint(node, proxyName.name);
       return { socket: await agents.connect(endpoint), host: `${endpoint.host}:${endpoint.port}` };
     }
     default:
       throw resourceNotServed();
   }
+}
+
+/** A node chooses its own address, which may be a host name. @throws ApiError BadRequest, ServiceUnavailable */
+async function allowedAddress(host: string): Promise<string> {
+  const { address } = await lookup(host).catch((error: Error) => {
+    throw unreachable(error.message, error);
+  });
+  if (!isGlobalUnicast(address)) throw addressNotAllowed();
+  return address;
 }
 
 /** Whom a certificate of a pod or Service is for is not known here: as upstream, it is not checked. */

@@ -1,6 +1,7 @@
 /** Where `[SCHEME:]NAME[:PORT]` of a proxy request leads: a pod, a ready endpoint of a Service, or a node. */
+import { BlockList, isIP, isIPv6 } from 'node:net';
 import type { Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
-import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import type { Endpoint, EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { notFound } from '../errors.ts';
 import type { PodAddress } from './pod-dialer.ts';
@@ -24,11 +25,36 @@ export function parseProxyName(text: string, what: string): ProxyName {
   return { scheme: scheme === 'https' ? 'https' : 'http', name, port: port! };
 }
 
-/** @throws ApiError BadRequest for a pod without an address */
+/** The master's own host, link-local and multicast addresses. */
+const notGlobalUnicast = new BlockList();
+for (const range of [
+  '0.0.0.0/8',
+  '127.0.0.0/8',
+  '169.254.0.0/16',
+  '224.0.0.0/4',
+  '255.255.255.255/32',
+  '::/127',
+  'fe80::/10',
+  'ff00::/8',
+]) {
+  const [base = '', length] = range.split('/');
+  notGlobalUnicast.addSubnet(base, Number(length), isIPv6(base) ? 'ipv6' : 'ipv4');
+}
+
+/** Whether a master may dial an address that an object names. */
+export function isGlobalUnicast(ip: string): boolean {
+  return isIP(ip) !== 0 && !notGlobalUnicast.check(ip, isIPv6(ip) ? 'ipv6' : 'ipv4');
+}
+
+export function addressNotAllowed(): ApiError {
+  return new ApiError('BadRequest', 'address not allowed');
+}
+
+/** @throws ApiError BadRequest for a pod without a global unicast address */
 export function podAddress(pod: Pod, { scheme, port }: ProxyName): PodAddress {
   const { metadata, spec, status } = pod;
   const ip = status?.podIP;
-  if (!ip) throw new ApiError('BadRequest', 'address not allowed');
+  if (!ip || !isGlobalUnicast(ip)) throw addressNotAllowed();
   const first = spec?.containers?.flatMap(({ ports }) => ports ?? [])[0]?.containerPort;
   const number = port === '' ? (first ?? (scheme === 'https' ? 443 : 80)) : Number(port);
   if (!Number.isInteger(number)) throw new ApiError('BadRequest', `invalid pod port ${JSON.stringify(port)}`);
@@ -51,16 +77,9 @@ export function serviceAddress(
   slices: readonly EndpointSlice[],
   random: number,
 ): PodAddress {
-  const name = service.metadata?.name ?? '';
-  const portName = /^\d+$/.test(port) ? nameOfPort(service, Number(port)) : port;
-  const found = slices.flatMap((slice) => {
-    const number = slice.ports?.find((one) => (one.name ?? '') === portName)?.port;
-    if (number === undefined) return [];
-    const ready = slice.endpoints?.filter(({ conditions }) => conditions?.ready !== false) ?? [];
-    return ready.flatMap((endpoint) => (endpoint.addresses?.[0] ? [{ endpoint, number }] : []));
-  });
+  const found = readyEndpoints(service, port, slices);
   const chosen = found[Math.floor(random * found.length)];
-  if (!chosen) throw new ApiError('ServiceUnavailable', `no endpoints available for service ${JSON.stringify(name)}`);
+  if (!chosen) throw noEndpoints(service);
   const { endpoint, number } = chosen;
   const { targetRef, nodeName } = endpoint;
   const isPod = targetRef?.kind === 'Pod' && nodeName !== undefined;
@@ -69,6 +88,28 @@ export function serviceAddress(
     port: number,
     pod: isPod ? { namespace: targetRef.namespace ?? '', name: targetRef.name ?? '', nodeName } : undefined,
   };
+}
+
+/** Those with an address, each with the number of the port. @throws ApiError ServiceUnavailable */
+export function readyEndpoints(
+  service: Service,
+  port: string,
+  slices: readonly EndpointSlice[],
+): { readonly endpoint: Endpoint; readonly number: number }[] {
+  const portName = /^\d+$/.test(port) ? nameOfPort(service, Number(port)) : port;
+  return slices.flatMap((slice) => {
+    const number = slice.ports?.find((one) => (one.name ?? '') === portName)?.port;
+    if (number === undefined) return [];
+    const ready = slice.endpoints?.filter(({ conditions }) => conditions?.ready !== false) ?? [];
+    return ready.flatMap((endpoint) => (endpoint.addresses?.[0] ? [{ endpoint, number }] : []));
+  });
+}
+
+export function noEndpoints({ metadata }: Service): ApiError {
+  return new ApiError(
+    'ServiceUnavailable',
+    `no endpoints available for service ${JSON.stringify(metadata?.name ?? '')}`,
+  );
 }
 
 function nameOfPort(service: Service, number: number): string {

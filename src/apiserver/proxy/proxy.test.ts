@@ -6,12 +6,12 @@ import { createServer as createTlsServer, request, type Server as TlsServer } fr
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { AgentClient } from '../streaming/index.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
-import type { createTestApi } from '../testing/test-api.ts';
-import { createResourceProxy, podDialer, type ResourceProxy } from './index.ts';
+import { type AgentCall, createResourceProxy, type DialPod, podDialer, type ResourceProxy } from './index.ts';
 
 let upstream: Server;
 let tlsUpstream: TlsServer;
@@ -19,6 +19,8 @@ let h: HttpHarness;
 let proxy: ResourceProxy;
 let port: number;
 let tlsPort: number;
+const targetRef = { kind: 'Pod', namespace: 'default', name: 'p' };
+const slices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' };
 const seen: IncomingMessage[] = [];
 
 beforeAll(async () => {
@@ -28,8 +30,13 @@ beforeAll(async () => {
   };
   h = await startHttpHarness({ proxy: late });
   const agents = new AgentClient(new ReloadingCertificates(h.pki.files('master')));
-  const findNode = () => Promise.reject(new Error('there are no nodes'));
-  proxy = createResourceProxy({ client: h.client, agents, dial: podDialer(agents, findNode), random: () => 0 });
+  const direct = podDialer(agents, () => Promise.reject(new Error('there are no nodes')));
+  // Objects may not name a loopback address, and that is where the servers of this test are.
+  const dial: DialPod = (address, signal) => direct({ ...address, ip: '127.0.0.1' }, signal);
+  const authorizeAgentCall = async ({ user, node, method, path }: AgentCall) => {
+    throw new ApiError('Forbidden', `asked about ${user.name} ${node} ${method} ${path}`);
+  };
+  proxy = createResourceProxy({ client: h.client, agents, dial, random: () => 0, authorizeAgentCall });
   const listener = async (incoming: IncomingMessage, response: ServerResponse) => {
     seen.push(incoming);
     if (incoming.url === '/page') {
@@ -55,7 +62,7 @@ beforeAll(async () => {
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'p', namespace: 'default' } };
   const containers = [{ name: 'c', image: 'i', ports: [{ containerPort: port }] }];
   const made = await h.client.create(resources.pods, { ...pod, spec: { containers } } as never);
-  await h.client.update(resources.pods, { ...(made as object), status: { podIP: '127.0.0.1' } } as never, 'status');
+  await h.client.update(resources.pods, { ...(made as object), status: { podIP: '10.0.0.1' } } as never, 'status');
   const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 's', namespace: 'default' } };
   await h.client.create(resources.services, {
     ...service,
@@ -66,38 +73,18 @@ beforeAll(async () => {
       ],
     },
   } as never);
-  await h.client.create({ group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' }, {
+  await h.client.create(slices, {
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',
     metadata: { name: 's-1', namespace: 'default', labels: { 'kubernetes.io/service-name': 's' } },
     addressType: 'IPv4',
-    endpoints: [{ addresses: ['10.0.0.1'] }],
+    endpoints: [{ addresses: ['10.0.0.9'] }, { addresses: ['10.0.0.1'], targetRef }],
     ports: [
       { name: 'web', port },
       { name: 'tls', port: tlsPort },
     ],
   } as never);
-  const slices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' };
-  // The API refuses loopback addresses of endpoints, and that is what there is here.
-  const list = h.client.list.bind(h.client);
-  proxy = createResourceProxy({
-    agents,
-    dial: podDialer(agents, findNode),
-    random: () => 0,
-    client: {
-      ...bound(h.client),
-      async list(resource: typeof slices, options: object) {
-        const listed = await list(resource, options);
-        const text = JSON.stringify(listed.items).replaceAll('10.0.0.1', '127.0.0.1');
-        return { ...listed, items: JSON.parse(text) };
-      },
-    } as never,
-  });
 });
-
-function bound(client: Awaited<ReturnType<typeof createTestApi>>['client']) {
-  return { get: client.get.bind(client), create: client.create.bind(client) };
-}
 
 afterAll(async () => {
   upstream.close();
@@ -167,4 +154,30 @@ test('upgraded connections pass through', async () => {
     if (read.includes('ping')) break;
   }
   expect(read).toBe('/ws?a=b|ping');
+});
+
+test.each([
+  ['no pod', { addresses: ['10.0.0.1'] }],
+  ['a pod of another namespace', { addresses: ['10.0.0.1'], targetRef: { ...targetRef, namespace: 'other' } }],
+  ['a pod that does not exist', { addresses: ['10.0.0.1'], targetRef: { ...targetRef, name: 'q' } }],
+  ["another address than its pod's", { addresses: ['10.0.0.2'], targetRef }],
+])('an endpoint with %s is not dialled', async (_, endpoint) => {
+  await h.client.patch(slices, { namespace: 'default', name: 's-1' }, 'merge', { endpoints: [endpoint] });
+  expect((await h.call('GET', `${root}/services/s:web/proxy/x`)).status).toBe(503);
+});
+
+test("a pod or node does not lead to the master's own host, and calls to an agent are authorized", async () => {
+  const status = { podIP: '127.0.0.1', podIPs: [{ ip: '127.0.0.1' }] };
+  await h.client.patch(resources.pods, { namespace: 'default', name: 'p' }, 'merge', { status }, 'status');
+  for (const [name, type, address] of [
+    ['n', 'InternalIP', '127.0.0.1'],
+    ['named', 'Hostname', 'localhost'],
+  ]) {
+    const node = { apiVersion: 'v1', kind: 'Node', metadata: { name }, status: { addresses: [{ type, address }] } };
+    await h.client.create(resources.nodes, node);
+  }
+  for (const path of [`${root}/pods/p`, `/api/v1/nodes/n:${port}`, `/api/v1/nodes/named:${port}`])
+    expect((await h.call('GET', `${path}/proxy/x`)).body.message).toBe('address not allowed');
+  const asked = await h.call('POST', '/api/v1/nodes/n/proxy/restart?a=b');
+  expect(asked.body.message).toBe('asked about kubernetes-admin n POST /restart?a=b');
 });

@@ -32,6 +32,7 @@ import { systemClock } from '../../lib/clock.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { certificatesPath } from '../../pki/renewal/messages.ts';
+import { authorizeAgentCall } from '../access/agent-calls.ts';
 import { describeMasters, hearMasters } from '../all-masters.ts';
 import type { BackupLoopStatus } from '../backup-loop.ts';
 import { answerExchange } from '../certificates/http-answers.ts';
@@ -154,7 +155,13 @@ export async function startHttps(
     tracer,
     fairness,
     metrics: usage,
-    proxy: createResourceProxy({ client, agents, dial, random: Math.random }),
+    proxy: createResourceProxy({
+      client,
+      agents,
+      dial,
+      random: Math.random,
+      authorizeAgentCall: (call) => authorizeAgentCall(api.authorizer, call),
+    }),
     dashboard: new Dashboard({
       ...{ api, store, sessions, pages: readPages(), oidc, logger },
       glances: new Glances({ api, client, pods: () => known.pods(), usage: (nodes) => usage.usageOf(nodes) }),

@@ -1,0 +1,37 @@
+/** `nodes/proxy` applies the agent's own access rules to the caller, because the agent sees only the master. */
+import { ApiError, isReason } from '../../api/status.ts';
+import { resources } from '../../api/types.ts';
+import type { AgentCall } from '../../apiserver/proxy/index.ts';
+import type { Authorizer } from '../../apiserver/types.ts';
+import { accessTo } from '../../node-agent/streaming/node-access.ts';
+import type { Route } from '../../node-agent/streaming/routes.ts';
+
+const everything = { verb: '*', resource: { group: '*', version: '*', resource: '*' }, path: '' };
+
+/** The caller has the right to `nodes/proxy` for the request's verb. @throws ApiError Forbidden */
+export async function authorizeAgentCall(authorizer: Authorizer, call: AgentCall): Promise<void> {
+  const { user, node, method, path } = call;
+  const route = await routeOf(path);
+  if (!route) return;
+  const access = accessTo(route, method);
+  const needed = access
+    ? { verb: access.verb, resource: resources.nodes, subresource: 'proxy', name: node, path: '' }
+    : everything;
+  // Only exec and its kin need more than the request's own verb.
+  if (access && access.verb !== 'create') return;
+  if ((await authorizer.authorize({ user, ...needed })).allowed) return;
+  const why = access ? 'that needs the verb "create" on nodes/proxy' : 'only cluster administrators may';
+  throw new ApiError('Forbidden', `User "${user.name}" cannot use ${path.split('?')[0]} of node "${node}": ${why}`);
+}
+
+/** Undefined for a path that only a stock kubelet has. */
+async function routeOf(path: string): Promise<Route | undefined> {
+  // Loads parts of the agent, which a master seldom needs.
+  const { parseRoute } = await import('../../node-agent/streaming/routes.ts');
+  try {
+    return parseRoute(path);
+  } catch (error) {
+    if (isReason(error, 'NotFound')) return undefined;
+    throw error;
+  }
+}
