@@ -156,5 +156,5 @@ function isSame(ours: Explicit['status'] | undefined, real: Explicit['status']):
 
 /** A node may ask for a pod that does not exist: that it does not is what its agent waits for. */
 function isDeliberate({ resource, name, verb }: Explicit['ask']): boolean {
-  return resource === 'pods' && name === 'nobody' && ['get', 'list', 'watch'].includes(verb);
+  return resource === 'pods' && name === 'nobody' && verb === 'get';
 }

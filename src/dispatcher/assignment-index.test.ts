@@ -102,3 +102,12 @@ it('a node that follows what it is told of has what its pods need, and nothing e
     }),
   );
 });
+
+it('a mirror pod entitles its node to no Secret, and to no LogPipeline of its namespace', () => {
+  const { spec } = pod('p', 'n', { volumes: [{ name: 'v', cephfs: { monitors: [], secretRef: { name: 's' } } }] });
+  const index = new AssignmentIndex();
+  const metadata = { namespace: 'ns', name: 'p', annotations: { 'kubernetes.io/config.mirror': 'x' } };
+  index.setPod({ metadata, spec }, () => undefined);
+  expect(index.itemsOf('n')).toEqual(['pods/ns/p']);
+  expect(index.namespacesOf('n').size).toBe(0);
+});

@@ -2,13 +2,16 @@
  * Which pods are bound to which node, and which Secrets and ConfigMaps those pods need there, counted, so that a node is offered
  * exactly what it needs and only changes of that. No I/O.
  */
+
 import type { Pod } from '../api/generated/types/core-v1.ts';
+import { isMirrorPod } from '../api/meta/pod-references.ts';
 import { type Item, itemOf, parseItem } from './items.ts';
 import { referencesOf } from './pod-references.ts';
 
 interface BoundPod {
   readonly node: string;
   readonly references: readonly Item[];
+  readonly isMirror: boolean;
 }
 
 interface NodeItems {
@@ -32,7 +35,7 @@ export class AssignmentIndex {
     if (!node || (old && old.node !== node)) this.removePod(item, onTouched);
     if (!node) return;
     const references = referencesOf(pod);
-    this.#pods.set(item, { node, references });
+    this.#pods.set(item, { node, references, isMirror: isMirrorPod(pod) });
     const items = this.#itemsOf(node);
     items.pods.add(item);
     // New ones first: what both versions need must not look unwanted in between.
@@ -69,9 +72,10 @@ export class AssignmentIndex {
     return items ? [...items.references.keys(), ...items.pods] : [];
   }
 
-  /** Those of the node's pods. */
+  /** Those of the node's pods, except mirror pods: the node chooses their namespace itself. */
   namespacesOf(node: string): Set<string> {
-    return new Set([...(this.#nodes.get(node)?.pods ?? [])].map((item) => parseItem(item).namespace));
+    const pods = [...(this.#nodes.get(node)?.pods ?? [])].filter((item) => !this.#pods.get(item)?.isMirror);
+    return new Set(pods.map((item) => parseItem(item).namespace));
   }
 
   #itemsOf(node: string): NodeItems {

@@ -16,6 +16,7 @@ import type {
 } from '../api/generated/types/core-v1.ts';
 import type { RuntimeClass } from '../api/generated/types/node-v1.ts';
 import { logSystemNamespace } from '../api/log-pipelines/types.ts';
+import { isMirrorPod } from '../api/meta/pod-references.ts';
 import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { delay } from '../client/backoff.ts';
@@ -114,7 +115,8 @@ export class AssignmentSource {
         nodeName !== undefined && !this.#logPipelines.isEmpty && !this.#index.wants(nodeName, itemOf('pods', pod));
       this.#index.setPod(pod, (node, item) => this.#touch(node, item, this.#revisionOf(pod)));
       // It may be the first of its namespace there.
-      if (isNew) this.#tell(nodeName, this.#logPipelines.itemsFor(new Set([pod.metadata?.namespace ?? ''])));
+      if (isNew && !isMirrorPod(pod))
+        this.#tell(nodeName, this.#logPipelines.itemsFor(new Set([pod.metadata?.namespace ?? ''])));
     };
     this.#pods.addHandler({
       add: podChanged,

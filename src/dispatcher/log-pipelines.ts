@@ -2,6 +2,7 @@
  * LogPipelines, and the Secrets that they name, for the nodes that have to know them: those of the system's namespace are for all nodes, others for the nodes
  * that have pods of their namespace.
  */
+import { isOnEveryNode } from '../api/log-pipelines/scope.ts';
 import { secretsOf } from '../api/log-pipelines/secret-texts.ts';
 import { type LogPipeline, logPipelines, logSystemNamespace } from '../api/log-pipelines/types.ts';
 import { isReason } from '../api/status.ts';
@@ -58,7 +59,7 @@ export class LogPipelineItems {
   /** What a node has to know that has pods of these namespaces, and what it may still believe in. */
   itemsFor(namespaces: ReadonlySet<string>): Item[] {
     const pipelines = this.#informer.list();
-    const everywhere = new Set(pipelines.filter(isEverywhere).flatMap(itemsOf));
+    const everywhere = new Set(pipelines.filter(isOnEveryNode).flatMap(itemsOf));
     const items = new Set([...this.#gone, ...pipelines.flatMap(itemsOf)]);
     return [...items].filter((item) => everywhere.has(item) || isFor(namespaces, item));
   }
@@ -84,14 +85,9 @@ export class LogPipelineItems {
 
   #changed(pipeline: Stored, old: Stored = pipeline): void {
     const items = new Set([...itemsOf(pipeline), ...itemsOf(old)]);
-    const namespace = isEverywhere(pipeline) || isEverywhere(old) ? logSystemNamespace : pipeline.metadata.namespace;
+    const namespace = isOnEveryNode(pipeline) || isOnEveryNode(old) ? logSystemNamespace : pipeline.metadata.namespace;
     this.#onChanged(namespace ?? '', [...items], Number(pipeline.metadata.resourceVersion ?? 0));
   }
-}
-
-/** Events are on whichever node a master has handed them to. */
-function isEverywhere({ metadata, spec }: Stored): boolean {
-  return metadata.namespace === logSystemNamespace || spec.sources?.includes('events') === true;
 }
 
 /** Its Secrets first: an agent has them when it hears of the pipeline. */

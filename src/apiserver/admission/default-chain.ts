@@ -39,7 +39,7 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     namespaceLifecycle,
     limitRanger(store),
     serviceAccount(store),
-    nodeRestriction(store),
+    nodeRestriction(store, authorizer),
     nodeTaint,
     podSecurity(store),
     priority(store),

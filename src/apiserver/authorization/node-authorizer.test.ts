@@ -94,3 +94,7 @@ test.each<[verb: string, what: string, name?: string | undefined, fieldSelector?
 ])('a node may not %s %s %s', async (...asked) => {
   expect(await may(...asked)).toBe(false);
 });
+
+test('a node may get a pod that does not exist, but not watch for it', async () => {
+  expect([await may('get', 'pods', 'future'), await may('watch', 'pods', 'future')]).toEqual([true, false]);
+});

@@ -3,15 +3,16 @@
  * What depends on the object that is written is for `admission/node-restriction.ts` to judge; what is not divided up here is as the role `system:node` says.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
-import { logPipelines } from '../../api/log-pipelines/types.ts';
+import { isOnEveryNode } from '../../api/log-pipelines/scope.ts';
+import { type LogPipeline, logPipelines } from '../../api/log-pipelines/types.ts';
 import { parseFieldSelector } from '../../api/meta/field-selector.ts';
 import { resources } from '../../api/types.ts';
 import { assert } from '../../lib/assert.ts';
 import type { ObjectStore } from '../../store/types.ts';
-import { collectionRange, objectKey } from '../keys.ts';
+import { objectKey } from '../keys.ts';
 import { decodeLean, recordOf } from '../object-record.ts';
 import { type Attributes, type Authorizer, type Decision, identities } from '../types.ts';
-import { isAttachedTo, usesClaim, usesResourceClaim, usesVolume, usesVolumeSecret } from './node-storage.ts';
+import { hasPod, isAttachedTo, usesClaim, usesResourceClaim, usesVolume, usesVolumeSecret } from './node-storage.ts';
 import { referencedNames } from './pod-references.ts';
 import { defaultPolicy } from './rbac/default-policy.ts';
 import { type PolicyRule, ruleAllows } from './rbac/rules.ts';
@@ -118,10 +119,21 @@ function claims(attributes: Attributes, node: string, store: ObjectStore): Decis
   return related(usesClaim, attributes, node, store);
 }
 
-/** Agents read them elsewhere; here they say whether they deliver. */
-function pipelines({ verb, subresource }: Attributes): Decision {
-  if (subresource === 'status') return verb === 'update' ? allowed : deny('');
-  return subresource === undefined && verb === 'get' ? allowed : deny('');
+/** Agents receive pipelines in their session; here they report whether they deliver. */
+function pipelines(attributes: Attributes, node: string, store: ObjectStore): Decision {
+  const { verb, subresource } = attributes;
+  const isReport = subresource === 'status' ? verb === 'update' : subresource === undefined && verb === 'get';
+  return isReport ? related(runsPipeline, attributes, node, store) : deny('');
+}
+
+function runsPipeline(store: ObjectStore, namespace: string, name: string, node: string): boolean {
+  const item = store.get(objectKey(logPipelines, namespace, name));
+  // NotFound tells the agent to stop reporting.
+  if (!item) return true;
+  const pipeline = decodeLean(recordOf(item)) as unknown as LogPipeline;
+  // A node whose last pod there has gone still has to withdraw its problem.
+  if (isOnEveryNode(pipeline) || pipeline.status?.problems?.some((problem) => problem.node === node)) return true;
+  return hasPod(store, namespace, node, () => true);
 }
 
 function nodes({ verb, subresource, name }: Attributes, node: string): Decision {
@@ -139,7 +151,7 @@ function pods(attributes: Attributes, node: string, store: ObjectStore): Decisio
   switch (subresource) {
     case undefined:
       if (verb === 'create' || verb === 'delete') return allowed;
-      if (verb === 'get') return related(isBoundTo, attributes, node, store);
+      if (verb === 'get') return related(isBoundOrAbsent, attributes, node, store);
       if (!readVerbs.has(verb)) return deny('');
       if (selects(fieldSelector, 'spec.nodeName', node)) return allowed;
       if (name !== undefined) return related(isBoundTo, attributes, node, store);
@@ -155,8 +167,12 @@ function pods(attributes: Attributes, node: string, store: ObjectStore): Decisio
 
 function isBoundTo(store: ObjectStore, namespace: string, name: string, node: string): boolean {
   const item = store.get(objectKey(resources.pods, namespace, name));
-  // Unlike upstream: what does not exist may be asked for. The answer, that it does not, is what an agent waits for.
-  return item === undefined || (decodeLean(recordOf(item)) as Pod).spec?.nodeName === node;
+  return item !== undefined && (decodeLean(recordOf(item)) as Pod).spec?.nodeName === node;
+}
+
+/** Unlike upstream, a node may get a pod that does not exist: an agent waits for that NotFound. It may not watch it. */
+function isBoundOrAbsent(store: ObjectStore, namespace: string, name: string, node: string): boolean {
+  return !store.get(objectKey(resources.pods, namespace, name)) || isBoundTo(store, namespace, name, node);
 }
 
 function references(
@@ -166,10 +182,7 @@ function references(
   node: string,
   kind: 'secrets' | 'configmaps',
 ): boolean {
-  for (const item of store.range(collectionRange(resources.pods, namespace)).items) {
-    const pod = decodeLean(recordOf(item)) as Pod;
-    if (pod.spec?.nodeName === node && referencedNames(pod, kind).has(name)) return true;
-  }
+  if (hasPod(store, namespace, node, (pod) => referencedNames(pod, kind).has(name))) return true;
   return kind === 'secrets' && usesVolumeSecret(store, namespace, name, node);
 }
 
@@ -183,11 +196,7 @@ function accounts(attributes: Attributes, node: string, store: ObjectStore): Dec
 }
 
 function runsAs(store: ObjectStore, namespace: string, name: string, node: string): boolean {
-  for (const item of store.range(collectionRange(resources.pods, namespace)).items) {
-    const { spec } = decodeLean(recordOf(item)) as Pod;
-    if (spec?.nodeName === node && spec.serviceAccountName === name) return true;
-  }
-  return false;
+  return hasPod(store, namespace, node, ({ spec }) => spec?.serviceAccountName === name);
 }
 
 function leases({ verb, namespace, name }: Attributes, node: string): Decision {

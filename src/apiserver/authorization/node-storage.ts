@@ -1,7 +1,9 @@
 /** What of storage and devices concerns a node: what its pods claim, and what is attached to it. */
+
 import type { PersistentVolume, Pod } from '../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../api/generated/types/storage-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
+import { isMirrorPod } from '../../api/meta/pod-references.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import type { Store } from '../../store/types.ts';
 import { collectionRange, objectKey } from '../keys.ts';
@@ -10,16 +12,22 @@ import { decodeLean, recordOf } from '../object-record.ts';
 const volumes = { group: '', version: 'v1', resource: 'persistentvolumes' } as const;
 const attachments = { group: 'storage.k8s.io', version: 'v1', resource: 'volumeattachments' } as const;
 
-function podsOf(store: Pick<Store, 'range'>, namespace: string, node: string): Pod[] {
-  return store
-    .range(collectionRange(resources.pods, namespace))
-    .items.map((item) => decodeLean(recordOf(item)) as Pod)
-    .filter(({ spec }) => spec?.nodeName === node);
+/** Whether a pod that was assigned to the node matches. Mirror pods do not count: the node creates those itself. */
+export function hasPod(
+  store: Pick<Store, 'range'>,
+  namespace: string,
+  node: string,
+  matches: (pod: Pod) => boolean | undefined,
+): boolean {
+  return store.range(collectionRange(resources.pods, namespace)).items.some((item) => {
+    const pod = decodeLean(recordOf(item)) as Pod;
+    return pod.spec?.nodeName === node && !isMirrorPod(pod) && matches(pod);
+  });
 }
 
 /** PersistentVolumeClaims, those that ephemeral volumes make included. */
 export function usesClaim(store: Pick<Store, 'range'>, namespace: string, claim: string, node: string): boolean {
-  return podsOf(store, namespace, node).some((pod) => claimNames(pod).includes(claim));
+  return hasPod(store, namespace, node, (pod) => claimNames(pod).includes(claim));
 }
 
 export function usesVolume(store: Pick<Store, 'range' | 'get'>, name: string, node: string): boolean {
@@ -39,18 +47,17 @@ export function usesVolumeSecret(
     const { spec } = decodeLean(recordOf(item)) as PersistentVolume;
     const claim = spec?.claimRef;
     const isMeant = volumeSecrets(spec).some(
-      (one) => one?.name === secret && (one.namespace ?? claim?.namespace) === namespace,
+      (one) => one?.name === secret && (one.namespace || claim?.namespace) === namespace,
     );
     return isMeant && claim?.namespace !== undefined && usesClaim(store, claim.namespace, claim.name ?? '', node);
   });
 }
 
+/** Not those for a driver's controller, which never runs with a node's identity. */
 function volumeSecrets(spec: PersistentVolume['spec']): ({ name?: string; namespace?: string } | undefined)[] {
   const { csi, azureFile, cephfs, cinder, flexVolume, iscsi, rbd, scaleIO, storageos } = spec ?? {};
   const azure = azureFile && { name: azureFile.secretName, namespace: azureFile.secretNamespace };
   return [
-    csi?.controllerExpandSecretRef,
-    csi?.controllerPublishSecretRef,
     csi?.nodePublishSecretRef,
     csi?.nodeStageSecretRef,
     csi?.nodeExpandSecretRef,
@@ -77,8 +84,12 @@ export function usesResourceClaim(
   claim: string,
   node: string,
 ): boolean {
-  return podsOf(store, namespace, node).some(
+  return hasPod(
+    store,
+    namespace,
+    node,
     ({ spec, status }) =>
+      status?.extendedResourceClaimStatus?.resourceClaimName === claim ||
       spec?.resourceClaims?.some(({ resourceClaimName }) => resourceClaimName === claim) ||
       status?.resourceClaimStatuses?.some(({ resourceClaimName }) => resourceClaimName === claim),
   );

@@ -8,11 +8,10 @@ import { ApiError } from '../../api/status.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';
 import { admissionRequest } from '../admission/request.ts';
 import type { BoundObject, ServiceAccountTokens } from '../authentication/service-account-tokens.ts';
-import { nodeNameOf } from '../authorization/node-authorizer.ts';
 import type { Body } from '../body.ts';
 import type { ApiCore } from '../core.ts';
 import { decodeObject } from '../decode-object.ts';
-import { conflict, forbidden, notFound } from '../errors.ts';
+import { conflict, notFound } from '../errors.ts';
 import { objectKey } from '../keys.ts';
 import { decodeLean, recordOf } from '../object-record.ts';
 import { linearizableTimeoutMs } from '../resource-version.ts';
@@ -63,10 +62,10 @@ export async function requestToken(
     object: request,
     kind: tokenRequestKind,
   });
-  await core.admission.mutate(admission);
-  await core.admission.validate(admission);
   if (!isPodHere(core, target.namespace, boundObjectRef))
     await withStoreErrors(() => core.store.linearizable({ signal: context.signal, timeoutMs: linearizableTimeoutMs }));
+  await core.admission.mutate(admission);
+  await core.admission.validate(admission);
   const find = (resource: (typeof bindable)[keyof typeof bindable], namespace: string | undefined, name: string) => {
     const item = core.store.get(objectKey(resource, namespace, name));
     if (!item) throw notFound(resource, name);
@@ -86,21 +85,9 @@ export async function requestToken(
       throw conflict({ group: '', resource: resource.resource }, name, why);
     }
     const reference = { name, uid: object.metadata!.uid! };
-    if (
-      kind === 'Pod' &&
-      nodeNameOf(context.user) !== undefined &&
-      (object as Pod).spec?.nodeName !== nodeNameOf(context.user)
-    ) {
-      throw forbidden(definition, target.name, `node requested a token bound to a pod that is not on it`);
-    }
     if (kind === 'Pod') bindToPod(core, object as Pod, target, bound, reference);
     else if (kind === 'Secret') bound.secret = reference;
     else bound.node = reference;
-  }
-  const nodeName = nodeNameOf(context.user);
-  // A node speaks for its own pods only (NodeRestriction).
-  if (nodeName !== undefined && bound.pod === undefined) {
-    throw forbidden(definition, target.name, `node "${nodeName}" requested a token not bound to a pod scheduled on it`);
   }
   const audience = audiences.length > 0 ? audiences : [tokens.issuer];
   const extended =

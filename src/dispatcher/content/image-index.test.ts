@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { ImageIndex, type KnownImage, maxImages } from './image-index.ts';
+import { takeImages } from './messages.ts';
 
 const secret = (uid: string) => ({ namespace: 'default', name: uid, uid });
 const image = (digest: number, atMs: number, more: Partial<KnownImage> = {}): KnownImage => ({
@@ -24,4 +25,11 @@ it('forgets what was not told of for longest', () => {
   const images = new ImageIndex();
   for (let i = 0; i <= maxImages; i++) images.take(image(1, 1, { name: `${i}` }));
   expect([images.find('0'), images.find('1')?.name]).toEqual([undefined, '1']);
+});
+
+it("a node's report from the future does not outrank later ones", () => {
+  const images = new ImageIndex();
+  takeImages(images, [image(1, 9_000)] as never, 100);
+  takeImages(images, [image(2, 200)] as never, 200);
+  expect(images.find('r.example/app:1')?.digest[0]).toBe(2);
 });

@@ -29,14 +29,15 @@ export function takeReport(reporter: ContentReporter, report: ContentReport, log
 }
 
 /** What no image can be called, or no digest is, is left out. */
-export function takeImages(images: ImageIndex, known: readonly KnownImage[]): void {
+export function takeImages(images: ImageIndex, known: readonly KnownImage[], nowMs = Date.now()): void {
   for (const { name, digest, atMs, everyPod, secrets } of known) {
     if (name.length > maxNameLength || digest.length !== digestBytes) continue;
     images.take({
       name,
       // Not a view of the whole message.
       digest: Uint8Array.from(digest),
-      atMs,
+      // A report from the future would override every other node's for as long as it likes.
+      atMs: atMs > nowMs ? BigInt(Math.floor(nowMs)) : atMs,
       everyPod,
       secrets: secrets.map(({ namespace, name: secret, uid }) => ({ namespace, name: secret, uid })),
     });

@@ -1,0 +1,62 @@
+/** A node obtains tokens only for its own pods, and only for audiences that those pods use. */
+import type { TokenRequest } from '../../../api/generated/types/authentication-v1.ts';
+import type { PersistentVolume, PersistentVolumeClaim, Pod, Volume } from '../../../api/generated/types/core-v1.ts';
+import type { CSIDriver } from '../../../api/generated/types/storage-v1.ts';
+import { registryGroup } from '../../../api/image-registry/types.ts';
+import { claimNameOf } from '../../../api/meta/pod-claims.ts';
+import { resources } from '../../../api/types.ts';
+import { notFound } from '../../errors.ts';
+import { findStored, type NodeRequest } from './rule.ts';
+
+const volumes = { group: '', version: 'v1', resource: 'persistentvolumes' } as const;
+const drivers = { group: 'storage.k8s.io', version: 'v1', resource: 'csidrivers' } as const;
+
+export function admitToken(nodeRequest: NodeRequest): void | Promise<void> {
+  const { request, node, store, refuse } = nodeRequest;
+  if (request.operation !== 'CREATE' || request.subresource !== 'token') return;
+  const { boundObjectRef: bound, audiences = [] } = (request.object as unknown as TokenRequest).spec ?? {};
+  if (bound?.apiVersion !== 'v1' || bound.kind !== 'Pod' || !bound.name)
+    return refuse('node requested token not bound to a pod');
+  if (!bound.uid) refuse('node requested token with a pod binding without a uid');
+  const pod = findStored<Pod>(store, resources.pods, request.namespace, bound.name);
+  if (!pod) throw notFound(resources.pods, bound.name);
+  if (bound.uid !== pod.metadata?.uid)
+    refuse(
+      `the UID in the bound object reference (${bound.uid}) does not match the UID in record. The object might have been deleted and then recreated`,
+    );
+  if (pod.spec?.nodeName !== node) refuse('node requested token bound to a pod scheduled on a different node');
+  if (audiences.length > 1) refuse('node may only request 0 or 1 audiences');
+  const [audience = ''] = audiences;
+  // Any pod may pull from the built-in registry, and only the registry accepts that audience.
+  if (audience === registryGroup) return;
+  if (pod.spec?.volumes?.some((volume) => usesAudience(store, pod, volume, audience))) return;
+  return requireGrant(nodeRequest, audience);
+}
+
+function usesAudience(store: NodeRequest['store'], pod: Pod, volume: Volume, audience: string): boolean {
+  const projected = volume.projected?.sources?.flatMap(({ serviceAccountToken }) => serviceAccountToken ?? []) ?? [];
+  const name = volume.csi?.driver ?? driverOfClaim(store, pod, volume);
+  const driver = name === undefined ? undefined : findStored<CSIDriver>(store, drivers, undefined, name);
+  return [...projected, ...(driver?.spec.tokenRequests ?? [])].some((token) => (token.audience ?? '') === audience);
+}
+
+function driverOfClaim(store: NodeRequest['store'], { metadata }: Pod, volume: Volume): string | undefined {
+  const name = claimNameOf(metadata?.name, volume);
+  if (name === undefined) return undefined;
+  const claim = findStored<PersistentVolumeClaim>(store, resources.persistentVolumeClaims, metadata?.namespace, name);
+  const volumeName = claim?.spec?.volumeName;
+  return volumeName
+    ? findStored<PersistentVolume>(store, volumes, undefined, volumeName)?.spec?.csi?.driver
+    : undefined;
+}
+
+/** RBAC can grant further audiences, as credential providers need: the audience stands in the place of the resource. */
+async function requireGrant({ request, authorizer, refuse }: NodeRequest, audience: string): Promise<void> {
+  const { user, namespace, name } = request;
+  const verb = 'request-serviceaccounts-token-audience';
+  const resource = { group: '', version: 'v1', resource: audience };
+  if ((await authorizer.authorize({ user, verb, resource, namespace, name, path: '' })).allowed) return;
+  refuse(
+    `audience "${audience}" not found in pod spec volume, ${user.name} is not authorized to request tokens for this audience`,
+  );
+}
