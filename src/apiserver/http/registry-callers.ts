@@ -1,0 +1,14 @@
+/** The registry identifies its callers itself, by credentials of its own too. This is how they pass the gate. */
+import type { HttpRequest } from '../streaming-types.ts';
+import type { UserInfo } from '../types.ts';
+
+const waiting = new WeakMap<HttpRequest, (user: UserInfo) => void>();
+
+export function expectRegistryCaller(request: HttpRequest, admit: (user: UserInfo) => void): void {
+  waiting.set(request, admit);
+}
+
+/** @throws ApiError Unauthorized if the user is revoked */
+export function admitRegistryCaller(request: HttpRequest, user: UserInfo): void {
+  waiting.get(request)?.(user);
+}
