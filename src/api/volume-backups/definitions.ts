@@ -1,0 +1,188 @@
+/** The CustomResourceDefinitions of the kinds in `types.ts`. */
+import type { CustomResourceDefinition, JSONSchemaProps } from '../generated/types/apiextensions-v1.ts';
+import { record, rules, text } from '../volume-snapshots/schema.ts';
+import { backupGroup, backupResources, policyName } from './types.ts';
+
+const time = (description: string) => text(description, { format: 'date-time' });
+const count = (description: string, minimum = 0): JSONSchemaProps => ({
+  type: 'integer',
+  format: 'int64',
+  minimum,
+  description,
+});
+const name = (description: string) =>
+  text(description, { pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', maxLength: 253 });
+
+const problem = text('Why the last attempt failed. It stays until the next success.');
+const failures = count('Failed attempts in a row.');
+const finishedAt = time('When the last attempt ended.');
+
+interface Kind {
+  readonly kind: string;
+  readonly plural: string;
+  readonly scope: 'Cluster' | 'Namespaced';
+  readonly description: string;
+  readonly spec: JSONSchemaProps;
+  readonly status: Record<string, JSONSchemaProps>;
+  readonly more?: JSONSchemaProps;
+  readonly columns: readonly (readonly [name: string, jsonPath: string, type?: string])[];
+}
+
+const policy: Kind = {
+  kind: 'VolumeBackupPolicy',
+  plural: backupResources.policies.resource,
+  scope: 'Cluster',
+  description: 'Where and when local volumes are backed up.',
+  more: { required: ['spec'], ...rules([`self.metadata.name == '${policyName}'`, `the name must be "${policyName}"`]) },
+  spec: record(
+    'The credentials are in the Secret kube-system/volume-backup.',
+    {
+      to: text('s3://BUCKET/PREFIX, or a directory that all nodes share. The repository is "volumes" below it.', {
+        pattern: '^(s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/.*)?|/.+)$',
+        maxLength: 1000,
+      }),
+      s3: record(
+        'The S3 server.',
+        {
+          endpoint: text('https://HOST[:PORT]', { pattern: '^https?://[^/@]+$', maxLength: 300 }),
+          region: text('Its region.', { maxLength: 100 }),
+        },
+        { required: ['endpoint'] },
+      ),
+      schedule: text('An interval such as 6h, or a cron schedule in UTC.', { minLength: 1, maxLength: 200 }),
+      keep: record(
+        'Backups that stay of each claim. A backup stays if any rule keeps it.',
+        {
+          last: count('The newest ones.', 1),
+          daily: count('The newest of each of so many days.'),
+          weekly: count('The newest of each of so many weeks.'),
+          monthly: count('The newest of each of so many months.'),
+        },
+        { required: ['last'] },
+      ),
+      suspend: { type: 'boolean', description: 'Stops backups and their expiry. Restores still work.' },
+      requestedAt: time('Any change of the spec has the repository checked, and created if it is missing.'),
+    },
+    { required: ['to', 'schedule', 'keep'] },
+  ),
+  status: {
+    observedGeneration: count('The generation that was last tried.'),
+    readyGeneration: count('The generation whose repository was last opened.'),
+    node: text('The node that is maintaining the repository now.'),
+    problem,
+    failures,
+    finishedAt,
+    prunedAt: time('When unused data was last removed.'),
+  },
+  columns: [
+    ['To', '.spec.to'],
+    ['Schedule', '.spec.schedule'],
+    ['Suspend', '.spec.suspend', 'boolean'],
+    ['Problem', '.status.problem'],
+  ],
+};
+
+const backup: Kind = {
+  kind: 'VolumeBackup',
+  plural: backupResources.backups.resource,
+  scope: 'Namespaced',
+  description: 'The state of the backups of the claim with the same name. The cluster creates it.',
+  spec: record('Requests.', { requestedAt: time('A new value asks for a backup now.') }),
+  status: {
+    phase: text('Of the last attempt: Running, Succeeded or Failed.'),
+    observedRequest: time('The request that the last attempt serves.'),
+    volumeId: text('The volume that the last attempt read.'),
+    startedAt: time('When the last attempt began.'),
+    finishedAt,
+    progress: text('What a running attempt is doing.'),
+    problem,
+    failures,
+    lastSuccessAt: time('When the last successful backup began.'),
+    snapshot: text('Its ID in the restic repository.'),
+    bytes: count('The size of its files.'),
+    staleAt: time('Without another success, the backup is stale from then on.'),
+  },
+  columns: [
+    ['Phase', '.status.phase'],
+    ['Last success', '.status.lastSuccessAt', 'date'],
+    ['Problem', '.status.problem'],
+  ],
+};
+
+const transfer: Kind = {
+  kind: 'VolumeTransfer',
+  plural: backupResources.transfers.resource,
+  scope: 'Cluster',
+  description: 'Restores or moves the local volume of a claim. Deleting it cancels a copy in progress.',
+  more: { required: ['spec'] },
+  spec: record(
+    'The claim and where its volume goes.',
+    {
+      namespace: name('Of the claim.'),
+      claim: name('Its name. It must exist and name a volume.'),
+      node: name('The node that gets the volume.'),
+      restore: record(
+        'The backup to restore. Absent: the present volume is moved.',
+        {
+          snapshot: text('Its ID in the restic repository.', { pattern: '^[0-9a-f]{8,64}$' }),
+          bytes: count('The least capacity of the new volume.', 1),
+        },
+        { required: ['snapshot', 'bytes'] },
+      ),
+    },
+    { required: ['namespace', 'claim', 'node'], ...rules(['self == oldSelf', 'spec is immutable']) },
+  ),
+  status: {
+    phase: text('Stopping, Copying, Rebinding, Cleaning or Undoing; at the end Succeeded, Skipped or Failed.'),
+    message: text('Progress, what it waits for, or the result.'),
+    cause: text('Why it is being undone.'),
+    claimUid: text('The UID of the claim.'),
+    source: record('The volume that the claim had.', { node: text('Its node.'), volumeId: text('Its handle.') }),
+    bytes: count('The capacity of the new volume.'),
+    failures,
+    volume: { type: 'object', description: 'The new PersistentVolume.', 'x-kubernetes-preserve-unknown-fields': true },
+    finishedAt,
+  },
+  columns: [
+    ['Namespace', '.spec.namespace'],
+    ['Claim', '.spec.claim'],
+    ['Node', '.spec.node'],
+    ['Phase', '.status.phase'],
+    ['Message', '.status.message'],
+  ],
+};
+
+export const volumeBackupDefinitions: readonly CustomResourceDefinition[] = [policy, backup, transfer].map(
+  ({ kind, plural, scope, description, spec, status, more, columns }) => ({
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${backupGroup}` },
+    spec: {
+      group: backupGroup,
+      names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase() },
+      scope,
+      versions: [
+        {
+          name: 'v1',
+          served: true,
+          storage: true,
+          subresources: { status: {} },
+          schema: {
+            openAPIV3Schema: record(
+              description,
+              {
+                apiVersion: { type: 'string' },
+                kind: { type: 'string' },
+                metadata: { type: 'object' },
+                spec,
+                status: record('Written by the cluster.', status),
+              },
+              more,
+            ),
+          },
+          additionalPrinterColumns: columns.map(([name, jsonPath, type = 'string']) => ({ name, jsonPath, type })),
+        },
+      ],
+    },
+  }),
+);
