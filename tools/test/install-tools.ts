@@ -18,6 +18,7 @@ const gateTools: readonly DebianTool[] = [
   ['openssl', 'openssl'],
   ['ps', 'procps'],
   ['cc', 'build-essential'],
+  ['restic', 'restic'],
   // The test machines' root file systems are copied from the packages of this machine.
   ['init', 'systemd-sysv'],
   ['dbus-daemon', 'dbus'],
@@ -29,11 +30,16 @@ const fullTools: readonly DebianTool[] = [
   ['patroni', 'patroni'],
   ['javac', 'default-jdk-headless'],
   ['mvn', 'maven'],
+  ['zsh', 'zsh'],
+  ['fish', 'fish'],
 ];
 const kubernetesVersion = '1.34.3';
 const helmVersion = '3.19.0';
 const goVersion = '1.25';
 const grpcVersion = '1.76.0';
+const seaweedVersion = '4.18';
+/** Debian's is on PATH; volume backups are tested with both. */
+const newResticVersion = '0.18.1';
 
 const toolsDirectory = join(root, 'node_modules/.cache/test-tools');
 const policyFile = '/usr/sbin/policy-rc.d';
@@ -55,6 +61,10 @@ function installFullTools(): void {
   const go = isOnPath('go') ? undefined : installConda('go-nocgo', goVersion);
   if (go) process.env.PATH += `:${go}`;
   if (isOnPath('go')) process.env.TRIMAST_GO ??= 'go';
+  const seaweed = isOnPath('weed') ? undefined : installConda('seaweedfs', seaweedVersion);
+  if (seaweed) process.env.PATH += `:${seaweed}`;
+  const restic = installConda('restic', newResticVersion);
+  if (restic) process.env.TRIMAST_NEW_RESTIC ??= join(restic, 'restic');
   const servers = installConda('kubernetes-server', kubernetesVersion);
   if (servers) process.env.TRIMAST_KUBERNETES_BIN ??= servers;
   if (spawnSync('python3', ['-c', 'import ensurepip']).status !== 0) installPackages(['python3-venv']);
