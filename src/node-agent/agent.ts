@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInspector } from '../doctor/inspect-host.ts';
 import { systemClock } from '../lib/clock.ts';
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
-import { checkDialledIdentity, type TlsFiles } from '../lib/grpc/service.ts';
+import { checkMasterIdentity, type TlsFiles } from '../lib/grpc/service.ts';
 import type { Logger } from '../lib/logger.ts';
 import { missingAddressProblem } from '../lib/net/own-address.ts';
 import { ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
@@ -97,7 +97,7 @@ async function startReal(
   const paths = dataPaths(dataDir);
   const clock = systemClock;
   const certificates = reloading(config.tls, logger);
-  const credentials = reloadingClientCredentials(certificates, checkDialledIdentity);
+  const credentials = reloadingClientCredentials(certificates, checkMasterIdentity);
   const { imageCredentialProviderConfig: providers, imageCredentialProviderBinDir: binDir = '' } = config.images ?? {};
   const credentialProviders =
     providers === undefined ? undefined : await readProviders({ config: providers, binDir }, clock, logger);
@@ -373,7 +373,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
           machine: hollowMachine(name),
         },
         masters,
-        credentials: reloadingClientCredentials(own, checkDialledIdentity),
+        credentials: reloadingClientCredentials(own, checkMasterIdentity),
         runtime,
         storage: createNoStorage(),
         onPodCidr: (podCidr) => runtime.setPodCidr(podCidr),
