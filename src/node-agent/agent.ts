@@ -17,7 +17,7 @@ import { createCgroups } from './cgroups/cgroups.ts';
 import type { AgentConfig } from './config.ts';
 import { readProviders } from './images/credential-providers.ts';
 import { NodeImages } from './images/image-sharing.ts';
-import { masterApis } from './images/master-apis.ts';
+import { masterApis, registryHosts } from './images/master-apis.ts';
 import { startRegistryBlobs } from './images/registry-blobs.ts';
 import { startLogReceiver } from './logs/log-receiver.ts';
 import { NodeLogs } from './logs/node-logs.ts';
@@ -163,6 +163,7 @@ async function startReal(
     dataDir: paths.logs,
     settings: config.housekeeping ?? {},
     lookup: serviceLookup(networking.view, clusterDomain),
+    network: networking.view,
     clock,
     logger: logger.child({ part: 'logs' }),
   });
@@ -175,7 +176,8 @@ async function startReal(
     }));
   const disks = await startDisks(config, kubelet, logger);
   const masterAddresses = () => masterApis(networking.view.endpointSlices.get('default/kubernetes'));
-  const registries = () => config.imageRegistries ?? masterAddresses();
+  const registries = () =>
+    registryHosts(config.imageRegistries, networking.view.endpointSlices.get('default/kubernetes'));
   const cacheMasters = () => {
     const known = masterAddresses();
     return known.length > 0 ? known : registries();

@@ -7,6 +7,7 @@ import type { DirOption } from '../local-cluster/open-cluster.ts';
 import type { ClusterPaths } from '../local-cluster/paths.ts';
 import { type Cluster, endpoint, type Member, type MemberKind, membersOfKind } from '../local-cluster/topology.ts';
 import { reachCluster } from '../reach/index.ts';
+import { warningsOf } from '../reach/master-warnings.ts';
 import { type RegistryLogin, registryLogin } from '../reach/registry-access.ts';
 import { renderTable } from '../render-table.ts';
 
@@ -99,7 +100,7 @@ function memberStatus(
       leader: master.name === leader?.name,
       role: master.role,
       term: master.term,
-      ...(master.warnings?.length && { warnings: master.warnings }),
+      ...warningsOf(master),
       appliedIndex: master.appliedIndex,
       appliedRevision: master.revision,
       ...(master.stateHash !== undefined && { stateHash: master.stateHash }),
