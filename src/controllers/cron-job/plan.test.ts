@@ -47,6 +47,14 @@ describe('planCronJob', () => {
     expect(names(plan('Replace').replace)).toEqual(['1']);
   });
 
+  it('counts a Job that was started by hand as a success', () => {
+    const byHand: Job = {
+      metadata: { name: 'by-hand' },
+      status: { ...job('1', 'Complete').status, completionTime: due },
+    };
+    expect(planCronJob(cronJobOf(), [byHand], nowMs).status.lastSuccessfulTime).toBe(due);
+  });
+
   it('does not start again what has its Job, although the leader that made it died before it wrote the status', () => {
     const made = job('1', undefined, { [scheduledAnnotation]: due });
     for (const concurrencyPolicy of ['Allow', 'Forbid', 'Replace']) {

@@ -103,7 +103,7 @@ function statusOf(
   active: readonly Job[],
   lastMs: number | undefined,
 ): CronJobStatus {
-  const successes = [status?.lastSuccessfulTime, ...jobs.filter(isScheduled).map((job) => job.status?.completionTime)];
+  const successes = [status?.lastSuccessfulTime, ...jobs.map((job) => job.status?.completionTime)];
   const lastSuccessfulTime = successes
     .filter((time) => time !== undefined)
     .sort()
