@@ -4,6 +4,7 @@ import type { CSIDriver, CSIStorageCapacity } from '../../../api/generated/types
 import { selectorMatches } from '../../../api/meta/label-selector.ts';
 import { compareQuantities, parseQuantity, type Quantity } from '../../../api/meta/quantity.ts';
 import { claimSize } from '../../../api/volume-binding/facts.ts';
+import { localDriver } from '../../../api/volume-binding/inventory.ts';
 import type { NodeInfo } from '../../types.ts';
 
 /** The largest volume that can be made there; undefined: none. */
@@ -11,18 +12,25 @@ function largestVolume({ capacity, maximumVolumeSize = capacity }: CSIStorageCap
   return maximumVolumeSize === undefined ? undefined : parseQuantity(String(maximumVolumeSize));
 }
 
-/** `known`: for this class. Drivers that do not tell are believed to have room. */
+/**
+ * `known`: for this class. Drivers that do not tell are believed to have room. `beside`: the pod's other claims that the
+ * same driver is to provision there. Only the local driver is known not to overcommit, so only its sizes add up.
+ */
 export function hasRoom(
   claim: PersistentVolumeClaim,
   driver: CSIDriver | undefined,
   known: readonly CSIStorageCapacity[],
   { labels }: NodeInfo,
+  beside: readonly PersistentVolumeClaim[] = [],
 ): boolean {
   if (driver?.spec.storageCapacity !== true) return true;
   return known.some((one) => {
     const largest = largestVolume(one);
     if (largest === undefined || !one.nodeTopology || !selectorMatches(one.nodeTopology, labels)) return false;
-    return compareQuantities(largest, claimSize(claim)) >= 0;
+    if (compareQuantities(largest, claimSize(claim)) < 0) return false;
+    if (beside.length === 0 || driver.metadata?.name !== localDriver || one.capacity === undefined) return true;
+    const nanos = [claim, ...beside].reduce((sum, each) => sum + claimSize(each).nanos, 0n);
+    return parseQuantity(String(one.capacity)).nanos >= nanos;
   });
 }
 
@@ -30,5 +38,7 @@ export function hasRoom(
 export function isMore(now: CSIStorageCapacity, before: CSIStorageCapacity | undefined): boolean {
   const [larger, smaller] = [largestVolume(now), before && largestVolume(before)];
   if (larger === undefined) return false;
-  return smaller === undefined || compareQuantities(larger, smaller) > 0;
+  const total = (one: CSIStorageCapacity | undefined) => parseQuantity(String(one?.capacity ?? 0));
+  if (smaller === undefined || compareQuantities(larger, smaller) > 0) return true;
+  return compareQuantities(total(now), total(before)) > 0;
 }

@@ -139,6 +139,19 @@ test('a volume is made where its driver has room for it', () => {
   expect(decide({ ...free('c', '10Gi'), storageClassName: 'other' })).toContain('enough free storage');
 });
 
+test('the local volumes of a pod must fit on a node together', () => {
+  const provisioner = 'local.trimast.io';
+  const decide = (capacity: string) =>
+    world({
+      claims: [claim('data', 'made'), claim('wal', 'made')],
+      storageClasses: [{ ...made, provisioner }],
+      drivers: [{ metadata: { name: provisioner }, spec: { storageCapacity: true } }],
+      capacities: [{ storageClassName: 'made', nodeTopology: {}, capacity, maximumVolumeSize: '1Gi' }],
+    }).decide(using('data', 'wal'));
+  expect(decide('2047Mi')).toContain('did not have enough free storage');
+  expect(decide('2Gi')).toBe('b');
+});
+
 test('a claim for one pod alone keeps the others waiting', () => {
   const disk = volumeOn('b');
   const cluster = world({ claims: [bound(claim('data', 'late', 'ReadWriteOncePod'), disk)], volumes: [disk] });

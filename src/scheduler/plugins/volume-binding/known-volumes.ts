@@ -25,7 +25,12 @@ export interface VolumeView {
   /** It is promised to another claim. */
   isTaken(volume: PersistentVolume, claim: PersistentVolumeClaim): boolean;
   /** Could its driver make a volume for the claim there? */
-  hasRoom(claim: PersistentVolumeClaim, storageClass: StorageClass, node: NodeInfo): boolean;
+  hasRoom(
+    claim: PersistentVolumeClaim,
+    storageClass: StorageClass,
+    node: NodeInfo,
+    beside?: readonly PersistentVolumeClaim[],
+  ): boolean;
 }
 
 /** Told that a claim is there, has its volume, or has lost it; undefined: there may be another volume for anybody. */
@@ -117,9 +122,14 @@ export class KnownVolumes implements VolumeView {
     return owner !== undefined && owner !== keyOf(claim);
   }
 
-  hasRoom(claim: PersistentVolumeClaim, { metadata, provisioner }: StorageClass, node: NodeInfo): boolean {
+  hasRoom(
+    claim: PersistentVolumeClaim,
+    { metadata, provisioner }: StorageClass,
+    node: NodeInfo,
+    beside?: readonly PersistentVolumeClaim[],
+  ): boolean {
     const known = this.#capacities.byIndex('class', metadata?.name ?? '');
-    return hasRoom(claim, this.#drivers.get(provisioner), known, node);
+    return hasRoom(claim, this.#drivers.get(provisioner), known, node, beside);
   }
 
   promise({ metadata }: PersistentVolume, claim: PersistentVolumeClaim): void {

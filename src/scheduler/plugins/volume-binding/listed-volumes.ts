@@ -34,10 +34,10 @@ export function listedVolumes(listed: Listed): VolumeView {
     },
     free: (className) => volumes.filter((volume) => volumeClass(volume) === className),
     isTaken: () => false,
-    hasRoom(claim, { metadata: { name } = {}, provisioner }, node) {
+    hasRoom(claim, { metadata: { name } = {}, provisioner }, node, beside) {
       const driver = drivers.find(({ metadata }) => metadata?.name === provisioner);
       const known = capacities.filter(({ storageClassName }) => storageClassName === name);
-      return hasRoom(claim, driver, known, node);
+      return hasRoom(claim, driver, known, node, beside);
     },
   };
 }

@@ -80,10 +80,19 @@ export function chooseOn(node: NodeInfo, { volumes, waiting }: PodClaims, view: 
     else if (asked === node.name) toMake.push(claim);
     else if (asked !== undefined || !storageClass || !canMake(storageClass, node, view)) return noVolume;
     else if (contentNode !== node.name) return noContent;
-    else if (view.hasRoom(claim, storageClass, node)) toMake.push(claim);
+    else if (view.hasRoom(claim, storageClass, node, notYetAsked(toMake, storageClass, view))) toMake.push(claim);
     else return noRoom;
   }
   return { given, toMake };
+}
+
+/** Of the same driver. The space of a volume that was asked for may be deducted already. */
+function notYetAsked(claims: readonly PersistentVolumeClaim[], { provisioner }: StorageClass, view: VolumeView) {
+  return claims.filter(
+    (claim) =>
+      claim.metadata?.annotations?.[volumeAnnotations.selectedNode] === undefined &&
+      view.storageClass(claimClass(claim))?.provisioner === provisioner,
+  );
 }
 
 function canMake(
