@@ -50,6 +50,7 @@ import { volumeBinderController } from './volumes/binder/controller.ts';
 import type { CallDriver } from './volumes/drivers/call-driver.ts';
 import { ephemeralVolumeController } from './volumes/ephemeral/controller.ts';
 import { volumeInventoryController } from './volumes/inventory/controller.ts';
+import { volumeModifierController } from './volumes/modifier/controller.ts';
 import { volumeProvisionerController } from './volumes/provisioner/controller.ts';
 import { volumeResizerController } from './volumes/resizer/controller.ts';
 import { volumeSnapshotController } from './volumes/snapshots/controller.ts';
@@ -182,7 +183,8 @@ const controllers: Record<string, (context: ControllerContext, env: Environment)
   'volume-attachment': (its) => together(volumeAttachmentController(its), attachedVolumesController(its)),
   'volume-takeover': (its) => volumeTakeoverController(its),
   'volume-attacher': (its, { options }) => withDrivers(options, (call) => volumeAttacherController(its, call)),
-  'volume-resizer': (its, { options }) => withDrivers(options, (call) => volumeResizerController(its, call)),
+  'volume-resizer': (its, { options }) =>
+    withDrivers(options, (call) => together(volumeResizerController(its, call), volumeModifierController(its, call))),
   'volume-provisioner': (its, { options }) =>
     withDrivers(options, (call) =>
       together(volumeProvisionerController(its, call), volumeInventoryController(its, call)),

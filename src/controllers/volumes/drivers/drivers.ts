@@ -1,9 +1,11 @@
 /** The drivers of the cluster: where each is registered, what it can, and whether this cluster does the work of its sidecars. */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import type { Lease } from '../../../api/generated/types/coordination-v1.ts';
 import type { Node, PersistentVolume, Secret } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, CSINode } from '../../../api/generated/types/storage-v1.ts';
 import { isReason } from '../../../api/status.ts';
 import { resources, type TypedObject } from '../../../api/types.ts';
+import { localDriver } from '../../../api/volume-binding/inventory.ts';
 import { isReachable } from '../../../api/volume-binding/match.ts';
 import type { Informer } from '../../../client/informer.ts';
 import {
@@ -16,8 +18,8 @@ import { RpcError } from '../../../lib/grpc/rpc-error.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import type { ControlLoop, Woken } from '../../runtime/control-loop.ts';
 import type { CallDriver } from './call-driver.ts';
-import { isLeaseHeld } from './held-lease.ts';
-import { hasOwnSidecars, leaseNameOf, type SidecarWork } from './sidecars.ts';
+import { leasesNamed } from './held-lease.ts';
+import { hasOwnSidecars, isHeld, leaseNameOf, type SidecarWork } from './sidecars.ts';
 import { isReady } from './volumes-in-use.ts';
 
 export { ControllerCan, PluginCan };
@@ -129,9 +131,23 @@ export class Drivers {
   isOurs(driver: string, work: SidecarWork): Promise<boolean> {
     return this.#remembered(this.#ours, `${work} ${driver}`, async () => {
       if (this.places(driver).length === 0 || hasOwnSidecars(this.about(driver))) return false;
-      if (await isLeaseHeld(this.#context, leaseNameOf(driver, work))) return false;
+      // Also when it has expired: the sidecar may be away for a moment, and its options are not known here.
+      if ((await this.#sidecarLeases(driver, work)).length > 0) return false;
       return (await this.abilities(driver)) !== undefined;
     });
+  }
+
+  /** Why nobody does the work although the driver has a sidecar for it. Undefined: nothing is known to be wrong. */
+  async sidecarProblem(driver: string, work: SidecarWork): Promise<string | undefined> {
+    const leases = await this.#sidecarLeases(driver, work);
+    if (leases.length === 0 || leases.some((lease) => isHeld(lease, this.#context.clock.nowMs()))) return undefined;
+    const { namespace, name } = leases[0]!.metadata!;
+    return `the sidecar of driver "${driver}" does not run: start it, or if it was removed, run "kubectl delete lease -n ${namespace} ${name}"`;
+  }
+
+  async #sidecarLeases(driver: string, work: SidecarWork): Promise<readonly Lease[]> {
+    // The built-in driver has no sidecars, so a tenant's Lease of that name must not stop it.
+    return driver === localDriver ? [] : leasesNamed(this.#context, leaseNameOf(driver, work));
   }
 
   /** The Secret's texts; none without a name. */

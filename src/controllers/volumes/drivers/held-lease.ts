@@ -4,14 +4,17 @@ import { resources } from '../../../api/types.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { isHeld } from './sidecars.ts';
 
+type Reader = Pick<ControllerContext, 'client' | 'clock'>;
+
 /** In whatever namespace. */
-export async function isLeaseHeld(
-  { client, clock }: Pick<ControllerContext, 'client' | 'clock'>,
-  name: string,
-): Promise<boolean> {
+export async function leasesNamed({ client }: Reader, name: string): Promise<readonly Lease[]> {
   const { items } = await client.list<Lease>(resources.leases, {
     fieldSelector: `metadata.name=${name}`,
     resourceVersion: '0',
   });
-  return items.some((lease) => isHeld(lease, clock.nowMs()));
+  return items;
+}
+
+export async function isLeaseHeld(context: Reader, name: string): Promise<boolean> {
+  return (await leasesNamed(context, name)).some((lease) => isHeld(lease, context.clock.nowMs()));
 }

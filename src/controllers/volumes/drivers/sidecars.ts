@@ -1,6 +1,6 @@
 /**
- * A driver's own manifests may bring programs that do this cluster's part: the sidecars of the Kubernetes project. They show themselves by a Lease while they
- * work, or the driver's object says so. Pure.
+ * A driver's own manifests may bring programs that do this cluster's part: the sidecars of the Kubernetes project. They show themselves by a Lease,
+ * held or not, or the driver's object says so. Pure.
  */
 import type { Lease } from '../../../api/generated/types/coordination-v1.ts';
 import type { CSIDriver } from '../../../api/generated/types/storage-v1.ts';

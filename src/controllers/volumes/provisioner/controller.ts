@@ -3,7 +3,7 @@
  * after its claim, so a pass that ended anywhere is completed by the next one, and nobody makes two.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
-import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
+import type { StorageClass, VolumeAttributesClass } from '../../../api/generated/types/storage-v1.ts';
 import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
@@ -17,6 +17,7 @@ import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { rewrite } from '../../shared/rewrite.ts';
+import { attributesClasses, mutableParameters } from '../drivers/attributes-class.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 import { ControllerCan, type DriverPlace, Drivers, isRefusal, nodeOfDisk, PluginCan } from '../drivers/drivers.ts';
 import { Errands } from '../drivers/errands.ts';
@@ -24,7 +25,7 @@ import { restoredBy } from '../snapshots/plan.ts';
 import { ContentNotReady, contentOf, SnapshotsToCome, sourceOf } from './content.ts';
 import { volumeDeleter } from './deleter.ts';
 import { planPlaces } from './places.ts';
-import { createRequest, secretRef, volumeNameOf, volumeOf } from './request.ts';
+import { createRequest, secretRef, volumeNameOf, volumeOf, withDefaultFsType } from './request.ts';
 
 const workers = 8;
 /** Whose work it is may change. */
@@ -37,6 +38,8 @@ interface Order {
   readonly node: string | undefined;
   /** It is to have the data of another one. */
   readonly hasContent: boolean;
+  /** With the defaults for its driver. */
+  readonly storageClass: StorageClass;
   /** Asked again, the driver answers with the same one. @throws RpcError */
   create(): Promise<Volume | undefined>;
   /** @throws RpcError */
@@ -90,7 +93,11 @@ export function volumeProvisionerController(context: ControllerContext, call: Ca
         driver,
         node,
         work: async () => {
-          if (!(await drivers.isOurs(driver, 'provision'))) return { requeueAfterMs: lookAgainMs };
+          if (!(await drivers.isOurs(driver, 'provision'))) {
+            const problem = await drivers.sidecarProblem(driver, 'provision');
+            if (problem) tellFailure(claim, storageClass, new Error(problem));
+            return { requeueAfterMs: lookAgainMs };
+          }
           try {
             await provision(claim, storageClass);
             return undefined;
@@ -148,7 +155,7 @@ export function volumeProvisionerController(context: ControllerContext, call: Ca
       await order.delete(volume);
       throw new Error(`driver "${driver}" has made a volume that does not say whose data it has`);
     }
-    const made = volumeOf(claim, storageClass, volume);
+    const made = volumeOf(claim, order.storageClass, volume);
     try {
       writes.created(keyOf(claim), await client.create(resources.persistentVolumes, made));
     } catch (error) {
@@ -179,9 +186,14 @@ export function volumeProvisionerController(context: ControllerContext, call: Ca
     const isLocal = plugin.has(PluginCan.VOLUME_ACCESSIBILITY_CONSTRAINTS);
     const secret = secretRef(parameters, 'provisioner', claim);
     const secrets = await drivers.secret(secret?.name, secret?.namespace);
+    const attributes = await attributesOf(claim, driver, controller);
+    const isDisk = controller.has(ControllerCan.PUBLISH_UNPUBLISH_VOLUME);
+    const completed = isDisk ? withDefaultFsType(storageClass, claim) : storageClass;
     const orderAt = (where: readonly DriverPlace[]): Order => {
-      const request = createRequest(claim, storageClass, isLocal ? distinct(where) : [], secrets, content);
+      const request = createRequest(claim, completed, isLocal ? distinct(where) : [], secrets, content);
+      request.mutableParameters = attributes;
       return {
+        storageClass: completed,
         node: nodeOfDisk(where),
         hasContent: content !== undefined,
         create: async () => (await drivers.ask(driver, where, Controller.method.createVolume, request)).volume,
@@ -191,6 +203,14 @@ export function volumeProvisionerController(context: ControllerContext, call: Ca
     };
     const areDisks = places.every((place) => nodeOfDisk([place]) !== undefined);
     return areDisks ? places.map((place) => orderAt([place])) : [orderAt(places)];
+  }
+
+  /** @throws Error when the claim's VolumeAttributesClass cannot be applied */
+  async function attributesOf({ spec }: PersistentVolumeClaim, driver: string, can: ReadonlySet<ControllerCan>) {
+    const name = spec?.volumeAttributesClassName;
+    if (!name) return {};
+    if (!can.has(ControllerCan.MODIFY_VOLUME)) throw new Error(`driver "${driver}" supports no VolumeAttributesClass`);
+    return mutableParameters(name, await gone(client.get<VolumeAttributesClass>(attributesClasses, { name })), driver);
   }
 
   /** Whose volume it is, if the driver has given it to somebody else before. */

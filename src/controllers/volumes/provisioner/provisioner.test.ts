@@ -6,6 +6,7 @@ import { makingFinalizer, volumeAnnotations } from '../../../api/volume-binding/
 import type { CreateVolumeRequest } from '../../../gen/csi/v1/csi_pb.ts';
 import { type Harness, harness } from '../../testing/harness.ts';
 import { volumeBinderController } from '../binder/controller.ts';
+import { attributesClasses } from '../drivers/attributes-class.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 import { driverName, FakeStorage, rackLabel, seedNodes } from '../testing/fake-storage.ts';
 import { volumeProvisionerController } from './controller.ts';
@@ -182,6 +183,42 @@ it('leaves a driver to its own sidecars', async () => {
   );
   expect(storage.methods).toEqual([]);
   expect(volumes()).toEqual([]);
+});
+
+it('does not stand in for a sidecar that is away, and says what to do', async () => {
+  const spec = { holderIdentity: 'pod', renewTime: '2020-01-01T00:00:00Z', leaseDurationSeconds: 15 };
+  h.client.seed(resources.leases, { metadata: { namespace: 'storage', name: 'disks-example-com' }, spec } as object);
+  start({ [volumeAnnotations.selectedNode]: 'a' });
+  await h.client.until(() => events().some((event) => event.includes('delete lease -n storage disks-example-com')));
+  expect(storage.methods).toEqual([]);
+});
+
+async function provisioned(spec: PersistentVolumeClaim['spec']): Promise<PersistentVolume['spec']> {
+  h.client.seed(resources.storageClasses, { metadata: { name: 'plain' }, provisioner: driverName });
+  const one = claimOf();
+  h.client.seed(resources.persistentVolumeClaims, {
+    ...one,
+    spec: { ...one.spec, storageClassName: 'plain', ...spec },
+  });
+  void volumeBinderController(h.context).run();
+  void volumeProvisionerController(h.context, storage.call).run();
+  await h.client.until(() => claim()?.status?.phase === 'Bound');
+  return volumes()[0]?.spec;
+}
+
+it.each([
+  ['ReadWriteOnce', 'ext4'],
+  ['ReadWriteMany', undefined],
+])('a %s volume of a driver that attaches disks has the file system %s by default', async (mode, fsType) => {
+  expect((await provisioned({ accessModes: [mode] }))?.csi?.fsType).toBe(fsType);
+});
+
+it('makes a volume with the attributes class of its claim', async () => {
+  const fast = { metadata: { name: 'fast' }, driverName, parameters: { iops: '9000' } };
+  h.client.seed(attributesClasses, fast);
+  expect((await provisioned({ volumeAttributesClassName: 'fast' }))?.volumeAttributesClassName).toBe('fast');
+  expect(storage.calls[0]?.request).toMatchObject({ mutableParameters: { iops: '9000' } });
+  expect(claim()?.status?.currentVolumeAttributesClassName).toBe('fast');
 });
 
 it('makes a copy of the volume of another claim', async () => {

@@ -84,6 +84,7 @@ export function volumeOf(claim: PersistentVolumeClaim, storageClass: StorageClas
   const { parameters = {}, provisioner, reclaimPolicy = 'Delete', mountOptions } = storageClass;
   const { namespace, name, uid, resourceVersion } = claim.metadata!;
   const ref = (of: string) => secretRef(parameters, of, claim);
+  const { volumeAttributesClassName } = claim.spec ?? {};
   const deletion = ref('provisioner');
   const terms = made.accessibleTopology.flatMap(({ segments }) => {
     const matchExpressions = Object.entries(segments).map(([key, value]) => ({ key, operator: 'In', values: [value] }));
@@ -111,6 +112,7 @@ export function volumeOf(claim: PersistentVolumeClaim, storageClass: StorageClas
       persistentVolumeReclaimPolicy: reclaimPolicy,
       storageClassName: storageClass.metadata?.name,
       volumeMode: claim.spec?.volumeMode ?? defaultMode,
+      ...(volumeAttributesClassName && { volumeAttributesClassName }),
       ...(mountOptions && { mountOptions }),
       ...(terms.length > 0 && { nodeAffinity: { required: { nodeSelectorTerms: terms } } }),
       csi: {
@@ -133,7 +135,18 @@ export function sizeText(bytes: bigint): string {
 }
 
 function fsTypeOf(parameters: Readonly<Record<string, string>>): string {
-  return parameters[`${ownPrefix}fstype`] ?? parameters.fstype ?? '';
+  const deprecated = Object.entries(parameters).find(([key]) => key.toLowerCase() === 'fstype')?.[1];
+  return parameters[`${ownPrefix}fstype`] ?? deprecated ?? '';
+}
+
+/**
+ * The class as with `--default-fstype=ext4`, which the manifests of drivers for attachable disks set. Without a file
+ * system type, `fsGroup` would not be applied. Volumes that several nodes share are no such disks.
+ */
+export function withDefaultFsType(storageClass: StorageClass, { spec }: PersistentVolumeClaim): StorageClass {
+  const { parameters = {} } = storageClass;
+  if (fsTypeOf(parameters) !== '' || spec?.accessModes?.some((mode) => mode in modes)) return storageClass;
+  return { ...storageClass, parameters: { ...parameters, [`${ownPrefix}fstype`]: 'ext4' } };
 }
 
 /** `of`: whose. Its name and namespace may depend on the claim. @throws Error for a place in them that is not known */

@@ -28,6 +28,7 @@ export class FakeStorage {
         ControllerCan.CREATE_DELETE_VOLUME,
         ControllerCan.PUBLISH_UNPUBLISH_VOLUME,
         ControllerCan.EXPAND_VOLUME,
+        ControllerCan.MODIFY_VOLUME,
         ControllerCan.CLONE_VOLUME,
         ControllerCan.CREATE_DELETE_SNAPSHOT,
         ControllerCan.LIST_SNAPSHOTS,

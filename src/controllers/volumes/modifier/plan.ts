@@ -1,0 +1,43 @@
+/** The status of a claim whose VolumeAttributesClass changes, as external-resizer writes it. Pure. */
+import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
+
+type Status = NonNullable<PersistentVolumeClaim['status']>;
+
+/** `Pending`: the class cannot be used yet. `Infeasible`: the driver refuses its parameters. */
+export type ModifyState = 'Pending' | 'InProgress' | 'Infeasible';
+
+const ownConditions: ReadonlySet<string> = new Set(['ModifyingVolume', 'ModifyVolumeError']);
+
+/** It names another class than its volume has, or a change is unfinished. */
+export function isToModify({ spec, status }: PersistentVolumeClaim): boolean {
+  if (status?.phase !== 'Bound') return false;
+  const wanted = spec?.volumeAttributesClassName;
+  return status.modifyVolumeStatus !== undefined || (!!wanted && wanted !== status.currentVolumeAttributesClassName);
+}
+
+/** `error`: why the last attempt failed. */
+export function modifying(status: Status, target: string, state: ModifyState, nowMs: number, error?: string): Status {
+  const type = error === undefined ? 'ModifyingVolume' : 'ModifyVolumeError';
+  const since = status.conditions?.find((one) => one.type === type)?.lastTransitionTime;
+  const condition = { type, status: 'True', lastTransitionTime: since ?? new Date(nowMs).toISOString() };
+  return {
+    ...status,
+    modifyVolumeStatus: { status: state, targetVolumeAttributesClassName: target },
+    conditions: [...others(status), { ...condition, ...(error !== undefined && { message: error }) }],
+  };
+}
+
+/** `target`: absent if the change was withdrawn. */
+export function modified(status: Status, target: string | undefined): Status {
+  const { modifyVolumeStatus: _, conditions: __, ...rest } = status;
+  const conditions = others(status);
+  return {
+    ...rest,
+    ...(target && { currentVolumeAttributesClassName: target }),
+    ...(conditions.length > 0 && { conditions }),
+  };
+}
+
+function others({ conditions = [] }: Status): NonNullable<Status['conditions']> {
+  return conditions.filter(({ type }) => !ownConditions.has(type));
+}
