@@ -1,26 +1,58 @@
-/** `fsGroup`: everything in a volume belongs to a group that may read and write it, and what is made in it later does too. */
-import { chmod, lchown, lstat, readdir } from 'node:fs/promises';
+/**
+ * `fsGroup`: everything in a volume belongs to a group that may read and write it, and what is made in it later does too.
+ * Another pod may be changing the volume meanwhile, so entries are reached through descriptors and never through links.
+ */
+import { constants, type Stats } from 'node:fs';
+import { chmod, chown, lchown, lstat, open, readdir } from 'node:fs/promises';
 import { type BytePath, joinBytes } from '../../lib/fs/byte-path.ts';
+import { descriptorPath, O_PATH } from './safe-open.ts';
 
 const SET_GROUP = 0o2000;
 const FOLDER_BITS = SET_GROUP | 0o770;
 const FILE_BITS = 0o660;
+/** For chown(2). */
+const SAME_OWNER = -1;
 
 /** `onlyIfRootDiffers`: what is in it is believed to be right when the folder itself is. */
 export async function giveToGroup(folder: BytePath, group: number, onlyIfRootDiffers: boolean): Promise<void> {
-  const { gid, mode } = await lstat(folder);
-  if (onlyIfRootDiffers && gid === group && (mode & FOLDER_BITS) === FOLDER_BITS) return;
-  for (const entry of await readdir(folder, { withFileTypes: true, encoding: 'buffer' })) {
-    const path = joinBytes(folder, entry.name);
-    if (entry.isDirectory()) await giveToGroup(path, group, false);
-    else await giveOne(path, group, FILE_BITS);
-  }
-  // The folder last: until then, somebody who was interrupted begins anew.
-  await giveOne(folder, group, FOLDER_BITS);
+  const root = await lstat(folder);
+  if (!(onlyIfRootDiffers && isGiven(root, group))) await giveEntry(folder, group);
 }
 
-async function giveOne(path: BytePath, group: number, bits: number): Promise<void> {
-  const before = await lstat(path);
-  if (before.gid !== group) await lchown(path, before.uid, group);
-  if (!before.isSymbolicLink() && (before.mode & bits) !== bits) await chmod(path, (before.mode & 0o7777) | bits);
+/** The group that the volume was given to, if any. */
+export async function groupOfVolume(folder: BytePath): Promise<number | undefined> {
+  const { gid, mode } = await lstat(folder);
+  return (mode & SET_GROUP) === 0 ? undefined : gid;
+}
+
+async function giveEntry(path: BytePath, group: number): Promise<void> {
+  const seen = await lstat(path).catch(unlessMissing);
+  if (!seen || (!seen.isDirectory() && isGiven(seen, group))) return;
+  const handle = await open(path, O_PATH | constants.O_NOFOLLOW).catch(unlessMissing);
+  if (!handle) return;
+  try {
+    const [stats, opened] = [await handle.stat(), descriptorPath(handle)];
+    if (stats.isSymbolicLink()) return await lchown(path, SAME_OWNER, group).catch(unlessMissing);
+    if (stats.isDirectory())
+      for (const name of (await readdir(opened, 'buffer').catch(unlessMissing)) ?? [])
+        await giveEntry(joinBytes(opened, name), group);
+    // The folder last: until then, somebody who was interrupted begins anew.
+    const bits = bitsFor(stats);
+    if (stats.gid !== group) await chown(opened, SAME_OWNER, group);
+    if ((stats.mode & bits) !== bits) await chmod(opened, (stats.mode & 0o7777) | bits);
+  } finally {
+    await handle.close();
+  }
+}
+
+function bitsFor(stats: Stats): number {
+  return stats.isDirectory() ? FOLDER_BITS : FILE_BITS;
+}
+
+function isGiven(stats: Stats, group: number): boolean {
+  return stats.gid === group && (stats.mode & bitsFor(stats)) === bitsFor(stats);
+}
+
+function unlessMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
 }

@@ -131,6 +131,7 @@ class DiskStorage implements PodStorage {
 
   async prepare(pod: WantedPod, context: FieldContext, objects: PodObjects): Promise<void> {
     await makeFolder(join(this.#options.root, pod.metadata.uid, 'volumes'), 0o700);
+    await this.#options.drivers?.addPod?.(pod.metadata.uid);
     const all = (pod.spec.volumes ?? []).map((volume) => ({ volume, source: sourceOf(this.#sources, volume) }));
     const prepare = ({ volume, source }: (typeof all)[number]) =>
       source.prepare({ pod, volume, place: this.#placeOf(pod.metadata.uid, volume.name), context, objects });

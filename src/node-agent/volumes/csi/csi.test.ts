@@ -1,6 +1,6 @@
 /** Drivers with real sockets and mounts. */
 import { spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
@@ -192,6 +192,9 @@ describe.skipIf(!canMount)('a driver', () => {
     const entry = { name, nodeID: 'one', topologyKeys: ['example.com/rack'], allocatable: { count: 7 } };
     await eventually(() => expect(drivers()).toEqual([entry]));
     expect(objects.get('nodes//node-1')?.metadata?.labels).toEqual({ 'example.com/rack': 'r1' });
+    expect(objects.get('nodes//node-1')?.metadata?.annotations).toEqual({
+      'csi.volume.kubernetes.io/nodeid': `{"${name}":"one"}`,
+    });
     driver.stop();
     await rm(join(folder, `kubelet/plugins_registry/${name}-reg.sock`), { force: true });
     await eventually(() => expect(drivers()).toEqual([]));
@@ -289,6 +292,66 @@ describe.skipIf(!canMount)('a driver', () => {
       },
     });
     expect((await stat(driver.folderOf('vol'))).gid).toBe(4000);
+  });
+
+  it('gives a volume to the group of each new pod, and leaves the modes of a pod of the same group', async () => {
+    const storage = await startAgent();
+    const driver = await startDriver();
+    const [file, outside] = [join(driver.folderOf('vol'), 'file'), join(folder, 'outside')];
+    await mkdir(driver.folderOf('vol'));
+    for (const path of [file, outside]) await writeFile(path, '', { mode: 0o600 });
+    await symlink(outside, join(driver.folderOf('vol'), 'link'));
+    const start = async (uid: string, fsGroup?: number) => {
+      await prepare(storage, podOf(uid, { securityContext: { fsGroup } }), { fsType: 'ext4' });
+      const { gid, mode } = await stat(file);
+      return [gid, mode & 0o777];
+    };
+    expect(await start('uid-1')).toEqual([0, 0o600]);
+    expect(await start('uid-2', 4000)).toEqual([4000, 0o660]);
+    await chmod(file, 0o600);
+    expect(await start('uid-3', 4000)).toEqual([4000, 0o600]);
+    expect(await start('uid-4', 5000)).toEqual([5000, 0o660]);
+    expect(await stat(outside)).toMatchObject({ gid: 0, mode: 0o100600 });
+  });
+
+  it('applies fsGroup to a ReadWriteOncePod volume by default', async () => {
+    const storage = await startAgent();
+    const driver = await startDriver();
+    await mkdir(driver.folderOf('vol'));
+    const pod = podOf('uid-1', { securityContext: { fsGroup: 4000 } });
+    await prepare(storage, pod, { fsType: 'ext4' }, ['ReadWriteOncePod']);
+    expect((await stat(driver.folderOf('vol'))).gid).toBe(4000);
+  });
+
+  it('shows a claim that a pod names twice read-only and writable, as each says', async () => {
+    const storage = await startAgent();
+    const driver = await startDriver();
+    await mkdir(driver.folderOf('vol'));
+    const volumes = [{ name: 'ro', persistentVolumeClaim: { claimName: 'mine', readOnly: true } }, claimed];
+    const container = testContainer('app', { volumeMounts: volumes.map(({ name }) => ({ name, mountPath: name })) });
+    const pod = podOf('uid-1', { volumes, containers: [container] });
+    await prepare(storage, pod);
+    const request = { pod, container, attempt: 0, env: [], podIps: [], hasRecursiveReadOnly: false };
+    const [readOnly, writable] = await storage.mounts(request);
+    expect([readOnly?.readOnly, writable?.readOnly]).toEqual([true, false]);
+    expect(driver.calls.filter(({ request }) => request.readonly)).toEqual([]);
+    await writeFile(join(writable!.hostPath, 'file'), '');
+  });
+
+  it("finds every pod in kubelet's directory, and volumes under kubelet's keys", async () => {
+    const storage = await startAgent();
+    const driver = await startDriver();
+    await mkdir(driver.folderOf('vol'));
+    const pods = [podOf('uid-1'), podOf('uid-2', { volumes: [] })];
+    for (const pod of pods) await prepare(storage, pod);
+    expect(await readdir(join(folder, 'kubelet/pods'))).toEqual(['uid-1', 'uid-2']);
+    const record = await readFile(
+      join(folder, 'kubelet/pods/uid-1/volumes/kubernetes.io~csi/pv/vol_data.json'),
+      'utf8',
+    );
+    expect(JSON.parse(record)).toMatchObject({ driverName: name, volumeHandle: 'vol', specVolID: 'pv' });
+    for (const pod of pods) await storage.remove(pod.metadata);
+    expect(await readdir(join(folder, 'kubelet/pods'))).toEqual([]);
   });
 
   it('gets a volume once it is attached, and the node says that it needs it until all pods have let go', async () => {

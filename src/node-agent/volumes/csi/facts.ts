@@ -62,7 +62,9 @@ export function changesGroup(use: VolumeUse, about: CSIDriver | undefined, can: 
     case 'None':
       return false;
     default:
-      return Boolean(use.fsType) && use.accessModes.includes('ReadWriteOnce');
+      return (
+        Boolean(use.fsType) && use.accessModes.some((mode) => mode === 'ReadWriteOnce' || mode === 'ReadWriteOncePod')
+      );
   }
 }
 

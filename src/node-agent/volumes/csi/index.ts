@@ -14,7 +14,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import type { WantedPod } from '../../pod/types.ts';
 import type { KubeletFolder } from '../kubelet-folder.ts';
 import type { Mounter } from '../mounts.ts';
-import { giveToGroup } from '../owner-group.ts';
+import { giveToGroup, groupOfVolume } from '../owner-group.ts';
 import { isShown } from '../shown.ts';
 import type { PersistentSource, ShowRequest } from '../sources/persistent.ts';
 import type { VolumeSource } from '../sources/source.ts';
@@ -119,6 +119,11 @@ export class CsiVolumes {
     const driver = this.#registrations.drivers().find((one) => one.name === name);
     if (!driver) throw new Error(`driver name ${name} not found in the list of registered CSI drivers`);
     return driver;
+  }
+
+  /** Creates the pod's directory below `/var/lib/kubelet/pods`. It goes when the pod's volumes are released. */
+  addPod(podUid: string): Promise<void> {
+    return this.#published.addPod(podUid);
   }
 
   /** What the node needs of drivers' volumes, as in its status. */
@@ -302,8 +307,9 @@ export class CsiVolumes {
       this.#options.onProblem?.(volume.podUid, 'FailedMount', message);
     });
     const published = this.#mounting.publish(publish, async (path, isShared) => {
-      // Of pods that share a volume the first one decides: others must not take it away.
-      if (isShared || !changesGroup(use, about, publish.driver.capabilities)) return;
+      if (!changesGroup(use, about, publish.driver.capabilities)) return;
+      // A running pod of the same group keeps the modes that it has set, such as 0700 on a database's directory.
+      if (isShared && (await groupOfVolume(path)) === use.fsGroup) return;
       const onlyIfRootDiffers = pod.spec.securityContext?.fsGroupChangePolicy === 'OnRootMismatch';
       await giveToGroup(path, use.fsGroup!, onlyIfRootDiffers);
     });
@@ -354,6 +360,7 @@ export class CsiVolumes {
     const ends = volumes.map(async (volume) => this.#mounting.unpublish(volume, this.driver(volume.driver)));
     const failed = (await Promise.allSettled(ends)).find((end) => end.status === 'rejected');
     if (failed) throw failed.reason;
+    await this.#published.removePod(podUid);
     this.#republishing.forget(podUid);
     this.#facts.forget(podUid);
   }

@@ -39,6 +39,18 @@ export function planLabels(node: Node, registered: readonly Registered[]): Reado
   return Object.fromEntries(wanted.filter(([key, value]) => node.metadata?.labels?.[key] !== value));
 }
 
+const nodeIdAnnotation = 'csi.volume.kubernetes.io/nodeid';
+
+/** A merge patch of the Node's annotations: attachers and some drivers read the drivers' node IDs there. */
+export function planAnnotations(
+  node: Node,
+  registered: readonly Registered[],
+): Readonly<Record<string, string | null>> {
+  const ids = registered.map(({ name, info }) => [name, info.nodeId]).sort();
+  const wanted = ids.length > 0 ? JSON.stringify(Object.fromEntries(ids)) : null;
+  return wanted === (node.metadata?.annotations?.[nodeIdAnnotation] ?? null) ? {} : { [nodeIdAnnotation]: wanted };
+}
+
 function fixed({ name, nodeID, topologyKeys = [] }: CSINodeDriver) {
   return { name, nodeID, topologyKeys: [...topologyKeys].sort() };
 }

@@ -7,7 +7,7 @@ import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { NodeApi } from '../../session/node-api.ts';
 import type { Driver } from './driver.ts';
-import { planCsiNode, planLabels } from './node-plan.ts';
+import { planAnnotations, planCsiNode, planLabels } from './node-plan.ts';
 
 const FIRST_RETRY_MS = 250;
 const MAX_RETRY_MS = 30_000;
@@ -71,7 +71,9 @@ export class NodeReport {
     const node = await api.get<Node>(resources.nodes, { name });
     // Labels first: who sees the driver in the CSINode looks for them.
     const labels = planLabels(node, drivers());
-    if (Object.keys(labels).length > 0) await api.merge(resources.nodes, { name }, { metadata: { labels } });
+    const annotations = planAnnotations(node, drivers());
+    if (Object.keys({ ...labels, ...annotations }).length > 0)
+      await api.merge(resources.nodes, { name }, { metadata: { labels, annotations } });
     let current = await api.get<CSINode>(resources.csiNodes, { name }).catch((error: unknown) => {
       if (isReason(error, 'NotFound')) return undefined;
       throw error;

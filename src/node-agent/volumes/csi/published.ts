@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, rmdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { readKept, writeKept } from '../../../lib/fs/state-file.ts';
 import type { KubeletFolder } from '../kubelet-folder.ts';
@@ -74,8 +74,22 @@ export class PublishedVolumes {
     return ended.length > 0;
   }
 
+  /** Backup agents such as Velero's expect a directory for every running pod. */
+  async addPod(podUid: string): Promise<void> {
+    // Reading the records removes empty directories.
+    await this.#all();
+    await mkdir(join(this.#folder.pods, podUid, 'volumes'), { recursive: true, mode: 0o750 });
+  }
+
+  /** Once its volumes are removed. What others have put there stays. */
+  async removePod(podUid: string): Promise<void> {
+    const folder = join(this.#folder.pods, podUid);
+    for (const empty of [join(folder, 'volumes', KIND), join(folder, 'volumes'), folder])
+      await rmdir(empty).catch(() => undefined);
+  }
+
   async add(one: Published): Promise<void> {
-    writeKept(join(this.#placeOf(one), RECORD), one);
+    writeKept(join(this.#placeOf(one), RECORD), { ...one, ...kubeletKeys(one) });
     (await this.#all()).set(keyOf(one), one);
     this.#expected.delete(keyOf(one));
   }
@@ -128,11 +142,16 @@ export class PublishedVolumes {
         if (record?.podUid === podUid && record.name === name) records.set(keyOf(record), record);
       }
       // An agent that ended between the last volume of a pod and its folders has left them empty.
-      for (const empty of [volumes, dirname(volumes), join(this.#folder.pods, podUid)])
-        await rmdir(empty).catch(() => undefined);
+      await this.removePod(podUid);
     }
     return records;
   }
+}
+
+/** The same under kubelet's names, for programs that read its records. */
+function kubeletKeys({ name, driver, handle, isEphemeral }: Published): Record<string, string> {
+  const volumeLifecycleMode = isEphemeral ? 'Ephemeral' : 'Persistent';
+  return { specVolID: name, driverName: driver, volumeHandle: handle, volumeLifecycleMode };
 }
 
 function keyOf({ podUid, name }: Pick<Published, 'podUid' | 'name'>): string {

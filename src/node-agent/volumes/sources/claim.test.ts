@@ -120,9 +120,10 @@ describe.skipIf(!canMount)('a local folder', () => {
     expect((await readdir(data)).toSorted()).toEqual(['deep', 'written']);
   });
 
-  it('belongs to the group of the first of those that share it', async () => {
+  it('belongs to the group of the first pod that has one', async () => {
     await chown(data, 0, 0);
     const inGroup = (fsGroup: number) => ({ securityContext: { fsGroup } });
+    await prepare(podOf('uid-0'), { local: { path: data } });
     await prepare(podOf('uid-1', inGroup(4000)), { local: { path: data } });
     await prepare(podOf('uid-2', inGroup(5000)), { local: { path: data } });
     const [root, file] = await Promise.all([stat(data), stat(join(data, 'deep/file'))]);

@@ -34,7 +34,7 @@ export function claimSource(
       if (!source) throw new Error(`volume "${name}" is of a kind that this node cannot provide`);
       const isDevice = spec.volumeMode === 'Block';
       checkUse(pod, volume, isDevice);
-      const isReadOnly = volume.persistentVolumeClaim?.readOnly === true;
+      const isReadOnly = isOnlyRead(pod, volume);
       mayMount(pod.metadata.uid);
       await source.show({ name, spec, pod, place, isDevice, isReadOnly });
       await grow(pod, volume, objects);
@@ -48,7 +48,7 @@ export function claimSource(
     const bound = objects.volumeOfClaim?.(claimNameOf(pod.metadata.name, volume)!);
     const { metadata, spec } = bound ?? {};
     if (!spec) return;
-    const isReadOnly = volume.persistentVolumeClaim?.readOnly === true;
+    const isReadOnly = isOnlyRead(pod, volume);
     const request = { name: metadata?.name ?? '', spec, pod, place, isDevice: spec.volumeMode === 'Block', isReadOnly };
     sources.find((one) => one.handles(spec))?.refresh?.(request);
   }
@@ -73,6 +73,14 @@ export function boundVolume(pod: WantedPod, volume: Volume, objects: PodObjects)
   if (claim.status?.phase !== 'Bound' || !bound)
     throw new MissingObjectError(`persistentvolumeclaim "${claimName}" is not bound to a volume yet`);
   return bound;
+}
+
+/** A claim that a pod names twice is mounted writable if either asks for it. The container's own mount is read-only. */
+function isOnlyRead({ metadata, spec }: WantedPod, volume: Volume): boolean {
+  const claim = claimNameOf(metadata.name, volume);
+  return [volume, ...(spec.volumes ?? [])].every(
+    (one) => claimNameOf(metadata.name, one) !== claim || one.persistentVolumeClaim?.readOnly === true,
+  );
 }
 
 /** A device is no folder, and the other way around. */

@@ -2,7 +2,7 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import type { WantedPod } from '../../pod/types.ts';
 import { hasOtherMounts, isMountPoint, type Mounter } from '../mounts.ts';
-import { giveToGroup } from '../owner-group.ts';
+import { giveToGroup, groupOfVolume } from '../owner-group.ts';
 
 export interface PodPlace {
   readonly pod: WantedPod;
@@ -26,8 +26,8 @@ export async function mountForPod(
     // Beside its place: an agent that ends meanwhile finds no volume there, and begins anew.
     const beside = `${place}.group`;
     if (!(await isMountPoint(mounter, beside))) await mountAt(beside);
-    // Of pods that share a volume the first one decides: others must not take it away.
-    if (!(await hasOtherMounts(mounter, beside, podsRoot)))
+    // Of pods that share a volume the first one with a group decides: others must not take it away.
+    if ((await groupOfVolume(beside)) === undefined || !(await hasOtherMounts(mounter, beside, podsRoot)))
       await giveToGroup(beside, fsGroup, fsGroupChangePolicy === 'OnRootMismatch');
     await mounter.unmount(beside);
     await rmdir(beside);

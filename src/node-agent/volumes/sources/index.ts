@@ -33,6 +33,8 @@ export interface SourceOptions {
 export interface DriverVolumes {
   readonly persistent: PersistentSource;
   readonly inline: VolumeSource;
+  /** For every pod, with or without such volumes. */
+  addPod?(podUid: string): Promise<void>;
   /** Of a volume as the pod calls it. Undefined: no driver says anything of it. @throws Error that of the driver */
   state(podUid: string, volume: string): Promise<VolumeState | undefined>;
 }
