@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 import { startLocalStorage } from '../../storage/local/index.ts';
+import type { Transfers } from '../../storage/local/transfers.ts';
 import { holdsVolumes, readUsedDisks } from '../../storage/local/used-disks.ts';
 import type { AgentConfig } from '../config.ts';
 import type { KubeletFolder } from './kubelet-folder.ts';
@@ -9,6 +10,7 @@ import type { KubeletFolder } from './kubelet-folder.ts';
 const name = 'local.trimast.io';
 
 export interface Disks {
+  readonly transfers?: Transfers;
   stop(): void;
 }
 

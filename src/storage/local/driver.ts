@@ -17,6 +17,7 @@ import { nodeService } from './node-service.ts';
 import { Pool } from './pool.ts';
 import { serveUnary } from './serve-unary.ts';
 import { Snapshots } from './snapshots.ts';
+import { Transfers } from './transfers.ts';
 import { Volumes } from './volumes.ts';
 
 /** Between two searches for holes in the images of volumes. */
@@ -39,6 +40,7 @@ export interface LocalStorageOptions {
 }
 
 export interface LocalStorage {
+  readonly transfers: Transfers;
   /** Volumes stay mounted. */
   stop(): void;
 }
@@ -53,6 +55,7 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
   const volumes = new Volumes(pool, turns);
   const snapshots = new Snapshots(pool, volumes, turns);
   const mounting = new Mounting(volumes, turns);
+  const transfers = new Transfers(pool, volumes, turns);
   const driver = createGrpcServer({});
   serveUnary(driver, Identity, identityService, logger);
   serveUnary(driver, Controller, controllerService({ nodeName, pool, volumes, snapshots }), logger);
@@ -66,7 +69,7 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
     clearTimeout(reallocating);
     stopListening();
   };
-  if (registrationSocket === undefined) return { stop: stopDriver };
+  if (registrationSocket === undefined) return { transfers, stop: stopDriver };
   const registration = createGrpcServer({});
   serveUnary(
     registration,
@@ -82,6 +85,7 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
   );
   const stopRegistration = await listen(registration, registrationSocket);
   return {
+    transfers,
     stop() {
       stopRegistration();
       stopDriver();

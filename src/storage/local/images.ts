@@ -62,7 +62,7 @@ if [ -n "$3" ]; then
   fsfreeze --freeze "$3" || { frozen=; exit 1; }
 fi
 cp --reflink=always "$1" "$2" 2>/dev/null && echo shared || cp --reflink=never --sparse=always "$1" "$2" || exit 1
-sync "$2"
+[ -z "$4" ] || sync "$2"
 `;
 
 /**
@@ -70,6 +70,12 @@ sync "$2"
  *
  * `mountPoint`: of the file system in the image, if it is mounted. Nobody writes there while it is copied. Resolves to whether data is shared.
  */
-export async function copyImage(from: string, to: string, mountPoint: string | undefined): Promise<boolean> {
-  return (await run('sh', ['-c', copying, 'copy', from, to, mountPoint ?? ''])).trim() === 'shared';
+export async function copyImage(
+  from: string,
+  to: string,
+  mountPoint: string | undefined,
+  { isDurable = true } = {},
+): Promise<boolean> {
+  const args = [from, to, mountPoint ?? '', isDurable ? 'sync' : ''];
+  return (await run('sh', ['-c', copying, 'copy', ...args])).trim() === 'shared';
 }

@@ -23,6 +23,7 @@ import {
 } from './loop-devices.ts';
 import type { Found } from './pool.ts';
 import type { VolumeRecord } from './records.ts';
+import { refuseSealed } from './seal.ts';
 import type { Volumes } from './volumes.ts';
 
 export interface PublishRequest {
@@ -49,6 +50,7 @@ export class Mounting {
       const staging = await newPlace(path);
       const found = await settled(await this.#volumes.find(id), asBlock);
       const image = found.disk.volumes.imageOf(id);
+      await refuseSealed(image);
       await growImage(image, found.record.capacityBytes);
       await this.#volumes.reallocate(found);
       if (found.record.isBlock) {
@@ -89,6 +91,7 @@ export class Mounting {
     return this.#turns.run(paths.target, async () => {
       const [staging, target] = [await realPlace(paths.staging), await newPlace(paths.target)];
       const { disk, record } = await this.#volumes.find(id);
+      await refuseSealed(disk.volumes.imageOf(id));
       const mounts = await readMounts();
       const [device] = await loopDevicesOf(disk.volumes.imageOf(id));
       const places = device ? placesOf(device, mounts) : [];

@@ -2,6 +2,7 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, CSINode, CSIStorageCapacity, StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
+import { transferAnnotation } from '../../../api/volume-backups/types.ts';
 import { claimClass, isBindCompleted, volumeAnnotations, volumeClass } from '../../../api/volume-binding/facts.ts';
 import type { Informer } from '../../../client/informer.ts';
 import type { InformerSet } from '../../../client/informer-set.ts';
@@ -194,5 +195,7 @@ function isFree({ spec, status }: PersistentVolume): boolean {
 }
 
 function stateOf(claim: PersistentVolumeClaim): string {
-  return [hasVolume(claim), claim.status?.phase, claimClass(claim), claim.metadata?.deletionTimestamp].join();
+  const { deletionTimestamp, annotations } = claim.metadata ?? {};
+  const transfer = annotations?.[transferAnnotation];
+  return [hasVolume(claim), claim.status?.phase, claimClass(claim), deletionTimestamp, transfer].join();
 }

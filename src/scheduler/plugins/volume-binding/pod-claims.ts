@@ -2,6 +2,7 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import { compareQuantities } from '../../../api/meta/quantity.ts';
+import { transferAnnotation } from '../../../api/volume-backups/types.ts';
 import { claimClass, claimSize, volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import { chooseVolume, isReachable } from '../../../api/volume-binding/match.ts';
 import { finalRefusal, type Refusal } from '../../framework/plugin.ts';
@@ -59,6 +60,8 @@ function problemOf({ metadata, spec, status }: PersistentVolumeClaim, pod: PodIn
   if (status?.phase === 'Lost')
     return `persistentvolumeclaim "${name}" bound to non-existent persistentvolume "${spec?.volumeName ?? ''}"`;
   if (metadata?.deletionTimestamp) return `persistentvolumeclaim "${name}" is being deleted`;
+  if (metadata?.annotations?.[transferAnnotation] !== undefined)
+    return `persistentvolumeclaim "${name}" is being moved or restored`;
   if (isEphemeral && !metadata?.ownerReferences?.some(({ uid }) => uid === pod.uid))
     return `PVC ${pod.namespace}/${name} was not created for pod ${pod.key} (pod is not owner)`;
   return undefined;
