@@ -8,6 +8,7 @@ import {
   type LogPipelineDrops,
   type LogPipelineProblem,
   logPipelines,
+  maxDroppingNodes,
 } from '../api/log-pipelines/types.ts';
 import { isReason } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
@@ -22,7 +23,6 @@ const settleMs = 3_000;
 const maxRetryMs = 60_000;
 const maxProblems = 20;
 const maxMessageLength = 500;
-const maxDroppingNodes = 5_000;
 
 const droppedEvents = metrics.counter({
   name: 'trimast_log_events_dropped_total',

@@ -84,6 +84,9 @@ export interface LogPipelineProblem {
   readonly since: string;
 }
 
+/** Of `status.dropped.nodes`. A further node displaces the one that has gone longest without a drop. */
+export const maxDroppingNodes = 5_000;
+
 /** The total of all nodes, and the latest drop. */
 export interface LogPipelineDrops {
   readonly events: number;

@@ -183,4 +183,10 @@ test('a node reports only on pipelines that it runs, and only for itself', async
   for (const dropped of [undefined, drops('n1', 1), drops('n2', 9)])
     await expect(write(node, { ...before, dropped })).rejects.toThrow('its own dropped events');
   await write(node, { problems: [problem('n2'), problem('n1')], dropped: drops('n1', 6) });
+  const withShare = (name: string) => ({
+    ...before,
+    dropped: { ...drops('n1', 7), nodes: [{ node: name, events: 2 }] },
+  });
+  await expect(write(node, withShare('n2'))).rejects.toThrow('its own dropped events');
+  await write(node, withShare('n1'));
 });

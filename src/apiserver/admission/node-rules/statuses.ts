@@ -1,6 +1,6 @@
 /** Statuses that a node shares with others: it changes only its own part. */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
-import type { LogPipeline } from '../../../api/log-pipelines/types.ts';
+import { type LogPipeline, maxDroppingNodes } from '../../../api/log-pipelines/types.ts';
 import { type NodeRequest, same } from './rule.ts';
 
 /** As agents trim the list. */
@@ -34,6 +34,10 @@ export function admitPipelineStatus({ request, node, refuse }: NodeRequest): voi
     refuse(`node "${node}" cannot change the problems of other nodes`);
   const [dropped, droppedBefore] = [now?.dropped, before?.dropped];
   if (same(dropped, droppedBefore)) return;
-  if (dropped?.node !== node || dropped.events < (droppedBefore?.events ?? 0))
+  const [shares, sharesBefore] = [dropped, droppedBefore].map((one) =>
+    (one?.nodes ?? []).filter((share) => share.node !== node),
+  );
+  const kept = sharesBefore!.slice(1 - maxDroppingNodes);
+  if (dropped?.node !== node || dropped.events < (droppedBefore?.events ?? 0) || !same(shares, kept))
     refuse(`node "${node}" can only add its own dropped events`);
 }
