@@ -1,8 +1,10 @@
 /** The caller's side of a call: messages as fast as they are taken, then how it ended. */
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import type { Readable } from 'node:stream';
 import { grpcCodes, statusMetadataKey } from '../../api/grpc-codes.ts';
 import { ApiError } from '../../api/status.ts';
 import { grpcStatus, parseTimeoutMs, percentEncode } from '../../lib/lean-grpc/status.ts';
+import { acceptedEncodings, decompressed } from './compression.ts';
 import { frameOf } from './frames.ts';
 import type { WriteHeaders } from './rest-form.ts';
 
@@ -14,14 +16,24 @@ const longestTimeoutMs = 2 ** 31 - 1;
 
 export class Call {
   readonly request: Http2ServerRequest;
+  /** The frames of the request, uncompressed. */
+  readonly body: Readable;
   readonly #response: Http2ServerResponse;
 
   constructor(request: Http2ServerRequest, response: Http2ServerResponse) {
     this.request = request;
     this.#response = response;
+    this.body = request;
+    const encoding = String(request.headers['grpc-encoding'] ?? 'identity');
+    if (encoding !== 'identity') {
+      response.setHeader('grpc-accept-encoding', acceptedEncodings);
+      // Readers report a failure. One that comes after they have left concerns nobody.
+      this.body = decompressed(request, encoding).on('error', () => undefined);
+      response.once('close', () => this.body.destroy());
+    }
     const timeoutMs = parseTimeoutMs(String(request.headers['grpc-timeout'] ?? ''));
     if (timeoutMs === undefined) return;
-    const onTimeout = () => this.fail(new ApiError('Timeout', 'the time of this call is over'));
+    const onTimeout = () => this.fail(new ApiError('Timeout', 'the deadline of the call was exceeded'));
     const timer = setTimeout(onTimeout, Math.min(timeoutMs, longestTimeoutMs));
     response.once('close', () => clearTimeout(timer));
   }

@@ -67,7 +67,12 @@ const specialMessages: Readonly<Record<string, readonly ContractMessage[]>> = {
       name: 'IntOrString',
       says: 'A number, or a text such as "25%" or the name of a port.',
       fields: [
-        { number: 1, name: 'type', type: 'int64', says: '0: `int_val` counts, 1: `str_val`.' },
+        {
+          number: 1,
+          name: 'type',
+          type: 'int64',
+          says: '0 selects `int_val`, 1 `str_val`. Requests may omit it if they set only one.',
+        },
         { number: 2, name: 'int_val', type: 'int32' },
         { number: 3, name: 'str_val', type: 'string' },
       ],

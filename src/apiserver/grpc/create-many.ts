@@ -40,9 +40,10 @@ export class CreateMany {
 
   /** Resolves when all objects are answered, or the caller is gone. `closing`: this server ends. @throws ApiError */
   async run(closing: AbortSignal): Promise<void> {
-    const { request } = this.#call;
+    const request = this.#call.body;
     const reader = new MessageReader();
-    const onClosing = () => this.#end(new ApiError('ServiceUnavailable', 'this master ends: go on at another'));
+    const onClosing = () =>
+      this.#end(new ApiError('ServiceUnavailable', 'this master is shutting down: continue at another'));
     const guarded = (read: () => void) => {
       try {
         read();
@@ -57,6 +58,7 @@ export class CreateMany {
         for (const message of reader.take(chunk)) this.#begin(message);
       });
     });
+    request.once('error', (error) => this.#end(toldOf(error)));
     request.once('end', () =>
       guarded(() => {
         reader.end();
@@ -84,7 +86,7 @@ export class CreateMany {
     };
     if (message) this.#create(message).then(answer, (error: unknown) => answer(notCreated(toldOf(error))));
     else answer(notCreated(tooLarge()));
-    if (this.#isFull) this.#call.request.pause();
+    if (this.#isFull) this.#call.body.pause();
   }
 
   get #isFull(): boolean {
@@ -124,7 +126,7 @@ export class CreateMany {
         this.#blocked = false;
         this.#answer();
       });
-    } else if (!this.#isFull) this.#call.request.resume();
+    } else if (!this.#isFull) this.#call.body.resume();
     this.#finish();
   }
 }

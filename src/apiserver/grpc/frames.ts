@@ -2,9 +2,9 @@
 import type { Readable } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
 
-const headBytes = 5;
+export const headBytes = 5;
 /** A request is no larger than a body of REST. */
-const maxMessageBytes = 3 * 1024 * 1024;
+export const maxMessageBytes = 3 * 1024 * 1024;
 
 export function frameOf(message: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(headBytes + message.length);
@@ -74,7 +74,7 @@ export class MessageReader {
 
   /** Nothing will follow. @throws ApiError */
   end(): void {
-    if (this.#bytes + this.#passedOverBytes > 0) throw new ApiError('BadRequest', 'the last message is not whole');
+    if (this.#bytes + this.#passedOverBytes > 0) throw new ApiError('BadRequest', 'the last message is incomplete');
   }
 }
 
@@ -102,19 +102,21 @@ export async function readMessage(request: Readable): Promise<Buffer> {
       else chunks.length = 0;
     });
     request.once('end', resolve);
-    request.once('close', () => reject(new ApiError('BadRequest', 'the request was broken off')));
+    request.once('error', reject);
+    request.once('close', () => reject(new ApiError('BadRequest', 'the request was aborted')));
   });
   if (bytes > headBytes + maxMessageBytes) throw tooLarge();
   const whole = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
-  if (whole.length === 0) throw new ApiError('BadRequest', 'the call needs one message, not none');
+  if (whole.length === 0) throw new ApiError('BadRequest', 'the call needs one message, but has none');
   if (whole[0] !== 0) throw compressed();
   if (whole.length < headBytes || whole.length < headBytes + whole.readUInt32BE(1))
-    throw new ApiError('BadRequest', 'the message is not whole');
+    throw new ApiError('BadRequest', 'the message is incomplete');
   if (whole.length > headBytes + whole.readUInt32BE(1))
-    throw new ApiError('BadRequest', 'the call needs one message, not several');
+    throw new ApiError('BadRequest', 'the call needs one message, but has several');
   return whole.subarray(headBytes);
 }
 
 export const tooLarge = (): ApiError =>
   new ApiError('RequestEntityTooLarge', `the request is larger than ${maxMessageBytes} bytes`);
-const compressed = () => new ApiError('UnsupportedMediaType', 'compressed messages are not taken here');
+const compressed = () =>
+  new ApiError('UnsupportedMediaType', 'the message is compressed, but grpc-encoding is not set');

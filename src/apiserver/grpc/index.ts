@@ -20,6 +20,7 @@ import { changeFrames } from './changes.ts';
 import { CreateMany, createdOf } from './create-many.ts';
 import { toldOf } from './failure.ts';
 import { readMessage } from './frames.ts';
+import { listMessages } from './list-pages.ts';
 import { type Method, methodsOf } from './methods.ts';
 import { continueOf, message, withoutEnvelope } from './objects.ts';
 import { askingOf, carryOutOne, isOfOneObject } from './one-object.ts';
@@ -32,7 +33,7 @@ import {
   type RestRequestOptions,
   StreamedAnswer,
 } from './rest-exchange.ts';
-import { protobufType, restForm } from './rest-form.ts';
+import { checkHeaders, protobufType, restForm } from './rest-form.ts';
 import { StandardServices } from './standard-services.ts';
 import type { Upgrade } from './upgraded.ts';
 
@@ -89,13 +90,14 @@ export class GrpcCalls {
     try {
       const method = this.#method(request.url);
       const standard = method ? undefined : this.#standard.find(request.url);
+      if (method) checkHeaders(method, call.headers);
       if (standard) await standard(call);
       else if (!method) throw new ApiError('MethodNotAllowed', `there is no call ${request.url}`);
       else if (method.verb === 'process') await runProcess(method, call, upgrade);
       else if (method.verb === 'port') await forwardPort(method, call, upgrade);
       else if (method.verb === 'create-many') await this.#createMany(method, call);
-      else if (isOfOneObject(method)) call.reply(await this.#one(method, await readMessage(request), call));
-      else await this.#carryOut(method, await readMessage(request), call);
+      else if (isOfOneObject(method)) call.reply(await this.#one(method, await readMessage(call.body), call));
+      else await this.#carryOut(method, await readMessage(call.body), call);
       call.end();
     } catch (error) {
       call.fail(toldOf(error));
@@ -142,7 +144,7 @@ export class GrpcCalls {
         let page: string | undefined;
         do {
           const list = withoutEnvelope(await this.#whole(call, restForm(method, request, headers, page)));
-          await call.write(list);
+          for (const part of listMessages(list)) await call.write(part);
           page = continueOf(list);
         } while (page && !call.isOver);
         return;
@@ -155,7 +157,7 @@ export class GrpcCalls {
           chunk: (bytes) => call.writeFrames(bytes),
         });
         // Masters end long watches, so that watchers spread again when one was restarted.
-        throw new ApiError('ServiceUnavailable', 'this watch is over: go on from the last resource_version');
+        throw new ApiError('ServiceUnavailable', 'the watch has ended: resume from the last resource_version');
       }
       case 'log':
         return this.#ask(

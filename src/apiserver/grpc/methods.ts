@@ -72,67 +72,71 @@ export function methodsOf(definition: ResourceDefinition): Method[] {
   const can = (verb: string) => verbs.includes(verb);
   const has = (name: string) => subresources.some((one) => one.name === name);
   const shapes: Record<string, Shape | false> = {
-    [`Get${kind}`]: can('get') && { verb: 'get', request: 'GetRequest', says: 'One object.' },
+    [`Get${kind}`]: can('get') && { verb: 'get', request: 'GetRequest', says: 'Returns one object.' },
     [`List${plural}`]: can('list') && {
       ...{ verb: 'list', request: 'ListRequest', response: `${own}List`, streams: true },
-      says: 'All that match, of one moment, page by page.',
+      says: 'Returns a consistent snapshot of the matching objects, in pages.',
     },
     [`Watch${plural}`]: can('watch') && {
       ...{ verb: 'watch', request: 'WatchRequest', response: `${own}Change`, streams: true },
-      says: 'What is there, then every change, until the caller cancels. A reader that does not keep up gets OUT_OF_RANGE.',
+      says: 'Sends the existing objects, then every change. A reader that falls too far behind gets OUT_OF_RANGE.',
     },
-    [`Create${kind}`]: can('create') && { verb: 'create', sends: schema, says: 'ALREADY_EXISTS if it is there.' },
+    [`Create${kind}`]: can('create') && {
+      verb: 'create',
+      sends: schema,
+      says: 'Fails with ALREADY_EXISTS if the name is taken.',
+    },
     [`CreateMany${plural}`]: can('create') &&
       can('list') && {
         ...{ verb: 'create-many', sends: schema, response: `${requests}.Created`, streams: true, takesMany: true },
-        says: 'Any number of them, for much less than a call for each costs. One answer for each, in their order; a refusal ends nothing.',
+        says: 'Bulk creation. Each object gets one response, in order; a failure does not end the stream.',
       },
     [`Update${kind}`]: can('update') && {
       ...{ verb: 'update', sends: schema },
-      says: 'Replaces it. ABORTED if `metadata.resource_version` is set and no longer the newest.',
+      says: 'Replaces the object. Fails with ABORTED if `metadata.resource_version` is set and stale.',
     },
-    [`Patch${kind}`]: can('patch') && { verb: 'patch', request: 'PatchRequest', says: 'Changes parts of it.' },
+    [`Patch${kind}`]: can('patch') && { verb: 'patch', request: 'PatchRequest', says: 'Patches the object.' },
     [`Apply${kind}`]: can('patch') && {
       ...{ verb: 'apply', sends: schema },
-      says: "Server-side apply: what is set here is the caller's from now on. Needs the header `field-manager`.",
+      says: 'Server-side apply. Needs the header `field-manager`; name false, 0 and empty values in `zero-fields`.',
     },
     [`Delete${kind}`]: can('delete') && {
       ...{ verb: 'delete', request: 'DeleteRequest', response: `${requests}.DeleteResponse` },
-      says: 'It may take a while to go: for what it does last, and for what holds it.',
+      says: 'Returns before the grace period has ended and finalizers have run.',
     },
     [`Update${kind}Status`]: has('status') && {
       ...{ verb: 'update', subresource: 'status', sends: schema },
-      says: 'Only its status.',
+      says: 'Updates only the status.',
     },
     [`Get${kind}Scale`]: has('scale') && {
       ...{ verb: 'get', subresource: 'scale', request: 'GetRequest', response: messageOf(scale) },
-      says: 'How many there are, and are to be.',
+      says: 'Returns the current and desired number of replicas.',
     },
     [`Update${kind}Scale`]: has('scale') && {
       ...{ verb: 'update', subresource: 'scale', sends: scale, response: messageOf(scale) },
-      says: 'How many there are to be.',
+      says: 'Sets the desired number of replicas.',
     },
     [`Bind${kind}`]: has('binding') && {
       ...{ verb: 'act', subresource: 'binding', sends: 'io.k8s.api.core.v1.Binding', response: `${requests}.Done` },
-      says: 'Gives it to a node, once.',
+      says: 'Assigns the pod to a node, once.',
     },
     [`Evict${kind}`]: has('eviction') && {
       ...{ verb: 'act', subresource: 'eviction', sends: 'io.k8s.api.policy.v1.Eviction', response: `${requests}.Done` },
-      says: 'Deletes it if its budget allows; else RESOURCE_EXHAUSTED.',
+      says: 'Deletes the pod if its disruption budget allows it, else fails with RESOURCE_EXHAUSTED.',
     },
     [`Read${kind}Log`]: has('log') && {
       ...{ verb: 'log', subresource: 'log', request: 'LogRequest', response: `${requests}.LogChunk`, streams: true },
-      says: 'What a container has written.',
+      says: 'Streams the log of a container.',
     },
     [`ExecIn${kind}`]: has('exec') && { ...process, subresource: 'exec', says: 'Runs a command in a container.' },
     [`AttachTo${kind}`]: has('attach') && {
       ...{ ...process, subresource: 'attach' },
-      says: "Joins a container's own process. `exit_code` says that it is over, not how it ended.",
+      says: "Attaches to a container's main process. `exit_code` only marks the end of the stream.",
     },
     [`ForwardPortOf${kind}`]: has('portforward') && {
       ...{ verb: 'port', subresource: 'portforward', request: 'PortInput', response: `${requests}.PortOutput` },
       ...{ streams: true, takesMany: true },
-      says: 'A connection to one of its ports; each call is one.',
+      says: 'Opens one connection to a port of the pod.',
     },
   };
   const service = serviceOf(schema);

@@ -18,7 +18,7 @@ const broken = 'the connection to the pod broke';
 
 /** Resolves when the port has said all, or the caller is gone. @throws ApiError */
 export async function forwardPort(method: Method, call: Call, upgrade: Upgrade): Promise<void> {
-  const inputs = messagesOf(call.request);
+  const inputs = messagesOf(call.body);
   const first = await inputs.next();
   const start = first.done ? undefined : fromBinary(PortInputSchema, first.value).input;
   if (start?.case !== 'start') throw new ApiError('BadRequest', 'the first message has to be `start`');

@@ -26,7 +26,7 @@ const drainPollMs = 20;
 
 /** Resolves when the command has ended, or the caller is gone. @throws ApiError */
 export async function runProcess(method: Method, call: Call, upgrade: Upgrade): Promise<void> {
-  const inputs = messagesOf(call.request);
+  const inputs = messagesOf(call.body);
   const first = await inputs.next();
   const start = first.done ? undefined : fromBinary(ProcessInputSchema, first.value).input;
   if (start?.case !== 'start') throw new ApiError('BadRequest', 'the first message has to be `start`');

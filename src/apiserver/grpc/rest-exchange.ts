@@ -165,7 +165,7 @@ export class RestAnswer extends EventEmitter {
 
   destroy(error?: unknown): this {
     if (this.destroyed) return this;
-    this.error = error ?? new ApiError('ServiceUnavailable', 'the answer broke off');
+    this.error = error ?? new ApiError('ServiceUnavailable', 'the response was interrupted');
     this.#close();
     return this;
   }

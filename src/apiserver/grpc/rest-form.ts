@@ -1,7 +1,7 @@
 /** What a call is in REST: method, path, query and body. */
 import { fromBinary } from '@bufbuild/protobuf';
 import { decodeProtobuf } from '../../api/codec/protobuf/decode.ts';
-import { headerSwitch } from '../../api/header-switch.ts';
+import { asksForDryRun, headerSwitch } from '../../api/header-switch.ts';
 import { builtInSchemas } from '../../api/schema/schema.ts';
 import { ApiError } from '../../api/status.ts';
 import { apiVersionOf } from '../../api/types.ts';
@@ -20,6 +20,7 @@ import { assert } from '../../lib/assert.ts';
 import type { Method } from './methods.ts';
 import { inEnvelope, nameOf } from './objects.ts';
 import type { RestRequestOptions } from './rest-exchange.ts';
+import { setZeroFields } from './zero-fields.ts';
 
 export const protobufType = 'application/vnd.kubernetes.protobuf';
 const maxPageSize = 500;
@@ -28,6 +29,7 @@ const patchTypes: Readonly<Partial<Record<PatchType, string>>> = {
   [PatchType.JSON]: 'application/json-patch+json',
   [PatchType.MERGE]: 'application/merge-patch+json',
   [PatchType.STRATEGIC]: 'application/strategic-merge-patch+json',
+  [PatchType.APPLY]: 'application/apply-patch+yaml',
 };
 
 const propagationPolicies: Readonly<Partial<Record<PropagationPolicy, string>>> = {
@@ -37,10 +39,21 @@ const propagationPolicies: Readonly<Partial<Record<PropagationPolicy, string>>> 
 };
 
 /** Options of a write, which are headers of a call. */
-export interface WriteHeaders {
+export type WriteHeaders = {
   readonly 'field-manager'?: string | undefined;
   readonly 'dry-run'?: string | undefined;
   readonly force?: string | undefined;
+  readonly 'zero-fields'?: string | undefined;
+};
+
+/** Refuses headers that a call would otherwise ignore at the caller's cost. @throws ApiError BadRequest */
+export function checkHeaders({ verb, name }: Method, headers: WriteHeaders): void {
+  if (verb === 'get' || verb === 'list' || verb === 'watch' || verb === 'log') return;
+  headerSwitch('force', headers.force);
+  if (asksForDryRun(headers) && (verb === 'process' || verb === 'port'))
+    throw new ApiError('BadRequest', `dry-run: not supported by ${name}`);
+  if (headers['zero-fields'] !== undefined && verb !== 'apply')
+    throw new ApiError('BadRequest', `zero-fields: not supported by ${name}, only by Apply calls`);
 }
 
 /** `page`: of a list, where it begins. @throws ApiError BadRequest */
@@ -93,6 +106,8 @@ export function restForm(
       return { ...at('POST', named(nameOf(request)), writeQuery(headers)), ...bodyOf(method, request) };
     case 'apply': {
       const object = decodeProtobuf(builtInSchemas(), bodyOf(method, request).body);
+      const zeroFields = headers['zero-fields'];
+      if (zeroFields !== undefined) setZeroFields(definition.schema, object, zeroFields);
       const body = Buffer.from(JSON.stringify(object));
       return {
         ...at('PATCH', named(nameOf(request)), writeQuery(headers)),
@@ -103,7 +118,7 @@ export function restForm(
     case 'patch': {
       const key = named(fromBinary(PatchRequestSchema, request));
       const contentType = patchTypes[key.type];
-      if (!contentType) throw new ApiError('BadRequest', 'type: must be JSON, MERGE or STRATEGIC');
+      if (!contentType) throw new ApiError('BadRequest', 'type: must be JSON, MERGE, STRATEGIC or APPLY');
       const body = Buffer.from(key.patch);
       return { ...at('PATCH', key, writeQuery(headers), key.subresource || undefined), body, contentType };
     }
@@ -113,6 +128,8 @@ export function restForm(
       if (key.gracePeriodSeconds !== undefined) query.set('gracePeriodSeconds', String(key.gracePeriodSeconds));
       const policy = propagationPolicies[key.propagationPolicy];
       if (policy) query.set('propagationPolicy', policy);
+      else if (key.propagationPolicy !== PropagationPolicy.UNSPECIFIED)
+        throw new ApiError('BadRequest', `propagation_policy: Unsupported value: ${key.propagationPolicy}`);
       const { uid, resourceVersion } = key;
       if (uid === '' && resourceVersion === '') return at('DELETE', key, query);
       const preconditions = { ...(uid !== '' && { uid }), ...(resourceVersion !== '' && { resourceVersion }) };

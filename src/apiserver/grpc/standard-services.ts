@@ -64,7 +64,7 @@ export class StandardServices {
 
   async #reflect(call: Call): Promise<void> {
     await this.#options.authorize(call, '/openapi/v3');
-    for await (const bytes of messagesOf(call.request)) {
+    for await (const bytes of messagesOf(call.body)) {
       const request = fromBinary(ServerReflectionRequestSchema, bytes);
       this.#index ??= this.#makeIndex();
       const response = create(ServerReflectionResponseSchema, {
@@ -98,14 +98,14 @@ export class StandardServices {
   }
 
   async #check(call: Call): Promise<void> {
-    const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.request));
+    const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.body));
     await this.#options.authorize(call, '/readyz');
     if (!this.#names.has(service)) throw new ApiError('NotFound', `unknown service "${service}"`);
     await call.write(healthOf(await this.#status()));
   }
 
   async #list(call: Call): Promise<void> {
-    await readMessage(call.request);
+    await readMessage(call.body);
     await this.#options.authorize(call, '/readyz');
     const status = await this.#status();
     const statuses = Object.fromEntries([...this.#names].map((name) => [name, { status }]));
@@ -114,7 +114,7 @@ export class StandardServices {
 
   /** Until the caller goes. */
   async #watch(call: Call): Promise<void> {
-    const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.request));
+    const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.body));
     await this.#options.authorize(call, '/readyz');
     if (this.#watches >= maxWatches) throw new ApiError('TooManyRequests', `${maxWatches} watches of health`);
     const known = this.#names.has(service);

@@ -157,10 +157,8 @@ function readValue(schemas: SchemaSet, type: string, reader: BinaryReader, depth
       return Buffer.from(reader.bytes()).toString('base64');
     case 'quantity':
       return readFields(reader).get(1) ?? '0';
-    case 'intOrString': {
-      const fields = readFields(reader);
-      return fields.get(1) === 1 ? (fields.get(3) ?? '') : (fields.get(2) ?? 0);
-    }
+    case 'intOrString':
+      return readIntOrString(reader);
     case 'time':
       return readTime(reader, 0);
     case 'microTime':
@@ -197,6 +195,14 @@ function readFields(reader: BinaryReader): Map<number, string | number> {
     else inner.skip(wireType, number);
   });
   return fields;
+}
+
+/** Clients that are generated from the `.proto` files often set `str_val` alone: that is a string, not the number 0. */
+function readIntOrString(reader: BinaryReader): string | number {
+  const fields = readFields(reader);
+  const [type = 0, number = 0, text = ''] = [fields.get(1), fields.get(2), fields.get(3)];
+  if (type !== 0 && type !== 1) throw new ProtobufError(`the type of an IntOrString must be 0 or 1, not ${type}`);
+  return type === 1 || (number === 0 && text !== '') ? text : number;
 }
 
 /** RFC 3339 with so many decimals of a second. The zero time is an empty message and has no value. */

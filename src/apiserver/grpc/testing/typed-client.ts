@@ -31,9 +31,10 @@ function metadataOf(headers: Record<string, string>): grpc.Metadata {
 }
 
 export class TypedClient extends grpc.Client {
-  constructor(http: HttpHarness, user: string) {
+  constructor(http: HttpHarness, user: string, options: grpc.ChannelOptions = {}) {
     super(`127.0.0.1:${http.server.port}`, clientCredentials(http.pki.files(user)), {
       'grpc.ssl_target_name_override': 'localhost',
+      ...options,
     });
   }
 

@@ -1,0 +1,20 @@
+/** Splits an encoded Kubernetes list into messages that stock gRPC clients accept, without decoding its items. */
+import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { maxPageBytes, splitByBytes } from '../../api/grpc-pages.ts';
+
+const itemsField = 2;
+
+/** Each message repeats the list's metadata. */
+export function* listMessages(list: Uint8Array): Generator<Uint8Array> {
+  if (list.length <= maxPageBytes) return yield list;
+  const metadata: Uint8Array[] = [];
+  const items: Uint8Array[] = [];
+  const reader = new BinaryReader(list);
+  while (reader.pos < reader.len) {
+    const start = reader.pos;
+    const [field, wireType] = reader.tag();
+    reader.skip(wireType, field);
+    (field === itemsField ? items : metadata).push(list.subarray(start, reader.pos));
+  }
+  for (const group of splitByBytes(items, (item) => item.length)) yield Buffer.concat([...metadata, ...group]);
+}
