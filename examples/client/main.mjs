@@ -1,4 +1,4 @@
-// A Deployment from its creation until it is available, with the client of the npm package. KUBECONFIG names the cluster.
+// Creates a Deployment and waits until it is available. KUBECONFIG names the cluster.
 import { ApiError, connect, kinds } from 'trimast/client';
 
 const [name = 'example', image = 'busybox'] = process.argv.slice(2);
@@ -7,7 +7,7 @@ const { namespace } = cluster;
 console.log(`masters: ${cluster.masters.join(', ')}`);
 
 const labels = { app: name };
-const containers = [{ name: 'main', image, command: ['sleep', '1000'] }];
+const containers = [{ name: 'main', image, imagePullPolicy: 'IfNotPresent', command: ['sleep', '1000'] }];
 await cluster
   .create(kinds.deployments, {
     apiVersion: 'apps/v1',
@@ -19,7 +19,7 @@ await cluster
     if (!(error instanceof ApiError && error.reason === 'AlreadyExists')) throw error;
   });
 
-// Goes on through the end of any master: each change is told once.
+// The informer survives the failure of any master, and reports each change once.
 const available = Promise.withResolvers();
 const changed = ({ metadata, status = {} }) => {
   console.log(`changed at ${metadata.resourceVersion}`);

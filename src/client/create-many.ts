@@ -8,9 +8,11 @@ import { hasProtobufForm } from '../api/codec/protobuf/messages.ts';
 import { pluralOf, serviceOf } from '../api/grpc-names.ts';
 import { decodeBySchema } from '../api/schema/decode.ts';
 import { builtInSchemas } from '../api/schema/schema.ts';
-import { ApiError, type Status } from '../api/status.ts';
+import { ApiError, isReason, type Status } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import { grpcStatus, ProtoReader } from '../lib/lean-grpc/index.ts';
+import { withCredentials } from './credentials/authenticate.ts';
+import type { Credentials } from './credentials/source.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 import type { CreatedObject } from './package/types.ts';
 
@@ -63,7 +65,18 @@ export async function createMany(
   objects: readonly TypedObject[],
   userAgent: string,
 ): Promise<Creation[] | undefined> {
-  const { server, ca, cert, key, serverName, token, insecureSkipVerify } = access;
+  return withCredentials(access, undefined, (credentials) =>
+    createOnStream(access, credentials, kind, objects, userAgent),
+  );
+}
+
+async function createOnStream(
+  { server, ca, serverName, insecureSkipVerify }: ClusterAccess,
+  { cert, key, token }: Credentials,
+  kind: CreateStream,
+  objects: readonly TypedObject[],
+  userAgent: string,
+): Promise<Creation[] | undefined> {
   const session = connect(server, {
     ...{ ca, cert, key, rejectUnauthorized: insecureSkipVerify !== true },
     ...(serverName && { servername: serverName }),
@@ -75,7 +88,11 @@ export async function createMany(
       ...{ ':method': 'POST', ':path': kind.path, 'content-type': 'application/grpc', te: 'trailers' },
       ...{ 'user-agent': userAgent, ...(token && { authorization: `Bearer ${token}` }) },
     });
-    return await new Creating(stream, kind, objects).outcome();
+    const created = await new Creating(stream, kind, objects).outcome();
+    // Nothing was created, so the caller may repeat all of it with new credentials.
+    const reasons = (created ?? []).map((one): unknown => one.status === 'rejected' && one.reason);
+    if (reasons.length > 0 && reasons.every((reason) => isReason(reason, 'Unauthorized'))) throw reasons[0];
+    return created;
   } finally {
     session.close();
   }
@@ -191,5 +208,5 @@ function failureOf(failure: Buffer): ApiError {
     if (reader.field === 3) return ApiError.fromStatus(JSON.parse(reader.bytes().toString()) as Status);
     reader.skip();
   }
-  return new ApiError('InternalError', 'the server does not say why');
+  return new ApiError('InternalError', 'the server reported a failure without a status');
 }

@@ -3,7 +3,7 @@ import { ApiError } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { createEach } from './create-each.ts';
 import { evictionOf } from './eviction.ts';
-import { asApiError, HttpsTransport } from './https-transport.ts';
+import { asApiError, type HttpRequest, HttpsTransport } from './https-transport.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 import { listQuery, objectPath, resourcePath } from './paths.ts';
 import type {
@@ -51,6 +51,13 @@ async function* linesOf(stream: AsyncIterable<Buffer>): AsyncIterable<string> {
     rest = lines.pop()!;
     for (const line of lines) if (line.trim() !== '') yield line;
   }
+}
+
+export function watchRequest(resource: GroupVersionResource, options: ListOptions): HttpRequest {
+  const query = listQuery({ ...options, limit: undefined, continue: undefined });
+  query.set('watch', 'true');
+  query.set('allowWatchBookmarks', 'true');
+  return { method: 'GET', path: `${resourcePath(resource, options.namespace)}?${query}`, signal: options.signal };
 }
 
 export interface HttpClientOptions {
@@ -101,14 +108,7 @@ export class HttpClient implements ApiClient {
     resource: GroupVersionResource,
     options: ListOptions,
   ): AsyncIterable<WatchEvent<T>> {
-    const query = listQuery({ ...options, limit: undefined, continue: undefined });
-    query.set('watch', 'true');
-    query.set('allowWatchBookmarks', 'true');
-    const request = {
-      method: 'GET',
-      path: `${resourcePath(resource, options.namespace)}?${query}`,
-      signal: options.signal,
-    };
+    const request = watchRequest(resource, options);
     let response: Awaited<ReturnType<HttpsTransport['stream']>> | undefined;
     try {
       response = await this.#around('GET', () => this.transport.stream(request));
@@ -146,6 +146,11 @@ export class HttpClient implements ApiClient {
     const query = new URLSearchParams();
     if (options.fieldManager) query.set('fieldManager', options.fieldManager);
     if (options.force) query.set('force', 'true');
+    if (!Object.hasOwn(patchContentTypes, type))
+      throw new ApiError(
+        'BadRequest',
+        `unknown patch type ${JSON.stringify(type)}: use json, merge, strategic or apply`,
+      );
     const path = objectPath(resource, key, subresource);
     return this.#json('PATCH', query.size > 0 ? `${path}?${query}` : path, patch, patchContentTypes[type]);
   }
@@ -203,7 +208,7 @@ export class HttpClient implements ApiClient {
     try {
       return JSON.parse(text.toString('utf8')) as T;
     } catch (error) {
-      throw new ApiError('InternalError', `${method} ${path}: the answer is not JSON`, undefined, { cause: error });
+      throw new ApiError('InternalError', `${method} ${path}: the response is not JSON`, undefined, { cause: error });
     }
   }
 }

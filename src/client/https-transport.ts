@@ -8,6 +8,8 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { ApiError, type Status } from '../api/status.ts';
 import { programVersion } from '../lib/process/program.ts';
 import { explained } from '../lib/tls/explain-connection.ts';
+import { withCredentials } from './credentials/authenticate.ts';
+import type { Credentials } from './credentials/source.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 
 const defaultTimeoutMs = 60_000;
@@ -30,6 +32,8 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined;
   /** Until the last byte, or until the head of a stream. Default 60,000. */
   readonly timeoutMs?: number | undefined;
+  /** Called with the text of each `Warning` header of the response. */
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 /** A kept-alive connection turned out to be closed when it was used again. */
@@ -42,7 +46,9 @@ export class HttpsTransport {
   /** Apart: streams may be open for hours, and one for each kind of object is more than requests may take. */
   readonly #streamAgent: Agent;
   /** Of all connections: reading key and certificates costs more than dialling. */
-  #secureContext: SecureContext | undefined;
+  #tls: { readonly credentials: Credentials; readonly secureContext: SecureContext } | undefined;
+  /** Counts client certificates. */
+  #generation = 0;
 
   /** `program`: for audit logs, and whose the fields are that it writes. */
   constructor(access: ClusterAccess, program = 'trimast') {
@@ -60,12 +66,16 @@ export class HttpsTransport {
   }
 
   /** The whole body of a successful response. */
-  async send(options: HttpRequest): Promise<Buffer> {
+  send(options: HttpRequest): Promise<Buffer> {
+    return withCredentials(this.access, options.signal, (credentials) => this.#send(options, credentials));
+  }
+
+  async #send(options: HttpRequest, credentials: Credentials): Promise<Buffer> {
     const timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
     const timeout = AbortSignal.timeout(timeoutMs);
     const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
     try {
-      return await readAll(await this.#open(options, signal));
+      return await readAll(await this.#open(options, credentials, signal));
     } catch (error) {
       if (timeout.aborted && !options.signal?.aborted)
         throw new ApiError(
@@ -81,7 +91,9 @@ export class HttpsTransport {
   /** A successful response as it comes in; the caller reads it to its end or destroys it. `signal` also ends the body. */
   async stream(options: HttpRequest): Promise<IncomingMessage> {
     try {
-      return await this.#open(options, options.signal, this.#streamAgent);
+      return await withCredentials(this.access, options.signal, (credentials) =>
+        this.#open(options, credentials, options.signal, this.#streamAgent),
+      );
     } catch (error) {
       throw asApiError(error, options);
     }
@@ -93,40 +105,57 @@ export class HttpsTransport {
   }
 
   /** Only a read is repeated: of a write nobody knows whether the first try arrived. */
-  async #open(options: HttpRequest, signal: AbortSignal | undefined, agent = this.#agent): Promise<IncomingMessage> {
+  async #open(
+    options: HttpRequest,
+    credentials: Credentials,
+    signal: AbortSignal | undefined,
+    agent = this.#agent,
+  ): Promise<IncomingMessage> {
     try {
-      return await this.#openOnce(options, signal, agent);
+      return await this.#openOnce(options, credentials, signal, agent);
     } catch (error) {
       if (options.method !== 'GET' || !(error instanceof StaleConnectionError))
-        throw await this.#explained(error as Error);
-      return await this.#openOnce(options, signal, agent);
+        throw await this.#explained(error as Error, credentials);
+      return await this.#openOnce(options, credentials, signal, agent);
     }
   }
 
   /** Where a certificate is to blame, the error says which and why. */
-  #explained(error: Error): Promise<Error> {
-    const { server, ca, cert, key, serverName } = this.access;
+  #explained(error: Error, { cert, key }: Credentials): Promise<Error> {
+    const { server, ca, serverName } = this.access;
     const { hostname, port } = new URL(server);
     const host = hostname.replace(/^\[(.*)\]$/, '$1');
     if (ca === undefined || serverName) return Promise.resolve(error);
     return explained(error, { host, port: Number(port || httpsPort), ca, cert, key });
   }
 
-  #openOnce(options: HttpRequest, signal: AbortSignal | undefined, agent: Agent): Promise<IncomingMessage> {
+  #tlsOptions({ cert, key }: Credentials): { secureContext: SecureContext; sessionIdContext: string } {
+    if (!this.#tls || this.#tls.credentials.cert !== cert || this.#tls.credentials.key !== key) {
+      this.#tls = { credentials: { cert, key }, secureContext: createSecureContext({ ca: this.access.ca, cert, key }) };
+      this.#generation++;
+    }
+    // The agent pools connections and TLS sessions by this name, so those of an older certificate are not reused.
+    return { secureContext: this.#tls.secureContext, sessionIdContext: String(this.#generation) };
+  }
+
+  #openOnce(
+    options: HttpRequest,
+    credentials: Credentials,
+    signal: AbortSignal | undefined,
+    agent: Agent,
+  ): Promise<IncomingMessage> {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     const headers: Record<string, string | number> = {
       accept: options.accept ?? 'application/json',
       'user-agent': this.userAgent,
     };
-    if (this.access.token) headers.authorization = `Bearer ${this.access.token}`;
+    if (credentials.token) headers.authorization = `Bearer ${credentials.token}`;
     if (options.body !== undefined) {
       headers['content-type'] = options.contentType ?? 'application/json';
       headers['content-length'] = Buffer.byteLength(options.body);
     }
-    const { server, ca, cert, key } = this.access;
-    this.#secureContext ??= createSecureContext({ ca, cert, key });
-    const settings = { method: options.method, agent, headers, secureContext: this.#secureContext };
-    const outgoing = request(`${server}${options.path}`, { ...settings, ...(signal && { signal }) });
+    const settings = { method: options.method, agent, headers, ...this.#tlsOptions(credentials) };
+    const outgoing = request(`${this.access.server}${options.path}`, { ...settings, ...(signal && { signal }) });
     // Counted from dialling on: a request that waits for one of the connections is not connecting.
     let connecting: NodeJS.Timeout | undefined;
     outgoing.on('socket', (socket) => {
@@ -144,12 +173,19 @@ export class HttpsTransport {
     });
     outgoing.on('response', (response) => {
       const code = response.statusCode ?? 500;
+      if (options.onWarning) for (const text of warningsOf(response)) options.onWarning(text);
       if (code < 300) resolve(response);
       else readAll(response).then((body) => reject(failureOf(code, body)), reject);
     });
     outgoing.end(options.body);
     return promise;
   }
+}
+
+/** `Warning: 299 - "text"`. Kubernetes sends UTF-8, and Node.js reads headers as Latin-1. */
+function warningsOf({ headers }: IncomingMessage): string[] {
+  const header = Buffer.from(headers.warning ?? '', 'latin1').toString('utf8');
+  return [...header.matchAll(/299 \S+ "((?:[^"\\]|\\.)*)"/g)].map(([, text]) => text!.replace(/\\(.)/g, '$1'));
 }
 
 async function readAll(response: IncomingMessage): Promise<Buffer> {

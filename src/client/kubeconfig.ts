@@ -1,9 +1,12 @@
-/** Reads a kubeconfig: the part that says where the server is and who we are. */
+/** Reads and merges kubeconfigs by the rules of client-go. A setting that is not supported is an error, never ignored. */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { decodeText } from '../lib/config/decode-text.ts';
 import { readYaml } from '../lib/yaml/index.ts';
+import { type ExecConfig, ExecPlugin } from './credentials/exec-plugin.ts';
+import { FileCredentials } from './credentials/files.ts';
+import type { CredentialSource, Credentials } from './credentials/source.ts';
 
 export interface ClusterAccess {
   /** `https://host:port`, without a slash at the end. */
@@ -13,6 +16,8 @@ export interface ClusterAccess {
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
   readonly token?: string | undefined;
+  /** For credentials that change. Requests then use these instead of `cert`, `key` and `token`. */
+  readonly credentials?: CredentialSource | undefined;
   /** Name to expect in the server's certificate instead of the host. */
   readonly serverName?: string | undefined;
   readonly insecureSkipVerify?: boolean | undefined;
@@ -20,57 +25,148 @@ export interface ClusterAccess {
   readonly namespace: string;
 }
 
-type Entry = Record<string, unknown>;
+type Fields = Readonly<Record<string, unknown>>;
+
+/** A whole file, or one of its contexts, clusters or users. */
+interface Section {
+  readonly fields: Fields;
+  /** Relative paths start here. */
+  readonly directory: string;
+}
+
+/** With the advice that the error gives. */
+const unsupported: Readonly<Record<string, string>> = {
+  'auth-provider': 'use an exec credential plugin',
+  username: 'use a token or a client certificate',
+  password: 'use a token or a client certificate',
+  as: "use that user's own credentials",
+  'as-uid': "use that user's own credentials",
+  'as-groups': "use that user's own credentials",
+  'as-user-extra': "use that user's own credentials",
+  'proxy-url': 'name a server that can be reached directly',
+};
 
 /**
  * @param text the file's content, YAML or JSON.
  * @param folder where relative paths in it start from.
  * @param contextName default: the file's `current-context`.
- * @throws Error that names what is missing.
+ * @throws Error that names what is missing or not supported.
  */
 export function parseKubeconfig(text: string, folder = '.', contextName?: string): ClusterAccess {
-  const config = readYaml(text) as Entry | null;
-  if (typeof config !== 'object' || config === null) throw new Error('kubeconfig: not a YAML mapping');
-  const wanted = contextName ?? (config['current-context'] as string | undefined);
-  if (!wanted) throw new Error('kubeconfig: current-context is not set');
-  const context = named(config, 'contexts', wanted, 'context');
-  const cluster = named(config, 'clusters', String(context.cluster), 'cluster');
-  const user = context.user ? named(config, 'users', String(context.user), 'user') : {};
-  const server = cluster.server;
-  if (typeof server !== 'string') throw new Error(`kubeconfig: cluster "${String(context.cluster)}" has no server`);
-  const tokenFile = user.tokenFile as string | undefined;
-  return {
-    server: server.replace(/\/+$/, ''),
-    ca: pem(cluster, 'certificate-authority', folder),
-    cert: pem(user, 'client-certificate', folder),
-    key: pem(user, 'client-key', folder),
-    token: (user.token as string | undefined) ?? (tokenFile && readFileSync(resolve(folder, tokenFile), 'utf8').trim()),
-    serverName: cluster['tls-server-name'] as string | undefined,
-    insecureSkipVerify: cluster['insecure-skip-tls-verify'] === true,
-    namespace: (context.namespace as string | undefined) ?? 'default',
-  };
+  return accessOf([parseFile(text, folder)], contextName);
 }
 
-/** @throws Error that names the file and what is wrong in it */
+/**
+ * @param file a path, or several with colons between as in `KUBECONFIG`. Missing files of a list are skipped, and the
+ * first file that defines a name or `current-context` wins.
+ * @throws Error that names the file and what is wrong in it
+ */
 export function loadKubeconfig(file: string, contextName?: string): ClusterAccess {
-  const bytes = readFileSync(file);
+  const isList = file.includes(':') && !existsSync(file);
+  const paths = isList ? file.split(':').filter((path) => existsSync(path)) : [file];
+  if (paths.length === 0) throw new Error(`${file}: none of these kubeconfig files exists`);
+  const files = paths.map((path) => {
+    const bytes = readFileSync(path);
+    return naming(path, () => parseFile(decodeText(bytes), dirname(path)));
+  });
+  return naming(file, () => accessOf(files, contextName));
+}
+
+function naming<T>(file: string, read: () => T): T {
   try {
-    return parseKubeconfig(decodeText(bytes), dirname(file), contextName);
+    return read();
   } catch (cause) {
     throw new Error(`${file}: ${(cause as Error).message}`, { cause });
   }
 }
 
-function named(config: Entry, list: string, name: string, field: string): Entry {
-  const entries = (config[list] as Entry[] | undefined) ?? [];
-  const entry = entries.find((candidate) => candidate.name === name)?.[field];
-  if (typeof entry !== 'object' || entry === null) throw new Error(`kubeconfig: no ${field} "${name}"`);
-  return entry as Entry;
+function parseFile(text: string, directory: string): Section {
+  const fields = readYaml(text) ?? {};
+  if (typeof fields !== 'object') throw new Error('kubeconfig: not a YAML mapping');
+  return { fields: fields as Fields, directory: resolve(directory) };
 }
 
-function pem(entry: Entry, field: string, folder: string): string | undefined {
-  const data = entry[`${field}-data`];
-  if (typeof data === 'string') return Buffer.from(data, 'base64').toString('utf8');
-  const file = entry[field];
-  return typeof file === 'string' ? readFileSync(resolve(folder, file), 'utf8') : undefined;
+function accessOf(files: readonly Section[], contextName: string | undefined): ClusterAccess {
+  const wanted = contextName ?? files.map((file) => textOf(file, 'current-context')).find(Boolean);
+  if (!wanted) throw new Error('kubeconfig: current-context is not set');
+  const context = findSection(files, 'context', wanted);
+  const clusterName = String(context.fields.cluster);
+  const cluster = findSection(files, 'cluster', clusterName);
+  const server = textOf(cluster, 'server');
+  if (!server) throw new Error(`kubeconfig: cluster "${clusterName}" has no server`);
+  const caFile = pathOf(cluster, 'certificate-authority');
+  const connection = {
+    server: server.replace(/\/+$/, ''),
+    ca: dataOf(cluster, 'certificate-authority') ?? (caFile && readFileSync(caFile, 'utf8')),
+    serverName: textOf(cluster, 'tls-server-name'),
+    insecureSkipVerify: cluster.fields['insecure-skip-tls-verify'] === true,
+    namespace: textOf(context, 'namespace') ?? 'default',
+  };
+  const userName = textOf(context, 'user');
+  if (!userName) return connection;
+  return { ...connection, ...credentialsOf(findSection(files, 'user', userName), pluginCluster(cluster, connection)) };
+}
+
+function credentialsOf(user: Section, cluster: object): Credentials & Pick<ClusterAccess, 'credentials'> {
+  const fixed = {
+    token: textOf(user, 'token'),
+    cert: dataOf(user, 'client-certificate'),
+    key: dataOf(user, 'client-key'),
+  };
+  const files = {
+    token: pathOf(user, 'tokenFile'),
+    cert: fixed.cert ? undefined : pathOf(user, 'client-certificate'),
+    key: fixed.key ? undefined : pathOf(user, 'client-key'),
+  };
+  if ((fixed.cert ?? files.cert) && !(fixed.key ?? files.key))
+    throw new Error('kubeconfig: client-certificate is set, but client-key is not');
+  if (files.token ?? files.cert ?? files.key) {
+    const credentials = new FileCredentials(files, fixed);
+    return { ...credentials.current, credentials };
+  }
+  const exec = user.fields.exec as ExecConfig | null | undefined;
+  // As in client-go, a plugin is not run for a user who has other credentials.
+  if (!exec || fixed.token || fixed.cert) return fixed;
+  return { credentials: new ExecPlugin(exec, user.directory, cluster) };
+}
+
+/** `spec.cluster` of an ExecCredential. */
+function pluginCluster({ fields }: Section, { server, ca, serverName, insecureSkipVerify }: ClusterAccess): object {
+  const extensions = (fields.extensions ?? []) as readonly Fields[];
+  return {
+    server,
+    'tls-server-name': serverName,
+    'insecure-skip-tls-verify': insecureSkipVerify || undefined,
+    'certificate-authority-data': ca && Buffer.from(ca).toString('base64'),
+    config: extensions.find(({ name }) => name === 'client.authentication.k8s.io/exec')?.extension ?? null,
+  };
+}
+
+function findSection(files: readonly Section[], kind: 'context' | 'cluster' | 'user', name: string): Section {
+  for (const { fields: file, directory } of files) {
+    const entry = ((file[`${kind}s`] ?? []) as readonly Fields[]).find((one) => String(one.name) === name);
+    if (!entry) continue;
+    const fields = (entry[kind] ?? {}) as Fields;
+    for (const [field, advice] of Object.entries(unsupported)) {
+      if (Object.keys(fields[field] ?? '').length > 0)
+        throw new Error(`kubeconfig: ${kind} "${name}": ${field} is not supported: ${advice}`);
+    }
+    return { fields, directory };
+  }
+  throw new Error(`kubeconfig: no ${kind} "${name}"`);
+}
+
+/** Empty is the same as absent. */
+function textOf({ fields }: Section, field: string): string | undefined {
+  return String(fields[field] ?? '') || undefined;
+}
+
+function pathOf(section: Section, field: string): string | undefined {
+  const path = textOf(section, field);
+  return path && resolve(section.directory, path);
+}
+
+function dataOf(section: Section, field: string): string | undefined {
+  const data = textOf(section, `${field}-data`);
+  return data && Buffer.from(data, 'base64').toString('utf8');
 }

@@ -9,7 +9,7 @@ import { ApiError } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { createEach } from './create-each.ts';
 import { type Creation, createMany, createStreamOf, messageOf } from './create-many.ts';
-import { HttpClient, type HttpClientOptions } from './http-client.ts';
+import { HttpClient, type HttpClientOptions, watchRequest } from './http-client.ts';
 import { maxSockets } from './https-transport.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 import type {
@@ -109,6 +109,12 @@ export class MastersClient implements ApiClient {
       if (isGone(error)) this.#rest(server);
       throw error;
     }
+  }
+
+  /** Opens a watch and closes it at once. @throws ApiError if the server refuses it */
+  protected async checkWatch(resource: GroupVersionResource, options: ListOptions): Promise<void> {
+    const response = await this.#ask(true, ({ transport }) => transport.stream(watchRequest(resource, options)));
+    response.on('error', () => undefined).destroy();
   }
 
   create<T extends TypedObject>(resource: GroupVersionResource, object: T): Promise<T> {

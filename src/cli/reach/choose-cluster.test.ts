@@ -18,7 +18,7 @@ test('what is typed counts before what is set, and that before what is there', (
   expect(choose({}, all)).toEqual({ kind: 'folder', dir: '/env' });
   expect(choose({}, { ...all, dir: undefined })).toEqual({ kind: 'folder', dir: '/repo/.trimast' });
   expect(choose({}, { machine: 'master', kubeconfig: '/env.conf' })).toEqual({ kind: 'machine' });
-  expect(choose({}, { machine: 'worker', kubeconfig: ':/a:/b' })).toEqual({ kind: 'kubeconfig', file: '/a' });
+  expect(choose({}, { machine: 'worker', kubeconfig: ':/a:/b' })).toEqual({ kind: 'kubeconfig', file: '/a:/b' });
 });
 
 test('where no cluster is meant, it says what to do', () => {

@@ -11,7 +11,7 @@ export interface ClusterOptions {
 export interface Surroundings {
   /** `TRIMAST_DIR`. */
   readonly dir: string | undefined;
-  /** `KUBECONFIG`: files with colons between; the first one counts. */
+  /** `KUBECONFIG`: files with colons between, which are merged. */
   readonly kubeconfig: string | undefined;
   /** The folder where `up` makes a cluster, and whether one is there. */
   readonly defaultDir: string;
@@ -34,8 +34,8 @@ export function chooseCluster(options: ClusterOptions, around: Surroundings): Ch
   if (around.dir) return { kind: 'folder', dir: around.dir };
   if (around.hasDefaultCluster) return { kind: 'folder', dir: around.defaultDir };
   if (around.machine === 'master') return { kind: 'machine' };
-  const file = around.kubeconfig?.split(':').find((part) => part !== '');
-  if (file !== undefined) return { kind: 'kubeconfig', file };
+  const files = around.kubeconfig?.split(':').filter((part) => part !== '') ?? [];
+  if (files.length > 0) return { kind: 'kubeconfig', file: files.join(':') };
   if (around.machine === 'closed')
     throw new CliError(
       'this machine belongs to a cluster, but only root may read /etc/trimast: run the command as root, or give --kubeconfig FILE',

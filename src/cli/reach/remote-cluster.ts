@@ -23,7 +23,8 @@ export function remoteCluster(file: string): RemoteCluster {
     description: `the cluster at ${server} (${file})`,
     identity,
     masters: () => (masters ??= askForMasters(access, file)),
-    api: async () => access,
+    // A credential plugin runs here, for callers that read the token or certificate themselves.
+    api: async () => ({ ...access, ...(await access.credentials?.get()) }),
     kubeconfig: file,
     pkiDir: undefined,
     backupsDir: '.',

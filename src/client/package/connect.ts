@@ -1,22 +1,34 @@
 /** `trimast/client`: a cluster as programs use it. */
-import { existsSync, readFileSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { Creation } from '../create-many.ts';
 import { Informer } from '../informer.ts';
-import { type ClusterAccess, loadKubeconfig } from '../kubeconfig.ts';
+import type { ClusterAccess } from '../kubeconfig.ts';
 import { kubernetesService, MastersClient } from '../masters-client.ts';
+import type {
+  ApiClient,
+  DeleteOptions,
+  GetOptions,
+  ListOptions,
+  ListResult,
+  ObjectKey,
+  PatchOptions,
+  PatchType,
+  WatchEvent,
+} from '../types.ts';
+import { checkOptions, checkSubresource } from './check-options.ts';
+import { findAccess } from './find-access.ts';
 import type { Kind } from './kinds.ts';
 import type { Cluster, ConnectOptions, InformerOptions, Informer as PublicInformer } from './types.ts';
 
-const podFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
+/** HTTP statuses that a retry does not cure. */
 const lastingStatuses = [400, 401, 403, 404, 405, 422];
 
 /** Resolves when the cluster has answered. @throws ApiError, or Error when it is not known where the cluster is */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
+  checkOptions('connect', options);
   const access = findAccess(options);
   const cluster = new ConnectedCluster(access, options);
   try {
@@ -28,25 +40,16 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   return cluster;
 }
 
-function findAccess({ kubeconfig, context }: ConnectOptions): ClusterAccess {
-  const named = kubeconfig ?? process.env.KUBECONFIG?.split(':').find((file) => file !== '');
-  if (named) return loadKubeconfig(named, context);
-  const usual = join(homedir(), '.kube/config');
-  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
-  if (!host || existsSync(usual)) return loadKubeconfig(usual, context);
-  const read = (name: string) => readFileSync(join(podFolder, name), 'utf8').trim();
-  const server = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
-  return { server, ca: read('ca.crt'), token: read('token'), namespace: read('namespace') };
-}
-
 class ConnectedCluster extends MastersClient implements Cluster {
   readonly namespace: string;
+  readonly #program: string;
   readonly #log: Logger;
   readonly #closed = new AbortController();
 
   constructor(access: ClusterAccess, { program = 'trimast-client', onProblem }: ConnectOptions) {
     super(access, { program });
     this.namespace = access.namespace;
+    this.#program = program;
     const tell = (about: { error?: unknown; err?: unknown }, message: string) =>
       onProblem?.(`${message}: ${String(about.error ?? about.err ?? '')}`);
     this.#log = { warn: tell, error: tell } as unknown as Logger;
@@ -71,25 +74,97 @@ class ConnectedCluster extends MastersClient implements Cluster {
   }
 
   async informer<T extends TypedObject>(kind: Kind<T>, options: InformerOptions<T> = {}): Promise<PublicInformer<T>> {
-    const { onAdd, onUpdate, onDelete, ...selection } = options;
+    checkOptions('informer', options);
+    const { onAdd, onUpdate, onDelete, signal, ...selection } = options;
+    const stopped = new AbortController();
+    const ended = AbortSignal.any([stopped.signal, this.#closed.signal, ...(signal ? [signal] : [])]);
     // The informer retries every failure. Those that retrying does not cure are the caller's to see.
-    await this.list(kind, { ...selection, limit: 1 }).catch((error: unknown) => {
+    await this.#probe(kind, { ...selection, signal: ended }).catch((error: unknown) => {
       if (error instanceof ApiError && lastingStatuses.includes(error.code)) throw error;
     });
-    const stopped = new AbortController();
     const handler = {
       ...(onAdd && { add: onAdd }),
       ...(onUpdate && { update: onUpdate }),
       ...(onDelete && { delete: onDelete }),
     };
-    const informer = this.#start<T>(kind, selection, handler, stopped.signal);
-    await informer.synced;
+    const informer = this.#start<T>(kind, selection, handler, ended);
+    if (!(await informer.synced)) throw ended.reason;
     return {
       get: (key) => informer.get(key),
       list: () => informer.list(),
       byNamespace: (namespace) => informer.byNamespace(namespace),
       stop: () => stopped.abort(),
     };
+  }
+
+  /** An informer needs both rights; with `list` alone it would fill its cache and never update it. */
+  async #probe(kind: Kind<TypedObject>, options: ListOptions): Promise<void> {
+    const { resourceVersion } = await this.list(kind, { ...options, limit: 1 });
+    await this.checkWatch(kind, { ...options, resourceVersion });
+  }
+
+  override async get<T extends TypedObject>(kind: Kind<T>, key: ObjectKey, options?: GetOptions): Promise<T> {
+    checkOptions('get', options);
+    return super.get(kind, key, options);
+  }
+
+  override async list<T extends TypedObject>(kind: Kind<T>, options?: ListOptions): Promise<ListResult<T>> {
+    checkOptions('list', options);
+    return super.list(kind, options);
+  }
+
+  override async *watch<T extends TypedObject>(kind: Kind<T>, options: ListOptions = {}): AsyncIterable<WatchEvent<T>> {
+    checkOptions('watch', options);
+    yield* super.watch<T>(kind, options);
+  }
+
+  override async create<T extends TypedObject>(kind: Kind<T>, object: T, options?: never): Promise<T> {
+    checkOptions('create', options);
+    return super.create(kind, object);
+  }
+
+  override async createMany(
+    kind: Kind<TypedObject>,
+    objects: readonly TypedObject[],
+    options?: never,
+  ): Promise<Creation[]> {
+    checkOptions('createMany', options);
+    return super.createMany(kind, objects);
+  }
+
+  override async update<T extends TypedObject>(
+    kind: Kind<T>,
+    object: T,
+    subresource?: string,
+    options?: never,
+  ): Promise<T> {
+    checkSubresource('update', subresource);
+    checkOptions('update', options);
+    return super.update(kind, object, subresource);
+  }
+
+  override async patch<T extends TypedObject>(
+    kind: Kind<T>,
+    key: ObjectKey,
+    type: PatchType,
+    patch: unknown,
+    subresource?: string,
+    options?: PatchOptions,
+  ): Promise<T> {
+    checkSubresource('patch', subresource);
+    checkOptions('patch', options);
+    const fieldManager = options?.fieldManager ?? (type === 'apply' ? this.#program : undefined);
+    return super.patch(kind, key, type, patch, subresource, { ...options, fieldManager });
+  }
+
+  override async delete(kind: Kind<TypedObject>, key: ObjectKey, options?: DeleteOptions): Promise<void> {
+    checkOptions('delete', options);
+    return super.delete(kind, key, options);
+  }
+
+  override async deleteCollection(kind: Kind<TypedObject>, options: ListOptions & DeleteOptions): Promise<void> {
+    checkOptions('deleteCollection', options);
+    return super.deleteCollection(kind, options);
   }
 
   override close(): void {
@@ -101,13 +176,14 @@ class ConnectedCluster extends MastersClient implements Cluster {
     { group, version, resource }: Kind<T>,
     selection: Pick<InformerOptions<T>, 'namespace' | 'labelSelector' | 'fieldSelector'>,
     handler: Parameters<Informer<T>['addHandler']>[0],
-    stopped?: AbortSignal,
+    signal: AbortSignal = this.#closed.signal,
   ): Informer<T> {
-    const about = { client: this, resource: { group, version, resource }, logger: this.#log };
+    // The informer only lists and watches. It passes internal options, which the checks for callers would refuse.
+    const client = { list: super.list.bind(this), watch: super.watch.bind(this) } as ApiClient;
+    const about = { client, resource: { group, version, resource }, logger: this.#log };
     const informer = new Informer<T>({ ...about, ...selection });
     informer.addHandler(handler);
-    const closed = this.#closed.signal;
-    void informer.run(stopped ? AbortSignal.any([closed, stopped]) : closed);
+    void informer.run(signal);
     return informer;
   }
 }

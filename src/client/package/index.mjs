@@ -3,7 +3,7 @@
  * are loaded.
  */
 import { readFileSync } from 'node:fs';
-import { registerHooks, stripTypeScriptTypes } from 'node:module';
+import { createRequire, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 const sources = new URL('../..', import.meta.url).href;
@@ -25,11 +25,11 @@ function withoutTypes(source) {
   }
 }
 
-const [{ connect }, { kinds }, { ApiError }] = await Promise.all([
-  import('./connect.ts'),
-  import('./kinds.ts'),
-  import('../../api/status.ts'),
-]);
+// Loaded synchronously: with a top-level await, CommonJS programs could not require this module.
+const require = createRequire(import.meta.url);
+const { connect } = require('./connect.ts');
+const { kinds } = require('./kinds.ts');
+const { ApiError } = require('../../api/status.ts');
 hooks.deregister();
 
 export { ApiError, connect, kinds };

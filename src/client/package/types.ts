@@ -13,13 +13,13 @@ import type {
 import type { Kind } from './kinds.ts';
 
 export interface ConnectOptions {
-  /** Path of a kubeconfig. Default: `KUBECONFIG`, then `~/.kube/config`; in a pod its service account. */
+  /** Path of a kubeconfig. Default: the files in `KUBECONFIG`, merged, then `~/.kube/config`; in a pod its service account. */
   readonly kubeconfig?: string | undefined;
   /** Of the kubeconfig; default: its current one. */
   readonly context?: string | undefined;
-  /** For audit logs, and whose the fields are that it writes. Default `trimast-client`. */
+  /** The user agent in audit logs, and the default field manager. Default `trimast-client`. */
   readonly program?: string | undefined;
-  /** Hears what was wrong for a while, such as a watch that broke. Default: nobody does. */
+  /** Called for failures that the client retries by itself, such as a broken watch. */
   readonly onProblem?: ((message: string) => void) | undefined;
 }
 
@@ -30,14 +30,14 @@ export type ListQuery = Selection & Pick<ListOptions, 'resourceVersion' | 'limit
 export interface Cluster {
   /** Namespace of the kubeconfig's context. */
   readonly namespace: string;
-  /** Those that requests go to by turns, as `host:port`. Empty: they go to the server of the kubeconfig. */
+  /** The masters that requests rotate over, as `host:port`. If empty, requests go to the kubeconfig's server. */
   readonly masters: readonly string[];
   get<T extends TypedObject>(kind: Kind<T>, key: ObjectKey): Promise<T>;
   list<T extends TypedObject>(kind: Kind<T>, query?: ListQuery): Promise<ListResult<T>>;
-  /** Ends when its master does: go on from the last revision, or use an informer. */
+  /** Ends when its master stops. Resume from the last resource version, or use an informer. */
   watch<T extends TypedObject>(kind: Kind<T>, query: ListQuery): AsyncIterable<WatchEvent<T>>;
   create<T extends TypedObject>(kind: Kind<T>, object: T): Promise<T>;
-  /** Many of one kind, for much less than a `create` for each. Each settles by itself, in the order of the objects. */
+  /** Bulk creation of one kind. Each object settles separately, in order. */
   createMany<T extends TypedObject>(
     kind: Kind<T>,
     objects: readonly T[],
@@ -52,8 +52,12 @@ export interface Cluster {
     subresource?: string,
     options?: PatchOptions,
   ): Promise<T>;
-  delete(kind: Kind<TypedObject>, key: ObjectKey, options?: DeleteOptions): Promise<void>;
-  /** All objects that match, kept up to date. Resolves when they are there. */
+  delete(
+    kind: Kind<TypedObject>,
+    key: ObjectKey,
+    options?: DeleteOptions & { readonly dryRun?: readonly ['All'] | undefined },
+  ): Promise<void>;
+  /** A live cache of the matching objects. Resolves after the first list. */
   informer<T extends TypedObject>(kind: Kind<T>, options?: InformerOptions<T>): Promise<Informer<T>>;
   close(): void;
 }
@@ -63,11 +67,13 @@ export interface CreatedObject extends ObjectKey {
   readonly resourceVersion: string;
 }
 
-/** Called in the order of the changes. The first calls tell what is there. */
+/** Called in the order of the changes. Existing objects arrive as additions. */
 export interface InformerOptions<T> extends Selection {
   readonly onAdd?: ((object: T) => void) | undefined;
   readonly onUpdate?: ((object: T, old: T) => void) | undefined;
   readonly onDelete?: ((last: T) => void) | undefined;
+  /** Stops the informer. Before the first list has arrived, `informer()` rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Objects are shared: copy before changing. */
@@ -82,7 +88,7 @@ export interface Informer<T> {
 export interface ApiErrorShape extends Error {
   /** Such as `NotFound`, `Conflict`, `ServiceUnavailable`. */
   readonly reason: string;
-  /** Of HTTP. */
+  /** The HTTP status. */
   readonly code: number;
   toStatus(): Status;
 }

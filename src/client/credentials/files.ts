@@ -1,0 +1,80 @@
+/** Credentials in files that others rotate: a projected service account token, a renewed client certificate. */
+import { readFileSync } from 'node:fs';
+import { createSecureContext } from 'node:tls';
+import type { CredentialSource, Credentials } from './source.ts';
+
+/** As in client-go. */
+export const rereadIntervalMs = 60_000;
+
+/** Absolute paths. A file takes precedence over the fixed value of the same name. */
+export type CredentialFiles = Credentials;
+
+export class FileCredentials implements CredentialSource {
+  readonly #files: CredentialFiles;
+  #current: Credentials;
+  #readAtMs = performance.now();
+
+  /** @throws Error if a file cannot be read; a fixed token stands in for its file */
+  constructor(files: CredentialFiles, fixed: Credentials = {}) {
+    this.#files = files;
+    this.#current = {
+      token: readable(files.token) ?? fixed.token ?? (files.token && readToken(files.token)),
+      ...this.#readPair(fixed),
+    };
+  }
+
+  /** As last read. */
+  get current(): Credentials {
+    return this.#current;
+  }
+
+  async get(): Promise<Credentials> {
+    if (performance.now() - this.#readAtMs >= rereadIntervalMs) this.#reread();
+    return this.#current;
+  }
+
+  reject(used: Credentials): void {
+    if (used === this.#current) this.#reread();
+  }
+
+  /** A file that is missing or half written is being replaced: its last good content stays in use. */
+  #reread(): void {
+    const last = this.#current;
+    this.#readAtMs = performance.now();
+    this.#current = {
+      ...last,
+      token: readable(this.#files.token) ?? last.token,
+      ...orUndefined(() => {
+        const pair = this.#readPair(last);
+        if (pair.cert !== last.cert || pair.key !== last.key) createSecureContext(pair);
+        return pair;
+      }),
+    };
+  }
+
+  #readPair({ cert, key }: Credentials): Pick<Credentials, 'cert' | 'key'> {
+    const files = this.#files;
+    return {
+      cert: files.cert ? readFileSync(files.cert, 'utf8') : cert,
+      key: files.key ? readFileSync(files.key, 'utf8') : key,
+    };
+  }
+}
+
+function readToken(file: string): string {
+  const token = readFileSync(file, 'utf8').trim();
+  if (token === '') throw new Error(`the token file ${file} is empty`);
+  return token;
+}
+
+function readable(file: string | undefined): string | undefined {
+  return file === undefined ? undefined : orUndefined(() => readToken(file));
+}
+
+function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

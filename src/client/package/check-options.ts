@@ -1,0 +1,53 @@
+/** JavaScript callers have no compiler, and an ignored `dryRun` or misspelt selector destroys data: options are checked. Pure. */
+import { ApiError } from '../../api/status.ts';
+
+type Types = Readonly<Record<string, 'string' | 'number' | 'boolean' | 'object' | 'function'>>;
+
+const selection: Types = { namespace: 'string', labelSelector: 'string', fieldSelector: 'string', signal: 'object' };
+const list: Types = {
+  ...selection,
+  resourceVersion: 'string',
+  resourceVersionMatch: 'string',
+  limit: 'number',
+  continue: 'string',
+};
+const deletion: Types = { gracePeriodSeconds: 'number', propagationPolicy: 'string', preconditions: 'object' };
+
+const known = {
+  connect: { kubeconfig: 'string', context: 'string', program: 'string', onProblem: 'function' },
+  get: { resourceVersion: 'string', subresource: 'string' },
+  list,
+  watch: list,
+  create: {},
+  createMany: {},
+  update: {},
+  patch: { fieldManager: 'string', force: 'boolean' },
+  // These go to the server as a DeleteOptions, and it checks the values.
+  delete: { ...deletion, dryRun: 'object', orphanDependents: 'boolean' },
+  deleteCollection: { ...list, ...deletion },
+  preconditions: { uid: 'string', resourceVersion: 'string' },
+  informer: { ...selection, onAdd: 'function', onUpdate: 'function', onDelete: 'function' },
+} as const satisfies Record<string, Types>;
+
+/** @throws ApiError BadRequest */
+export function checkOptions(call: keyof typeof known, options: unknown): void {
+  if (options === undefined) return;
+  if (typeof options !== 'object' || options === null) throw invalid(call, 'the options must be an object');
+  const types: Types = known[call];
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || value === null) continue;
+    if (!Object.hasOwn(types, name))
+      throw invalid(call, `unknown option "${name}" (supported: ${Object.keys(types).join(', ') || 'none'})`);
+    if (typeof value !== types[name]) throw invalid(call, `${name} is a ${typeof value}, expected: ${types[name]}`);
+    if (name === 'preconditions') checkOptions(name, value);
+  }
+}
+
+/** Catches options that were passed in its position. @throws ApiError BadRequest */
+export function checkSubresource(call: 'update' | 'patch', subresource: unknown): void {
+  if (subresource && typeof subresource !== 'string') throw invalid(call, 'the subresource must be a string');
+}
+
+function invalid(call: string, problem: string): ApiError {
+  return new ApiError('BadRequest', `${call}: ${problem}`);
+}

@@ -1,0 +1,243 @@
+/** `trimast/client` against a real API server: credentials as client-go handles them, and checked options. */
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { type HttpHarness, startHttpHarness } from '../../apiserver/testing/http-harness.ts';
+import { rereadIntervalMs } from '../credentials/files.ts';
+import { HttpClient } from '../http-client.ts';
+import { loadKubeconfig } from '../kubeconfig.ts';
+import { connect } from './connect.ts';
+import { findAccess } from './find-access.ts';
+import { kinds } from './kinds.ts';
+
+const namespace = 'default';
+const execVersion = 'client.authentication.k8s.io/v1';
+const opened: { close(): void }[] = [];
+let http: HttpHarness;
+let cluster: { server: string; 'certificate-authority': string };
+
+beforeAll(async () => {
+  http = await startHttpHarness();
+  cluster = {
+    server: `https://127.0.0.1:${http.server.port}`,
+    'certificate-authority': http.pki.files('admin').caFile,
+  };
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  for (const client of opened.splice(0)) client.close();
+});
+afterAll(() => http.stop());
+
+function write(name: string, content: string | object): string {
+  const path = join(http.pki.path, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content));
+  return path;
+}
+
+const kubeconfigOf = (user: object, clusterFields: object = {}) =>
+  write('kubeconfig', {
+    'current-context': 'c',
+    contexts: [{ name: 'c', context: { cluster: 'k', user: 'u' } }],
+    clusters: [{ name: 'k', cluster: { ...cluster, ...clusterFields } }],
+    users: [{ name: 'u', user }],
+  });
+
+function keep<T extends { close(): void }>(client: T): T {
+  opened.push(client);
+  return client;
+}
+
+const clientOf = (user: object) => keep(new HttpClient(loadKubeconfig(kubeconfigOf(user))));
+const admin = async () =>
+  keep(await connect({ kubeconfig: kubeconfigOf({ 'client-certificate': 'admin.crt', 'client-key': 'admin.key' }) }));
+
+/** Creates the service account, with the right to use these verbs on ConfigMaps. */
+async function tokenOf(name: string, verbs = ['create']): Promise<string> {
+  const metadata = { name, namespace };
+  const apiVersion = 'rbac.authorization.k8s.io/v1';
+  await http.client.create(kinds.serviceAccounts, { apiVersion: 'v1', kind: 'ServiceAccount', metadata });
+  const rules = [{ apiGroups: [''], resources: ['configmaps'], verbs }];
+  await http.client.create(kinds.roles, { apiVersion, kind: 'Role', metadata, rules });
+  const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name };
+  const subjects = [{ kind: 'ServiceAccount', ...metadata }];
+  await http.client.create(kinds.roleBindings, { apiVersion, kind: 'RoleBinding', metadata, roleRef, subjects });
+  const path = `/api/v1/namespaces/${namespace}/serviceaccounts/${name}/token`;
+  return (await http.call('POST', path, { body: {} })).body.status.token;
+}
+
+const revoke = (name: string) => http.client.delete(kinds.serviceAccounts, { namespace, name });
+const configMap = (name: string) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace } });
+
+async function whoAmI(client: HttpClient): Promise<string | undefined> {
+  const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' };
+  const path = `/apis/${review.apiVersion}/selfsubjectreviews`;
+  const { status } = await client.post<{ status: { userInfo: { username: string } } }>(path, review);
+  return status.userInfo.username.split(':').at(-1);
+}
+
+function passRereadInterval(): void {
+  const nowMs = performance.now();
+  vi.spyOn(performance, 'now').mockReturnValue(nowMs + rereadIntervalMs + 1);
+}
+
+describe('credential files', () => {
+  it('a token is read again each minute, and kept while its file is missing', async () => {
+    const file = write('token', await tokenOf('first'));
+    const client = clientOf({ tokenFile: 'token', token: 'stale' });
+    write('token', await tokenOf('second'));
+    expect(await whoAmI(client)).toBe('first');
+    passRereadInterval();
+    expect(await whoAmI(client)).toBe('second');
+    rmSync(file);
+    passRereadInterval();
+    expect(await whoAmI(client)).toBe('second');
+  });
+
+  it('a rejected token is read again at once, for single and bulk requests', async () => {
+    write('token', await tokenOf('a'));
+    const client = keep(await connect({ kubeconfig: kubeconfigOf({ tokenFile: 'token' }) }));
+    write('token', await tokenOf('b'));
+    await revoke('a');
+    await client.create(kinds.configMaps, configMap('single'));
+    write('token', await tokenOf('c'));
+    await revoke('b');
+    const created = await client.createMany(kinds.configMaps, [configMap('bulk-1'), configMap('bulk-2')]);
+    expect(created.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled']);
+    await revoke('c');
+    await expect(client.create(kinds.configMaps, configMap('late'))).rejects.toMatchObject({ reason: 'Unauthorized' });
+  });
+
+  it('a renewed certificate is used once its key has arrived too', async () => {
+    const install = (user: string, extension: string) =>
+      copyFileSync(join(http.pki.path, `${user}.${extension}`), join(http.pki.path, `own.${extension}`));
+    for (const extension of ['crt', 'key']) install('eve', extension);
+    const client = clientOf({ 'client-certificate': 'own.crt', 'client-key': 'own.key' });
+    install('node1', 'crt');
+    passRereadInterval();
+    expect(await whoAmI(client)).toBe('eve');
+    install('node1', 'key');
+    passRereadInterval();
+    expect(await whoAmI(client)).toBe('n1');
+  });
+
+  it("a pod's token is read again", async () => {
+    const directory = dirname(write('pod/token', await tokenOf('old')));
+    write('pod/namespace', namespace);
+    copyFileSync(cluster['certificate-authority'], join(directory, 'ca.crt'));
+    const service = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(http.server.port) };
+    const client = keep(new HttpClient(findAccess({}, { ...service, KUBECONFIG: join(directory, 'none') }, directory)));
+    write('pod/token', await tokenOf('new'));
+    await revoke('old');
+    expect(await whoAmI(client)).toBe('new');
+  });
+});
+
+describe('credential plugins', () => {
+  const script = (body: string, more: object = {}) => ({
+    exec: { apiVersion: execVersion, command: 'sh', args: ['-c', body], interactiveMode: 'Never', ...more },
+  });
+  const prints = (status: object) => write('credential', { apiVersion: execVersion, kind: 'ExecCredential', status });
+
+  it('one run serves all requests, until its result is rejected or expires', async () => {
+    const log = write('runs', '');
+    const runs = () => readFileSync(log, 'utf8').trim().split('\n');
+    const env = [{ name: 'OUTPUT', value: prints({ token: await tokenOf('one') }) }];
+    const user = script(`echo "$KUBERNETES_EXEC_INFO" >> ${log}; cat "$OUTPUT"`, { env, provideClusterInfo: true });
+    const client = clientOf(user);
+    expect(await Promise.all([whoAmI(client), whoAmI(client)])).toEqual(['one', 'one']);
+    expect(await whoAmI(client)).toBe('one');
+    expect(runs().map((line) => JSON.parse(line))).toMatchObject([
+      { kind: 'ExecCredential', spec: { interactive: false, cluster: { server: cluster.server } } },
+    ]);
+    prints({ token: await tokenOf('two'), expirationTimestamp: '2000-01-01T00:00:00Z' });
+    await revoke('one');
+    expect(await whoAmI(client)).toBe('two');
+    const pem = (name: string) => readFileSync(join(http.pki.path, name), 'utf8');
+    prints({ clientCertificateData: pem('eve.crt'), clientKeyData: pem('eve.key') });
+    expect(await whoAmI(client)).toBe('eve');
+    expect(runs()).toHaveLength(3);
+  });
+
+  it.each([
+    [script('exit 3'), 'exit code 3'],
+    [script('echo secret'), /output is not JSON$/],
+    [script('echo {}'), 'not an ExecCredential'],
+    [script('', { command: './missing', installHint: 'Ask your admin.' }), /\/missing: not found. Ask your admin.$/],
+  ])('a failure is an error, not an anonymous request: %j', async (user, message) => {
+    await expect(connect({ kubeconfig: kubeconfigOf(user) })).rejects.toThrow(message);
+  });
+});
+
+describe('kubeconfigs', () => {
+  it('a list is merged: the first definition wins, and paths are relative to their own file', async () => {
+    write('users/token', await tokenOf('merged'));
+    const files = [
+      join(http.pki.path, 'missing'),
+      write('empty', ''),
+      write('contexts', { 'current-context': 'c', contexts: [{ name: 'c', context: { cluster: 'k', user: 'u' } }] }),
+      write('users/config', { 'current-context': 'other', users: [{ name: 'u', user: { tokenFile: 'token' } }] }),
+      kubeconfigOf({ token: 'shadowed' }),
+    ];
+    expect(await whoAmI(keep(new HttpClient(findAccess({}, { KUBECONFIG: files.join(':') }))))).toBe('merged');
+  });
+
+  it.each([
+    [{ 'auth-provider': { name: 'oidc' } }, {}, 'auth-provider is not supported'],
+    [{ username: 'a', password: 'b' }, {}, 'username is not supported'],
+    [{ token: 't', as: 'viewer' }, {}, 'as is not supported'],
+    [{ token: 't' }, { 'proxy-url': 'http://proxy.invalid' }, 'proxy-url is not supported'],
+    [{ 'client-certificate': 'admin.crt' }, {}, 'client-key is not'],
+    [{ exec: { command: 'sh', apiVersion: 'client.authentication.k8s.io/v1alpha1' } }, {}, 'exec.apiVersion'],
+  ])('%j %j is refused', (user, clusterFields, message) => {
+    expect(() => loadKubeconfig(kubeconfigOf(user, clusterFields))).toThrow(message);
+  });
+});
+
+describe('calls', () => {
+  it('an option that is not understood is an error, and nothing is written', async () => {
+    const client = await admin();
+    const kept = await client.create(kinds.configMaps, configMap('kept'));
+    const key = { namespace, name: 'kept' };
+    const change = { data: { changed: 'yes' } };
+    const calls: [string, ...unknown[]][] = [
+      ['delete', key, { dryrun: true }],
+      ['delete', key, { dryRun: true }],
+      ['delete', key, { dryRun: ['true'] }],
+      ['delete', key, { preconditions: { UID: 'another' } }],
+      ['delete', key, { propagationPolicy: 'orphan' }],
+      ['deleteCollection', { namespace, selector: 'a=b' }],
+      ['list', { namespace, selector: 'a=b' }],
+      ['create', configMap('dry'), { dryRun: true }],
+      ['update', { ...kept, ...change }, undefined, { dryRun: true }],
+      ['patch', key, 'merge', change, undefined, { dryRun: true }],
+      ['patch', key, 'apply', change, undefined, { force: 'false' }],
+      ['patch', key, 'Merge', change],
+    ];
+    const untyped = client as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>;
+    for (const [name, ...args] of calls)
+      await expect(untyped[name]!(kinds.configMaps, ...args), name).rejects.toMatchObject({ reason: 'BadRequest' });
+    expect(await client.get(kinds.configMaps, key)).toEqual(kept);
+  });
+
+  it('apply needs no field manager', async () => {
+    const object = configMap('applied');
+    const { metadata } = await (await admin()).patch(kinds.configMaps, object.metadata, 'apply', {
+      ...object,
+      data: { a: 'b' },
+    });
+    expect(metadata?.managedFields).toMatchObject([{ manager: 'trimast-client', operation: 'Apply' }]);
+  });
+
+  it('an informer is rejected without the right to watch, and when it is cancelled', async () => {
+    const lister = keep(await connect({ kubeconfig: kubeconfigOf({ token: await tokenOf('lister', ['list']) }) }));
+    await expect(lister.informer(kinds.configMaps, { namespace })).rejects.toMatchObject({ reason: 'Forbidden' });
+    const client = await admin();
+    const signal = AbortSignal.abort(new Error('cancelled'));
+    await expect(client.informer(kinds.configMaps, { signal })).rejects.toThrow('cancelled');
+    const waiting = client.informer(kinds.configMaps);
+    client.close();
+    await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
+  });
+});
