@@ -2,15 +2,32 @@
 import { Document, isScalar, visit } from 'yaml';
 import { staysText } from './resolve-scalar.ts';
 
+/**
+ * kubectl reads YAML 1.1, where U+0085, U+2028 and U+2029 are line breaks, and refuses the others. The `yaml` package
+ * writes them all unescaped.
+ */
+const needsEscape = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
+
 export function writeYaml(value: unknown): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
   visit(document, {
     Scalar(_, node) {
       if (!isScalar(node) || typeof node.value !== 'string') return;
-      if (node.value.includes('\n')) return;
-      if (!staysText(node.value)) node.type = 'QUOTE_DOUBLE';
+      if (needsQuotes(node.value)) node.type = 'QUOTE_DOUBLE';
     },
   });
   // Lists lie at the column of their key, and long lines stay one, as in what Kubernetes writes.
-  return document.toString({ indentSeq: false, lineWidth: 0 });
+  const text = document.toString({
+    indentSeq: false,
+    lineWidth: 0,
+    doubleQuotedMinMultiLineLength: Number.POSITIVE_INFINITY,
+  });
+  // These characters now occur only between double quotes.
+  return text.replace(needsEscape, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+function needsQuotes(text: string): boolean {
+  if (text.search(needsEscape) >= 0) return true;
+  // The two readers disagree about the indentation of a block that begins with white space.
+  return text.includes('\n') ? /^\s/.test(text) : !staysText(text);
 }

@@ -113,6 +113,10 @@ test('a hash that looks like a number is written with quotes, also for readers t
   expect(writeYaml({ tag: '2e848593' })).toBe('tag: "2e848593"\n');
 });
 
+test('characters that are line breaks to kubectl are escaped, in keys and in text of several lines too', () => {
+  expect(writeYaml({ 'a\u2028b': 'c\u2029d\ne\u0085' })).toBe('"a\\u2028b": "c\\u2029d\\ne\\u0085"\n');
+});
+
 test('what is written is read as the same values', () => {
   const words = [
     'on',
