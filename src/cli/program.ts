@@ -1,5 +1,5 @@
-/** The command line: what there is and which options it takes. A command's code is loaded only when it is run. */
-import { Command } from 'commander';
+/** The command tree. A command's code is loaded only when it is run. */
+import type { Command } from 'commander';
 import { ownVersion } from './commands/version.ts';
 import { addApiCommands } from './declarations/api.ts';
 import { addBackupCommands } from './declarations/backup.ts';
@@ -10,14 +10,18 @@ import { addLongRunningCommands } from './declarations/long-running.ts';
 import { addPkiCommands } from './declarations/pki.ts';
 import { addProjectCommands } from './declarations/project.ts';
 import { kubeconfigHelp } from './declarations/shared.ts';
+import { addHelpCommands } from './help/commands.ts';
 import { groupCommands } from './help/groups.ts';
 import { addMachineCommands } from './install/commands.ts';
 import { addLoopCommands } from './loops/commands.ts';
+import { KubectlStyleCommand } from './options/flag-syntax.ts';
+import { checkInheritedOptions } from './options/inherited-options.ts';
+import { restrictOutputFormats } from './options/output-format.ts';
 
-/** What it cannot use, and help that it has printed, end in a CommanderError. */
+/** Parsing throws a CommanderError for wrong usage, and after printing help. */
 export function createProgram(): Command {
-  const program = new Command('trimast')
-    .description('A Kubernetes-compatible, highly available control plane with its own Raft inside.')
+  const program = new KubectlStyleCommand('trimast')
+    .description('A Kubernetes-compatible, highly available control plane with built-in Raft.')
     .option(
       '--dir <directory>',
       'local cluster directory (default: $TRIMAST_DIR, else .trimast in the repository or your home)',
@@ -39,6 +43,11 @@ export function createProgram(): Command {
   addLongRunningCommands(program);
   addLoopCommands(program);
   addPkiCommands(program);
+  addHelpCommands(program);
+  restrictOutputFormats(program);
+  program.hook('preAction', (_, command) =>
+    checkInheritedOptions(command, (text) => process.stderr.write(`warning: ${text}\n`)),
+  );
   groupCommands(program);
   return program;
 }

@@ -1,11 +1,14 @@
-/** A connection of our own few API commands: the cluster's API, its discovery, and namespaces as kubectl has them. */
+/** The connection of a command that uses the Kubernetes API, with discovery and kubectl's rules for namespaces. */
 import { ApiError } from '../../api/status.ts';
+import type { TypedObject } from '../../api/types.ts';
 import { type DiscoveredResource, discover, findKind, findResource } from '../../client/discovery.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import { type ClusterAccess, loadKubeconfig } from '../../client/kubeconfig.ts';
+import { isPathName } from '../../client/paths.ts';
 import { CliError } from '../cli-error.ts';
 import { explainFailure } from '../reach/explain-failure.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
+import { usageError } from '../usage-error.ts';
 import type { Manifest } from './read-manifests.ts';
 
 export interface ApiOptions extends ClusterOptions {
@@ -22,10 +25,14 @@ export class ApiSession {
   readonly client: HttpClient;
   readonly namespace: string;
   readonly #namespaceOption: string | undefined;
+  readonly #warned = new Set<string>();
   #resources: Promise<DiscoveredResource[]> | undefined;
 
   /** Without `access`: by the kubeconfig of the cluster. */
   constructor(options: ApiOptions, access: ClusterAccess = loadKubeconfig(reachCluster(options).kubeconfig)) {
+    // An empty one, as from an unset shell variable, would select all namespaces.
+    if (options.namespace !== undefined && !isPathName(options.namespace))
+      throw usageError(`--namespace: "${options.namespace}" is not a namespace`);
     this.client = new HttpClient(access);
     this.namespace = options.namespace ?? access.namespace;
     this.#namespaceOption = options.namespace;
@@ -43,10 +50,45 @@ export class ApiSession {
     return found;
   }
 
+  /** As {@link resource}, but a category such as `all` gives the preferred version of each of its resources. */
+  async resourcesOf(typed: string): Promise<DiscoveredResource[]> {
+    const members = (await this.resources()).filter(({ categories }) => categories.includes(typed));
+    const byName = Map.groupBy(members, ({ group, resource }) => `${resource}.${group}`);
+    return members.length > 0 ? [...byName.values()].map(([preferred]) => preferred!) : [await this.resource(typed)];
+  }
+
+  /** Sends JSON, and prints the server's warnings. */
+  async request<T = TypedObject>(
+    method: string,
+    path: string,
+    query: Readonly<Record<string, string>> = {},
+    body?: object,
+    contentType?: string,
+  ): Promise<T> {
+    const search = new URLSearchParams(query);
+    const response = await this.client.transport.send({
+      method,
+      path: search.size > 0 ? `${path}?${search}` : path,
+      body: body && JSON.stringify(body),
+      contentType,
+      onWarning: (text) => this.warn(text),
+    });
+    return JSON.parse(response.toString('utf8')) as T;
+  }
+
+  /** Prints each text once. */
+  warn(text: string): void {
+    if (!this.#warned.has(text)) process.stderr.write(`Warning: ${text}\n`);
+    this.#warned.add(text);
+  }
+
   /** Where a manifest's object belongs. @throws CliError for an unknown kind, or if it contradicts `--namespace` */
   async locate({ apiVersion, kind, metadata: { name, namespace } }: Manifest): Promise<ObjectLocation> {
     const resource = findKind(await this.resources(), apiVersion, kind);
-    if (!resource) throw new CliError(`the server has no kind ${kind} in ${apiVersion}`);
+    if (!resource)
+      throw new CliError(
+        `the server has no kind ${kind} in ${apiVersion}; a custom resource needs its definition first`,
+      );
     if (!resource.namespaced) return { resource, namespace: undefined, name };
     const option = this.#namespaceOption;
     if (namespace && option && namespace !== option)

@@ -1,4 +1,4 @@
-/** Manifests from files, folders (their .yaml, .yml and .json files) or standard input (`-`). */
+/** Manifests from files, directories (their .yaml, .yml and .json files) or standard input (`-`). */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TypedObject } from '../../api/types.ts';
@@ -9,15 +9,17 @@ import { CliError } from '../cli-error.ts';
 export type Manifest = TypedObject & {
   apiVersion: string;
   kind: string;
-  metadata: { name: string; namespace?: string };
+  metadata: { name: string; namespace?: string; annotations?: Record<string, string> | undefined };
 };
 
 /** @throws CliError when there is none, or where a text is wrong */
-export function readManifests(files: readonly string[]): Manifest[] {
-  const manifests = files.flatMap(expand).flatMap((file) => {
-    const source = file === '-' ? 'standard input' : file;
-    return parseManifests(readText(file, source), source);
-  });
+export function readManifests(files: readonly string[], recursive = false): Manifest[] {
+  const manifests = files
+    .flatMap((path) => expand(path, recursive))
+    .flatMap((file) => {
+      const source = file === '-' ? 'standard input' : file;
+      return parseManifests(readText(file, source), source);
+    });
   if (manifests.length === 0)
     throw new CliError(
       `there is no object in ${files.map((file) => (file === '-' ? 'standard input' : file)).join(', ')}`,
@@ -50,13 +52,18 @@ function check(object: Manifest, source: string): Manifest {
   return object;
 }
 
-function expand(path: string): string[] {
+function expand(path: string, recursive: boolean): string[] {
   if (path === '-') return [path];
+  if (/^https?:\/\//.test(path))
+    throw new CliError(`${path}: URLs are not supported; download the file, or pipe it to "-f -"`, { exitCode: 2 });
   const stat = statSync(path, { throwIfNoEntry: false });
   if (!stat) throw new CliError(`no such file: ${path}`, { exitCode: 2 });
   if (!stat.isDirectory()) return [path];
-  const names = readdirSync(path).filter((name) => /\.(ya?ml|json)$/.test(name));
-  return names.sort().map((name) => join(path, name));
+  const entries = readdirSync(path, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return entries.flatMap((entry) => {
+    if (entry.isDirectory()) return recursive ? expand(join(path, entry.name), true) : [];
+    return /\.(ya?ml|json)$/.test(entry.name) ? [join(path, entry.name)] : [];
+  });
 }
 
 function readText(file: string, source: string): string {

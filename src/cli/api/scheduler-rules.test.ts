@@ -16,5 +16,5 @@ test('the rules are those that a master has, or the default ones, and then someb
     throw new Error('forbidden');
   };
   expect(await ask(refuse)).toBeUndefined();
-  expect(notes).toEqual([expect.stringContaining('was not told: forbidden')]);
+  expect(notes).toEqual([expect.stringContaining('could not be read: forbidden')]);
 });

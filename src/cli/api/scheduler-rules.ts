@@ -12,7 +12,7 @@ export async function schedulerRules(
   try {
     status = JSON.parse(await client.raw('/debug/status'));
   } catch (error) {
-    tell(`By the default rules. Whether this cluster has others was not told: ${describeError(error)}`);
+    tell(`Using the default scheduler configuration, because the cluster's could not be read: ${describeError(error)}`);
     return undefined;
   }
   const { schedulerConfiguration: text } = status;

@@ -1,44 +1,82 @@
-/** `trimast apply -f FILE`: creates what is missing and changes what differs. */
-
+/** `trimast apply -f FILE`: creates what is missing and changes what differs, as `kubectl apply` does. */
+import { isDeepStrictEqual } from 'node:util';
 import { builtInSchemas } from '../../api/schema/schema.ts';
-import { isReason } from '../../api/status.ts';
+import { ApiError, isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
-import { type ApiOptions, type ApiSession, withSession } from '../api/api-session.ts';
-import { applyPatch, lastAppliedAnnotation } from '../api/apply-patch.ts';
+import { objectPath, resourcePath } from '../../client/paths.ts';
+import { type ApiOptions, type ApiSession, type ObjectLocation, withSession } from '../api/api-session.ts';
+import { lastApplied, withLastApplied } from '../api/last-applied.ts';
 import { type Manifest, placedIn, readManifests } from '../api/read-manifests.ts';
+import { type DryRunOption, dryRunQuery, dryRunSuffix, Failures, typeName } from '../api/results.ts';
+import { threeWayPatch } from '../api/three-way-patch.ts';
+import { CliError } from '../cli-error.ts';
+import { usageError } from '../usage-error.ts';
 
-export async function apply(options: ApiOptions & { filename: string[] }): Promise<void> {
-  const manifests = readManifests(options.filename);
+const fieldValidations = { strict: 'Strict', true: 'Strict', warn: 'Warn', ignore: 'Ignore', false: 'Ignore' } as const;
+
+export interface ApplyOptions extends ApiOptions, DryRunOption {
+  readonly filename: string[];
+  readonly recursive?: boolean | undefined;
+  readonly validate?: keyof typeof fieldValidations | undefined;
+  readonly serverSide?: boolean | undefined;
+  readonly forceConflicts?: boolean | undefined;
+  readonly fieldManager?: string | undefined;
+}
+
+export async function apply(options: ApplyOptions): Promise<void> {
+  if (options.forceConflicts && !options.serverSide) throw usageError('--force-conflicts needs --server-side');
+  if (options.serverSide && options.dryRun === 'client') throw usageError('--server-side needs --dry-run=server');
+  const manifests = readManifests(options.filename, options.recursive);
   await withSession(options, async (session) => {
+    const failures = new Failures();
     // In the order of the files: a namespace comes before what is in it.
-    for (const manifest of manifests) process.stdout.write(`${await applyOne(session, manifest)}\n`);
+    for (const manifest of manifests) {
+      await failures.attempt(async () => {
+        const location = await session.locate(manifest);
+        const label = `${typeName(location.resource)}/${location.name}`;
+        const result = await applyOne(session, location, placedIn(location.namespace, manifest), options).catch(
+          (cause: Error) => {
+            throw cause instanceof ApiError && cause.cause ? cause : new CliError(label, { cause });
+          },
+        );
+        process.stdout.write(`${label} ${result}${dryRunSuffix(options)}\n`);
+      });
+    }
+    failures.throwIfAny();
   });
 }
 
-async function applyOne(session: ApiSession, manifest: Manifest): Promise<string> {
-  const { resource, namespace, name } = await session.locate(manifest);
-  const bare = placedIn(namespace, manifest);
-  const wanted = withAnnotation(bare, JSON.stringify(bare));
-  const label = `${resource.singular || resource.resource}${resource.group && `.${resource.group}`}/${name}`;
-  let live: TypedObject & { metadata?: { annotations?: Record<string, string> | undefined } };
-  try {
-    live = await session.client.get(resource, { namespace, name });
-  } catch (error) {
-    if (!isReason(error, 'NotFound')) throw error;
-    await session.client.create(resource, wanted);
-    return `${label} created`;
+async function applyOne(session: ApiSession, location: ObjectLocation, manifest: Manifest, options: ApplyOptions) {
+  const { resource, namespace, name } = location;
+  const path = objectPath(resource, location);
+  const query = {
+    // kubectl's own names, by which the server hands fields over from a client-side to a server-side apply.
+    fieldManager: options.fieldManager ?? (options.serverSide ? 'kubectl' : 'kubectl-client-side-apply'),
+    fieldValidation: fieldValidations[options.validate ?? 'strict'],
+    ...dryRunQuery(options),
+  };
+  if (options.serverSide) {
+    const force = String(options.forceConflicts === true);
+    await session.request('PATCH', path, { ...query, force }, manifest, 'application/apply-patch+yaml');
+    return 'serverside-applied';
   }
-  const recorded = live.metadata?.annotations?.[lastAppliedAnnotation];
-  const last = recorded === undefined ? undefined : (JSON.parse(recorded) as Manifest);
+  const wanted = withLastApplied(manifest);
+  const live = await session.client.get(resource, location).catch((error: unknown) => {
+    if (!isReason(error, 'NotFound')) throw error;
+  });
+  if (!live) {
+    if (options.dryRun !== 'client') await session.request('POST', resourcePath(resource, namespace), query, wanted);
+    return 'created';
+  }
+  const last = lastApplied(live);
+  const label = `${typeName(resource)}/${name}`;
+  if (last === undefined) session.warn(`${label} was not created by apply, so fields that the manifest omits are kept`);
+  if (live.metadata?.deletionTimestamp) session.warn(`${label} is being deleted`);
   const definition = builtInSchemas().definitionOfKind(manifest.apiVersion, manifest.kind);
-  const patch = applyPatch(last, { ...wanted }, { ...live }, definition ? { $ref: definition } : undefined);
-  if (!patch) return `${label} unchanged`;
-  await session.client.patch(resource, { namespace, name }, 'merge', patch);
-  return `${label} configured`;
-}
-
-function withAnnotation(manifest: Manifest, applied: string): Manifest {
-  const metadata = manifest.metadata as Manifest['metadata'] & { annotations?: Record<string, string> };
-  const annotations = { ...metadata.annotations, [lastAppliedAnnotation]: applied };
-  return { ...manifest, metadata: { ...metadata, annotations } };
+  const patch = threeWayPatch(last, { ...wanted }, { ...live }, definition ? { $ref: definition } : undefined);
+  if (Object.keys(patch).length === 0) return 'unchanged';
+  if (options.dryRun === 'client') return 'configured';
+  const contentType = `application/${definition ? 'strategic-merge' : 'merge'}-patch+json`;
+  const patched = await session.request<TypedObject>('PATCH', path, query, patch, contentType);
+  return isDeepStrictEqual(patched, live) ? 'unchanged' : 'configured';
 }

@@ -1,14 +1,23 @@
-/** `trimast delete RESOURCE NAME…` or `delete -f FILE`: asks the server to delete; finalizers and grace periods run after it returns. */
+/** `trimast delete`: deletes objects and waits until they are gone, as `kubectl delete` does. */
 import { isReason } from '../../api/status.ts';
-import { type ApiOptions, type ApiSession, type ObjectLocation, withSession } from '../api/api-session.ts';
-import { readManifests } from '../api/read-manifests.ts';
-import { parseTarget } from '../api/target.ts';
-import { CliError } from '../cli-error.ts';
+import type { TypedObject } from '../../api/types.ts';
+import { objectPath } from '../../client/paths.ts';
+import { type ApiSession, type ObjectLocation, withSession } from '../api/api-session.ts';
+import { type DryRunOption, dryRunQuery, dryRunSuffix, Failures, typeName } from '../api/results.ts';
+import { locateObjects, type SelectionOptions } from '../api/selection.ts';
+import { waitUntilDeleted } from '../api/wait-until-deleted.ts';
+import { usageError } from '../usage-error.ts';
 
-export interface DeleteCommandOptions extends ApiOptions {
-  readonly filename?: string[] | undefined;
+const propagationPolicies = { background: 'Background', foreground: 'Foreground', orphan: 'Orphan' } as const;
+
+export interface DeleteCommandOptions extends SelectionOptions, DryRunOption {
   readonly gracePeriod?: number | undefined;
+  readonly force?: boolean | undefined;
+  readonly cascade?: keyof typeof propagationPolicies | undefined;
   readonly ignoreNotFound?: boolean | undefined;
+  readonly wait?: 'true' | 'false' | undefined;
+  /** In milliseconds; 0 is no limit. */
+  readonly timeout?: number | undefined;
 }
 
 export async function deleteObjects(
@@ -16,46 +25,62 @@ export async function deleteObjects(
   names: readonly string[],
   options: DeleteCommandOptions,
 ): Promise<void> {
-  if (options.filename && typed !== undefined)
-    throw new CliError('give either a resource and names or -f FILE, not both', { exitCode: 2 });
+  if (options.force && options.gracePeriod) throw usageError('--force needs --grace-period=0, or none');
   await withSession(options, async (session) => {
-    const all = options.filename ? await fromFiles(session, options.filename) : await fromNames(session, typed, names);
-    for (const { resource, namespace, name } of all) {
-      try {
-        await session.client.delete(
-          resource,
-          { namespace, name },
-          options.gracePeriod === undefined ? {} : { gracePeriodSeconds: options.gracePeriod },
-        );
-        process.stdout.write(`${resource.singular || resource.resource}/${name} deleted\n`);
-      } catch (error) {
-        if (!options.ignoreNotFound || !isReason(error, 'NotFound')) throw error;
-      }
+    const locations = await locateObjects(session, argumentsOf(typed, names), options);
+    if (locations.length === 0) process.stdout.write('No resources found\n');
+    if (options.namespace !== undefined && locations.some(({ resource }) => !resource.namespaced))
+      session.warn('deleting cluster-scoped resources, not scoped to the provided namespace');
+    if (options.force) session.warn('--force does not wait for containers to stop; they may keep running');
+    const failures = new Failures();
+    const remaining: { location: ObjectLocation; uid: string | undefined }[] = [];
+    for (const location of options.filename ? containersLast(locations) : locations) {
+      const response = await failures.attempt(() => deleteOne(session, location, options));
+      if (response?.metadata?.deletionTimestamp) remaining.push({ location, uid: response.metadata.uid });
     }
+    if (options.wait !== 'false' && options.dryRun !== 'server') {
+      const timeout = options.timeout ? AbortSignal.timeout(options.timeout) : undefined;
+      for (const { location, uid } of remaining)
+        await failures.attempt(() => waitUntilDeleted(session, location, uid, timeout));
+    }
+    failures.throwIfAny();
   });
 }
 
-function fromNames(session: ApiSession, typed = '', names: readonly string[]): Promise<ObjectLocation[]> {
-  const targets = typed.includes('/')
-    ? [typed, ...names].map((one) =>
-        one.includes('/') ? parseTarget(one, undefined) : parseTarget(typed.split('/')[0]!, one),
-      )
-    : names.map((name) => parseTarget(typed, name));
-  if (typed === '' || targets.length === 0) {
-    throw new CliError('delete what? Give a resource and names, or -f FILE', { exitCode: 2 });
-  }
-  return Promise.all(
-    targets.map(async (target) => {
-      const resource = await session.resource(target.resource);
-      return { resource, namespace: session.namespaceFor(resource), name: target.name! };
-    }),
-  );
+/** `secret/a b` means two Secrets. */
+function argumentsOf(typed: string | undefined, names: readonly string[]): string[] {
+  if (typed === undefined) return [];
+  const prefix = typed.slice(0, typed.indexOf('/') + 1);
+  return [typed, ...names.map((name) => (name.includes('/') ? name : prefix + name))];
 }
 
-function fromFiles(session: ApiSession, files: readonly string[]): Promise<ObjectLocation[]> {
-  return Promise.all(
-    readManifests(files)
-      .reverse()
-      .map((manifest) => session.locate(manifest)),
-  );
+/** Namespaces and definitions take their objects along, which would then be reported as not found. */
+function containersLast(locations: readonly ObjectLocation[]): ObjectLocation[] {
+  const rank = ({ resource }: ObjectLocation) =>
+    Number(['Namespace', 'CustomResourceDefinition'].includes(resource.kind));
+  return locations.toSorted((a, b) => rank(a) - rank(b));
+}
+
+async function deleteOne(session: ApiSession, location: ObjectLocation, options: DeleteCommandOptions) {
+  const { resource, namespace, name } = location;
+  const { force, gracePeriod, cascade = 'background' } = options;
+  const body = {
+    apiVersion: 'v1',
+    kind: 'DeleteOptions',
+    propagationPolicy: propagationPolicies[cascade],
+    // A period of 0 removes a pod while it still runs, so that takes --force.
+    gracePeriodSeconds: force ? 0 : gracePeriod === 0 ? 1 : gracePeriod,
+  };
+  let response: TypedObject | undefined;
+  try {
+    if (options.dryRun !== 'client')
+      response = await session.request('DELETE', objectPath(resource, location), dryRunQuery(options), body);
+  } catch (error) {
+    const wasListed = options.all || options.selector || options.fieldSelector;
+    if (isReason(error, 'NotFound') && (options.ignoreNotFound || wasListed)) return undefined;
+    throw error;
+  }
+  const result = `${force ? 'force ' : ''}deleted${namespace ? ` from ${namespace} namespace` : ''}`;
+  process.stdout.write(`${typeName(resource)} "${name}" ${result}${dryRunSuffix(options)}\n`);
+  return response;
 }

@@ -1,83 +1,106 @@
-/** `trimast get RESOURCE [NAME]`: a table as the server prints it, or the objects. */
-
+/** `trimast get`: tables as the server renders them, or the objects, as `kubectl get` prints them. */
+import { isRecord } from '../../api/patch/merge-patch.ts';
+import { isReason } from '../../api/status.ts';
+import type { TypedObject } from '../../api/types.ts';
 import { listQuery, resourcePath } from '../../client/paths.ts';
 import { writeYaml } from '../../lib/yaml/index.ts';
-import { type ApiOptions, type ApiSession, withSession } from '../api/api-session.ts';
-import { parseTarget } from '../api/target.ts';
-import { CliError } from '../cli-error.ts';
-import { renderTable } from '../render-table.ts';
+import { type ApiSession, withSession } from '../api/api-session.ts';
+import { printTables, type ResourceTable, type Table, type TableOptions } from '../api/print-table.ts';
+import { Failures, typeName } from '../api/results.ts';
+import { listObjects, pageSize, type Query, resolveQueries, type SelectionOptions } from '../api/selection.ts';
+import { usageError } from '../usage-error.ts';
 
-const tableAccept = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
+const tableAccept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 
-export interface GetOptions extends ApiOptions {
-  readonly output?: string | undefined;
-  readonly selector?: string | undefined;
-  readonly allNamespaces?: boolean | undefined;
+export interface GetOptions extends SelectionOptions, TableOptions {
+  readonly ignoreNotFound?: boolean | undefined;
+  readonly showManagedFields?: boolean | undefined;
 }
 
-/** `meta.k8s.io/v1` Table, as far as it is printed here. */
-interface Table {
-  readonly columnDefinitions: readonly { readonly name: string; readonly priority: number }[];
-  readonly rows?: readonly {
-    readonly cells: readonly unknown[];
-    readonly object?: { readonly metadata?: { readonly namespace?: string } };
-  }[];
-}
-
-export async function get(typed: string, name: string | undefined, options: GetOptions): Promise<void> {
-  const target = parseTarget(typed, name);
+export async function get(
+  typed: string | undefined,
+  names: string | readonly string[] | undefined,
+  options: GetOptions,
+): Promise<void> {
+  const { output = 'wide', showLabels, showManagedFields, ignoreNotFound } = options;
+  if (!['wide', 'json', 'yaml', 'name'].includes(output))
+    throw usageError(`--output ${output}: expected wide, json, yaml or name`);
+  if (showLabels && output !== 'wide') throw usageError(`--show-labels cannot be used with -o ${output}`);
+  if (showManagedFields && output !== 'json' && output !== 'yaml')
+    throw usageError('--show-managed-fields needs -o json or -o yaml');
   await withSession(options, async (session) => {
-    const path = await requestPath(session, target.resource, target.name, options);
-    switch (options.output) {
-      case undefined:
-      case 'wide':
-        process.stdout.write(await table(session, path, options));
-        return;
-      case 'json':
-        process.stdout.write(`${JSON.stringify(JSON.parse(await session.client.raw(path)), undefined, 2)}\n`);
-        return;
-      case 'yaml':
-        process.stdout.write(writeYaml(JSON.parse(await session.client.raw(path))));
-        return;
-      default:
-        throw new CliError(`--output ${options.output}: expected wide, json or yaml`, { exitCode: 2 });
+    const queries = await resolveQueries(session, [typed ?? [], names ?? []].flat(), options);
+    const failures = new Failures();
+    const fetchAll = async <T>(fetch: (query: Query) => Promise<T[]>): Promise<T[]> => {
+      const results: T[][] = [];
+      const orNothing = (error: unknown) =>
+        ignoreNotFound && isReason(error, 'NotFound') ? [] : Promise.reject(error);
+      for (const query of queries) results.push((await failures.attempt(() => fetch(query).catch(orNothing))) ?? []);
+      return results.flat();
+    };
+    if (output === 'wide') {
+      const text = printTables(await fetchAll((query) => fetchTables(session, query, options)), options);
+      if (text !== '') process.stdout.write(text);
+      else if (failures.count === 0 && !ignoreNotFound) process.stderr.write(nothingFound(queries));
+    } else if (output === 'name') {
+      const lines = await fetchAll(async (query) =>
+        (await fetchObjects(session, query, options)).map(
+          (one) => `${typeName(query.resource)}/${one.metadata?.name}\n`,
+        ),
+      );
+      process.stdout.write(lines.join(''));
+    } else {
+      const objects = await fetchAll((query) => fetchObjects(session, query, options));
+      const isSingle = queries.length === 1 && queries[0]!.name !== undefined;
+      if (objects.length > 0 || !(isSingle || ignoreNotFound))
+        process.stdout.write(serialize(objects, isSingle, options));
     }
+    failures.throwIfAny();
   });
 }
 
-async function requestPath(
-  session: ApiSession,
-  typed: string,
-  name: string | undefined,
-  options: GetOptions,
-): Promise<string> {
-  const resource = await session.resource(typed);
-  const namespace = options.allNamespaces ? undefined : session.namespaceFor(resource);
-  if (name === undefined) {
-    const query = listQuery({ labelSelector: options.selector }).toString();
-    return resourcePath(resource, namespace) + (query && `?${query}`);
-  }
-  if (options.allNamespaces) throw new CliError('a name goes with one namespace, not with all', { exitCode: 2 });
-  return resourcePath(resource, namespace, name);
+function nothingFound(queries: readonly Query[]): string {
+  const isNamespaced = queries.every(({ namespace }) => namespace !== undefined);
+  return `No resources found${isNamespaced ? ` in ${queries[0]!.namespace} namespace.` : ''}\n`;
 }
 
-async function table(session: ApiSession, path: string, options: GetOptions): Promise<string> {
-  const { columnDefinitions, rows = [] } = JSON.parse(await session.client.raw(path, tableAccept)) as Table;
-  if (rows.length === 0) return 'No resources found.\n';
-  const shown = [...columnDefinitions.keys()].filter(
-    (index) => options.output === 'wide' || columnDefinitions[index]!.priority === 0,
-  );
-  const withNamespace = (namespace: string, cells: string[]) => (options.allNamespaces ? [namespace, ...cells] : cells);
-  return renderTable([
-    withNamespace(
-      'NAMESPACE',
-      shown.map((index) => columnDefinitions[index]!.name.toUpperCase()),
-    ),
-    ...rows.map((row) =>
-      withNamespace(
-        row.object?.metadata?.namespace ?? '',
-        shown.map((index) => String(row.cells[index] ?? '')),
-      ),
-    ),
-  ]);
+async function fetchObjects(session: ApiSession, query: Query, options: GetOptions): Promise<TypedObject[]> {
+  const { resource, namespace, name } = query;
+  if (name === undefined) return listObjects(session, query, options);
+  return [await session.request('GET', resourcePath(resource, namespace, name))];
+}
+
+/** One for each page. */
+async function fetchTables(session: ApiSession, query: Query, options: GetOptions): Promise<ResourceTable[]> {
+  const { resource, namespace, name } = query;
+  const { selector: labelSelector, fieldSelector } = options;
+  const tables: ResourceTable[] = [];
+  let next: string | undefined;
+  do {
+    const search =
+      name === undefined ? `?${listQuery({ labelSelector, fieldSelector, limit: pageSize, continue: next })}` : '';
+    const table = JSON.parse(
+      await session.client.raw(resourcePath(resource, namespace, name) + search, tableAccept),
+    ) as Table;
+    tables.push({ resource, table });
+    next = table.metadata?.continue;
+  } while (next);
+  return tables;
+}
+
+function serialize(objects: readonly TypedObject[], isSingle: boolean, options: GetOptions): string {
+  const items = objects.map((object) => {
+    const { managedFields: _, ...metadata } = object.metadata ?? {};
+    return options.showManagedFields ? object : { ...object, metadata };
+  });
+  const list = { apiVersion: 'v1', kind: 'List', items, metadata: { resourceVersion: '' } };
+  const value = withSortedKeys(isSingle ? items[0] : list);
+  return options.output === 'yaml' ? writeYaml(value) : `${JSON.stringify(value, undefined, 4)}\n`;
+}
+
+function withSortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withSortedKeys);
+  if (!isRecord(value)) return value;
+  const keys = Object.keys(value).sort();
+  return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])]));
 }

@@ -5,8 +5,7 @@ import { findProgram } from '../host/detect-runtime.ts';
 import type { DirOption } from '../local-cluster/open-cluster.ts';
 import { reachCluster } from '../reach/index.ts';
 
-const howToGet =
-  'There is no kubectl on PATH. Get one from https://kubernetes.io/docs/tasks/tools/, or (an old one) with "apt-get install kubernetes-client".';
+const howToGet = 'kubectl is not on PATH. To install it, see https://kubernetes.io/docs/tasks/tools/.';
 /** Commands of ours that do the same without kubectl. */
 const ownCommands = ['apply', 'get', 'delete', 'logs', 'scale'];
 
@@ -16,7 +15,7 @@ export async function kubectl(args: readonly string[], options: DirOption): Prom
   const first = args[0] ?? '';
   if (!program) {
     if (!ownCommands.includes(first)) {
-      const offer = `Without it there are: ${ownCommands.map((command) => `trimast ${command}`).join(', ')}.`;
+      const offer = `These commands work without it: ${ownCommands.map((command) => `trimast ${command}`).join(', ')}.`;
       throw new CliError(`${howToGet} ${offer}`);
     }
     process.stderr.write(`${howToGet} Using "trimast ${first}" instead.\n`);

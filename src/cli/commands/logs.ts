@@ -1,53 +1,70 @@
-/** `trimast logs NAME`: a member's own log, or, when no member has that name, the log of a pod. Without a name: those of many pods. */
+/** `trimast logs NAME`: the log of a local component or, if none has that name, of a pod. Without a name: of many pods. */
 import { createReadStream, existsSync, statSync, watch } from 'node:fs';
 import { CliError } from '../cli-error.ts';
 import { readable } from '../host/log-tail.ts';
 import type { DirOption } from '../local-cluster/open-cluster.ts';
+import { checkLogOptions } from '../logs/log-options.ts';
 import { reachCluster } from '../reach/index.ts';
+import { usageError } from '../usage-error.ts';
 
 export interface LogsOptions extends DirOption {
   readonly follow?: boolean | undefined;
+  /** -1 is all lines. */
   readonly tail?: number | undefined;
   readonly namespace?: string | undefined;
   readonly container?: string | undefined;
   readonly previous?: boolean | undefined;
-  /** Lines as people read them instead of JSON. */
-  readonly pretty?: boolean | undefined;
-  /** The rest is for many pods at once. */
+  readonly since?: string | undefined;
+  readonly sinceTime?: string | undefined;
+  readonly timestamps?: boolean | undefined;
+  readonly limitBytes?: number | undefined;
+  readonly grep?: string | undefined;
   readonly selector?: string | undefined;
   readonly allNamespaces?: boolean | undefined;
-  readonly since?: string | undefined;
-  readonly grep?: string | undefined;
+  /** Of a component: text instead of JSON. */
+  readonly pretty?: boolean | undefined;
   /** With the name `test`: lines to try a pipeline with. */
   readonly input?: string | undefined;
 }
 
-/** `pipeline`: the file of one that is to be tried. */
-export async function logs(name?: string, pipeline?: string, options: LogsOptions = {}): Promise<void> {
+/** `second`: a pod's container, or after `test` the file of a LogPipeline. */
+export async function logs(name?: string, second?: string, options: LogsOptions = {}): Promise<void> {
   if (options.input !== undefined) {
-    if (name !== 'test' || pipeline === undefined)
-      throw new CliError('--input is for: trimast logs test -f PIPELINE.yaml --input LINES.log', { exitCode: 2 });
-    return (await import('./test-logs.ts')).testLogs(pipeline, options.input);
+    if (name !== 'test' || second === undefined)
+      throw usageError('--input is for: trimast logs test -f PIPELINE.yaml --input LINES.log');
+    checkLogOptions('a pipeline test', options);
+    return (await import('./test-logs.ts')).testLogs(second, options.input);
   }
-  if (pipeline !== undefined) throw new CliError(`one name at a time: ${name} or ${pipeline}`, { exitCode: 2 });
-  if (name === undefined) return (await import('./search-logs.ts')).searchLogs(options);
+  if (name === undefined) {
+    checkLogOptions('many pods', options);
+    return (await import('./search-logs.ts')).searchLogs(options);
+  }
+  if (second !== undefined && options.container !== undefined)
+    throw usageError('give the container either as an argument or with -c, not both');
+  const all = { ...options, container: second ?? options.container };
   const reached = reachCluster(options);
-  if (reached.kind !== 'folder' && (await reached.masters()).some((master) => master.name === name))
-    throw new CliError(`the log of ${name} is on its machine: journalctl -u trimast-master`, { exitCode: 2 });
-  if (reached.kind !== 'folder' || !reached.cluster.members.some((member) => member.name === name)) {
-    const { podLogs } = await import('./pod-logs.ts');
-    return podLogs(name, options);
+  if (reached.kind === 'folder' && reached.cluster.members.some((member) => member.name === name)) {
+    checkLogOptions('a component', all);
+    const file = reached.paths.logFile(name);
+    if (!existsSync(file)) throw new CliError(`${name} has no log yet: it has never been started`);
+    return printLog(file, options);
   }
-  const file = reached.paths.logFile(name);
-  if (!existsSync(file)) throw new CliError(`${name} has no log yet: it has never been started`);
-  await printLog(file, options);
+  checkLogOptions('a pod', all);
+  try {
+    await (await import('./pod-logs.ts')).podLogs(name, all);
+  } catch (error) {
+    // Only administrators may ask for the masters' names.
+    const masters = reached.kind === 'folder' ? [] : await reached.masters().catch(() => []);
+    if (!masters.some((master) => master.name === name)) throw error;
+    throw usageError(`the log of ${name} is on its host: journalctl -u trimast-master`);
+  }
 }
 
 async function printLog(file: string, options: LogsOptions): Promise<void> {
   const { lastLines } = await import('../host/log-tail.ts');
   const show = (line: string) => process.stdout.write(`${options.pretty ? readable(line) : line}\n`);
   let offset = statSync(file).size;
-  if (options.tail !== undefined) lastLines(file, options.tail).forEach(show);
+  if (options.tail !== undefined && options.tail >= 0) lastLines(file, options.tail).forEach(show);
   else offset = await printFrom(file, 0, show);
   if (!options.follow) return;
   // One reader at a time; a change that comes while it reads makes it read once more.

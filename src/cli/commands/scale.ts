@@ -1,22 +1,59 @@
 /** `trimast scale deployment/NAME --replicas N`, through the `scale` subresource. */
-import { type ApiOptions, withSession } from '../api/api-session.ts';
-import { parseTarget } from '../api/target.ts';
+import type { Scale } from '../../api/generated/types/autoscaling-v1.ts';
+import { isReason } from '../../api/status.ts';
+import { objectPath } from '../../client/paths.ts';
+import { type ApiSession, type ObjectLocation, withSession } from '../api/api-session.ts';
+import { type DryRunOption, dryRunQuery, dryRunSuffix, Failures, typeName } from '../api/results.ts';
+import { locateObjects, type SelectionOptions } from '../api/selection.ts';
 import { CliError } from '../cli-error.ts';
 
+/** A controller's status update may come between reading the scale and writing it. */
+const maxAttempts = 10;
+
+export interface ScaleOptions extends SelectionOptions, DryRunOption {
+  readonly replicas: number;
+  readonly currentReplicas?: number | undefined;
+}
+
 export async function scale(
-  typed: string,
-  name: string | undefined,
-  options: ApiOptions & { replicas: number },
+  typed: string | undefined,
+  names: string | readonly string[] | undefined,
+  options: ScaleOptions,
 ): Promise<void> {
-  const target = parseTarget(typed, name);
-  if (target.name === undefined) throw new CliError('scale what? Give RESOURCE/NAME', { exitCode: 2 });
-  const key = target.name;
   await withSession(options, async (session) => {
-    const resource = await session.resource(target.resource);
-    if (!resource.subresources.includes('scale')) throw new CliError(`${resource.resource} cannot be scaled`);
-    const patch = { spec: { replicas: options.replicas } };
-    const namespace = session.namespaceFor(resource);
-    await session.client.patch(resource, { namespace, name: key }, 'merge', patch, 'scale');
-    process.stdout.write(`${resource.singular || resource.resource}/${key} scaled\n`);
+    const locations = await locateObjects(session, [typed ?? [], names ?? []].flat(), options);
+    if (locations.length === 0) throw new CliError('no objects to scale');
+    const failures = new Failures();
+    for (const location of locations) {
+      await failures.attempt(async () => {
+        await scaleOne(session, location, options);
+        process.stdout.write(`${typeName(location.resource)}/${location.name} scaled${dryRunSuffix(options)}\n`);
+      });
+    }
+    failures.throwIfAny();
   });
+}
+
+async function scaleOne(session: ApiSession, location: ObjectLocation, options: ScaleOptions): Promise<void> {
+  const { resource, name } = location;
+  const { replicas, currentReplicas, dryRun } = options;
+  if (!resource.subresources.includes('scale')) throw new CliError(`${resource.resource} cannot be scaled`);
+  const path = objectPath(resource, location, 'scale');
+  if (currentReplicas === undefined && dryRun !== 'client') {
+    await session.request('PATCH', path, dryRunQuery(options), { spec: { replicas } }, 'application/merge-patch+json');
+    return;
+  }
+  for (let attempt = 1; ; attempt++) {
+    const current = await session.request<Scale>('GET', path);
+    const actual = current.spec?.replicas ?? 0;
+    if (actual !== (currentReplicas ?? actual))
+      throw new CliError(`${typeName(resource)}/${name}: expected ${currentReplicas} replicas, but it has ${actual}`);
+    try {
+      if (dryRun !== 'client')
+        await session.request('PUT', path, dryRunQuery(options), { ...current, spec: { replicas } });
+      return;
+    } catch (error) {
+      if (!isReason(error, 'Conflict') || attempt === maxAttempts) throw error;
+    }
+  }
 }

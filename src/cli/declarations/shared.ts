@@ -10,10 +10,11 @@ export function wholeNumber(text: string): number {
 export const collect = (value: string, before: string[] = []): string[] => [...before, value];
 
 export const commaSeparated = (value: string): string[] => value.split(',').filter((part) => part !== '');
-export const kubeconfigHelp = "an administrator's kubeconfig, for a remote cluster (default: $KUBECONFIG)";
+export const kubeconfigHelp = 'kubeconfig of a remote cluster';
 export const disableHelp = 'turn off scheduler, controllers or single controllers (comma-separated)';
 const whichClusterHelp = `
-Without --dir and --kubeconfig: the local cluster, else the cluster of this master, else $KUBECONFIG.`;
+Without --dir or --kubeconfig, the first of these is used: $TRIMAST_DIR, the local cluster, the cluster of this
+master, $KUBECONFIG.`;
 
 /** A command about the processes and files of a cluster that `up` made. */
 export function clusterCommand(program: Command, nameAndArgs: string, description: string): Command {

@@ -9,6 +9,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Back up and recover': ['backup', 'recover', 'downgrade-log'],
   'Manage certificates and keys': ['certs', 'pki', 'encryption'],
   'Run single components': ['master', 'agent', 'lb', 'run', 'controllers', 'scheduler'],
+  'Set up your shell': ['completion'],
   'Develop Trimast': ['test', 'bench', 'sim', 'package'],
 };
 

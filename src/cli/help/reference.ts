@@ -1,5 +1,6 @@
 /** Renders the command definitions as docs/reference/cli.md. Pure. */
 import { type Command, Help } from 'commander';
+import { fullName } from '../options/command-tree.ts';
 
 const help = new Help();
 const introduction = `# CLI reference
@@ -29,10 +30,6 @@ function optionTable(command: Command): string[] {
     .filter((option) => !option.hidden)
     .map((option) => `| \`${option.flags}\` | ${escapeMarkdown(help.optionDescription(option))} |`);
   return rows.length === 0 ? [] : [['| Option | Description |', '| --- | --- |', ...rows].join('\n')];
-}
-
-function fullName(command: Command): string {
-  return command.parent ? `${fullName(command.parent)} ${command.name()}` : command.name();
 }
 
 function escapeMarkdown(text: string): string {

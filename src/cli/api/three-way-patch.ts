@@ -1,0 +1,92 @@
+/**
+ * The patch of a client-side apply, as kubectl computes it from what was applied last, what is applied now and what the
+ * server has. Fields that are no longer applied are removed, and fields that others set stay. With a schema it is a
+ * strategic merge patch, so the server merges lists and concurrent additions survive; without, a JSON merge patch. Pure.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { isRecord, setOwn } from '../../api/patch/merge-patch.ts';
+import { builtInSchemas, type Schema } from '../../api/schema/schema.ts';
+
+type JsonObject = Record<string, unknown>;
+
+/** Empty when there is nothing to change. */
+export function threeWayPatch(last: unknown, wanted: JsonObject, live: JsonObject, schema?: Schema): JsonObject {
+  const applied = isRecord(last) ? last : {};
+  const patch: JsonObject = {};
+  for (const key of Object.keys(applied)) {
+    if (!Object.hasOwn(wanted, key) && Object.hasOwn(live, key)) setOwn(patch, key, null);
+  }
+  for (const [key, value] of Object.entries(wanted)) {
+    const [before, current] = [own(applied, key), own(live, key)];
+    if (isDeepStrictEqual(value, current ?? null) && isDeepStrictEqual(value, before ?? value)) continue;
+    const field = fieldSchema(schema, key);
+    if (isRecord(value) && isRecord(current) && !hasStrategy(field, 'replace')) {
+      const nested = objectPatch(before, value, current, field, hasStrategy(field, 'retainKeys'));
+      if (nested) setOwn(patch, key, nested);
+    } else if (Array.isArray(value) && Array.isArray(current) && field && hasStrategy(field, 'merge'))
+      Object.assign(patch, listPatch(key, Array.isArray(before) ? before : [], value, current, field));
+    else if (!isDeepStrictEqual(value, current ?? null)) setOwn(patch, key, value);
+  }
+  return patch;
+}
+
+/** `isUnion`: only one alternative may be set, such as a volume's source, so all that is not wanted goes. */
+function objectPatch(
+  last: unknown,
+  wanted: JsonObject,
+  live: JsonObject,
+  schema: Schema | undefined,
+  isUnion: boolean,
+) {
+  const patch = threeWayPatch(last, wanted, live, schema);
+  const kept = Object.keys(wanted).filter((key) => wanted[key] !== null);
+  const differs = Object.keys(patch).length > 0;
+  if (isUnion && kept.length > 0 && (differs || Object.keys(live).some((key) => !Object.hasOwn(wanted, key))))
+    return { ...patch, $retainKeys: kept };
+  return differs ? patch : undefined;
+}
+
+/** The members that the list `name` contributes to its parent's patch. */
+function listPatch(name: string, last: unknown[], wanted: unknown[], live: unknown[], schema: Schema): JsonObject {
+  const key = schema['x-kubernetes-patch-merge-key'];
+  const idOf = (item: unknown) => (key !== undefined && isRecord(item) ? item[key] : item);
+  const byId = (items: unknown[]) => new Map(items.map((item) => [idOf(item), item]));
+  const [lastItems, wantedItems, liveItems] = [byId(last), byId(wanted), byId(live)];
+  // One port number may serve TCP and UDP. Merging by key would confuse the two and lose one.
+  if (key !== undefined && (wantedItems.size < wanted.length || liveItems.size < live.length))
+    return { [name]: [...wanted, { $patch: 'replace' }] };
+  const removed = [...lastItems.keys()].filter((id) => !wantedItems.has(id) && liveItems.has(id));
+  const changes = [...wantedItems].flatMap(([id, item]) => {
+    const current = liveItems.get(id);
+    if (current === undefined) return [item];
+    if (key === undefined || !isRecord(item) || !isRecord(current)) return [];
+    const patch = objectPatch(lastItems.get(id), item, current, schema.items, hasStrategy(schema, 'retainKeys'));
+    return patch ? [{ ...patch, [key]: id }] : [];
+  });
+  const order = [...wantedItems.keys()];
+  const isInOrder = isDeepStrictEqual(
+    order,
+    [...liveItems.keys()].filter((id) => wantedItems.has(id)),
+  );
+  if (changes.length === 0 && removed.length === 0 && isInOrder) return {};
+  if (key !== undefined) changes.push(...removed.map((id) => ({ [key]: id, $patch: 'delete' })));
+  return {
+    ...(changes.length > 0 && { [name]: changes }),
+    ...(key === undefined && removed.length > 0 && { [`$deleteFromPrimitiveList/${name}`]: removed }),
+    ...(order.length > 0 && { [`$setElementOrder/${name}`]: order.map((id) => (key ? { [key]: id } : id)) }),
+  };
+}
+
+function fieldSchema(schema: Schema | undefined, name: string): Schema | undefined {
+  if (!schema) return undefined;
+  const { properties, additionalProperties } = builtInSchemas().resolve(schema);
+  return properties ? own(properties, name) : additionalProperties;
+}
+
+function hasStrategy(schema: Schema | undefined, strategy: string): boolean {
+  return schema?.['x-kubernetes-patch-strategy']?.split(',').includes(strategy) ?? false;
+}
+
+function own<T>(object: Readonly<Record<string, T>>, key: string): T | undefined {
+  return Object.hasOwn(object, key) ? object[key] : undefined;
+}

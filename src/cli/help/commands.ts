@@ -1,0 +1,25 @@
+/** Commands about the command line itself. */
+import { Argument, type Command } from 'commander';
+import { fullName } from '../options/command-tree.ts';
+
+export function addHelpCommands(program: Command): void {
+  program
+    .command('completion')
+    .description('print a shell completion script, as in: source <(trimast completion bash)')
+    .addArgument(new Argument('<shell>', 'the shell').choices(['bash', 'zsh', 'fish']))
+    .action(async (shell: 'bash' | 'zsh' | 'fish') => {
+      process.stdout.write((await import('../completion/index.ts')).completionScript(program, shell));
+    });
+  // Commander's own help command looks only at the first word.
+  program
+    .command('help [command...]')
+    .description('show the help of a command')
+    .action((words: string[]) => words.reduce(subcommand, program).help());
+}
+
+function subcommand(parent: Command, name: string): Command {
+  return (
+    parent.commands.find((command) => command.name() === name) ??
+    parent.error(`error: unknown command '${fullName(parent)} ${name}'`)
+  );
+}
