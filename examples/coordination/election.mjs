@@ -1,10 +1,11 @@
-// An election: `work` runs while this program leads; others learn who that is.
-import { ask, withLease } from './lease.mjs';
+// A leader election. `work(lost, revision)` runs while this program leads; see lock.mjs for its arguments.
+import { ask, fencingRevision, withLease } from './lease.mjs';
 
 export function lead(etcd, name, self, work) {
   return withLease(etcd, async (lease, lost) => {
-    await ask(etcd.elections, 'Campaign', { name: Buffer.from(name), value: Buffer.from(self), lease });
-    return work(lost);
+    const candidate = { name: Buffer.from(name), value: Buffer.from(self), lease };
+    const { leader } = await ask(etcd.elections, 'Campaign', candidate, lost);
+    return work(lost, await fencingRevision(etcd, leader.key, lost));
   });
 }
 

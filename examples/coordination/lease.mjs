@@ -1,17 +1,27 @@
-// What locks, elections and queues share: etcd's services, and a lease that is kept alive. Stock gRPC, and the published `.proto` files.
+// What locks, elections and queues share: etcd's services, and a lease that is kept alive. Needs only stock gRPC.
+import { isIP } from 'node:net';
+import { fileURLToPath } from 'node:url';
 import { loadPackageDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
 const files = ['etcdserverpb/rpc', 'v3lockpb/v3lock', 'v3electionpb/v3election'].map((file) => `etcd/${file}.proto`);
-const protos = loadSync(files, { includeDirs: ['proto'], longs: String, enums: String, defaults: true });
+const includeDirs = [fileURLToPath(new URL('../../proto', import.meta.url))];
+const protos = loadSync(files, { includeDirs, longs: String, enums: String, defaults: true });
 const { etcdserverpb, v3lockpb, v3electionpb } = loadPackageDefinition(protos);
 const leaseSeconds = 10;
+const renewIntervalMs = 1_000;
+/** `lost` aborts this long before the lease can expire: the time that the work has to stop. */
+const marginMs = 3_000;
 
 export class Etcd {
-  constructor(address, tls) {
+  /** `address` is HOST:PORT, and `options` are gRPC channel options. */
+  constructor(address, tls, options = {}) {
+    // Node.js takes no IP address as a TLS server name. Every master's certificate includes this name.
+    const isAddress = isIP(address.replace(/^\[|\]?:\d+$/g, '')) !== 0;
+    const channel = { ...(isAddress && { 'grpc.ssl_target_name_override': 'kubernetes' }), ...options };
     const { KV, Lease, Watch } = etcdserverpb;
     const services = { kv: KV, leases: Lease, watches: Watch, locks: v3lockpb.Lock, elections: v3electionpb.Election };
-    for (const [name, Service] of Object.entries(services)) this[name] = new Service(address, tls);
+    for (const [name, Service] of Object.entries(services)) this[name] = new Service(address, tls, channel);
   }
 
   close() {
@@ -19,35 +29,59 @@ export class Etcd {
   }
 }
 
-/** A call with one answer: `ask(etcd.kv, 'Range', { key })`. */
-export function ask(client, name, request) {
+/** A unary call: `ask(etcd.kv, 'Range', { key })`. The signal cancels it. */
+export function ask(client, name, request, signal) {
   return new Promise((resolve, reject) => {
-    client[name](request, (error, answer) => (error ? reject(error) : resolve(answer)));
+    signal?.throwIfAborted();
+    const cancel = () => call.cancel();
+    const call = client[name](request, (error, answer) => {
+      signal?.removeEventListener('abort', cancel);
+      if (signal?.aborted || error) reject(signal?.reason ?? error);
+      else resolve(answer);
+    });
+    signal?.addEventListener('abort', cancel);
   });
 }
 
-/** `work(lease, lost)`: all that hangs on the lease goes with it, at the end or when this program dies. `lost` aborts before that happens too early. */
+/** The revision at which a lock or an election key was created. Each holder's is higher than its predecessor's. */
+export async function fencingRevision({ kv }, key, lost) {
+  const { kvs } = await ask(kv, 'Range', { key }, lost);
+  if (kvs.length === 0) throw new Error('the lease has expired');
+  return BigInt(kvs[0].createRevision);
+}
+
+/** Runs `work(lease, lost)`. The keys on the lease are deleted when it returns, or when this program dies. */
 export async function withLease({ leases }, work) {
   const lost = new AbortController();
-  let endsMs = performance.now() + leaseSeconds * 1_000;
-  const { ID } = await ask(leases, 'LeaseGrant', { TTL: leaseSeconds });
-  const renew = () => {
-    const askedMs = performance.now();
-    if (askedMs > endsMs) lost.abort();
-    const renewal = leases.LeaseKeepAlive();
-    renewal.on('data', ({ TTL }) => {
-      if (TTL === '0') lost.abort();
-      else endsMs = askedMs + Number(TTL) * 1_000;
-    });
-    // Another master may answer the next one.
+  const lose = () => lost.abort(new Error('the lease could not be renewed'));
+  let expiry;
+  let safeUntilMs = 0;
+  let isOver = false;
+  // Counted from when the request was sent, because the server counts from a later moment.
+  const extend = (sentMs, seconds) => {
+    if (isOver) return;
+    safeUntilMs = Math.max(safeUntilMs, sentMs + seconds * 1_000 - marginMs);
+    clearTimeout(expiry);
+    expiry = setTimeout(lose, Math.max(0, safeUntilMs - performance.now()));
+  };
+  const grantSentMs = performance.now();
+  const { ID, TTL } = await ask(leases, 'LeaseGrant', { TTL: leaseSeconds }, AbortSignal.timeout(leaseSeconds * 1_000));
+  extend(grantSentMs, Number(TTL));
+  const renewals = setInterval(() => {
+    const sentMs = performance.now();
+    const renewal = leases.LeaseKeepAlive({ deadline: Date.now() + leaseSeconds * 1_000 });
+    renewal.on('data', ({ TTL }) => (TTL === '0' ? lose() : extend(sentMs, Number(TTL))));
+    // The next renewal may succeed. If none does, `expiry` fires.
     renewal.on('error', () => undefined);
     renewal.end({ ID });
-  };
-  const timer = setInterval(renew, (leaseSeconds * 1_000) / 5);
+  }, renewIntervalMs);
   try {
     return await work(ID, lost.signal);
   } finally {
-    clearInterval(timer);
-    await ask(leases, 'LeaseRevoke', { ID }).catch(() => undefined);
+    isOver = true;
+    clearInterval(renewals);
+    clearTimeout(expiry);
+    // If this fails, the lease expires by itself.
+    await ask(leases, 'LeaseRevoke', { ID }, AbortSignal.timeout(marginMs)).catch(() => undefined);
   }
 }

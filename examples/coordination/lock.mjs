@@ -1,9 +1,9 @@
-// A lock: one at a time, whichever master and machine. `work` gets a signal that aborts when the lock is lost.
-import { ask, withLease } from './lease.mjs';
+// A distributed lock. `work(lost, revision)` gets a signal that aborts before the lock can pass on, and a fencing revision.
+import { ask, fencingRevision, withLease } from './lease.mjs';
 
 export function hold(etcd, name, work) {
   return withLease(etcd, async (lease, lost) => {
-    await ask(etcd.locks, 'Lock', { name: Buffer.from(name), lease });
-    return work(lost);
+    const { key } = await ask(etcd.locks, 'Lock', { name: Buffer.from(name), lease }, lost);
+    return work(lost, await fencingRevision(etcd, key, lost));
   });
 }

@@ -1,4 +1,4 @@
-// A queue: each job is done by one worker at a time, oldest first, and is there again when its worker dies.
+// A queue: each job is done by one worker at a time, oldest first, and returns to the queue if its worker dies.
 import { randomUUID } from 'node:crypto';
 import { ask, withLease } from './lease.mjs';
 
@@ -11,11 +11,11 @@ export function put(etcd, queue, text) {
   return ask(etcd.kv, 'Put', { key: Buffer.from(jobsOf(queue) + randomUUID()), value: Buffer.from(text) });
 }
 
-/** Waits for a job and does it: `handle(text, lost)`. When that fails, the job is for the next worker. */
+/** Waits for a job and does it: `handle(text, lost, revision)`. If that fails, the job goes to the next worker. */
 export function work(etcd, queue, handle) {
   return withLease(etcd, async (lease, lost) => {
-    const { key, value } = await take(etcd, queue, lease);
-    const result = await handle(value.toString(), lost);
+    const { key, value, revision } = await take(etcd, queue, lease, lost);
+    const result = await handle(value.toString(), lost, revision);
     const { succeeded } = await ask(etcd.kv, 'Txn', {
       compare: [{ target: 'LEASE', key: takenKey(key), lease }],
       success: [{ requestDeleteRange: { key } }, { requestDeleteRange: { key: takenKey(key) } }],
@@ -25,31 +25,35 @@ export function work(etcd, queue, handle) {
   });
 }
 
-async function take(etcd, queue, lease) {
+async function take(etcd, queue, lease, lost) {
   for (;;) {
-    const { header, kvs } = await ask(etcd.kv, 'Range', { ...all(queue), sortTarget: 'CREATE' });
+    const { header, kvs } = await ask(etcd.kv, 'Range', { ...all(queue), sortTarget: 'CREATE' }, lost);
     const keys = new Set(kvs.map(({ key }) => key.toString()));
     const isFree = ({ key }) => key.toString().startsWith(jobsOf(queue)) && !keys.has(takenKey(key).toString());
     for (const job of kvs.filter(isFree)) {
-      const { succeeded } = await ask(etcd.kv, 'Txn', {
+      const claim = {
         compare: [
           { target: 'CREATE', key: takenKey(job.key), createRevision: 0 },
           { target: 'CREATE', key: job.key, createRevision: job.createRevision },
         ],
         success: [{ requestPut: { key: takenKey(job.key), lease } }],
-      });
-      if (succeeded) return job;
+      };
+      const result = await ask(etcd.kv, 'Txn', claim, lost);
+      if (result.succeeded) return { ...job, revision: BigInt(result.header.revision) };
     }
-    await changeAfter(etcd, queue, header.revision);
+    await changeAfter(etcd, queue, header.revision, lost);
   }
 }
 
-async function changeAfter({ watches }, queue, revision) {
+async function changeAfter({ watches }, queue, revision, lost) {
   const watch = watches.Watch();
+  const cancel = () => watch.cancel();
+  lost.addEventListener('abort', cancel);
   watch.write({ createRequest: { ...all(queue), startRevision: String(BigInt(revision) + 1n) } });
   try {
     for await (const { events } of watch) if (events.length > 0) return;
   } finally {
-    watch.cancel();
+    lost.removeEventListener('abort', cancel);
+    cancel();
   }
 }

@@ -1,4 +1,4 @@
-// A Deployment from its creation to what its pods write and run. Stock gRPC, and the published `.proto` files.
+// Applies a Deployment, waits for it, reads its logs and runs a command in its pods. Needs only stock gRPC.
 import { readFileSync } from 'node:fs';
 import { credentials, loadPackageDefinition, Metadata, status } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
@@ -9,7 +9,7 @@ const { apps, core } = loadPackageDefinition(loadSync(protos, { includeDirs: ['p
 const headers = Metadata.fromHttp2Headers({ authorization: `Bearer ${token}`, 'field-manager': 'example' });
 const caller = credentials.createFromMetadataGenerator((_, done) => done(null, headers));
 const tls = credentials.combineChannelCredentials(credentials.createSsl(readFileSync(ca)), caller);
-// A name that the certificate has: Node.js takes no addresses there.
+// Node.js takes no IP address as a TLS server name. Every master's certificate includes this name.
 const name = { 'grpc.ssl_target_name_override': 'kubernetes', 'grpc.default_authority': 'kubernetes' };
 const options = { ...name, 'grpc.service_config': readFileSync(retries, 'utf8') };
 const deployments = new apps.v1.AppsService(address, tls, options);
@@ -21,7 +21,8 @@ const made = await new Promise((resolve, reject) =>
 );
 const selection = { namespace: 'default', labelSelector: `app=${deployment.metadata.name}` };
 let { resourceVersion } = made.metadata;
-for (let available = 0; available !== deployment.spec.replicas; ) {
+// An unchanged Deployment is available already, and no event will follow.
+for (let available = made.status?.availableReplicas; available !== deployment.spec.replicas; ) {
   try {
     for await (const { type, object } of deployments.WatchDeployments({ ...selection, resourceVersion })) {
       ({ resourceVersion } = object.metadata);
@@ -30,7 +31,7 @@ for (let available = 0; available !== deployment.spec.replicas; ) {
       if (available === deployment.spec.replicas) break;
     }
   } catch (error) {
-    if (error.code !== status.UNAVAILABLE) throw error; // Else another master goes on from there.
+    if (error.code !== status.UNAVAILABLE) throw error; // After UNAVAILABLE, the watch resumes at another master.
   }
 }
 for await (const { items } of pods.ListPods(selection))

@@ -1,4 +1,4 @@
-"""A Deployment from its creation to what its pods write and run. Stock gRPC, and code made from the published .proto files."""
+"""Applies a Deployment, waits for it, reads its logs and runs a command in its pods. Needs only stock gRPC."""
 import sys
 
 import grpc
@@ -16,8 +16,9 @@ deployments, pods = AppsServiceStub(channel), CoreServiceStub(channel)
 
 wanted = Parse(open(manifest).read(), Deployment())
 selection = {"namespace": "default", "label_selector": "app=" + wanted.metadata.name}
-seen = deployments.ApplyDeployment(wanted, metadata=[("field-manager", "example")]).metadata.resource_version
-available = 0
+applied = deployments.ApplyDeployment(wanted, metadata=[("field-manager", "example")])
+# An unchanged Deployment is available already, and no event will follow.
+seen, available = applied.metadata.resource_version, applied.status.available_replicas
 while available < wanted.spec.replicas:
     try:
         for change in deployments.WatchDeployments(WatchRequest(**selection, resource_version=seen)):
@@ -28,7 +29,7 @@ while available < wanted.spec.replicas:
                 break
     except grpc.RpcError as error:
         if error.code() != grpc.StatusCode.UNAVAILABLE:
-            raise  # Else another master goes on from there.
+            raise  # After UNAVAILABLE, the watch resumes at another master.
 for page in pods.ListPods(ListRequest(**selection)):
     for pod in page.items:
         name = {"namespace": "default", "name": pod.metadata.name}

@@ -1,4 +1,4 @@
-// A Deployment from its creation to what its pods write and run. Stock gRPC, and code made from the published .proto files.
+// Applies a Deployment, waits for it, reads its logs and runs a command in its pods. Needs only stock gRPC.
 package main
 
 import (
@@ -29,24 +29,27 @@ func main() {
 
 	wanted := &apps.Deployment{}
 	must(wanted, protojson.Unmarshal(must(os.ReadFile(os.Args[4])), wanted))
-	seen := must(deployments.ApplyDeployment(ctx, wanted)).Metadata.ResourceVersion
+	applied := must(deployments.ApplyDeployment(ctx, wanted))
+	namespace, seen := applied.Metadata.Namespace, applied.Metadata.ResourceVersion
 	selector := "app=" + wanted.Metadata.Name
-	for available := int32(0); available < *wanted.Spec.Replicas; {
-		from := &call.WatchRequest{LabelSelector: selector, ResourceVersion: seen}
+	// An unchanged Deployment is available already, and no event will follow.
+	for available := applied.GetStatus().GetAvailableReplicas(); available < *wanted.Spec.Replicas; {
+		from := &call.WatchRequest{Namespace: namespace, LabelSelector: selector, ResourceVersion: seen}
 		changes := must(deployments.WatchDeployments(ctx, from))
 		for available < *wanted.Spec.Replicas {
 			change, err := changes.Recv()
 			if status.Code(err) == codes.Unavailable {
-				break // Another master goes on from there.
+				break // After UNAVAILABLE, the watch resumes at another master.
 			}
 			seen = must(change, err).Object.Metadata.ResourceVersion
 			fmt.Println(change.Type, seen)
 			available = change.Object.GetStatus().GetAvailableReplicas()
 		}
 	}
-	// One page has them all, and one piece each log and output.
-	for _, pod := range must(must(pods.ListPods(ctx, &call.ListRequest{LabelSelector: selector})).Recv()).Items {
-		namespace, name := pod.Metadata.Namespace, pod.Metadata.Name
+	// For brevity, only the first message of each stream is read.
+	pages := must(pods.ListPods(ctx, &call.ListRequest{Namespace: namespace, LabelSelector: selector}))
+	for _, pod := range must(pages.Recv()).Items {
+		name := pod.Metadata.Name
 		lines := must(pods.ReadPodLog(ctx, &call.LogRequest{Namespace: namespace, Name: name}))
 		fmt.Print(string(must(lines.Recv()).Data))
 		start := &call.ProcessStart{Namespace: namespace, Name: name, Command: []string{"echo", "run in", name}}

@@ -88,6 +88,10 @@ test.for(Object.keys(clients))('%s sees each change once', { timeout }, async (n
   await client.ended;
   expect(client.revisions).toEqual(revisions);
   expect(client.output).toContain(`hello from ${name}-1\nrun in ${name}-1\nhello from ${name}-2\nrun in ${name}-2\n`);
+  // A second run finds the Deployment available, and must not wait for a change.
+  const again = new RunningClient(prepared, args, {});
+  await again.ended;
+  expect(again.output).toContain(`run in ${name}-2\n`);
 });
 
 test('the client of the npm package does, too', async () => {

@@ -19,7 +19,7 @@ import trimast.call.v1.Call.ProcessInput;
 import trimast.call.v1.Call.ProcessStart;
 import trimast.call.v1.Call.WatchRequest;
 
-/** A Deployment from its creation to what its pods write and run. Stock gRPC, and code made from the published .proto files. */
+/** Applies a Deployment, waits for it, reads its logs and runs a command in its pods. Needs only stock gRPC. */
 public class Main {
   public static void main(String[] args) throws Exception {
     var headers = new Metadata();
@@ -34,9 +34,11 @@ public class Main {
 
     var wanted = Deployment.newBuilder();
     JsonFormat.parser().merge(Files.readString(Path.of(args[3])), wanted);
-    var seen = deployments.applyDeployment(wanted.build()).getMetadata().getResourceVersion();
-    var from = WatchRequest.newBuilder().setLabelSelector("app=" + wanted.getMetadata().getName());
-    for (var available = 0; available < wanted.getSpec().getReplicas(); ) {
+    var applied = deployments.applyDeployment(wanted.build());
+    var seen = applied.getMetadata().getResourceVersion();
+    var from = WatchRequest.newBuilder().setNamespace("default").setLabelSelector("app=" + wanted.getMetadata().getName());
+    // An unchanged Deployment is available already, and no event will follow.
+    for (var available = applied.getStatus().getAvailableReplicas(); available < wanted.getSpec().getReplicas(); ) {
       try {
         var changes = deployments.watchDeployments(from.setResourceVersion(seen).build());
         while (available < wanted.getSpec().getReplicas()) {
@@ -46,11 +48,11 @@ public class Main {
           available = change.getObject().getStatus().getAvailableReplicas();
         }
       } catch (StatusException error) {
-        if (error.getStatus().getCode() != Status.Code.UNAVAILABLE) throw error; // Else another master goes on.
+        if (error.getStatus().getCode() != Status.Code.UNAVAILABLE) throw error; // After UNAVAILABLE, the watch resumes at another master.
       }
     }
-    // One page has them all, and one piece each log and output.
-    var selected = ListRequest.newBuilder().setLabelSelector(from.getLabelSelector());
+    // For brevity, only the first message of each stream is read.
+    var selected = ListRequest.newBuilder().setNamespace("default").setLabelSelector(from.getLabelSelector());
     for (var pod : pods.listPods(selected.build()).read().getItemsList()) {
       var name = pod.getMetadata().getName();
       var log = pods.readPodLog(LogRequest.newBuilder().setNamespace("default").setName(name).build());
