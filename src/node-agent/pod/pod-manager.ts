@@ -11,6 +11,7 @@ import { relistIntervals, relists } from '../stats/agent-metrics.ts';
 import { admit, type NodeCapacity } from './admission.ts';
 import { judgeResize } from './allocation.ts';
 import type { WorkerContext } from './context.ts';
+import { hasPredecessor } from './predecessors.ts';
 import type { WantedPod } from './types.ts';
 import { UserIds } from './user-ids.ts';
 import { PodWorker } from './worker.ts';
@@ -37,6 +38,8 @@ export class PodManager {
   readonly #context: WorkerContext & Pick<ManagerContext, 'staticChanged'>;
   /** Pods that wait for others to give something back. */
   readonly #deferred = new Set<string>();
+  /** By name: new pods that have no worker yet, because a removed pod may still write to their volumes. */
+  readonly #successors = new Map<string, WantedPod>();
   #pressure: Pressure = NO_PRESSURE;
   readonly #abort = new AbortController();
   readonly #listeners = new Map<string, Set<() => void>>();
@@ -103,6 +106,7 @@ export class PodManager {
     }
     // After them: a new pod finds the objects as they are.
     for (const change of changes) if (change.resource === 'pods') this.#applyPod(change);
+    this.#startSuccessors();
     if (confirmed && !this.#isConfirmed) {
       this.#isConfirmed = true;
       void this.#removeOrphans();
@@ -175,6 +179,7 @@ export class PodManager {
     // A mirror is no pod of its own.
     const pod = object && !isMirror(object) ? asFromApi(object as unknown as WantedPod) : undefined;
     const uid = pod?.metadata.uid;
+    this.#successors.delete(`${namespace}/${name}`);
     for (const worker of this.workers.values()) {
       if (isStatic(worker.pod)) continue;
       const { metadata } = worker.pod;
@@ -183,7 +188,17 @@ export class PodManager {
     if (!pod || uid === undefined) return;
     const worker = this.workers.get(uid);
     if (worker) worker.update(pod);
-    else this.#add(pod);
+    else this.#successors.set(`${namespace}/${name}`, pod);
+  }
+
+  #startSuccessors(): void {
+    if (this.#successors.size === 0 || this.#abort.signal.aborted) return;
+    const removed = [...this.workers.values()].filter((worker) => worker.removed).map(({ pod }) => pod);
+    for (const [name, pod] of this.#successors) {
+      if (hasPredecessor(pod, removed)) continue;
+      this.#successors.delete(name);
+      this.#add(pod);
+    }
   }
 
   #add(pod: WantedPod): PodWorker {
@@ -194,6 +209,7 @@ export class PodManager {
       if (this.workers.get(uid) === worker) this.workers.delete(uid);
       this.#deferred.delete(uid);
       this.changed(uid);
+      this.#startSuccessors();
       if (!isStatic(worker.pod)) return;
       this.#startStatics();
       this.#context.staticChanged?.(worker.pod);

@@ -1,0 +1,52 @@
+import * as grpc from '@grpc/grpc-js';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '../../lib/clock.ts';
+import { silentLogger } from '../../lib/logger.ts';
+import { hollowMachine } from '../node/machine.ts';
+import { startNodeAgent } from '../node-agent.ts';
+import { FakeDispatcher } from '../testing/fake-dispatcher.ts';
+import { FakeRuntime } from '../testing/fake-runtime.ts';
+import { testPod } from '../testing/pods.ts';
+import { createNoStorage } from '../volumes/no-storage.ts';
+
+const podOf = (name: string, uid: string, claimName: string) =>
+  testPod(
+    { containers: [{ name: uid, image: 'app:1' }], volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }] },
+    { name, uid },
+  );
+
+test.each(['db', 'renamed'])('pod %s starts only when the removed pod on its claim has stopped', async (name) => {
+  const master = new FakeDispatcher();
+  await master.start();
+  master.set({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'node-1' } });
+  const runtime = new FakeRuntime(Date.now);
+  runtime.stubborn.add('old');
+  const hostDns = { servers: [], searches: [], options: [] };
+  const agent = await startNodeAgent({
+    identity: { name: 'node-1', address: '192.0.2.1', port: 10250, labels: {}, machine: hollowMachine('node-1') },
+    masters: [master.address],
+    credentials: grpc.credentials.createInsecure(),
+    runtime,
+    storage: { ...createNoStorage(), prepare: async () => undefined },
+    facts: { seccompDir: '', clusterDns: [], clusterDomain: 'cluster.local', hostDns },
+    clock: systemClock,
+    logger: silentLogger,
+  });
+  onTestFinished(async () => {
+    runtime.kill('old');
+    await agent.stop();
+    master.stop();
+  });
+  const running = () => [...runtime.containers.values()].flatMap((one) => (one.state === 'running' ? one.name : []));
+  const old = podOf('db', 'old', 'data');
+  master.set(old);
+  await expect.poll(running).toEqual(['old']);
+  if (name !== 'db') master.remove(old);
+  master.set(podOf(name, 'new', 'data'));
+  master.set(podOf('unrelated', 'unrelated', 'other'));
+  await expect.poll(running).toContain('unrelated');
+  expect(running()).toEqual(['old', 'unrelated']);
+  await expect.poll(() => runtime.calls.join()).toContain('stop old');
+  runtime.kill('old');
+  await expect.poll(running).toEqual(['unrelated', 'new']);
+});
