@@ -1,5 +1,6 @@
 /** What would be lost with a node, according to the API: volumes, snapshots and the last copies of image layers. */
 import type { Node, PersistentVolume } from '../api/generated/types/core-v1.ts';
+import type { CSINode } from '../api/generated/types/storage-v1.ts';
 import {
   cacheNamespace,
   cachePrefix,
@@ -10,11 +11,25 @@ import {
 import { isReason } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { homeOf, isAnswering } from '../api/volume-binding/home.ts';
+import { orphansOf } from '../api/volume-binding/inventory.ts';
 import { snapshotNodeLabel, snapshotResources } from '../api/volume-snapshots/types.ts';
 import type { ApiClient } from './types.ts';
 
 /** Descriptions by node name. Includes nodes whose Node object is gone. */
 export type NodeData = ReadonlyMap<string, readonly string[]>;
+
+/** Commands on a host read its disks instead of the API, and name what they find in the same words. */
+export function describeDatum(
+  kind: 'volume' | 'snapshot',
+  name: string | undefined,
+  claim?: { readonly namespace?: string | undefined; readonly name?: string | undefined },
+): string {
+  return `${kind} ${name}${claim ? ` of claim ${claim.namespace}/${claim.name}` : ''}`;
+}
+
+export function describeLayers(count: number): string {
+  return `image layers of the cluster's registry (${count})`;
+}
 
 /**
  * A layer with several copies is attributed to exactly one holder, so that all other holders may go at the same time.
@@ -37,12 +52,15 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   };
   for (const volume of await list<PersistentVolume>(resources.persistentVolumes)) {
     const { claimRef: claim, csi } = volume.spec ?? {};
-    const owner = claim ? ` of claim ${claim.namespace}/${claim.name}` : '';
     // A local disk that is only offered to claims holds nothing.
-    if (claim || csi) add(homeOf(volume, nodes)?.node, `volume ${volume.metadata?.name}${owner}`);
+    if (claim || csi) add(homeOf(volume, nodes)?.node, describeDatum('volume', volume.metadata?.name, claim));
   }
+  // After a restore, volumes that are newer than the backup have no PersistentVolume.
+  for (const node of await list<CSINode>(resources.csiNodes))
+    for (const { name, claim } of orphansOf(node))
+      add(node.metadata?.name, `orphaned ${describeDatum('volume', name, claim)}`);
   for (const { metadata } of await list(snapshotResources.contents))
-    add(metadata?.labels?.[snapshotNodeLabel], `snapshot ${metadata?.name}`);
+    add(metadata?.labels?.[snapshotNodeLabel], describeDatum('snapshot', metadata?.name));
   const isCached = cachedLayers(await list<TypedObject & Image>(registryResources.images));
   const ranks = new Map(
     nodes.map((node, index) => [node.metadata?.name, index + (isAnswering(node) ? 0 : nodes.length)]),
@@ -50,7 +68,7 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   const rankOf = (name: string) => ranks.get(name) ?? 2 * nodes.length;
   const blobs = (await list<TypedObject & ImageBlob>(registryResources.blobs)).filter((blob) => !isCached(blob));
   const byKeeper = Map.groupBy(blobs, ({ spec }) => spec.nodes.toSorted((a, b) => rankOf(a) - rankOf(b))[0]);
-  for (const [node, layers] of byKeeper) add(node, `image layers of the cluster's registry (${layers.length})`);
+  for (const [node, layers] of byKeeper) add(node, describeLayers(layers.length));
   return data;
 }
 

@@ -3,6 +3,7 @@ import type { Event, Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { registryResources } from '../../api/image-registry/types.ts';
 import { resources } from '../../api/types.ts';
+import { orphansAnnotation } from '../../api/volume-binding/inventory.ts';
 import { snapshotNodeLabel, snapshotResources } from '../../api/volume-snapshots/types.ts';
 import { type Harness, harness, ManualClock } from '../../controllers/testing/harness.ts';
 import type { MachineFinder } from '../cloud.ts';
@@ -186,4 +187,18 @@ it('a machine that holds a volume stays when its Node is deleted', async () => {
   seedVolume('1');
   await pass(30_000, 40);
   expect(calls).toEqual(['pool loses c://2']);
+});
+
+it('a machine stays while it holds a volume that the restored cluster does not know', async () => {
+  const providerIds = ['c://1', 'c://2'];
+  const { calls, pass, events } = start([groupOf('pool', { size: 2, providerIds })]);
+  for (const id of providerIds) world.client.seed<Node>(resources.nodes, nodeOf(id.slice(4), id));
+  const orphans = JSON.stringify([{ handle: 'h', name: 'pv', capacityBytes: 1, volumeMode: 'Filesystem' }]);
+  world.client.seed(resources.csiNodes, {
+    metadata: { name: '1', annotations: { [orphansAnnotation]: orphans } },
+    spec: { drivers: [] },
+  });
+  await pass(30_000, 25);
+  expect(calls).toEqual(['pool loses c://2']);
+  expect(events().join()).toContain('it holds orphaned volume pv');
 });
