@@ -72,10 +72,10 @@ test('one machine after the other, up to the one that does not come back; once t
   const steps = lines.map((line) => line.replace(/^ *[\d.]+ s +/, '')).filter((line) => !line.includes('waiting'));
   expect(new Set(steps)).toEqual(
     new Set([
-      `${broken} runs what is installed there already (1.1)`,
-      `${other} runs 1.1, before 1.0`,
-      `${leader} runs 1.1, before 1.0`,
-      'w1 runs 1.1, before 1.0',
+      `master ${broken} runs what is installed there already (1.1)`,
+      `master ${other} runs 1.1, before 1.0`,
+      `master ${leader} runs 1.1, before 1.0`,
+      'agent w1 runs 1.1, before 1.0',
       'Every member runs what is installed.',
     ]),
   );

@@ -41,7 +41,7 @@ export async function upgradeMasters(
       const answer = await restartMaster(reached, master, !all);
       const restarted = { name: master.name, beganMs: before.get(master.name)?.beganMs };
       if (answer.restarts) await untilWell(`after ${master.name} was told to begin again`, timeoutMs, restarted);
-      progress.done(told(master.name, answer));
+      progress.done(told(`master ${master.name}`, answer));
     }
   } finally {
     questions.close();

@@ -47,7 +47,11 @@ test('the next worker is told when the last one has begun again; one that is not
   await upgradeWorkers(api, { all: false, timeoutMs: 10_000 }, new Heard());
   expect(calls).toEqual(['a', 'c']);
   expect(isOld('a')).toBe(false);
-  expect(lines).toEqual(['a runs 1.1, before 1.0', 'b is not Ready: left alone', 'c runs 1.1, before 1.0']);
+  expect(lines).toEqual([
+    'agent a runs 1.1, before 1.0',
+    'agent b is not Ready: left alone',
+    'agent c runs 1.1, before 1.0',
+  ]);
 });
 
 test('a worker that would not start again is left as it is, with the reason', async () => {

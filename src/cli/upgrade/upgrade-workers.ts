@@ -15,7 +15,7 @@ const answerTimeoutMs = 10_000;
 export async function upgradeWorkers(api: Api, { all, timeoutMs }: UpgradeRequest, progress: Progress): Promise<void> {
   for (const { name, ready } of await nodes(api)) {
     if (!ready) {
-      progress.done(`${name} is not Ready: left alone`);
+      progress.done(`agent ${name} is not Ready: left alone`);
       continue;
     }
     const answer = await restart(api, name, !all);
@@ -29,7 +29,7 @@ export async function upgradeWorkers(api: Api, { all, timeoutMs }: UpgradeReques
       };
       await waitUntilWell(waiting, progress);
     }
-    progress.done(told(name, answer));
+    progress.done(told(`agent ${name}`, answer));
   }
 }
 
