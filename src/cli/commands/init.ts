@@ -13,10 +13,12 @@ import { ownSubnets } from '../install/addresses.ts';
 import { planNetwork } from '../install/cluster-network.ts';
 import { hasSystemd } from '../install/end-program.ts';
 import { readFacts } from '../install/facts.ts';
+import { noteHostSettings } from '../install/host-settings.ts';
 import { identityFrom } from '../install/identity.ts';
 import { planMachineBackup, serviceDirectoryProblem } from '../install/machine-backup.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from '../install/master-certificates.ts';
+import { setMasterLabel } from '../install/master-label.ts';
 import { preflight } from '../install/preflight.ts';
 import { networkProblem, presentProblem, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, refuse, sayWhereItListens } from '../install/prepare.ts';
@@ -31,6 +33,7 @@ import { withLock } from '../local-cluster/lock.ts';
 import { readAgentSettings, readPart } from '../local-cluster/read-part.ts';
 import { Progress } from '../progress.ts';
 import { backupAdvice, type ScheduleOptions } from '../recovery/backup-schedule.ts';
+import { afterRestoreAdvice } from '../recovery/find-backup.ts';
 import { readFromBackup } from '../recovery/from-backup.ts';
 
 const startTimeoutMs = 120_000;
@@ -78,6 +81,11 @@ export async function init(options: InitOptions): Promise<void> {
   await withLock(paths.lockFile, async () => {
     const roles = { master: true, worker: options.worker === true };
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
+    refuse(
+      paths.isWorker
+        ? 'this machine is a worker of a cluster: free it first, with "trimast leave" and "trimast reset"'
+        : undefined,
+    );
     const chosen = await choosePlace(facts, roles, options);
     const { place, listen } = chosen;
     const { fromBackup, key } = options;
@@ -127,6 +135,7 @@ export async function init(options: InitOptions): Promise<void> {
     writeConfig(paths, { ...formed, ...(epoch !== undefined && { epoch }), join: true });
     progress.done('the master answers');
     if (roles.worker) {
+      noteHostSettings(paths);
       await issueNodeCertificate(paths, place.name, [place.address]);
       const grpc = at(place.address, machinePorts.grpc);
       const clusterDns = dnsService(network.serviceCidr).spec!.clusterIPs!;
@@ -134,7 +143,9 @@ export async function init(options: InitOptions): Promise<void> {
       const node = { ...place, masters: [grpc], apiServers, clusterDomain, clusterDns, settings };
       await undoWorkerOnFailure(services, () => setUpWorker(paths, node, services, progress));
       await waitForNode(paths, node, services, progress);
+      await setMasterLabel(paths, true, progress);
     }
+    if (backup) progress.line(`\n${afterRestoreAdvice}`);
     progress.line(`\n${backupAdvice(schedule.config)}`);
     progress.line(await nextSteps(paths, place.address, virtualAddress, services));
   });

@@ -5,12 +5,16 @@ import { createKey, proveKey } from '../../pki/new-key.ts';
 import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
 import { parseJoinToken } from '../../server/join/join-token.ts';
 import { keyPurpose, type WorkerAnswer } from '../../server/join/types.ts';
+import { readAgentConfig } from '../config-file.ts';
 import { type Contact, contactMaster, parseTarget } from '../install/contact.ts';
+import { otherClusterProblem } from '../install/existing-worker.ts';
 import { readFacts, readMachineId } from '../install/facts.ts';
 import { checkReachable } from '../install/greeting.ts';
+import { noteHostSettings } from '../install/host-settings.ts';
 import { identityFrom } from '../install/identity.ts';
 import { joinAsMaster } from '../install/join-as-master.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
+import { setMasterLabel } from '../install/master-label.ts';
 import { preflight } from '../install/preflight.ts';
 import { overlapProblem, presentProblem, type Roles, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, type Place, portsOf, refuse, sayWhereItListens } from '../install/prepare.ts';
@@ -42,14 +46,19 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
   refuse(services.problem);
   await withLock(paths.lockFile, async () => {
     const asMaster = parseJoinToken(options.token.trim())?.role === 'master';
-    const roles: Roles = { master: asMaster, worker: !asMaster || options.worker === true };
+    // A worker that becomes a master stays the node that it is, with or without --worker.
+    const agent = asMaster && paths.isWorker ? readAgentConfig(paths.agentConfig) : undefined;
+    const roles: Roles = { master: asMaster, worker: !agent && (!asMaster || options.worker === true) };
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
     const contact = await contactMaster(parseTarget(master), options.token);
-    const chosen = await choosePlace(facts, roles, options, contact.localAddress);
+    if (agent) refuse(otherClusterProblem(agent, contact.authorities));
+    const asked = { name: options.name ?? agent?.nodeName, address: options.address ?? agent?.address };
+    const chosen = await choosePlace(facts, roles, asked, contact.localAddress);
     const { place, listen } = chosen;
     progress.line(
       `${place.name} at ${place.address} joins the cluster at ${master} as a ${asMaster ? 'master' : 'worker'}.`,
     );
+    if (agent) progress.line(`  Node ${agent.nodeName} keeps its pods, its volumes and ${paths.agentConfig}.`);
     sayWhereItListens(chosen, roles, progress);
     await preflight(paths.stateDir, place, roles, progress, parseTarget(master));
     const { ranges } = await checkReachable(contact, place.address, portsOf(roles));
@@ -63,12 +72,14 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
       const becomeWorker = async () => {
         node = { ...place, ...(await enrol(paths, contact, place)), settings };
         progress.done('certificate');
+        noteHostSettings(paths);
         await setUpWorker(paths, node, services, progress);
       };
       if (paths.isMaster) await undoWorkerOnFailure(services, becomeWorker);
       else await undoOnFailure(paths, services, becomeWorker);
       await waitForNode(paths, node!, services, progress);
     }
+    await setMasterLabel(paths, true, progress);
     progress.line(services.hint ?? 'Done.');
   });
   await services.hold();

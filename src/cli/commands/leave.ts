@@ -3,6 +3,8 @@ import { readFileSync, renameSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
+import { dataPaths } from '../../node-agent/data-paths.ts';
+import { MasterList } from '../../node-agent/session/master-list.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { machinePorts } from '../../server/join/machine-ports.ts';
 import type { LeaveAnswer } from '../../server/join/types.ts';
@@ -15,14 +17,16 @@ import { refuse } from '../install/prepare.ts';
 import { nodeCertificateName } from '../install/render-machine.ts';
 import { machineServices } from '../install/services.ts';
 import { parseLife } from '../install/token-life.ts';
-import { describeUserData, findUserData } from '../install/user-data.ts';
+import { describeUserData, findUserData, hasVolumes } from '../install/user-data.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { Progress } from '../progress.ts';
+import { confirmRecovery } from '../recovery/confirm.ts';
 
 const pollMs = 500;
 
 export interface LeaveOptions {
   readonly force?: boolean | undefined;
+  readonly yes?: boolean | undefined;
   readonly timeout: string;
 }
 
@@ -43,11 +47,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
     if (master) await refuseIfNeeded(master);
     if (paths.isWorker) {
       const agent = JSON.parse(readFileSync(paths.agentConfig, 'utf8')) as AgentConfig;
-      const data = findUserData(paths);
-      if (data.length > 0) {
-        progress.line(`This data stays on the machine:\n${describeUserData(data)}`);
-        progress.line(`Pods that have no other copy of it wait until the machine joins again as ${agent.nodeName}.`);
-      }
+      await offerMove(paths, agent.nodeName, options, progress);
       await emptyNode(paths, agent, { force: options.force === true, timeoutMs }, progress);
     }
     if (master) {
@@ -72,6 +72,21 @@ export async function leave(options: LeaveOptions): Promise<void> {
   progress.line('This machine has left. After "trimast reset", which keeps volumes, it can join again.');
 }
 
+/** Before anything changes, because a volume can only be moved while its node is in the cluster. @throws CliError on a no */
+async function offerMove(paths: MachinePaths, node: string, options: LeaveOptions, progress: Progress): Promise<void> {
+  const data = findUserData(paths);
+  if (data.length === 0) return;
+  progress.line(`This data stays on the machine:\n${describeUserData(data)}`);
+  progress.line(`Pods that have no other copy of it wait until the machine joins again as ${node}.`);
+  if (!hasVolumes(data)) return;
+  const move = `"trimast volume move --from ${node}"`;
+  progress.line(`To take the volumes to other nodes, run ${move} on a master while ${node} is in the cluster.`);
+  // Scripts are not asked: nothing is deleted.
+  if (options.yes || options.force || !process.stdin.isTTY) return;
+  if (!(await confirmRecovery('Leave without moving the volumes?')))
+    throw new CliError(`nothing was changed. Run ${move}, then "trimast leave" again`);
+}
+
 /** Evictions respect disruption budgets, so they may take their time. */
 async function emptyNode(
   paths: MachinePaths,
@@ -81,9 +96,10 @@ async function emptyNode(
 ): Promise<void> {
   const identity = identityFrom(paths, nodeCertificateName(agent.nodeName));
   const deadlineMs = performance.now() + timeoutMs;
+  const masters = new MasterList(agent.masters, dataPaths(paths.agentData).masters).orderFor(agent.nodeName);
   let told = -1;
   for (let turn = 0; ; turn++) {
-    const host = agent.masters[turn % agent.masters.length]!.replace(/:\d+$/, '');
+    const host = masters[turn % masters.length]!.replace(/:\d+$/, '');
     const transport = new HttpsTransport({
       ...identity,
       server: `https://${host}:${machinePorts.api}`,

@@ -1,10 +1,15 @@
 /** `trimast reset`: removes what `init` and `join` made on this machine, except backups and users' data. */
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
+import { parseBackupName } from '../../backup/index.ts';
+import type { MasterConfig } from '../../server/config.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
-import { wasRemoved } from '../install/call-masters.ts';
+import { CliError, describeError } from '../cli-error.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
+import { setMasterLabel } from '../install/master-label.ts';
+import { askIfReplaced } from '../install/master-standing.ts';
 import { refuse } from '../install/prepare.ts';
 import { removeMachine } from '../install/remove-machine.ts';
+import { keepKeys, masterFiles, removeFiles } from '../install/remove-master.ts';
 import { machineServices } from '../install/services.ts';
 import { describeUserData, findUserData } from '../install/user-data.ts';
 import { withLock } from '../local-cluster/lock.ts';
@@ -13,14 +18,16 @@ import { Progress } from '../progress.ts';
 export interface ResetOptions {
   readonly force?: boolean | undefined;
   readonly deleteData?: boolean | undefined;
+  readonly masterOnly?: boolean | undefined;
 }
 
 export async function reset(options: ResetOptions): Promise<void> {
   const progress = new Progress();
   const paths = new MachinePaths();
   refuse(process.getuid?.() === 0 ? undefined : 'only root may do this: sudo trimast reset');
+  if (options.masterOnly) return resetMaster(paths, options, progress);
   refuse(
-    paths.isMaster && !options.force && !(await wasRemoved(loadMasterConfig(paths.masterConfig)))
+    paths.isMaster && !options.force && !(await askIfReplaced(loadMasterConfig(paths.masterConfig)))
       ? 'this machine is a master: "trimast leave" first, so that the others do not count on it. Is it the only one, or are the others gone? --force removes it with all that the cluster holds'
       : undefined,
   );
@@ -29,9 +36,10 @@ export async function reset(options: ResetOptions): Promise<void> {
   const { deleteData } = options;
   const data = findUserData(paths);
   if (deleteData && data.length > 0) progress.line(`Deleting:\n${describeUserData(data)}`);
-  const kept = await withLock(paths.lockFile, () =>
-    removeMachine(paths, machineServices(paths), { deleteData, note: (step) => progress.done(step) }),
-  );
+  const kept = await withLock(paths.lockFile, () => {
+    if (paths.isMaster && options.force) keepKeysOfBackups(paths, progress);
+    return removeMachine(paths, machineServices(paths), { deleteData, note: (step) => progress.done(step) });
+  });
   for (const point of kept) progress.line(`  ${point} is a file system of its own and was left alone.`);
   if (!deleteData && data.length > 0) {
     progress.line(`Kept:\n${describeUserData(data)}`);
@@ -40,4 +48,53 @@ export async function reset(options: ResetOptions): Promise<void> {
     );
   }
   progress.line('This machine can join a cluster again.');
+}
+
+/** After a restore, a recovery or `member remove`. */
+async function resetMaster(paths: MachinePaths, options: ResetOptions, progress: Progress): Promise<void> {
+  if (options.deleteData) throw new CliError('--master-only deletes no data: leave out --delete-data', { exitCode: 2 });
+  await withLock(paths.lockFile, async () => {
+    if (!paths.isMaster) return progress.line('This machine is no master: nothing was changed.');
+    const config = loadMasterConfig(paths.masterConfig);
+    const isReplaced = await askIfReplaced(config);
+    refuse(
+      isReplaced || options.force
+        ? undefined
+        : `no master confirms that the cluster goes on without ${config.name}. Restore or recover another master, or run ` +
+            `"trimast member remove ${config.name}", first. If the cluster's masters cannot be asked from here, give --force`,
+    );
+    if (isReplaced) await setMasterLabel(paths, false, progress);
+    else tellKeys(keepKeys(paths, config), progress);
+    const files = masterFiles(paths, config);
+    const services = machineServices(paths);
+    // The configuration goes late, so that an interrupted run can be repeated.
+    await services.end('master');
+    const { moveAside } = await import('../../server/offline/begin-alone.ts');
+    const aside = existsSync(config.dataDir) ? moveAside(config.dataDir, (config.epoch ?? 1) + 1) : undefined;
+    if (aside) progress.done(`moved the master's data to ${aside}`);
+    await services.remove('master');
+    removeFiles(files);
+    progress.done(`master ${config.name} removed${paths.isWorker ? '; its node, pods and volumes go on' : ''}`);
+    progress.line('This machine can join as a master again.');
+  });
+}
+
+/** The backups that stay would be unreadable if this was the last master. */
+function keepKeysOfBackups(paths: MachinePaths, progress: Progress): void {
+  const names = existsSync(paths.backupsDir) ? readdirSync(paths.backupsDir) : [];
+  const ids = new Set(names.flatMap((name) => parseBackupName(name)?.clusterId ?? []));
+  if (ids.size === 0) return;
+  let config: MasterConfig;
+  try {
+    config = loadMasterConfig(paths.masterConfig);
+  } catch (error) {
+    // --force is also the way out of a broken configuration.
+    progress.line(`  Warning: the keys for ${paths.backupsDir} cannot be kept: ${describeError(error)}`);
+    return;
+  }
+  if (ids.has(config.clusterId)) tellKeys(keepKeys(paths, config), progress);
+}
+
+function tellKeys(file: string, progress: Progress): void {
+  progress.line(`  The cluster's keys stay in ${file}, in case no other master has them. Delete it if one does.`);
 }

@@ -59,12 +59,14 @@ export function addMachineCommands(program: Command): void {
     .command('leave')
     .description('drain this host and remove it from its cluster; refused if quorum would be lost')
     .option('--force', 'also delete pods without a controller, and override disruption budgets')
+    .option('--yes', 'do not ask at a terminal whether volumes should stay behind')
     .option('--timeout <time>', 'time limit for the drain', '5m')
     .action(async (options) => (await import('../commands/leave.ts')).leave(options));
   program
     .command('reset')
     .description('remove all that "init" and "join" made on this machine, except backups, volumes and registry layers')
     .option('--force', 'also on a master that has not left')
+    .option('--master-only', 'remove only the master and set its data aside; pods and volumes are not touched')
     .option('--delete-data', "also delete this machine's volumes, snapshots and registry layers")
     .action(async (options) => (await import('../commands/reset.ts')).reset(options));
   program

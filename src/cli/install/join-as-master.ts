@@ -9,16 +9,18 @@ import { dnsService } from '../../server/dns-service.ts';
 import type { MasterAnswer } from '../../server/join/types.ts';
 import { CliError } from '../cli-error.ts';
 import type { Progress } from '../progress.ts';
+import { backupAdvice } from '../recovery/backup-schedule.ts';
 import { listMembers } from './call-masters.ts';
 import type { Contact } from './contact.ts';
 import { readMachineId } from './facts.ts';
+import { noteHostSettings } from './host-settings.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from './master-certificates.ts';
 import type { Place } from './prepare.ts';
 import { placesOf } from './render-machine.ts';
 import type { Services } from './services.ts';
 import { setUpWorker, waitForNode } from './set-up-worker.ts';
-import { undoOnFailure, undoWorkerOnFailure } from './undo.ts';
+import { undoMasterOnFailure, undoOnFailure, undoWorkerOnFailure } from './undo.ts';
 import { waitFor } from './wait.ts';
 
 const voteTimeoutMs = 180_000;
@@ -40,7 +42,7 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
   const { paths, services, contact, place, listen, progress, worker, settings } = request;
   const { name, address } = place;
   let config: MasterConfig | undefined;
-  await undoOnFailure(paths, services, async () => {
+  const configure = async () => {
     const answer = await contact.ask<MasterAnswer>('/trimast/join/master', { ...place, machineId: readMachineId() });
     for (const file of answer.elsewhere)
       progress.line(
@@ -52,13 +54,16 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
     await issueMasterCertificates(paths, { clusterId, name, address, network, apiNames });
     writeAtomically(paths.masterConfig, `${JSON.stringify(config, undefined, 2)}\n`, 0o600);
     progress.done('certificates and configuration');
-  });
+  };
+  await (paths.isWorker ? undoMasterOnFailure(paths, configure) : undoOnFailure(paths, services, configure));
   await services.start('master');
   const voters = await waitForVote(config!, services);
   progress.done(`${name} has caught up and votes`);
   if (voters % 2 === 0)
     progress.line(`  ${voters} masters survive no more losses than ${voters - 1}: let one more join.`);
+  progress.line(backupAdvice(config!.backup));
   if (!worker) return;
+  noteHostSettings(paths);
   await issueNodeCertificate(paths, name, [address]);
   const { network, members } = config!;
   const node = {

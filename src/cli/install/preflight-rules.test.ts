@@ -10,6 +10,7 @@ import {
   portsProblem,
   presentProblem,
   rightsProblem,
+  volumeToolsWarning,
 } from './preflight-rules.ts';
 
 const gib = 2 ** 30;
@@ -58,7 +59,11 @@ describe('each mistake is one line that says what to do', () => {
       /a master already.*trimast reset/,
     ],
     ['joining twice', presentProblem({ isMaster: false, isWorker: true }, worker), /a worker already.*trimast leave/],
-    ['a worker that is to be a master', presentProblem({ isMaster: false, isWorker: true }, master), /free it first/],
+    [
+      'no e2fsprogs',
+      volumeToolsWarning((program) => program !== 'mkfs.ext4'),
+      /mkfs\.ext4: apt-get install e2fsprogs$/,
+    ],
     [
       "another machine's address",
       machine({}, master, 'm1', '10.0.0.12'),

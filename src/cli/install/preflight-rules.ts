@@ -33,11 +33,9 @@ export function launcherProblem(launcher: string): string | undefined {
 
 export function presentProblem({ isMaster, isWorker }: Pick<MachineFacts, 'isMaster' | 'isWorker'>, roles: Roles) {
   if (isMaster && roles.master)
-    return 'this machine is a master already: see "trimast status"; "trimast leave" and "trimast reset" free it for another cluster';
+    return 'this machine is a master already: see "trimast status". After a restore or recovery elsewhere, run "trimast reset --master-only" first; "trimast leave" and "trimast reset" free it for another cluster';
   if (isWorker && roles.worker)
     return 'this machine is a worker already; "trimast leave" and "trimast reset" free it for another cluster';
-  if (isWorker && roles.master)
-    return 'this machine is a worker of a cluster: free it first, with "trimast leave" and "trimast reset"';
   return undefined;
 }
 
@@ -61,6 +59,15 @@ function toolsProblem({ missing }: Pick<MachineFacts, 'missing'>): string | unde
   if (programs.length === 0) return undefined;
   const packages = [...new Set(Object.values(missing))].join(' ');
   return `a worker needs ${programs.join(', ')}: apt-get install --no-install-recommends ${packages}`;
+}
+
+/** A node works without these programs, but claims of the default class stay Pending on it. */
+export function volumeToolsWarning(isInstalled: (program: string) => boolean): string | undefined {
+  const packages = { 'mkfs.ext4': 'e2fsprogs', losetup: 'mount' };
+  const missing = Object.entries(packages).filter(([program]) => !isInstalled(program));
+  if (missing.length === 0) return undefined;
+  const [programs, names] = [missing.map(([program]) => program), missing.map(([, name]) => name)];
+  return `volumes of the default class need ${programs.join(' and ')}: apt-get install ${names.join(' ')}`;
 }
 
 const inGib = (bytes: number) => (bytes / gib).toFixed(1);

@@ -4,8 +4,9 @@ import { checkNewFirewall } from '../../doctor/checks/firewall.ts';
 import { diagnose } from '../../doctor/diagnose.ts';
 import { createInspector } from '../../doctor/inspect-host.ts';
 import type { Target } from '../../doctor/types.ts';
+import { findProgram } from '../host/detect-runtime.ts';
 import type { Progress } from '../progress.ts';
-import type { Roles } from './preflight-rules.ts';
+import { type Roles, volumeToolsWarning } from './preflight-rules.ts';
 import { type Place, portsOf, refuse } from './prepare.ts';
 
 /** Prints warnings. `master`: the one that is joined. @throws CliError when the disk or the path's MTU fails */
@@ -16,6 +17,8 @@ export async function preflight(
   progress: Progress,
   master?: Target,
 ): Promise<void> {
+  const tools = roles.worker ? volumeToolsWarning((program) => findProgram(program) !== undefined) : undefined;
+  if (tools !== undefined) progress.line(`  Warning: ${tools}`);
   const role = roles.master ? 'master' : 'node';
   const report = await createInspector({ ...place, role, dataDir, targets: async () => (master ? [master] : []) })();
   const own = Object.values(networkInterfaces())

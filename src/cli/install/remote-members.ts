@@ -28,7 +28,7 @@ export async function removeRemote(cluster: Elsewhere, name: string): Promise<vo
   await changeMembership(cluster, { case: 'remove', value: record!.id });
   say(`${record!.name} is no member any more.`);
   say(rotationAdvice(record!.name));
-  if (active) say('Its machine goes on without serving: "trimast reset" frees it.');
+  if (active) say('On its machine, run "trimast reset --master-only". Pods and volumes there stay.');
 }
 
 /** Whoever joins under the name of a master that does not answer takes its place in one step. */

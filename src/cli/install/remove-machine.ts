@@ -14,6 +14,7 @@ import { removeMounts } from '../host/mounts.ts';
 import { removeTree } from '../host/remove-tree.ts';
 import { run, tryRun } from '../host/run.ts';
 import { acceptsConnections } from '../host/unix-socket.ts';
+import { restoreHostSettings } from './host-settings.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { removeState } from './remove-state.ts';
 import type { Services } from './services.ts';
@@ -25,7 +26,7 @@ const tablePrefix = 'trimast-';
 
 export interface RemoveOptions {
   readonly note?: (step: string) => void;
-  /** Files of the configuration that stay. */
+  /** Paths in the configuration and state directories that stay. */
   readonly spared?: ReadonlySet<string>;
   /** Also deletes volumes, snapshots and the registry's layers. */
   readonly deleteData?: boolean | undefined;
@@ -55,6 +56,7 @@ export async function removeMachine(
   await removeLeftovers(leftovers);
   await removeCgroups(findCgroups(cgroup).filter((path) => basename(path) === cgroup));
   await removeNetwork(lentAddresses);
+  restoreHostSettings(paths);
   for (const problem of await removeFirewallRules()) note(`firewall rules for pods may be left: ${problem}`);
   note('programs, pods and networks removed');
   // What is mounted there is the pods' and containerd's. Disks of the administrator's are mounted at or above these folders.
@@ -68,7 +70,7 @@ export async function removeMachine(
   for (const folder of subfolders(paths.podLogsDir))
     if (podIds.includes(folder.slice(folder.lastIndexOf('_') + 1))) removeTree(folder);
   // Before the configuration, which says where data lies.
-  const kept = removeState(paths, { deleteData });
+  const kept = removeState(paths, { deleteData, spared });
   for (const folder of [paths.runDir, paths.configDir, paths.logsDir])
     kept.push(...removeTree(folder, undefined, spared));
   note(`files removed${existsSync(paths.backupsDir) ? `, but for the backups in ${paths.backupsDir}` : ''}`);

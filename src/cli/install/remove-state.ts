@@ -8,14 +8,20 @@ import { removeTree } from '../host/remove-tree.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { findUserData } from './user-data.ts';
 
+export interface RemoveStateOptions {
+  readonly deleteData?: boolean | undefined;
+  /** Further paths that stay. */
+  readonly spared?: ReadonlySet<string> | undefined;
+}
+
 /** Returns the mount points that were left alone. */
 export function removeState(
   paths: MachinePaths,
-  { deleteData = false }: { readonly deleteData?: boolean | undefined } = {},
+  { deleteData = false, ...options }: RemoveStateOptions = {},
 ): string[] {
   if (!existsSync(paths.stateDir)) return [];
   if (deleteData) for (const part of findUserData(paths).flatMap(({ parts }) => parts)) removeTree(part);
-  const spared = new Set([paths.backupsDir]);
+  const spared = new Set([paths.backupsDir, ...(options.spared ?? [])]);
   for (const { directory } of findUserData(paths)) {
     spared.add(directory);
     for (let above = directory; above.startsWith(`${paths.stateDir}/`); above = dirname(above))

@@ -1,5 +1,5 @@
 /** A set-up that fails leaves the machine as it was, so that the same command can be typed again once the cause is mended. */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MachinePaths } from './machine-paths.ts';
 import { removeMachine } from './remove-machine.ts';
@@ -11,13 +11,19 @@ function filesBelow(folder: string): string[] {
   return entries.filter((entry) => !entry.isDirectory()).map(({ parentPath, name }) => join(parentPath, name));
 }
 
+/** What `reset --master-only`, a recovery or a rebuild has left of an earlier master. */
+function setAsideData({ masterData }: MachinePaths): string[] {
+  const names = existsSync(masterData) ? readdirSync(masterData) : [];
+  return names.filter((name) => /^(before-epoch|corrupt)-/.test(name)).map((name) => join(masterData, name));
+}
+
 export async function undoOnFailure(
   paths: MachinePaths,
   services: Services,
   action: () => Promise<void>,
 ): Promise<void> {
   // Such as an authority of the user's own, or mirrors of registries.
-  const spared = new Set(filesBelow(paths.configDir));
+  const spared = new Set([...filesBelow(paths.configDir), ...setAsideData(paths)]);
   try {
     await action();
   } catch (error) {
@@ -26,6 +32,17 @@ export async function undoOnFailure(
         `trimast: not everything could be removed again ("trimast reset" tries once more): ${cause.message}\n`,
       );
     });
+    throw error;
+  }
+}
+
+/** The same on a worker that is to become a master, too: its node and pods go on. */
+export async function undoMasterOnFailure(paths: MachinePaths, action: () => Promise<void>): Promise<void> {
+  const before = new Set(filesBelow(paths.configDir));
+  try {
+    await action();
+  } catch (error) {
+    for (const file of filesBelow(paths.configDir)) if (!before.has(file)) rmSync(file, { force: true });
     throw error;
   }
 }

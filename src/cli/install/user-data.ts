@@ -5,6 +5,7 @@
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { describeDatum, describeLayers } from '../../client/node-data.ts';
 import { readKept } from '../../lib/fs/state-file.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
@@ -13,6 +14,11 @@ import type { MachinePaths } from './machine-paths.ts';
 
 /** Levels below the state directory that are searched for directories which no configuration names. */
 const maxDepth = 4;
+
+interface Recorded {
+  readonly name: string;
+  readonly claim: { readonly namespace: string; readonly name: string };
+}
 
 export interface UserData {
   readonly directory: string;
@@ -46,17 +52,21 @@ export function describeUserData(data: readonly UserData[]): string {
   return data.flatMap(({ directory, items }) => [`  ${directory}`, ...items.map((item) => `    ${item}`)]).join('\n');
 }
 
+export function hasVolumes(data: readonly UserData[]): boolean {
+  return data.some(({ parts }) => parts.some((part) => basename(part) === 'volumes'));
+}
+
 function inspect(directory: string): UserData {
   const parts: string[] = [];
   const items: string[] = [];
-  for (const kind of ['volume', 'snapshot']) {
+  for (const kind of ['volume', 'snapshot'] as const) {
     const part = join(directory, `${kind}s`);
     const entries = directoriesIn(part).filter((entry) => existsSync(join(entry, 'image')));
     if (entries.length > 0) parts.push(part);
     for (const entry of entries) {
-      const record = readKept(join(entry, 'record.json')) as { name?: string } | undefined;
+      const record = readKept(join(entry, 'record.json')) as Partial<Recorded> | undefined;
       const sizeMib = Math.ceil(statSync(join(entry, 'image')).size / 1024 ** 2);
-      items.push(`${kind} ${record?.name ?? basename(entry)} (${sizeMib} MiB)`);
+      items.push(`${describeDatum(kind, record?.name ?? basename(entry), record?.claim)} (${sizeMib} MiB)`);
     }
   }
   const blobs = join(directory, 'blobs');
@@ -66,7 +76,7 @@ function inspect(directory: string): UserData {
   const layers = files.filter((name) => !name.includes('.')).length;
   if (layers > 0) {
     parts.push(blobs);
-    items.push(`image layers of the cluster's registry (${layers})`);
+    items.push(describeLayers(layers));
   }
   return { directory, parts, items };
 }

@@ -41,8 +41,15 @@ export async function beginOnMachine(
 
 /** The new list of members is this master alone, so the cluster is reached anew. */
 export async function sayHowOthersJoin(reached: MachineCluster, progress: Progress): Promise<void> {
+  const line = (await joinLine(reached, undefined)).trim();
   progress.line(
-    'One master alone: its disk is the only one with the data. Bring the others back, as root on each machine (one that was a master runs "trimast reset" first):\n' +
-      (await joinLine(reached, undefined)),
+    [
+      'One master alone: its disk is the only one with the data. Bring the others back, as root on each machine.',
+      'Pods and volumes there are not touched:',
+      '',
+      '  trimast reset --master-only',
+      `  ${line}${reached.paths.isWorker ? ' --worker' : ''}`,
+      '',
+    ].join('\n'),
   );
 }

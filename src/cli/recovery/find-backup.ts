@@ -21,6 +21,10 @@ export interface FoundBackup {
   readonly state: OfflineState;
 }
 
+export const afterRestoreAdvice =
+  'Only the cluster state went back; volumes and images on the nodes are as they were. Once the nodes are Ready, ' +
+  'compare them with "trimast volume list -A" and "trimast image check".';
+
 /** To the end, with every checksum compared. */
 export async function readBackupFile(file: string, s3: S3Access): Promise<FoundBackup> {
   const { manifest, chunks } = await openBackup(basename(file), await openBackupSource(file, s3));

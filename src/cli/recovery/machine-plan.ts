@@ -36,7 +36,7 @@ export function refusalByLife({
   if (leader !== undefined)
     return leader === name
       ? `${leader} leads, and a majority stands behind it: nothing needs recovery`
-      : `${leader} leads a cluster that works: nothing needs recovery. If this machine is not taken in there, "trimast reset" and "trimast join" make it a new master`;
+      : `${leader} leads a cluster that works: nothing needs recovery. If this machine is not taken in there, "trimast reset --master-only" and "trimast join" make it a new master`;
   if (others.length === 0 && !hasFormerData)
     return `${name} is the only master and waits for no other: start it ("systemctl start trimast-master"); if its data is damaged, restore a backup`;
   const answering = others.filter(({ answer }) => answer).map((other) => other.name);
@@ -77,7 +77,7 @@ export function planOnMachine({ name, raftClusterId, report, others }: Omit<Mach
             `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${name} are lost; nobody can tell how many. ` +
               `${name} ends at log entry ${report.lastIndex} of term ${report.lastTerm}.`,
             `${gone.join(' and ')} must not start again with the data that ${gone.length === 1 ? 'it has' : 'they have'}: ` +
-              'together they could go on as the old cluster beside this one. "trimast reset" there, before they join again.',
+              'together they could go on as the old cluster beside this one. Run "trimast reset --master-only" there before they join again.',
           ]
         : []),
       ...(uncertain > 0

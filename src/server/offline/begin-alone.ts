@@ -45,7 +45,8 @@ export async function beginAlone({ configFile, config, state, epoch }: BeginRequ
   return { epoch, revision, aside };
 }
 
-function moveAside(dataDir: string, epoch: number): string | undefined {
+/** Moves the current data into a subdirectory, and returns that; undefined: there was none. */
+export function moveAside(dataDir: string, epoch: number): string | undefined {
   const names = dataIn(dataDir);
   if (names.length === 0) return undefined;
   const aside = join(dataDir, asideName(epoch));

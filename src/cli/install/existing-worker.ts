@@ -1,0 +1,15 @@
+/** A worker that joins as a master keeps its node, pods and volumes. */
+import { readFileSync } from 'node:fs';
+import { parseCertificates } from '../../lib/tls/pem.ts';
+import type { AgentConfig } from '../../node-agent/config.ts';
+
+/** `authorities`: of the cluster that is joined. Their file is shared, so another cluster's would cut the node off. */
+export function otherClusterProblem({ tls }: Pick<AgentConfig, 'tls'>, authorities: string): string | undefined {
+  const chain = parseCertificates(readFileSync(tls.certFile));
+  const trusted = parseCertificates(authorities);
+  if (chain.some((certificate) => trusted.some(({ publicKey }) => certificate.verify(publicKey)))) return undefined;
+  return (
+    "this machine's node has no certificate of that cluster. If it is the node's own cluster with a new CA, run " +
+    '"trimast certs enrol MASTER --token TOKEN" first; otherwise "trimast leave" and "trimast reset"'
+  );
+}

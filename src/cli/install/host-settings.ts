@@ -1,0 +1,42 @@
+/** Kernel settings that the agent changes for the whole host, noted at setup so that `reset` can put them back. */
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { readKept, writeKept } from '../../lib/fs/state-file.ts';
+import type { MachinePaths } from './machine-paths.ts';
+
+/** Forwarding is not among them: other programs may have come to depend on it. */
+const name = 'ip_nonlocal_bind';
+const settings = ['ipv4', 'ipv6'].map((family) => `proc/sys/net/${family}/${name}`);
+
+const noteFile = (paths: MachinePaths): string => join(paths.configDir, 'host-settings.json');
+
+/** Before the agent's first start. */
+export function noteHostSettings(paths: MachinePaths): void {
+  if (existsSync(noteFile(paths))) return;
+  const isOff = (file: string) => existsSync(file) && readFileSync(file, 'utf8').trim() === '0';
+  mkdirSync(paths.configDir, { recursive: true, mode: 0o700 });
+  writeKept(
+    noteFile(paths),
+    settings.filter((setting) => isOff(join(paths.root, setting))),
+  );
+}
+
+/** After the agent has stopped. What the administrator has configured since, as for keepalived, stays. */
+export function restoreHostSettings(paths: MachinePaths): void {
+  const wereOff = readKept(noteFile(paths));
+  if (!Array.isArray(wereOff) || isConfigured(paths)) return;
+  for (const setting of settings.filter((one) => wereOff.includes(one))) {
+    const file = join(paths.root, setting);
+    if (existsSync(file) && readFileSync(file, 'utf8').trim() !== '0') writeFileSync(file, '0');
+  }
+}
+
+function isConfigured({ root }: MachinePaths): boolean {
+  const directory = join(root, 'etc/sysctl.d');
+  const files = existsSync(directory) ? readdirSync(directory).map((file) => join(directory, file)) : [];
+  return [join(root, 'etc/sysctl.conf'), ...files].some(
+    (file) =>
+      statSync(file, { throwIfNoEntry: false })?.isFile() &&
+      new RegExp(`^[^#;\\n]*${name}`, 'm').test(readFileSync(file, 'utf8')),
+  );
+}

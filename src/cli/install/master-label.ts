@@ -1,0 +1,37 @@
+/** The label by which manifests and `get nodes` recognize a node that is also a master. A node may not set it itself. */
+import { HttpsTransport } from '../../client/https-transport.ts';
+import { knownMembers } from '../../server/cluster/member-directory.ts';
+import { loadMasterConfig } from '../../server/load-config.ts';
+import { describeError } from '../cli-error.ts';
+import { readAgentConfig } from '../config-file.ts';
+import type { Progress } from '../progress.ts';
+import { identityFrom } from './identity.ts';
+import type { MachinePaths } from './machine-paths.ts';
+
+const label = 'node-role.kubernetes.io/control-plane';
+const timeoutMs = 10_000;
+
+/** Does nothing unless the machine has both roles. A failure is only reported: the cluster works without the label. */
+export async function setMasterLabel(paths: MachinePaths, isMaster: boolean, progress: Progress): Promise<void> {
+  if (!paths.isMaster || !paths.isWorker) return;
+  const { nodeName: name } = readAgentConfig(paths.agentConfig);
+  const body = JSON.stringify({ metadata: { labels: { [label]: isMaster ? '' : null } } });
+  const request = { method: 'PATCH', path: `/api/v1/nodes/${name}`, contentType: 'application/merge-patch+json', body };
+  // All masters are asked at once, because any may be stopped or without a quorum. The patch is idempotent.
+  const clients: HttpsTransport[] = [];
+  try {
+    await Promise.any(
+      knownMembers(loadMasterConfig(paths.masterConfig)).map(async ({ apiAddress }) => {
+        const access = { ...identityFrom(paths, 'admin'), server: `https://${apiAddress}`, namespace: 'default' };
+        const client = new HttpsTransport(access);
+        clients.push(client);
+        await client.send({ ...request, timeoutMs });
+      }),
+    );
+  } catch (error) {
+    const reason = describeError(error instanceof AggregateError ? error.errors[0] : error);
+    progress.line(`  Warning: run "kubectl label node ${name} ${label}${isMaster ? '=' : '-'}" yourself: ${reason}`);
+  } finally {
+    for (const client of clients) client.close();
+  }
+}
