@@ -6,19 +6,21 @@
  * removal fail that was decided just before.
  */
 
-import type { Namespace } from '../api/generated/types/core-v1.ts';
-import { type Image, type ImageBlob, quotaAnnotation } from '../api/image-registry/types.ts';
+import type { Namespace, Pod } from '../api/generated/types/core-v1.ts';
+import { type Image, type ImageBlob, type ImageTag, quotaAnnotation } from '../api/image-registry/types.ts';
 import { isReason } from '../api/status.ts';
 import { resources, type TypedObject } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { RegistryActor } from './access.ts';
 import type { KeptBlob, KeptBlobs } from './blobs/kept-blobs.ts';
-import type { Catalog } from './catalog/catalog.ts';
-import type { ManifestFacts } from './catalog/manifest.ts';
-import type { Digest } from './digest.ts';
+import { Catalog } from './catalog/catalog.ts';
+import { type ManifestFacts, readManifest } from './catalog/manifest.ts';
+import { type Digest, isDigest } from './digest.ts';
+import { firstHolder } from './holders.ts';
 import { liveHolds } from './holds.ts';
-import { findUser, type UsingPods } from './pods-using.ts';
+import { type UsingPods, usesOf } from './pods-using.ts';
 import { parseQuota } from './quota.ts';
 import { RegistryError } from './registry-error.ts';
 import { fullName, type Repository } from './repository.ts';
@@ -36,6 +38,8 @@ export interface HoldingsOptions {
   readonly pods: UsingPods;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Absent: the master itself. */
+  readonly actor?: RegistryActor | undefined;
 }
 
 export class Holdings {
@@ -45,18 +49,27 @@ export class Holdings {
 
   constructor(options: HoldingsOptions) {
     this.#options = options;
-    this.catalog = options.catalog;
+    this.catalog = options.actor ? new Catalog(options.client, options.actor.writer) : options.catalog;
     this.blobs = options.blobs;
+  }
+
+  /** The same holdings, changed in the name of a user. */
+  as(actor: RegistryActor | undefined): Holdings {
+    return new Holdings({ ...this.#options, actor });
   }
 
   /** Makes sure that the namespace is there before somebody pushes into it. @throws RegistryError NAME_UNKNOWN */
   async prepare(namespace: string, mayCreate: (namespace: string) => Promise<boolean>): Promise<void> {
-    const { client, logger } = this.#options;
+    const { client, actor, logger } = this.#options;
     if (await this.#namespace(namespace)) return;
     if (!(await mayCreate(namespace)))
       throw new RegistryError('NAME_UNKNOWN', `images belong to a namespace, and there is no namespace "${namespace}"`);
     try {
-      await client.create(resources.namespaces, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+      await (actor?.writer ?? client).create(resources.namespaces, {
+        apiVersion: 'v1',
+        kind: 'Namespace',
+        metadata: { name: namespace },
+      });
       logger.info({ namespace }, 'namespace made for its first image');
     } catch (error) {
       if (!isReason(error, 'AlreadyExists')) throw error;
@@ -79,7 +92,7 @@ export class Holdings {
       // The leader sees that a copy is missing, and has another one made.
       const without = (before: BlobSpec | undefined) =>
         before && { ...before, nodes: before.nodes.filter((one) => one !== node) };
-      this.catalog
+      this.#options.catalog
         .changeBlob(namespace, spec.digest, without)
         .catch((error: Error) => this.#options.logger.warn({ reason: error.message }, 'a lost copy was not noted'));
     };
@@ -129,6 +142,13 @@ export class Holdings {
     return false;
   }
 
+  /** Records a blob that nodes have already. False: none has it any more. */
+  async adopt({ namespace, name }: Repository, blob: KeptBlob): Promise<boolean> {
+    const nodes = await this.blobs.pin(blob);
+    if (nodes.length > 0) await this.#add(namespace, name, { ...blob, nodes });
+    return nodes.length > 0;
+  }
+
   /** False: there is none. @throws RegistryError DENIED while an image needs it */
   async removeBlob({ namespace }: Repository, digest: Digest): Promise<boolean> {
     for (;;) {
@@ -165,20 +185,81 @@ export class Holdings {
     await this.catalog.addImage(repository, digest, content, facts);
   }
 
-  /** Removes a manifest and all its tags. False: there is none. @throws RegistryError DENIED while a pod uses it */
+  /** Adds a manifest and then its tags, so that a tag never stands for something incomplete. */
+  async push(
+    repository: Repository,
+    digest: Digest,
+    content: Buffer,
+    facts: ManifestFacts,
+    tags: readonly string[],
+  ): Promise<void> {
+    await this.addManifest(repository, digest, content, facts);
+    await Promise.all(tags.map((tag) => this.catalog.setTag(repository, tag, digest)));
+    // It may have been pruned before it had its tag.
+    if (tags.length > 0 && !(await this.catalog.image(repository, digest)))
+      await this.addManifest(repository, digest, content, facts);
+  }
+
+  /** Removes a manifest that had no tag. False: a tag or an index names it by now, so it stays. */
+  async removeUntagged(repository: Repository, image: Image): Promise<boolean> {
+    const { digest, mediaType } = image.spec;
+    const isNamed = async () => (await this.#tagsReaching(repository, digest)).length > 0;
+    if (await isNamed()) return false;
+    await this.catalog.removeImage(repository, digest);
+    // `push` makes the opposite check, so one of the two notices the other.
+    if (await isNamed()) {
+      const content = await this.catalog.manifest(image);
+      await this.#options.catalog.addImage(repository, digest, content, readManifest(content, mediaType));
+      return false;
+    }
+    await this.#releaseHolds(repository, image);
+    return true;
+  }
+
+  /** The digests of this repository that these pods hold, each with a sentence that says who does. */
+  async usedDigests(repository: Repository, pods: readonly Pod[]): Promise<Map<Digest, string>> {
+    const uses = usesOf(pods, repository).filter(({ reference }) => isDigest(reference));
+    const used = new Map<Digest, string>();
+    for (const [digest, own] of Map.groupBy(uses, ({ reference }) => reference)) {
+      const holder = await firstHolder(own, repository, this.#options);
+      if (holder !== undefined) used.set(digest, `${holder} uses it`);
+    }
+    return used;
+  }
+
+  /** Removes a manifest and all its tags. False: there is none. @throws RegistryError DENIED while it is in use */
   async removeManifest(repository: Repository, digest: Digest): Promise<boolean> {
-    const { namespace, name } = repository;
     const image = await this.catalog.image(repository, digest);
     if (!image) return false;
-    const tags = (await this.catalog.tags(namespace, name)).filter(({ spec }) => spec.digest === digest);
-    await this.#mustBeUnused(
-      repository,
-      digest,
-      tags.map(({ spec }) => spec.tag),
-    );
-    await Promise.all(tags.map(({ spec }) => this.catalog.removeTag(repository, spec.tag)));
+    const reaching = await this.#tagsReaching(repository, digest);
+    const index = reaching.find((tag) => tag.digest !== digest);
+    if (index)
+      throw refusal(`this manifest is a part of ${fullName(repository)}:${index.tag}: delete that image instead`);
+    const tags = reaching.map(({ tag }) => tag);
+    await this.#mustBeUnused(repository, digest, tags);
+    await this.catalog.checkRemoval(repository, digest, tags);
+    await Promise.all(tags.map((tag) => this.catalog.removeTag(repository, tag)));
     const removed = await this.catalog.removeImage(repository, digest);
     await this.#removeParts(repository, image);
+    await this.#releaseHolds(repository, image);
+    return removed;
+  }
+
+  /** The tags of a manifest and of the indexes that contain it, at any depth. */
+  async #tagsReaching({ namespace, name }: Repository, digest: Digest): Promise<ImageTag['spec'][]> {
+    const [images, tags] = await Promise.all([
+      this.catalog.images(namespace, name),
+      this.catalog.tags(namespace, name),
+    ]);
+    // The set grows while it is walked.
+    const digests = new Set([digest]);
+    for (const part of digests)
+      for (const { spec } of images) if (spec.manifests?.includes(part)) digests.add(spec.digest);
+    return tags.map(({ spec }) => spec).filter((tag) => digests.has(tag.digest));
+  }
+
+  /** Ends the holds of the push that made this image. */
+  async #releaseHolds({ namespace, name }: Repository, image: Image): Promise<void> {
     const madeMs = Date.parse(String(image.metadata?.creationTimestamp)) + secondMs;
     const isOver = (hold: { repository: string; since: string }) =>
       hold.repository === name && Date.parse(hold.since) <= madeMs;
@@ -190,7 +271,6 @@ export class Holdings {
         }),
       ),
     );
-    return removed;
   }
 
   /** Manifests that were there only for this one: of an index, its platforms; of any, what is said about it (signatures). */
@@ -221,8 +301,11 @@ export class Holdings {
 
   async #mustBeUnused(repository: Repository, digest: Digest | undefined, tags: readonly string[]): Promise<void> {
     const digests = digest === undefined ? [] : [digest, ...(await this.#indexesWith(repository, digest))];
-    const user = findUser(await this.#options.pods(), repository, digests, tags);
-    if (user) throw refusal(`pod ${user} uses this image: delete the pod first, or give it another image`);
+    const uses = usesOf(await this.#options.pods(), repository).filter(({ reference }) =>
+      [...digests, ...tags].includes(reference),
+    );
+    const holder = await firstHolder(uses, repository, this.#options);
+    if (holder) throw refusal(`${holder} uses this image: delete the pod first, or give it another image`);
   }
 
   /** A pod names the index, and runs one of its manifests. */
@@ -270,7 +353,7 @@ export class Holdings {
       bytes: parseQuota(quota),
       refusal: (usedBytes) =>
         refusal(
-          `images of namespace "${namespace}" may take ${quota}, and take ${usedBytes} bytes already: delete some, or raise the annotation ${quotaAnnotation}`,
+          `images of namespace "${namespace}" may take ${quota}, and take ${usedBytes} bytes already: delete some, run "trimast image prune", or raise the annotation ${quotaAnnotation}`,
         ),
     };
   }

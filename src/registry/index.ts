@@ -1,14 +1,16 @@
-export type { RegistryAccess, RegistryUser, RegistryVerb } from './access.ts';
+export type { RegistryAccess, RegistryActor, RegistryUser, RegistryVerb } from './access.ts';
 export { BlobFolder } from './blobs/blob-folder.ts';
 export { KeptBlobs } from './blobs/kept-blobs.ts';
 export { NodeClient } from './blobs/node-client.ts';
 export { NodeServer, nodeRegistryPath } from './blobs/node-server.ts';
 export type { NodeAddress, NodeStore } from './blobs/node-store.ts';
 export { ImageCache } from './cache/image-cache.ts';
-export { Catalog } from './catalog/catalog.ts';
+export { Catalog, type CatalogWriter } from './catalog/catalog.ts';
+export { registryChecks } from './catalog/check-objects.ts';
 export { type AuthEntries, authEntries, loginOf } from './docker-config.ts';
 export { Holdings } from './holdings.ts';
 export { RegistryServer } from './http/registry-server.ts';
 export { RegistryError } from './registry-error.ts';
+export type { Repository } from './repository.ts';
 export { readSettings } from './settings.ts';
 export { Upkeep } from './upkeep/upkeep.ts';

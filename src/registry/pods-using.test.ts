@@ -17,6 +17,8 @@ test.each([
     pod('10.0.0.1:6443/team/app:0', `10.0.0.1:6443/team/app@${digest}`),
     'team/web',
   ],
+  ['by a host without a port', pod('registry.example/team/app:1'), 'team/web'],
+  ['by tag and digest', pod(`10.0.0.1:6443/team/app:0@${digest}`), 'team/web'],
   ['not when it has ended', pod('10.0.0.1:6443/team/app:1', '', 'Succeeded'), undefined],
   ['not another repository', pod('10.0.0.1:6443/team/app2:1'), undefined],
   ['not another registry without a port', pod('docker.io/team/app:1'), undefined],

@@ -1,8 +1,18 @@
 /** Which pods use an image of the registry. Pure. */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { normalizeReference } from '../lib/image-reference.ts';
-import type { Digest } from './digest.ts';
+import { type Digest, isDigest } from './digest.ts';
 import { fullName, type Repository } from './repository.ts';
+
+const publicRegistries = new Set([
+  'docker.io',
+  'gcr.io',
+  'ghcr.io',
+  'public.ecr.aws',
+  'quay.io',
+  'registry.gitlab.com',
+  'registry.k8s.io',
+]);
 
 /** Every pod that has not ended. */
 export type UsingPods = () => readonly Pod[] | Promise<readonly Pod[]>;
@@ -20,6 +30,26 @@ export function imagesInUse(pods: readonly Pod[]): Set<string> {
   return found;
 }
 
+/** A pod that names or runs an image of a repository. */
+export interface Use {
+  readonly pod: Pod;
+  /** A tag or a digest. */
+  readonly reference: string;
+}
+
+/** The registry has many names, some of which only a proxy knows, so every host counts but the public registries. */
+export function usesOf(pods: readonly Pod[], repository: Repository): Use[] {
+  const paths = [fullName(repository), ...(repository.namespace === 'default' ? [repository.name] : [])];
+  return pods.flatMap((pod) =>
+    imagesOf(pod).flatMap((image) => {
+      if (!image.includes(repository.name)) return [];
+      const name = normalizeReference(image.replace(/^[a-z-]+:\/\//, ''));
+      const [, host = '', path = '', reference = ''] = /^([^/]+)\/([^:@]+)[:@](.+)$/.exec(name) ?? [];
+      return paths.includes(path) && !publicRegistries.has(host) ? [{ pod, reference }] : [];
+    }),
+  );
+}
+
 /** `NAMESPACE/NAME` of a pod that was given one of these tags, or runs one of these digests. */
 export function findUser(
   pods: readonly Pod[],
@@ -27,31 +57,31 @@ export function findUser(
   digests: readonly Digest[],
   tags: readonly string[],
 ): string | undefined {
-  const names = [fullName(repository), ...(repository.namespace === 'default' ? [repository.name] : [])];
-  const wanted = new Set(
-    names.flatMap((name) => [...digests.map((one) => `${name}@${one}`), ...tags.map((tag) => `${name}:${tag}`)]),
-  );
-  const untagged = tags.includes('latest') ? new Set(names) : new Set<string>();
-  for (const pod of pods)
-    for (const image of imagesOf(pod)) {
-      const path = pathIn(image);
-      if (path !== undefined && (wanted.has(path) || untagged.has(path)))
-        return `${pod.metadata?.namespace}/${pod.metadata?.name}`;
-    }
-  return undefined;
+  const use = usesOf(pods, repository).find(({ reference }) => digests.includes(reference) || tags.includes(reference));
+  return use && `${use.pod.metadata?.namespace}/${use.pod.metadata?.name}`;
+}
+
+/** The digests that the pod's node reports to have pulled for it under this repository's name. */
+export function pulledDigests({ status }: Pod, repository: Repository): Digest[] {
+  return usesOf([{ status } as Pod], repository)
+    .map(({ reference }) => reference)
+    .filter(isDigest);
 }
 
 /** As the pod names them, and as the node says what they are; none of a pod that has ended. */
 function imagesOf({ spec, status }: Pod): string[] {
   if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return [];
-  const containers = [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])];
-  const statuses = [...(status?.containerStatuses ?? []), ...(status?.initContainerStatuses ?? [])];
+  const containers = [
+    ...(spec?.containers ?? []),
+    ...(spec?.initContainers ?? []),
+    ...(spec?.ephemeralContainers ?? []),
+  ];
+  const statuses = [
+    ...(status?.containerStatuses ?? []),
+    ...(status?.initContainerStatuses ?? []),
+    ...(status?.ephemeralContainerStatuses ?? []),
+  ];
   const volumes = (spec?.volumes ?? []).map(({ image }) => image?.reference);
   const images = [...containers.map(({ image }) => image), ...statuses.map(({ imageID }) => imageID), ...volumes];
   return images.filter((image) => image !== undefined && image !== '') as string[];
-}
-
-/** Without the host, which has a port: the registry is reached by several addresses. */
-function pathIn(image: string): string | undefined {
-  return /^[^/]+:\d+\/(.+)$/.exec(image)?.[1];
 }

@@ -1,11 +1,9 @@
 /** `trimast image`. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { anywhereCommand, clusterCommand, commaSeparated } from './shared.ts';
 
 export function addImageCommands(program: Command): void {
-  const image = program
-    .command('image')
-    .description('container images of the workers: list, where, prefetch, push, load');
+  const image = program.command('image').description('container images and the built-in registry');
   const imageCommand = (nameAndArgs: string, description: string) => anywhereCommand(image, nameAndArgs, description);
   const load = () => import('../commands/image.ts');
   imageCommand('list', 'list images with their sizes and nodes')
@@ -25,6 +23,27 @@ export function addImageCommands(program: Command): void {
     .option('-n, --namespace <name>', 'namespace, for a name that has none')
     .action(async (source: string, name: string | undefined, _, command: Command) =>
       (await import('../commands/image-push.ts')).imagePush(source, name, command.optsWithGlobals()),
+    );
+  const maintenance = () => import('../commands/image-maintenance.ts');
+  imageCommand('check', "compare the registry's records with the nodes' disks")
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await maintenance()).imageCheck(command.optsWithGlobals()));
+  imageCommand('adopt [repository]', 'bring back images that are on the disks but have no record, as after a restore')
+    .option('-n, --namespace <name>', 'only this namespace (default: all)')
+    .addOption(new Option('--tags <action>', 'for a tag that names another image now').choices(['move', 'keep']))
+    .option('--layers <name:tag>', 'instead, adopt the layers that have no image, as one artifact of this name')
+    .option('--dry-run', 'only list what would be adopted')
+    .action(async (repository: string | undefined, _, command: Command) =>
+      (await maintenance()).imageAdopt(repository, command.optsWithGlobals()),
+    );
+  imageCommand('prune [repository]', 'delete untagged manifests that no pod or workload uses')
+    .option('-n, --namespace <name>', 'namespace')
+    .option('-A, --all-namespaces', 'in all namespaces')
+    .option('--older-than <duration>', 'keep what was pushed within this time (default: 1h)')
+    .option('--unrecorded', 'instead, delete the images and layers without a record that "image check" lists')
+    .option('--dry-run', 'only list what would be deleted')
+    .action(async (repository: string | undefined, _, command: Command) =>
+      (await maintenance()).imagePrune(repository, command.optsWithGlobals()),
     );
   clusterCommand(
     image,

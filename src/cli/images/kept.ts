@@ -49,6 +49,9 @@ export function keptText(
   const parts = images.filter(({ spec }) => found.spec.manifests?.includes(spec.digest));
   const needed = new Set([found, ...parts].flatMap(({ spec }) => spec.blobs ?? []));
   const own = blobs.filter(({ spec }) => needed.has(spec.digest));
+  const missing = own.filter(({ spec }) => spec.nodes.length === 0).length;
+  if (missing > 0)
+    return `The cluster's registry has its record, but no node has ${missing} of its ${own.length} blobs: see "trimast image check"`;
   const bytes = own.reduce((sum, { spec }) => sum + spec.sizeBytes, 0);
   const nodes = [...new Set(own.flatMap(({ spec }) => spec.nodes))].sort();
   const fewest = Math.min(...own.map(({ spec }) => spec.nodes.length));

@@ -24,7 +24,8 @@ export async function handleRegistry(
 }
 
 function isRead({ method, url = '' }: IncomingMessage): boolean {
-  return url.startsWith(`${nodeRegistryPath}blobs/`) && (method === 'GET' || url.endsWith('/pin'));
+  const path = url.slice(nodeRegistryPath.length);
+  return (method === 'GET' ? /^blobs\/\w+:\w+(\?|$)/ : /^blobs\/\w+:\w+\/pin$/).test(path);
 }
 
 function refuse(request: IncomingMessage, response: ServerResponse, status: number): void {

@@ -4,12 +4,25 @@
  *   uploads/ID              what arrives; removed when nothing has been added for an hour
  *   blobs/ALGORITHM/HH/HEX  a blob, by its digest; HH are the first two digits
  *   blobs/…/HEX.sums        its checksums (`block-sums.ts`)
- *   blobs/…/HEX.damaged     what was found damaged; never served, removed at the next start
+ *   blobs/…/HEX.damaged     a file whose content has another digest; never served, removed at the next start
+ *   blobs/epochs/           see `epoch-files.ts`
  *
  * A blob appears under its name only when all of it is on the disk and has that digest. What is read is checked block by block before it goes out.
  */
 import { randomUUID } from 'node:crypto';
-import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat, statfs, utimes } from 'node:fs/promises';
+import {
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  statfs,
+  utimes,
+  writeFile,
+} from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -17,6 +30,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { algorithmOf, type Digest, hexOf, isDigest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
 import { blockBytes, decodeSums, type KnownSums } from './block-sums.ts';
+import { EpochFiles, epochsFolder } from './epoch-files.ts';
 import { DiskError, Upload } from './upload.ts';
 
 /** An upload to which nothing was added for this long is given up. */
@@ -41,6 +55,8 @@ export interface BlobFolderOptions {
 export interface StoredBlob {
   readonly digest: Digest;
   readonly sizeBytes: number;
+  /** In a listing: the cluster had a record of it in the asking master's epoch. */
+  readonly isKnown?: boolean;
 }
 
 export interface Space {
@@ -50,6 +66,7 @@ export interface Space {
 }
 
 export class BlobFolder {
+  readonly epochs: EpochFiles;
   readonly #options: BlobFolderOptions;
   readonly #uploads = new Map<string, Upload>();
   readonly #turns = new KeyedSemaphore();
@@ -57,6 +74,7 @@ export class BlobFolder {
 
   private constructor(options: BlobFolderOptions) {
     this.#options = options;
+    this.epochs = new EpochFiles(join(options.folder, 'blobs'));
   }
 
   /** @throws Error when the folder cannot be used */
@@ -131,8 +149,11 @@ export class BlobFolder {
     });
   }
 
-  /** Makes the blob of the upload, which is over then, also when the digest is another one. @throws RegistryError DIGEST_INVALID */
-  async commit(id: string, digest: Digest): Promise<StoredBlob> {
+  /**
+   * Makes the blob of the upload, which is over then, also when the digest is another one. A new file is marked as
+   * known in `epoch`. @throws RegistryError DIGEST_INVALID
+   */
+  async commit(id: string, digest: Digest, epoch?: string): Promise<StoredBlob> {
     return this.#turns.run(id, async () => {
       const upload = await this.#upload(id);
       const file = this.#uploadFile(id);
@@ -141,7 +162,7 @@ export class BlobFolder {
         if (found !== digest)
           throw new RegistryError('DIGEST_INVALID', `what came has the digest ${found}, not ${digest}`);
         await upload.sync();
-        return await this.#turns.run(digest, () => this.#store(file, digest, upload));
+        return await this.#turns.run(digest, () => this.#store(file, digest, upload, epoch));
       } finally {
         this.#uploads.delete(id);
         await rm(file, { force: true });
@@ -172,16 +193,24 @@ export class BlobFolder {
     const file = await open(path, 'r').catch(ifMissing);
     if (!file) throw unknown(digest);
     try {
-      const sums = await this.#sumsOf(file, path, digest);
+      let sums = await this.#sumsOf(file, path, digest);
       for (let index = Math.floor(start / blockBytes); index * blockBytes < end; index++) {
         const block = await readBlock(file, index, sums.sizeBytes);
-        if (!sums.isIntact(index, block)) throw await this.#damaged(digest);
+        if (!sums.isIntact(index, block)) sums = await this.#renewSums(digest);
+        if (!sums.isIntact(index, block)) throw new Error(`block ${index} of ${digest} reads differently each time`);
         const from = Math.max(0, start - index * blockBytes);
         yield block.subarray(from, Math.min(block.length, end - index * blockBytes));
       }
     } finally {
       await file.close();
     }
+  }
+
+  /** Reads all of it. @throws RegistryError BLOB_UNKNOWN when it is missing or damaged */
+  async verify(digest: Digest): Promise<void> {
+    const found = await this.find(digest);
+    if (!found) throw unknown(digest);
+    for await (const _ of this.read(digest, 0, found.sizeBytes));
   }
 
   /** False: somebody wants it just now. */
@@ -193,40 +222,42 @@ export class BlobFolder {
       if (Math.abs(this.#options.clock.nowMs() - found.mtimeMs) < pinMs) return false;
       await rm(path, { force: true });
       await rm(`${path}.sums`, { force: true });
+      await this.epochs.forget(digest);
       this.#usedBytes -= found.size;
       return true;
     });
   }
 
   /** The leader asks for this now and then: what was given up goes then, too. */
-  async list(): Promise<StoredBlob[]> {
+  async list(epoch?: string): Promise<StoredBlob[]> {
     await this.#removeOldUploads();
     const blobs: StoredBlob[] = [];
     for await (const { name, algorithm, sizeBytes } of this.#files()) {
       const digest = `${algorithm}:${name}`;
       if (isDigest(digest)) blobs.push({ digest, sizeBytes });
     }
-    return blobs;
+    // Read last, so that a file that has just arrived has its mark.
+    const known = epoch === undefined ? undefined : await this.epochs.known(epoch);
+    return known ? blobs.map((blob) => ({ ...blob, isKnown: known.has(blob.digest) })) : blobs;
   }
 
-  async #store(upload: string, digest: Digest, { sizeBytes, sums }: Upload): Promise<StoredBlob> {
-    if (await this.find(digest)) {
-      await this.#touch(digest);
-      return { digest, sizeBytes };
-    }
+  async #store(
+    upload: string,
+    digest: Digest,
+    { sizeBytes, sums }: Upload,
+    epoch: string | undefined,
+  ): Promise<StoredBlob> {
+    // A file that is here already is replaced, because it may be damaged. It keeps its marks.
+    const before = await this.find(digest);
+    if (!before && epoch !== undefined) await this.epochs.markKnown(epoch, [digest]);
     const path = this.#blobFile(digest);
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    const next = `${path}.${randomUUID()}.new`;
-    const file = await open(next, 'wx', 0o600);
-    await file.writeFile(sums);
-    await file.sync();
-    await file.close();
-    await rename(next, `${path}.sums`);
+    await writeSums(path, sums);
     await this.#touchFile(upload);
     await rename(upload, path);
     for (const folder of [dirname(path), dirname(dirname(path)), dirname(dirname(dirname(path)))])
       await syncFolder(folder);
-    this.#usedBytes += sizeBytes;
+    this.#usedBytes += sizeBytes - (before?.sizeBytes ?? 0);
     return { digest, sizeBytes };
   }
 
@@ -243,8 +274,19 @@ export class BlobFolder {
     const bytes = await readFile(`${path}.sums`).catch(ifMissing);
     const sums = bytes && decodeSums(bytes);
     const { size } = await file.stat();
-    if (sums?.sizeBytes !== size) throw await this.#damaged(digest);
-    return sums;
+    return sums?.sizeBytes === size ? sums : this.#renewSums(digest);
+  }
+
+  /** The checksums may be what is missing or damaged, so only the digest proves that a blob is damaged. */
+  #renewSums(digest: Digest): Promise<KnownSums> {
+    return this.#turns.run(digest, async () => {
+      const path = this.#blobFile(digest);
+      const content = await Upload.open(path);
+      if (!content || (await content.digest(algorithmOf(digest))) !== digest) throw await this.#damaged(digest);
+      const { sums } = content;
+      await writeSums(path, sums);
+      return decodeSums(sums)!;
+    });
   }
 
   /** It is served no more; masters see that a copy is missing and make another one. */
@@ -292,7 +334,7 @@ export class BlobFolder {
 
   async *#files(): AsyncGenerator<{ name: string; algorithm: string; path: string; sizeBytes: number }> {
     const root = join(this.#options.folder, 'blobs');
-    for (const algorithm of await readdir(root))
+    for (const algorithm of (await readdir(root)).filter((name) => name !== epochsFolder))
       for (const part of await readdir(join(root, algorithm)))
         for (const name of await readdir(join(root, algorithm, part))) {
           const path = join(root, algorithm, part, name);
@@ -338,6 +380,12 @@ async function readBlock(file: FileHandle, index: number, sizeBytes: number): Pr
     filled += bytesRead;
   }
   return block.subarray(0, filled);
+}
+
+async function writeSums(blobPath: string, sums: Buffer): Promise<void> {
+  const next = `${blobPath}.${randomUUID()}.new`;
+  await writeFile(next, sums, { flag: 'wx', mode: 0o600, flush: true });
+  await rename(next, `${blobPath}.sums`);
 }
 
 async function syncFolder(path: string): Promise<void> {

@@ -142,7 +142,12 @@ export class KeptBlobs {
     const { store, logger } = this.#options;
     const holders = await this.#addresses(nodes);
     if (this.#options.random() < 0.5) holders.reverse();
-    let reason: unknown = new RegistryError('UNAVAILABLE', `no node that has ${digest} is ready`);
+    let reason: unknown = new RegistryError(
+      'UNAVAILABLE',
+      nodes.length === 0
+        ? `the data of ${digest} is missing: no node has a copy. Bring its disk back, or push the image again`
+        : `no node that has ${digest} is ready: it is on ${nodes.join(', ')}`,
+    );
     const failed = (node: NodeAddress, error: unknown) => {
       reason = error;
       if (error instanceof RegistryError && error.code === 'BLOB_UNKNOWN') onMissing(node.name);

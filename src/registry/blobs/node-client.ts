@@ -1,6 +1,7 @@
 /** Asks the agents of nodes for blobs over HTTPS, with the certificate of a master or node. An agent must prove that it is the node's. */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { checkServerIdentity } from 'node:tls';
@@ -8,8 +9,9 @@ import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates
 import type { Digest } from '../digest.ts';
 import { RegistryError, type RegistryErrorCode } from '../registry-error.ts';
 import type { Space, StoredBlob } from './blob-folder.ts';
+import type { StoredManifest } from './epoch-files.ts';
 import { epochHeader, nodeRegistryPath } from './node-server.ts';
-import type { NodeAddress, NodeStore } from './node-store.ts';
+import { KeepsNoImagesError, type NodeAddress, type NodeRecords, type NodeStore } from './node-store.ts';
 
 const connectLimitMs = 3_000;
 /** A node that neither takes nor gives anything for this long is given up; it may have to read and sync many GiB before it answers. */
@@ -23,7 +25,7 @@ interface Call {
   readonly answerLimitMs?: number;
 }
 
-export class NodeClient implements NodeStore {
+export class NodeClient implements NodeStore, NodeRecords {
   readonly #certificates: Pick<ReloadingCertificates, 'current'>;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
   readonly #epoch: string;
@@ -99,6 +101,30 @@ export class NodeClient implements NodeStore {
     return (await this.#json<{ removed: boolean }>(node, 'DELETE', `blobs/${digest}`)).removed;
   }
 
+  async verify(node: NodeAddress, digest: Digest): Promise<void> {
+    await this.#json(node, 'POST', `blobs/${digest}/verify`, { answerLimitMs: workLimitMs });
+  }
+
+  async markKnown(node: NodeAddress, digests: readonly Digest[]): Promise<void> {
+    await this.#json(node, 'POST', 'known', withBody(JSON.stringify(digests)));
+  }
+
+  listManifests(node: NodeAddress): Promise<readonly StoredManifest[]> {
+    return this.#json(node, 'GET', 'manifests');
+  }
+
+  putManifest(node: NodeAddress, name: string, content: string): Promise<StoredManifest> {
+    return this.#json(node, 'PUT', `manifests/${name}`, withBody(content));
+  }
+
+  readManifest(node: NodeAddress, id: string): Promise<string> {
+    return this.#json(node, 'GET', `manifests/${encodeURIComponent(id)}`);
+  }
+
+  async removeManifest(node: NodeAddress, id: string): Promise<void> {
+    await this.#json(node, 'DELETE', `manifests/${encodeURIComponent(id)}`);
+  }
+
   async #json<T>(node: NodeAddress, method: string, path: string, call: Call = {}): Promise<T> {
     const response = await this.#ask(node, method, path, call);
     return JSON.parse((await buffer(response)).toString()) as T;
@@ -160,6 +186,11 @@ export class NodeClient implements NodeStore {
   }
 }
 
+/** A request with a body has no deadline of its own until the body is sent. */
+function withBody(text: string): Call {
+  return { body: Readable.from([Buffer.from(text)]), signal: AbortSignal.timeout(2 * silenceLimitMs) };
+}
+
 /** What the node refuses, in its own words. */
 async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promise<RegistryError> {
   const { statusCode: status = 500, headers } = response;
@@ -173,6 +204,6 @@ async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promis
     });
   } catch {
     // Another kubelet, or an agent that keeps no blobs.
-    return new RegistryError('UNAVAILABLE', `node "${name}" keeps no images: it answered ${status}`);
+    return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" keeps no images: it answered ${status}`);
   }
 }

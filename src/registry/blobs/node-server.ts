@@ -2,23 +2,30 @@
  * The agent's side: what masters (and, to copy a blob, other nodes) ask of its {@link BlobFolder}, below `/registry/`:
  *
  *   GET    space                          {usedBytes, freeBytes}
- *   GET    blobs                          [{digest, sizeBytes}]
+ *   GET    blobs                          [{digest, sizeBytes, isKnown}]
  *   GET    blobs/DIGEST?start=N&end=N     the bytes
  *   POST   blobs/DIGEST/pin               {digest, sizeBytes}: it stays for the next minute
  *   POST   blobs/DIGEST/copy?name=N&host=H&port=P   {digest, sizeBytes}: fetched from that node
+ *   POST   blobs/DIGEST/verify            reads all of it
  *   DELETE blobs/DIGEST                   {removed}
  *   POST   uploads/ID                     begins it
  *   GET    uploads/ID                     {offset}: where the next byte goes
  *   PATCH  uploads/ID?offset=N            {offset}
  *   POST   uploads/ID/commit?digest=D     {digest, sizeBytes}
  *   DELETE uploads/ID
+ *   POST   known                          marks the digests in the body as known (`epoch-files.ts`)
+ *   GET    manifests                      [{id, name, isCurrent}]
+ *   PUT    manifests/NAME                 {id, name, isCurrent}
+ *   GET    manifests/ID                   its content, as a JSON string
+ *   DELETE manifests/ID
  *
- * Errors have the form of the OCI distribution specification.
+ * Masters send their epoch in the header {@link epochHeader}. Errors have the form of the OCI distribution specification.
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Logger } from '../../lib/logger.ts';
+import { readManifestContent } from '../catalog/manifest-content.ts';
 import { type Digest, isDigest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
 import type { BlobFolder, StoredBlob } from './blob-folder.ts';
@@ -67,19 +74,23 @@ export class NodeServer {
       .slice(nodeRegistryPath.length)
       .split('/')
       .map(decodeURIComponent);
+    const epoch = request.headers[epochHeader] as string | undefined;
     const json = (value: unknown) =>
       void response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(value));
     switch (`${request.method} ${what}${name === '' ? '' : '/NAME'}${action === '' ? '' : `/${action}`}`) {
       case 'GET space':
         return json(await folder.space());
       case 'GET blobs':
-        return json(await folder.list());
+        return json(await folder.list(epoch));
       case 'GET blobs/NAME':
         return this.#send(digestIn(name), query, response);
       case 'POST blobs/NAME/pin':
         return json(await this.#pin(digestIn(name)));
       case 'POST blobs/NAME/copy':
-        return json(await this.#copy(digestIn(name), addressIn(query)));
+        return json(await this.#copy(digestIn(name), addressIn(query), epoch));
+      case 'POST blobs/NAME/verify':
+        await folder.verify(digestIn(name));
+        return json({});
       case 'DELETE blobs/NAME':
         return json({ removed: await folder.remove(digestIn(name)) });
       case 'POST uploads/NAME':
@@ -92,9 +103,23 @@ export class NodeServer {
         return json({ offset: await folder.append(name, offset === null ? undefined : Number(offset), request) });
       }
       case 'POST uploads/NAME/commit':
-        return json(await folder.commit(name, digestIn(query.get('digest') ?? '')));
+        return json(await folder.commit(name, digestIn(query.get('digest') ?? ''), epoch));
       case 'DELETE uploads/NAME':
         await folder.cancel(name);
+        return json({});
+      case 'POST known': {
+        const digests = JSON.parse((await readManifestContent(request)).toString()) as string[];
+        await folder.epochs.markKnown(required(epoch), digests.map(digestIn));
+        return json({});
+      }
+      case 'GET manifests':
+        return json(await folder.epochs.listManifests(required(epoch)));
+      case 'PUT manifests/NAME':
+        return json(await folder.epochs.putManifest(required(epoch), name, await readManifestContent(request)));
+      case 'GET manifests/NAME':
+        return json((await folder.epochs.readManifest(name)).toString());
+      case 'DELETE manifests/NAME':
+        await folder.epochs.removeManifest(name);
         return json({});
     }
     throw new RegistryError('UNSUPPORTED', `${request.method} is not possible on ${pathname}`);
@@ -121,7 +146,7 @@ export class NodeServer {
     return found;
   }
 
-  async #copy(digest: Digest, from: NodeAddress): Promise<StoredBlob> {
+  async #copy(digest: Digest, from: NodeAddress, epoch: string | undefined): Promise<StoredBlob> {
     const { folder, peers } = this.#options;
     const there = await folder.pin(digest);
     if (there) return there;
@@ -130,7 +155,7 @@ export class NodeServer {
     try {
       const { sizeBytes } = await peers.pin(from, digest);
       await folder.append(id, 0, await peers.read(from, digest, 0, sizeBytes));
-      return await folder.commit(id, digest);
+      return await folder.commit(id, digest, epoch);
     } catch (error) {
       await folder.cancel(id).catch(() => undefined);
       throw error;
@@ -141,6 +166,11 @@ export class NodeServer {
 function digestIn(text: string): Digest {
   if (isDigest(text)) return text;
   throw new RegistryError('DIGEST_INVALID', `"${text}" is no digest`);
+}
+
+function required(epoch: string | undefined): string {
+  if (epoch === undefined) throw new RegistryError('UNSUPPORTED', `this request needs the header ${epochHeader}`);
+  return epoch;
 }
 
 function addressIn(query: URLSearchParams): NodeAddress {

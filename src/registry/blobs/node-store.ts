@@ -1,6 +1,8 @@
 /** What masters ask of a node that keeps blobs. Over HTTPS it is `node-client.ts`, answered by `node-server.ts`. */
 import type { Digest } from '../digest.ts';
+import { RegistryError } from '../registry-error.ts';
 import type { Space, StoredBlob } from './blob-folder.ts';
+import type { StoredManifest } from './epoch-files.ts';
 
 /** Where a node's agent listens. */
 export interface NodeAddress {
@@ -40,3 +42,20 @@ export interface NodeStore {
   /** False: it is wanted just now. */
   remove(node: NodeAddress, digest: Digest): Promise<boolean>;
 }
+
+/** Each throws as those of {@link NodeStore}, and UNSUPPORTED if the agent is of an earlier version. */
+export interface NodeRecords {
+  /** Resolves if the node's copy is intact. */
+  verify(node: NodeAddress, digest: Digest): Promise<void>;
+  markKnown(node: NodeAddress, digests: readonly Digest[]): Promise<void>;
+  listManifests(node: NodeAddress): Promise<readonly StoredManifest[]>;
+  putManifest(node: NodeAddress, name: string, content: string): Promise<StoredManifest>;
+  readManifest(node: NodeAddress, id: string): Promise<string>;
+  removeManifest(node: NodeAddress, id: string): Promise<void>;
+}
+
+/** What is needed to reconcile disks with records. */
+export type DiskStore = Pick<NodeStore, 'list' | 'remove'> & Partial<NodeRecords>;
+
+/** The node is a stock kubelet, or an agent that is configured to keep no blobs. */
+export class KeepsNoImagesError extends RegistryError {}

@@ -16,7 +16,7 @@ import {
 } from '../../api/image-registry/types.ts';
 import { isReason } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
-import type { ApiClient } from '../../client/types.ts';
+import type { ApiClient, ObjectKey } from '../../client/types.ts';
 import { algorithmOf, type Digest, digestOf } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
 import type { Repository } from '../repository.ts';
@@ -29,11 +29,19 @@ const updateTries = 10;
 const pack = promisify(gzip);
 const unpack = promisify(gunzip);
 
+/** Makes the catalog's writes, so that they can be admitted as the user who asked for them. */
+export interface CatalogWriter extends Pick<ApiClient, 'create' | 'update' | 'patch' | 'delete'> {
+  /** Rejects if admission would refuse the deletion. */
+  checkDelete?(resource: GroupVersionResource, key: ObjectKey): Promise<void>;
+}
+
 export class Catalog {
   readonly #client: ApiClient;
+  readonly #writer: CatalogWriter;
 
-  constructor(client: ApiClient) {
+  constructor(client: ApiClient, writer: CatalogWriter = client) {
     this.#client = client;
+    this.#writer = writer;
   }
 
   async image({ namespace, name }: Repository, digest: Digest): Promise<Image | undefined> {
@@ -57,6 +65,10 @@ export class Catalog {
     return this.#list<Image>(kinds.images, namespace, repository);
   }
 
+  async allImages(): Promise<Image[]> {
+    return this.#list<Image>(kinds.images);
+  }
+
   async referrers({ namespace, name }: Repository, subject: Digest): Promise<Image[]> {
     const labelSelector = `${registryLabels.subject}=${shortHash(subject)}`;
     const { items } = await this.#client.list<TypedObject & Image>(kinds.images, { namespace, labelSelector });
@@ -78,14 +90,7 @@ export class Catalog {
     const image: TypedObject & Image = {
       apiVersion: registryApiVersion,
       kind: 'Image',
-      metadata: {
-        name: imageName(name, digest),
-        namespace,
-        labels: {
-          [registryLabels.repository]: shortHash(name),
-          ...(subject && { [registryLabels.subject]: shortHash(subject) }),
-        },
-      },
+      metadata: { ...imageMetadata(name, digest, subject), namespace },
       spec: {
         ...{ repository: name, digest, mediaType: facts.mediaType, sizeBytes: content.length, manifest },
         ...(facts.blobs.length > 0 && { blobs: [...facts.blobs] }),
@@ -94,6 +99,14 @@ export class Catalog {
       },
     };
     await this.#put(kinds.images, image);
+  }
+
+  /** Rejects if the image or one of its tags may not be deleted, so that no deletion stops half way. */
+  async checkRemoval({ namespace, name }: Repository, digest: Digest, tags: readonly string[]): Promise<void> {
+    await Promise.all([
+      this.#writer.checkDelete?.(kinds.images, { namespace, name: imageName(name, digest) }),
+      ...tags.map((tag) => this.#writer.checkDelete?.(kinds.tags, { namespace, name: tagName(name, tag) })),
+    ]);
   }
 
   /** False: there was none. */
@@ -114,8 +127,7 @@ export class Catalog {
   }
 
   async setTag({ namespace, name: repository }: Repository, tag: string, digest: Digest): Promise<void> {
-    const labels = { [registryLabels.repository]: shortHash(repository) };
-    const metadata = { name: tagName(repository, tag), namespace, labels };
+    const metadata = { ...tagMetadata(repository, tag), namespace };
     await this.#put(kinds.tags, {
       apiVersion: registryApiVersion,
       kind: 'ImageTag',
@@ -126,7 +138,7 @@ export class Catalog {
 
   async annotateTag({ namespace, name }: Repository, tag: string, annotations: Record<string, string>): Promise<void> {
     const key = { namespace, name: tagName(name, tag) };
-    await this.#client.patch(kinds.tags, key, 'merge', { metadata: { annotations } });
+    await this.#writer.patch(kinds.tags, key, 'merge', { metadata: { annotations } });
   }
 
   async removeTag({ namespace, name }: Repository, tag: string): Promise<boolean> {
@@ -169,7 +181,7 @@ export class Catalog {
       const metadata = before?.metadata ?? { name: blobName(digest), namespace };
       const object = { apiVersion: registryApiVersion, kind: 'ImageBlob', metadata, spec };
       try {
-        const written = before ? this.#client.update(kinds.blobs, object) : this.#client.create(kinds.blobs, object);
+        const written = before ? this.#writer.update(kinds.blobs, object) : this.#writer.create(kinds.blobs, object);
         return (await written) as ImageBlob;
       } catch (error) {
         const isLate = ['Conflict', 'AlreadyExists', 'NotFound'].some((reason) =>
@@ -180,11 +192,20 @@ export class Catalog {
     }
   }
 
+  /** Changes the list of nodes in a record that still exists. */
+  async changeNodes({ metadata, spec }: ImageBlob, change: (nodes: string[]) => string[]): Promise<void> {
+    await this.changeBlob(
+      metadata?.namespace ?? '',
+      spec.digest,
+      (before) => before && { ...before, nodes: change(before.nodes) },
+    );
+  }
+
   /** Only as it is known to the caller. False: it has changed since. */
   async removeBlob({ metadata }: ImageBlob): Promise<boolean> {
     const { namespace, name = '', uid, resourceVersion } = metadata ?? {};
     try {
-      await this.#client.delete(kinds.blobs, { namespace, name }, { preconditions: { uid, resourceVersion } });
+      await this.#writer.delete(kinds.blobs, { namespace, name }, { preconditions: { uid, resourceVersion } });
       return true;
     } catch (error) {
       if (isReason(error, 'Conflict')) return false;
@@ -219,13 +240,13 @@ export class Catalog {
     const { namespace, name = '' } = object.metadata ?? {};
     for (let tries = 1; ; tries++) {
       try {
-        await this.#client.create(resource, object);
+        await this.#writer.create(resource, object);
         return;
       } catch (error) {
         if (!isReason(error, 'AlreadyExists')) throw error;
       }
       try {
-        await this.#client.patch(resource, { namespace, name }, 'merge', { spec: object.spec });
+        await this.#writer.patch(resource, { namespace, name }, 'merge', { spec: object.spec });
         return;
       } catch (error) {
         // Deleted in between.
@@ -236,13 +257,30 @@ export class Catalog {
 
   async #remove(resource: GroupVersionResource, namespace: string, name: string): Promise<boolean> {
     try {
-      await this.#client.delete(resource, { namespace, name });
+      await this.#writer.delete(resource, { namespace, name });
       return true;
     } catch (error) {
       if (isReason(error, 'NotFound')) return false;
       throw error;
     }
   }
+}
+
+interface Identity {
+  readonly name: string;
+  readonly labels: Record<string, string>;
+}
+
+export function imageMetadata(repository: string, digest: Digest, subject: Digest | undefined): Identity {
+  const labels = {
+    [registryLabels.repository]: shortHash(repository),
+    ...(subject && { [registryLabels.subject]: shortHash(subject) }),
+  };
+  return { name: imageName(repository, digest), labels };
+}
+
+export function tagMetadata(repository: string, tag: string): Identity {
+  return { name: tagName(repository, tag), labels: { [registryLabels.repository]: shortHash(repository) } };
 }
 
 /** For labels and names, which are too short for what it stands for. */

@@ -9,6 +9,11 @@ export const mediaTypes = {
   dockerList: 'application/vnd.docker.distribution.manifest.list.v2+json',
 } as const;
 
+/** RFC 6838, section 4.2. */
+const mediaTypePattern = /^\w[\w!#$&^.+-]{0,126}\/\w[\w!#$&^.+-]{0,126}$/;
+/** The registry shares its origin with the dashboard, so it stores no type that a browser would run. */
+const renderedTypePattern = /(?:html|xml|xsl|script)$/i;
+
 export interface Descriptor {
   readonly mediaType?: string;
   readonly digest: string;
@@ -51,6 +56,8 @@ export function readManifest(content: Buffer, contentType: string | undefined): 
   if (own !== undefined && isUseful && own !== given)
     throw invalid(`it says that it is "${own}", and was sent as "${given}"`);
   const mediaType = own ?? (isUseful ? given : manifest.manifests ? mediaTypes.index : mediaTypes.image);
+  if (typeof mediaType !== 'string' || !mediaTypePattern.test(mediaType) || renderedTypePattern.test(mediaType))
+    throw invalid(`${JSON.stringify(mediaType).slice(0, 100)} is no media type of a manifest`);
   if (manifest.schemaVersion === 1) throw invalid('manifests of schema 1 are too old: push with a current client');
   if (manifest.schemaVersion !== undefined && manifest.schemaVersion !== 2) throw invalid('its schemaVersion is not 2');
   const { config, layers = [], blobs = [], manifests = [], subject, annotations } = manifest;

@@ -8,7 +8,7 @@ import { RegistryError } from '../registry-error.ts';
 import { isRepositoryName, isTag } from '../repository.ts';
 import { answerBlob } from '../sharing/answer-blob.ts';
 import { earlierHeaders } from '../sharing/cache-client.ts';
-import { answer, type Call } from './call.ts';
+import { answer, type Call, whileMoving } from './call.ts';
 
 const mayAsk = ['system:nodes', 'system:masters', 'trimast:masters'];
 
@@ -29,8 +29,10 @@ export async function answerCached(cache: ImageCache, call: Call, registry: stri
   if (!isRepositoryName(path) || !(isDigest(reference) || isTag(reference)))
     throw new RegistryError('NAME_INVALID', `${registry} can have no image "${path}:${reference}"`);
   const name = { registry, path };
-  if (method === 'GET' && isDigest(reference))
-    return answerBlob(request, response, reference, await cache.open(name, what, reference));
+  if (method === 'GET' && isDigest(reference)) {
+    const blob = await cache.open(name, what, reference);
+    return whileMoving(call, () => answerBlob(request, response, reference, blob));
+  }
   const { digest, earlier } = await cache.resolve(name, reference);
   answer(call, 200, {
     'docker-content-digest': digest,

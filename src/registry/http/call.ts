@@ -4,7 +4,7 @@ import type { RegistryAccess, RegistryUser, RegistryVerb } from '../access.ts';
 import { RegistryError } from '../registry-error.ts';
 import { fullName, type Repository } from '../repository.ts';
 
-const stalledMs = 120_000;
+const defaultStalledMs = 120_000;
 
 type Headers = Record<string, string | number | string[]>;
 
@@ -17,6 +17,8 @@ export interface Call {
   readonly access: RegistryAccess;
   /** Aborts when the client is gone. */
   readonly signal: AbortSignal;
+  /** See {@link whileMoving}. */
+  readonly stalledMs?: number | undefined;
 }
 
 /** A call about a repository. `path`: as the client named it, for addresses that it is to use next. */
@@ -53,7 +55,10 @@ export function answerJson(call: Pick<Call, 'response'>, value: unknown, headers
 }
 
 /** Work that moves bytes to or from the client, which is cut off when it neither gives nor takes any for a while. */
-export async function whileMoving<T>({ request }: Pick<Call, 'request'>, work: () => Promise<T>): Promise<T> {
+export async function whileMoving<T>(
+  { request, stalledMs = defaultStalledMs }: Pick<Call, 'request' | 'stalledMs'>,
+  work: () => Promise<T>,
+): Promise<T> {
   const cutOff = () => void request.destroy(new Error(`nothing has come or gone for ${stalledMs} ms`));
   request.setTimeout(stalledMs, cutOff);
   try {

@@ -2,15 +2,19 @@
 import { type ManifestFacts, mediaTypes, readManifest } from '../catalog/manifest.ts';
 import type { Digest } from '../digest.ts';
 import type { Holdings } from '../holdings.ts';
+import { RegistryError } from '../registry-error.ts';
+import { fullName } from '../repository.ts';
 import { answerJson, type Call, mustBeAllowed, pageOf, type RepositoryCall } from './call.ts';
 
 const maxEntries = 10_000;
 
-/** `/v2/NAME/tags/list`. A repository without tags is an empty one. */
+/** `/v2/NAME/tags/list`. A repository exists as long as it has a manifest. */
 export async function answerTags({ catalog }: Holdings, call: RepositoryCall): Promise<void> {
   const { repository, path } = call;
   await mustBeAllowed(call, 'get', repository);
   const tags = (await catalog.tags(repository.namespace, repository.name)).map(({ spec }) => spec.tag);
+  if (tags.length === 0 && (await catalog.images(repository.namespace, repository.name)).length === 0)
+    throw new RegistryError('NAME_UNKNOWN', `there is no repository ${fullName(repository)}`);
   answerJson(call, { name: path, tags: pageOf(call, `/v2/${path}/tags/list`, tags, maxEntries) });
 }
 

@@ -6,7 +6,7 @@ import { algorithmOf, type Digest, digestOf, isDigest } from '../digest.ts';
 import type { Holdings } from '../holdings.ts';
 import { RegistryError } from '../registry-error.ts';
 import { fullName, isTag } from '../repository.ts';
-import { answer, mustBeAllowed, type RepositoryCall } from './call.ts';
+import { answer, mustBeAllowed, type RepositoryCall, whileMoving } from './call.ts';
 
 export async function answerManifest(holdings: Holdings, call: RepositoryCall, reference: string): Promise<void> {
   if (reference.includes(':') && !isDigest(reference))
@@ -48,14 +48,12 @@ async function put(holdings: Holdings, call: RepositoryCall, reference: string):
   const tags = [...(isDigest(reference) ? [] : [reference]), ...query.getAll('tag')];
   const wrong = tags.find((tag) => !isTag(tag));
   if (wrong !== undefined) throw new RegistryError('MANIFEST_INVALID', `"${wrong}" is no tag`);
-  const content = await readManifestContent(call.request as AsyncIterable<Buffer>);
+  const content = await whileMoving(call, () => readManifestContent(request));
   const digest = digestOf(isDigest(reference) ? algorithmOf(reference) : 'sha256', content);
   if (isDigest(reference) && digest !== reference)
     throw new RegistryError('DIGEST_INVALID', `what came has the digest ${digest}, not ${reference}`);
   const facts = readManifest(content, request.headers['content-type']);
-  await holdings.addManifest(repository, digest, content, facts);
-  // Last: a tag never stands for something that is not all there.
-  await Promise.all(tags.map((tag) => holdings.catalog.setTag(repository, tag, digest)));
+  await holdings.push(repository, digest, content, facts, tags);
   answer(call, 201, {
     location: `/v2/${call.path}/manifests/${digest}`,
     'docker-content-digest': digest,

@@ -7,10 +7,10 @@
  * Who asks shows a password or token (`Basic`, any user name with a token), or gets a `Bearer` token for that at `/v2/token`.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { maintenancePath } from '../../api/image-registry/reports.ts';
 import { ApiError } from '../../api/status.ts';
-import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { RegistryAccess } from '../access.ts';
+import type { RegistryAccess, RegistryUser } from '../access.ts';
 import type { ImageCache } from '../cache/image-cache.ts';
 import { isDigest } from '../digest.ts';
 import type { Holdings } from '../holdings.ts';
@@ -19,7 +19,9 @@ import { parseRepository } from '../repository.ts';
 import { answerBlob } from './blobs.ts';
 import { answerCached } from './cached.ts';
 import { answer, answerJson, type Call, type RepositoryCall } from './call.ts';
+import { FairTurns, type TurnLimits } from './fair-turns.ts';
 import { answerReferrers, answerRepositories, answerTags } from './lists.ts';
+import { answerMaintenance, type MaintenanceOptions } from './maintenance.ts';
 import { answerManifest } from './manifests.ts';
 import { answerUpload } from './uploads.ts';
 
@@ -28,23 +30,33 @@ const tokenPath = `${root}/token`;
 const tokenSeconds = 1_800;
 const longestTokenSeconds = 90 * 86_400;
 
-/** More wait for their turn: each takes memory, and time of the thread that answers the API. */
-const requestsAtOnce = 128;
+/** The registry shares its origin with the dashboard, and serves what users have pushed. */
+const commonHeaders = {
+  'docker-distribution-api-version': 'registry/2.0',
+  'x-content-type-options': 'nosniff',
+  'content-security-policy': "default-src 'none'; sandbox",
+};
 
 export interface RegistryServerOptions {
   readonly holdings: Holdings;
   /** Images of other registries. Absent: none are kept. */
   readonly cache?: ImageCache | undefined;
   readonly access: RegistryAccess;
+  /** Absent: there are no routes for maintenance. */
+  readonly maintenance?: MaintenanceOptions | undefined;
+  readonly turnLimits?: TurnLimits | undefined;
+  /** A client that moves no byte for this long is cut off. Default 120,000. */
+  readonly stalledMs?: number | undefined;
   readonly logger: Logger;
 }
 
 export class RegistryServer {
   readonly #options: RegistryServerOptions;
-  readonly #turns = new Semaphore(requestsAtOnce);
+  readonly #turns: FairTurns;
 
   constructor(options: RegistryServerOptions) {
     this.#options = options;
+    this.#turns = new FairTurns(options.turnLimits);
   }
 
   static owns(path: string): boolean {
@@ -55,24 +67,32 @@ export class RegistryServer {
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const gone = new AbortController();
     response.once('close', () => gone.abort(new Error('the client is gone')));
-    response.setHeader('docker-distribution-api-version', 'registry/2.0');
+    for (const [name, value] of Object.entries(commonHeaders)) response.setHeader(name, value);
     try {
-      await this.#turns.run(() => this.#answer(request, response, gone.signal), gone.signal);
+      const user = await this.#options.access.identify(request);
+      if (!user) throw new RegistryError('UNAUTHORIZED', 'sign in with a token of this cluster');
+      await this.#turns.run(user, () => this.#answer(request, response, user, gone.signal), gone.signal);
     } catch (error) {
       this.#fail(request, response, error, gone.signal);
     }
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    const { access, holdings, cache } = this.#options;
+  async #answer(
+    request: IncomingMessage,
+    response: ServerResponse,
+    user: RegistryUser,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { access, cache, maintenance, stalledMs } = this.#options;
+    const holdings = this.#options.holdings.as(access.actorFor?.(user));
     const { pathname, searchParams: query } = new URL(request.url ?? '/', 'http://registry');
-    const user = await access.identify(request);
-    if (!user) throw new RegistryError('UNAUTHORIZED', 'sign in with a token of this cluster');
     const method = request.method ?? 'GET';
-    const call: Call = { request, response, method, query, user, access, signal };
+    const call: Call = { request, response, method, query, user, access, signal, stalledMs };
     if (pathname === root || pathname === `${root}/`) return answerJson(call, {});
     if (pathname === tokenPath) return this.#giveToken(call);
     if (pathname === `${root}/_catalog`) return answerRepositories(holdings, call);
+    if (maintenance && pathname.startsWith(maintenancePath))
+      return answerMaintenance(maintenance, holdings, call, pathname);
     const route = parsePath(pathname);
     const path = route.repository;
     const registry = query.get('ns');
@@ -100,7 +120,13 @@ export class RegistryServer {
     const asked = Number(call.query.get('seconds') ?? tokenSeconds);
     const seconds = Math.min(Math.max(Number.isInteger(asked) ? asked : tokenSeconds, 60), longestTokenSeconds);
     const token = this.#options.access.issueToken(call.user, seconds);
-    answerJson(call, { token, access_token: token, expires_in: seconds, issued_at: new Date().toISOString() });
+    const leftSeconds = Math.floor(((call.user.endsMs ?? Number.POSITIVE_INFINITY) - Date.now()) / 1_000);
+    answerJson(call, {
+      token,
+      access_token: token,
+      expires_in: Math.max(0, Math.min(seconds, leftSeconds)),
+      issued_at: new Date().toISOString(),
+    });
   }
 
   #fail(request: IncomingMessage, response: ServerResponse, error: unknown, signal: AbortSignal): void {

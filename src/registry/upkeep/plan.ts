@@ -1,5 +1,5 @@
 /** What has to be done so that every blob that is needed has its copies, and no other takes space. Pure. */
-import type { ImageBlob } from '../../api/image-registry/types.ts';
+import type { Image, ImageBlob } from '../../api/image-registry/types.ts';
 import { liveHolds } from '../holds.ts';
 
 export interface NodeFacts {
@@ -31,6 +31,13 @@ export const lostAfterMs = 30_000;
 
 export function neededKey(namespace: string | undefined, digest: string): string {
   return `${namespace} ${digest}`;
+}
+
+/** The {@link neededKey} of every blob that a manifest names. */
+export function neededBlobs(images: readonly Image[]): Set<string> {
+  return new Set(
+    images.flatMap(({ metadata, spec }) => (spec.blobs ?? []).map((digest) => neededKey(metadata?.namespace, digest))),
+  );
 }
 
 export function planUpkeep({ blobs, needed, nodes, nowMs }: Observed, wantedCopies: number, holdMs: number): Plan {

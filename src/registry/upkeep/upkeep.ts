@@ -5,24 +5,28 @@
  */
 
 import type { Node } from '../../api/generated/types/core-v1.ts';
-import type { Image, ImageBlob } from '../../api/image-registry/types.ts';
 import { registryResources } from '../../api/image-registry/types.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
+import { EventRecorder } from '../../client/events.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { pinMs } from '../blobs/blob-folder.ts';
 import type { KeptBlobs } from '../blobs/kept-blobs.ts';
-import type { NodeAddress, NodeStore } from '../blobs/node-store.ts';
+import type { DiskStore, NodeAddress } from '../blobs/node-store.ts';
 import { cacheNamespace, isCached, placeOf } from '../cache/cached-name.ts';
 import { planEviction } from '../cache/eviction.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import { holdMs } from '../holds.ts';
 import { imagesInUse, type UsingPods } from '../pods-using.ts';
+import { imageKey, isPushed, type RegistryState } from '../reconcile/manifest-copy.ts';
+import { readState } from '../reconcile/survey.ts';
 import { type CacheSettings, readSettings } from '../settings.ts';
-import { judgeUnrecordedCopy, type NodeFacts, neededKey, type Observed, type Plan, planUpkeep } from './plan.ts';
+import { auditDisks } from './audit.ts';
+import { EpochSync } from './epoch-sync.ts';
+import { type NodeFacts, neededBlobs, neededKey, type Observed, type Plan, planUpkeep } from './plan.ts';
 
 /** Changes come in groups. */
 const settleMs = 1_000;
@@ -37,7 +41,7 @@ const copiesAtOnce = 2;
 export interface UpkeepOptions {
   readonly client: ApiClient;
   readonly blobs: KeptBlobs;
-  readonly store: Pick<NodeStore, 'list' | 'remove'>;
+  readonly store: DiskStore;
   readonly nodes: () => Promise<readonly NodeAddress[]>;
   readonly pods: UsingPods;
   readonly clock: Clock;
@@ -49,6 +53,11 @@ export class Upkeep {
   readonly #options: UpkeepOptions;
   readonly #catalog: Catalog;
   readonly #copying = new Semaphore(copiesAtOnce);
+  readonly #sync: EpochSync;
+  readonly #events: EventRecorder;
+  /** Images whose missing layers have been reported. */
+  #incomplete = new Set<string>();
+  #isAuditDue = false;
   #cancelTimer: (() => void) | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #nextAuditMs = 0;
@@ -59,6 +68,8 @@ export class Upkeep {
   constructor(options: UpkeepOptions) {
     this.#options = options;
     this.#catalog = new Catalog(options.client);
+    this.#sync = new EpochSync(options);
+    this.#events = new EventRecorder({ client: options.client, component: 'image-registry', logger: options.logger });
   }
 
   start(): void {
@@ -66,13 +77,20 @@ export class Upkeep {
     const readiness = new Map<string, boolean>();
     const look = () => this.#lookSoon();
     void this.#follow(registryResources.images, look);
-    void this.#follow(registryResources.blobs, look);
+    void this.#follow(registryResources.tags, look);
+    void this.#follow(registryResources.blobs, (_, isGone) => {
+      // Records also go with their namespace.
+      this.#isAuditDue ||= isGone;
+      look();
+    });
     void this.#follow(registryResources.registries, look);
     void this.#follow(resources.nodes, (node: Node, isGone) => {
       const name = node.metadata?.name ?? '';
       const isReady = !isGone && factsOf(node).isReady;
       if (readiness.get(name) === isReady) return;
       readiness.set(name, isReady);
+      // Its disk may be another one than before.
+      this.#isAuditDue ||= isReady;
       look();
     });
     signal.addEventListener('abort', () => this.#cancelTimer?.(), { once: true });
@@ -81,78 +99,66 @@ export class Upkeep {
 
   /** One look, and all that follows from it. Resolves with when to look again. */
   async pass(): Promise<number> {
-    const { clock } = this.#options;
+    const { clock, logger } = this.#options;
     const { copies, caches } = await readSettings(this.#options.client);
     await this.#evict(caches);
-    const observed = await this.#observe();
+    const state = await readState(this.#catalog);
+    const observed = await this.#observe(state);
+    // First, because copying may take long.
+    const isSynced = await this.#sync.run(state);
+    this.#reportMissing(state, observed);
     const plan = planUpkeep(observed, copies, holdMs);
+    let hasFailed = false;
+    const copy = (one: Plan['copy'][number]) =>
+      this.#copy(one).catch((error: Error) => {
+        // The record may name a node that has lost the file, which only an audit corrects.
+        hasFailed = true;
+        logger.warn({ digest: one.blob.spec.digest, reason: error.message }, 'a blob was not copied');
+      });
     await Promise.all([
-      ...plan.copy.map((one) => this.#copying.run(() => this.#copy(one))),
-      ...plan.trim.map(({ blob, keep }) => this.#setNodes(blob, (nodes) => nodes.filter((one) => keep.includes(one)))),
+      ...plan.copy.map((one) => this.#copying.run(() => copy(one))),
+      ...plan.trim.map(({ blob, keep }) =>
+        this.#catalog.changeNodes(blob, (nodes) => nodes.filter((one) => keep.includes(one))),
+      ),
       ...plan.remove.map((blob) => this.#catalog.removeBlob(blob)),
     ]);
     const hasRemoved = plan.remove.length + plan.trim.length > 0;
     // In case the clock was set back.
     this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + Math.max(auditMs, pinMs));
-    if (hasRemoved || clock.nowMs() >= this.#nextAuditMs) {
+    if (hasRemoved || hasFailed || this.#isAuditDue || clock.nowMs() >= this.#nextAuditMs) {
+      this.#isAuditDue = false;
       const isComplete = await this.audit();
       this.#nextAuditMs = clock.nowMs() + (isComplete ? auditMs : pinMs);
     }
     // Pulls of a blob without any copy fail until an audit finds its disk again.
     if (observed.blobs.some(({ spec }) => spec.nodes.length === 0))
       this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + pinMs);
-    return Math.min(plan.nextMs ?? Number.POSITIVE_INFINITY, this.#nextAuditMs);
+    const retryAtMs = hasFailed || !isSynced ? clock.nowMs() + retryMs : Number.POSITIVE_INFINITY;
+    return Math.min(plan.nextMs ?? Number.POSITIVE_INFINITY, retryAtMs, this.#nextAuditMs);
   }
 
-  /**
-   * Reconciles records with disks, and believes the disks: missing copies are struck, files that an image needs are
-   * recorded again, and other files are removed. False: some could not be removed yet.
-   */
+  /** Reconciles records with disks (`audit-plan.ts`). False: some of it has to be tried again. */
   async audit(): Promise<boolean> {
-    const { client, store, nodes, logger } = this.#options;
-    let isComplete = true;
-    const ready = await nodes();
-    const disks = new Map<string, ReadonlySet<string> | undefined>();
-    for (const node of ready) {
-      const found = await store.list(node).catch(() => undefined);
-      disks.set(node.name, found && new Set(found.map(({ digest }) => digest)));
+    const { copies } = await readSettings(this.#options.client);
+    return auditDisks({ ...this.#options, catalog: this.#catalog, sync: this.#sync }, copies);
+  }
+
+  /** Records an event when an image is first seen to have a layer that is on no existing node. */
+  #reportMissing({ blobs, images }: RegistryState, { nodes }: Observed): void {
+    const lost = blobs.filter(({ spec }) => !spec.nodes.some((name) => nodes.has(name)));
+    const keys = new Set(lost.map(({ metadata, spec }) => neededKey(metadata?.namespace, spec.digest)));
+    const before = this.#incomplete;
+    this.#incomplete = new Set();
+    for (const image of keys.size === 0 ? [] : images.filter(isPushed)) {
+      const { metadata, spec } = image;
+      const missing = spec.blobs?.find((digest) => keys.has(neededKey(metadata?.namespace, digest)));
+      if (missing === undefined) continue;
+      const name = imageKey(metadata?.namespace, spec);
+      this.#incomplete.add(name);
+      if (before.has(name)) continue;
+      const message = `no node has layer ${missing} of ${name}: bring its disk back, or push the image again`;
+      this.#events.record(image as TypedObject, 'Warning', 'LayerMissing', message);
     }
-    const { copies } = await readSettings(client);
-    const { needed } = await this.#observe();
-    for (const node of ready) {
-      const there = disks.get(node.name);
-      // It keeps no images, or does not answer now.
-      if (!there) continue;
-      // Read after the disk: what has come since is written down already, or was asked for within the last minute.
-      const records = await this.#catalog.blobs();
-      const written = records.filter(({ spec }) => spec.nodes.includes(node.name));
-      const wanted = new Set(written.map(({ spec }) => spec.digest));
-      for (const blob of records) {
-        const { digest, nodes: holders } = blob.spec;
-        if (!there.has(digest) || holders.includes(node.name)) continue;
-        if (!needed.has(neededKey(blob.metadata?.namespace, digest))) continue;
-        const verdict = judgeUnrecordedCopy(blob, disks, copies);
-        if (verdict !== 'surplus') wanted.add(digest);
-        if (verdict !== 'adopt') continue;
-        logger.info({ node: node.name, digest }, 'a copy of a blob was found again');
-        await this.#setNodes(blob, (names) => [...new Set([...names, node.name])]);
-      }
-      for (const digest of there) {
-        if (wanted.has(digest)) continue;
-        const removed = await store.remove(node, digest).catch(() => false);
-        if (removed) logger.info({ node: node.name, digest }, 'a blob that no image needs was removed');
-        else isComplete = false;
-      }
-      const lost = written.filter(({ spec }) => !there.has(spec.digest));
-      // Some may have come since the disk was read.
-      const now = lost.length > 0 ? new Set((await store.list(node)).map(({ digest }) => digest)) : there;
-      for (const blob of lost)
-        if (!now.has(blob.spec.digest)) {
-          logger.warn({ node: node.name, digest: blob.spec.digest }, 'a copy of a blob is missing');
-          await this.#setNodes(blob, (names) => names.filter((name) => name !== node.name));
-        }
-    }
-    return isComplete;
   }
 
   /** Images of other registries for which there is no more space. */
@@ -172,19 +178,12 @@ export class Upkeep {
       logger.info({ image: `${spec.repository}:${spec.tag}` }, 'an image of another registry was removed to make room');
   }
 
-  async #observe(): Promise<Observed> {
+  async #observe({ blobs, images }: RegistryState): Promise<Observed> {
     const { client, clock } = this.#options;
-    // In this order: an image that comes later has renewed its holds on blobs, so that removing them fails.
-    const blobs = await this.#catalog.blobs();
-    const { items: images } = await client.list<TypedObject & Image>(registryResources.images);
     const { items: nodes } = await client.list<TypedObject & Node>(resources.nodes, { resourceVersion: '0' });
     return {
       blobs,
-      needed: new Set(
-        images.flatMap(({ metadata, spec }) =>
-          (spec.blobs ?? []).map((digest) => neededKey(metadata?.namespace, digest)),
-        ),
-      ),
+      needed: neededBlobs(images),
       nodes: new Map(nodes.map((node) => [node.metadata?.name ?? '', factsOf(node)])),
       nowMs: clock.nowMs(),
     };
@@ -197,15 +196,7 @@ export class Upkeep {
     const copies = await blobs.copy(digest, sizeBytes, from);
     if (copies.length <= holders.length) return;
     logger.info({ digest, nodes: copies }, 'a blob has been copied to more nodes');
-    await this.#setNodes(blob, () => copies);
-  }
-
-  async #setNodes({ metadata, spec }: ImageBlob, change: (nodes: string[]) => string[]): Promise<void> {
-    await this.#catalog.changeBlob(
-      metadata?.namespace ?? '',
-      spec.digest,
-      (before) => before && { ...before, nodes: change(before.nodes) },
-    );
+    await this.#catalog.changeNodes(blob, () => copies);
   }
 
   async #follow<T>(resource: GroupVersionResource, onChange: (object: T, isGone: boolean) => void): Promise<void> {

@@ -13,6 +13,7 @@ import { EventRecorder } from '../../client/events.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { checkPipeline } from '../../log-agent/check-pipeline.ts';
+import { registryChecks } from '../../registry/catalog/check-objects.ts';
 import { outsideAuthorities } from '../outside-authorities.ts';
 import { serviceFamilies } from '../service-ranges.ts';
 import type { Certificates } from './certificates.ts';
@@ -56,7 +57,7 @@ export function createApi(
     tokens,
     ...outsideAuthorities(config.apiServer ?? {}, tokens.issuer, logger.child({ part: 'auth' })),
     connectService,
-    customChecks: { [logPipelineDefinition.metadata!.name!]: checkPipeline },
+    customChecks: { [logPipelineDefinition.metadata!.name!]: checkPipeline, ...registryChecks },
     serviceFamilies: serviceFamilies(config.network.serviceCidr),
     mutatingAdmissionPolicies: config.apiServer?.mutatingAdmissionPolicies,
   });

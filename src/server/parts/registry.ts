@@ -51,9 +51,12 @@ export function createRegistry(
   const settings = () => readSettings(client);
   const copies = async () => (await settings()).copies;
   const blobs = new KeptBlobs({ store, nodes, copies, random: Math.random, clock, logger });
-  const holdings = new Holdings({ client, catalog: new Catalog(client), blobs, pods, clock, logger });
+  const catalog = new Catalog(client);
+  const holdings = new Holdings({ client, catalog, blobs, pods, clock, logger });
   const cache = new ImageCache({ client, holdings, settings, folder, clock, logger });
-  const server = new RegistryServer({ holdings, cache, access: new ClusterRegistryAccess(api, seal, clock), logger });
+  const access = new ClusterRegistryAccess(api, seal, clock, { api, client });
+  const maintenance = { client, catalog, store, nodes, clock };
+  const server = new RegistryServer({ holdings, cache, access, maintenance, logger });
   return {
     holdings,
     pods,

@@ -16,6 +16,7 @@ import { startRegistryBlobs } from '../../node-agent/images/registry-blobs.ts';
 import { RegistryForwarder } from '../../node-agent/streaming/forward-registry.ts';
 import { startStreamingServer } from '../../node-agent/streaming/index.ts';
 import { agentCertificate } from '../../pki/identities.ts';
+import { registryChecks } from '../../registry/index.ts';
 import { createRegistry, type Registry } from '../parts/registry.ts';
 
 const host = '127.0.0.1';
@@ -36,12 +37,18 @@ export async function startTestRegistry(nodeCount = 2, logger = silentLogger) {
     owns: (path) => registry?.owns(path) ?? false,
     answer: async (request, response) => registry?.answer(request, response),
   };
-  const harness = await startHttpHarness({ registry: late });
+  const harness = await startHttpHarness({ registry: late }, { customChecks: registryChecks });
   const { api, client, pki } = harness;
   const certificatesOf = (name: string) => new ReloadingCertificates(pki.files(name));
   const folders = mkdtempSync(join(tmpdir(), 'trimast-blobs-'));
   const seal = new Seal(createPrivateKey(readFileSync(pki.serviceAccountKeyFile)));
-  registry = createRegistry({ api, client }, { own: certificatesOf('master') }, seal, () => pods, folders, logger);
+  const inEpoch = (epoch: number) =>
+    createRegistry({ api, client }, { own: certificatesOf('master') }, seal, () => pods, folders, logger, {
+      clusterId: 'test',
+      epoch,
+    });
+  let epoch = 1;
+  registry = inEpoch(epoch);
   const stops: (() => Promise<void>)[] = [];
 
   async function startNode(name: string): Promise<TestNode> {
@@ -97,8 +104,14 @@ export async function startTestRegistry(nodeCount = 2, logger = silentLogger) {
     nodes,
     pods,
     startNode,
+    /** As after a restore, but the test changes the state itself. Returns the registry that answers from now on. */
+    async nextEpoch() {
+      await registry?.stop();
+      registry = inEpoch(++epoch);
+      return registry;
+    },
     async stop() {
-      await registry.stop();
+      await registry?.stop();
       await Promise.all(stops.map((stop) => stop()));
       await harness.stop();
       rmSync(folders, { recursive: true, force: true });

@@ -1,0 +1,40 @@
+/** The registry's routes for maintenance, and their responses. */
+
+export const maintenancePath = '/v2/_trimast/';
+
+/** The response of `GET check`. */
+export interface RegistryReport {
+  /** Nodes whose disks could not be read. */
+  readonly unreadNodes: readonly { readonly node: string; readonly reason: string }[];
+  /** Images that have a record but lack data. */
+  readonly incompleteImages: readonly ReportedImage[];
+  /** Images that are on disks but lack a record. */
+  readonly adoptableImages: readonly ReportedImage[];
+  readonly unrecordedLayers: readonly UnrecordedLayer[];
+}
+
+export interface ReportedImage {
+  /** `NAMESPACE/NAME@DIGEST` */
+  readonly image: string;
+  readonly tags: readonly string[];
+  readonly pushedAt: string;
+  /** On none of the disks that were read. `nodes`: where the record expects them. */
+  readonly missingLayers: readonly { readonly digest: string; readonly nodes: readonly string[] }[];
+}
+
+export interface UnrecordedLayer {
+  readonly digest: string;
+  readonly sizeBytes: number;
+  readonly nodes: readonly string[];
+  /** A manifest names it, in the cluster's state or on a node. */
+  readonly hasImage: boolean;
+}
+
+/** `POST adopt`, `prune` and `discard` respond with one of these per line, as the work proceeds. */
+export interface Outcome {
+  /** An image or a layer. */
+  readonly name: string;
+  /** In a dry run, what would happen. */
+  readonly result: 'adopted' | 'deleted' | 'kept' | 'failed';
+  readonly detail: string;
+}

@@ -1,0 +1,73 @@
+/** The right to push is the right to create Images through the API, so those objects pass the checks of a push. */
+import { gunzipSync } from 'node:zlib';
+import type { FieldError } from '../../api/definition.ts';
+import {
+  type Image,
+  type ImageTag,
+  maxManifestBytes,
+  registryGroup,
+  registryResources,
+} from '../../api/image-registry/types.ts';
+import { fieldInvalid, fieldWrong } from '../../api/meta/field-error.ts';
+import type { KubernetesObject } from '../../api/types.ts';
+import { algorithmOf, digestOf, isDigest } from '../digest.ts';
+import { isRepositoryName, isTag } from '../repository.ts';
+import { imageMetadata, tagMetadata } from './catalog.ts';
+import { type ManifestFacts, readManifest } from './manifest.ts';
+
+/** By the name of the CustomResourceDefinition. */
+export const registryChecks = {
+  [`${registryResources.images.resource}.${registryGroup}`]: (object: KubernetesObject) =>
+    checkImage(object as unknown as Image),
+  [`${registryResources.tags.resource}.${registryGroup}`]: (object: KubernetesObject) =>
+    checkTag(object as unknown as ImageTag),
+};
+
+function checkImage({ metadata, spec }: Image): FieldError[] {
+  const errors = checkReference(spec);
+  if (errors.length > 0) return errors;
+  let content: Buffer;
+  let facts: ManifestFacts;
+  try {
+    content = gunzipSync(Buffer.from(spec.manifest, 'base64'), { maxOutputLength: maxManifestBytes });
+    facts = readManifest(content, spec.mediaType);
+  } catch (error) {
+    return [fieldWrong('spec.manifest', `expected a manifest, gzipped and in base64: ${(error as Error).message}`)];
+  }
+  const actual = { blobs: [], manifests: [], ...spec };
+  const { mediaType, blobs, manifests, subject } = facts;
+  const expected = {
+    digest: digestOf(algorithmOf(spec.digest), content),
+    sizeBytes: content.length,
+    mediaType,
+    blobs,
+    manifests,
+    subject,
+  };
+  for (const field of Object.keys(expected) as (keyof typeof expected)[])
+    if (JSON.stringify(actual[field]) !== JSON.stringify(expected[field]))
+      errors.push(fieldWrong(`spec.${field}`, 'does not match spec.manifest'));
+  return [...errors, ...checkMetadata(metadata, imageMetadata(spec.repository, spec.digest, subject))];
+}
+
+function checkTag({ metadata, spec }: ImageTag): FieldError[] {
+  const errors = checkReference(spec);
+  if (!isTag(spec.tag)) errors.push(fieldInvalid('spec.tag', spec.tag, 'is no tag'));
+  return errors.length > 0 ? errors : checkMetadata(metadata, tagMetadata(spec.repository, spec.tag));
+}
+
+function checkReference({ repository, digest }: ImageTag['spec'] | Image['spec']): FieldError[] {
+  return [
+    ...(isRepositoryName(repository) ? [] : [fieldInvalid('spec.repository', repository, 'is no repository name')]),
+    ...(isDigest(digest) ? [] : [fieldInvalid('spec.digest', digest, 'is no digest')]),
+  ];
+}
+
+/** The registry finds objects by name and labels, so one under another name would stand in for another image. */
+function checkMetadata(metadata: Image['metadata'], { name, labels }: ReturnType<typeof tagMetadata>): FieldError[] {
+  const wrongLabels = Object.entries(labels).filter(([key, value]) => metadata?.labels?.[key] !== value);
+  return [
+    ...(metadata?.name === name ? [] : [fieldInvalid('metadata.name', metadata?.name, `must be ${name}`)]),
+    ...wrongLabels.map(([key, value]) => fieldWrong('metadata.labels', `must have ${key}=${value}`)),
+  ];
+}

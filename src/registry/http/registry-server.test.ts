@@ -1,0 +1,88 @@
+/** The registry's limits, with small numbers. Users are told apart by a header, and nothing is stored. */
+import { once } from 'node:events';
+import { type ClientRequest, createServer, request, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterEach, expect, test } from 'vitest';
+import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
+import { systemClock } from '../../lib/clock.ts';
+import { silentLogger } from '../../lib/logger.ts';
+import { Catalog } from '../catalog/catalog.ts';
+import { Holdings } from '../holdings.ts';
+import { RegistryServer, type RegistryServerOptions } from './registry-server.ts';
+
+let server: Server;
+let port: number;
+let arrived: number;
+
+async function start(limits: Partial<RegistryServerOptions>): Promise<void> {
+  const client = new FakeApiClient();
+  const logger = silentLogger;
+  const holdings = new Holdings({
+    client,
+    catalog: new Catalog(client),
+    blobs: {} as never,
+    pods: () => [],
+    clock: systemClock,
+    logger,
+  });
+  const access: RegistryServerOptions['access'] = {
+    identify: async ({ headers }) => ({ name: String(headers.user), groups: [] }),
+    may: async () => true,
+    mayCreateNamespace: async () => true,
+    issueToken: () => '',
+  };
+  const registry = new RegistryServer({ holdings, access, logger, ...limits });
+  arrived = 0;
+  server = createServer((incoming, response) => {
+    arrived++;
+    void registry.answer(incoming, response);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  port = (server.address() as AddressInfo).port;
+}
+
+afterEach(() => server.close().closeAllConnections());
+
+/** A push of a manifest whose body does not end. */
+function stalledPush(user: string): ClientRequest {
+  const push = request({
+    host: '127.0.0.1',
+    port,
+    method: 'PUT',
+    path: '/v2/team/app/manifests/1',
+    headers: { user },
+    agent: false,
+  });
+  push.on('error', () => undefined).write('{');
+  return push;
+}
+
+const ping = (user: string) => fetch(`http://127.0.0.1:${port}/v2/`, { headers: { user } });
+
+test('a team at its limit gets 429 while another user is served, and is served again afterwards', async () => {
+  await start({ turnLimits: { running: 4, waitingPerUser: 2, waiting: 10 } });
+  const pushes = ['a', 'b', 'c', 'd'].map((name) => stalledPush(`system:serviceaccount:team:${name}`));
+  await expect.poll(() => arrived).toBe(4);
+  const refused = await ping('system:serviceaccount:team:e');
+  expect([refused.status, refused.headers.get('retry-after')]).toEqual([429, '1']);
+  expect((await ping('other')).status).toBe(200);
+  for (const push of pushes) push.destroy();
+  await expect.poll(async () => (await ping('system:serviceaccount:team:e')).status).toBe(200);
+});
+
+test('the queue of all users is bounded, and a waiting request runs when a turn is free', async () => {
+  await start({ turnLimits: { running: 1, waitingPerUser: 5, waiting: 1 } });
+  const push = stalledPush('a');
+  await expect.poll(() => arrived).toBe(1);
+  const waiting = ping('b');
+  await expect.poll(() => arrived).toBe(2);
+  expect((await ping('c')).status).toBe(429);
+  push.destroy();
+  expect((await waiting).status).toBe(200);
+});
+
+test('a manifest that stalls is cut off', async () => {
+  await start({ stalledMs: 50 });
+  const [error] = await once(stalledPush('a'), 'error');
+  expect(error).toMatchObject({ code: 'ECONNRESET' });
+});

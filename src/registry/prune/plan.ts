@@ -1,0 +1,44 @@
+/** Which untagged manifests of one repository may be deleted. Pure. */
+import type { Image } from '../../api/image-registry/types.ts';
+import type { Digest } from '../digest.ts';
+
+export interface Verdict {
+  readonly image: Image;
+  /** Why it stays. Undefined: it may go. */
+  readonly keptBecause: string | undefined;
+}
+
+/**
+ * Returns the manifests that no tag reaches, indexes first. A manifest that stays keeps its platforms and its
+ * signatures. `protect` gives the reason for which a manifest itself must stay.
+ */
+export function planPrune(
+  images: readonly Image[],
+  tagged: ReadonlySet<Digest>,
+  protect: (image: Image) => string | undefined,
+): Verdict[] {
+  const reached = reachedFrom(images, new Map([...tagged].map((digest) => [digest, ''])));
+  const untagged = images.filter(({ spec }) => !reached.has(spec.digest));
+  const reasons = new Map<Digest, string>();
+  for (const image of untagged) {
+    const reason = protect(image);
+    if (reason !== undefined) reasons.set(image.spec.digest, reason);
+  }
+  const kept = reachedFrom(images, reasons);
+  const isIndex = ({ spec }: Image) => Number(spec.manifests !== undefined);
+  return untagged
+    .toSorted((a, b) => isIndex(b) - isIndex(a))
+    .map((image) => ({ image, keptBecause: kept.get(image.spec.digest) }));
+}
+
+/** Extends `roots` to the platforms of their indexes and to their referrers, which inherit the root's value. */
+export function reachedFrom(images: readonly Image[], roots: ReadonlyMap<Digest, string>): Map<Digest, string> {
+  const parts = new Map(images.map(({ spec }) => [spec.digest, spec.manifests ?? []]));
+  const referrers = Map.groupBy(images, ({ spec }) => spec.subject);
+  const reached = new Map(roots);
+  // The map grows while it is walked.
+  for (const [digest, value] of reached)
+    for (const next of [...(parts.get(digest) ?? []), ...(referrers.get(digest) ?? []).map(({ spec }) => spec.digest)])
+      if (!reached.has(next)) reached.set(next, value);
+  return reached;
+}

@@ -1,0 +1,102 @@
+/**
+ * A copy of a manifest with its name and tags, kept as JSON on the nodes that have the image's config. It lets an
+ * image be adopted after the cluster's state went back to a backup, or was lost. Pure.
+ */
+import { createHash } from 'node:crypto';
+import type { Image, ImageBlob, ImageTag } from '../../api/image-registry/types.ts';
+import { cacheNamespace, isCached } from '../cache/cached-name.ts';
+import { type Digest, isDigest } from '../digest.ts';
+import { neededKey } from '../upkeep/plan.ts';
+
+export interface ManifestCopy {
+  readonly format: 1;
+  readonly namespace: string;
+  readonly spec: Image['spec'];
+  readonly tags: readonly string[];
+  /** The blobs that its namespace had. A manifest may name others, to which it has no right. */
+  readonly blobs: readonly Digest[];
+  readonly pushedAt: string;
+}
+
+export interface RegistryState {
+  readonly blobs: readonly ImageBlob[];
+  readonly images: readonly Image[];
+  readonly tags: readonly ImageTag[];
+}
+
+/** `NAMESPACE/NAME@DIGEST` */
+export function imageKey(
+  namespace: string | undefined,
+  { repository, digest }: Pick<Image['spec'], 'repository' | 'digest'>,
+): string {
+  return `${namespace}/${repository}@${digest}`;
+}
+
+/** Images of the pull-through cache can be fetched again. */
+export function isPushed(image: Image): boolean {
+  return image.metadata?.namespace !== cacheNamespace || !isCached(image);
+}
+
+/** One for each pushed image, by {@link imageKey}. */
+export function copiesOf({ blobs, images, tags }: RegistryState): Map<string, ManifestCopy> {
+  const recorded = new Set(blobs.map(({ metadata, spec }) => neededKey(metadata?.namespace, spec.digest)));
+  const tagsByImage = Map.groupBy(tags, ({ metadata, spec }) => imageKey(metadata?.namespace, spec));
+  return new Map(
+    images.filter(isPushed).map(({ metadata, spec }) => {
+      const namespace = metadata?.namespace ?? '';
+      const key = imageKey(namespace, spec);
+      const copy: ManifestCopy = {
+        format: 1,
+        namespace,
+        spec,
+        tags: (tagsByImage.get(key) ?? []).map((tag) => tag.spec.tag).sort(),
+        blobs: (spec.blobs ?? []).filter((digest) => recorded.has(neededKey(namespace, digest))),
+        pushedAt: String(metadata?.creationTimestamp ?? ''),
+      };
+      return [key, copy];
+    }),
+  );
+}
+
+/** Changes with the content, so a stored copy is never rewritten. */
+export function nameOf({ namespace, spec, tags, blobs }: ManifestCopy): string {
+  return createHash('sha256')
+    .update(JSON.stringify([imageKey(namespace, spec), tags, blobs]))
+    .digest('hex');
+}
+
+/** The copies that each node should have, by node and name. An index goes wherever its platforms go. */
+export function placeCopies(state: RegistryState): Map<string, Map<string, ManifestCopy>> {
+  const copies = copiesOf(state);
+  const holders = new Map(
+    state.blobs.map(({ metadata, spec }) => [neededKey(metadata?.namespace, spec.digest), spec.nodes]),
+  );
+  const placed = new Map<string, Map<string, ManifestCopy>>();
+  for (const copy of copies.values()) {
+    const name = nameOf(copy);
+    // The set grows while it is walked.
+    const parts = new Set([copy]);
+    for (const { namespace, spec, blobs } of parts) {
+      for (const node of holders.get(neededKey(namespace, blobs[0] ?? '')) ?? [])
+        placed.set(node, (placed.get(node) ?? new Map()).set(name, copy));
+      for (const digest of spec.manifests ?? []) {
+        const part = copies.get(imageKey(namespace, { repository: spec.repository, digest }));
+        if (part) parts.add(part);
+      }
+    }
+  }
+  return placed;
+}
+
+/** Undefined: damaged, or of a later format. */
+export function parseCopy(text: string): ManifestCopy | undefined {
+  try {
+    const copy = JSON.parse(text) as ManifestCopy;
+    const { format, namespace, spec, tags, blobs, pushedAt } = copy;
+    const texts = [namespace, pushedAt, spec.repository, spec.mediaType, spec.manifest, ...tags];
+    const digests = [spec.digest, ...blobs, ...(spec.manifests ?? [])];
+    return format === 1 && texts.every((one) => typeof one === 'string') && digests.every(isDigest) ? copy : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,77 @@
+/** What `trimast image check` shows, and what can be adopted. */
+import type { RegistryReport, ReportedImage } from '../../api/image-registry/reports.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import { readManifest } from '../catalog/manifest.ts';
+import type { Digest } from '../digest.ts';
+import { neededKey } from '../upkeep/plan.ts';
+import { disksWith, lostImages, unrecordedLayers } from './findings.ts';
+import { copiesOf, imageKey, type ManifestCopy } from './manifest-copy.ts';
+import { type Survey, type SurveyOptions, takeSurvey } from './survey.ts';
+
+/** `allNodes`: the names of all Node objects. */
+export async function checkRegistry(options: SurveyOptions, allNodes: readonly string[]): Promise<RegistryReport> {
+  const { catalog } = options;
+  // An image that is pushed while the disks are read would seem to lack its layers.
+  const settled = new Set((await catalog.allImages()).map(({ metadata, spec }) => imageKey(metadata?.namespace, spec)));
+  const readyNodes = await options.nodes();
+  const ready = new Set(readyNodes.map(({ name }) => name));
+  const survey = await takeSurvey({ ...options, nodes: async () => readyNodes });
+  const records = new Map(
+    survey.blobs.map(({ metadata, spec }) => [neededKey(metadata?.namespace, spec.digest), spec]),
+  );
+  const onDisks = new Set(survey.disks.flatMap(({ blobs }) => [...blobs.keys()]));
+  const describe = ({ namespace, spec, tags, pushedAt }: ManifestCopy, missing: readonly Digest[]): ReportedImage => ({
+    image: imageKey(namespace, spec),
+    tags,
+    pushedAt,
+    missingLayers: missing.map((digest) => ({ digest, nodes: records.get(neededKey(namespace, digest))?.nodes ?? [] })),
+  });
+  const unrecorded = unrecordedLayers(survey);
+  const adoptable = new Set(unrecorded.map(({ digest }) => digest));
+  const incompleteImages: ReportedImage[] = [];
+  for (const [key, copy] of copiesOf(survey)) {
+    if (!settled.has(key)) continue;
+    const missing = [
+      ...copy.blobs.filter((digest) => !onDisks.has(digest)),
+      ...(await blobsWithoutRecord(catalog, copy)).filter((digest) => !adoptable.has(digest)),
+    ];
+    if (missing.length > 0) incompleteImages.push(describe(copy, missing));
+  }
+  return {
+    unreadNodes: [
+      ...[...survey.silent].map(([node, reason]) => ({ node, reason })),
+      ...allNodes.filter((node) => !ready.has(node)).map((node) => ({ node, reason: 'it is not Ready' })),
+    ],
+    incompleteImages,
+    adoptableImages: (await adoptableImages(catalog, survey)).map((copy) =>
+      describe(
+        copy,
+        copy.blobs.filter((digest) => disksWith(survey, digest).length === 0),
+      ),
+    ),
+    unrecordedLayers: unrecorded,
+  };
+}
+
+/** Lost images, and images whose layers have lost their records. */
+export async function adoptableImages(catalog: Catalog, survey: Survey): Promise<ManifestCopy[]> {
+  const found = lostImages(survey);
+  // Only layers that no namespace owns: naming a digest in a manifest gives no right to it.
+  const unowned = new Set(unrecordedLayers(survey).map(({ digest }) => digest));
+  for (const copy of copiesOf(survey).values()) {
+    const blobs = (await blobsWithoutRecord(catalog, copy)).filter((digest) => unowned.has(digest));
+    if (blobs.length > 0) found.push({ ...copy, blobs });
+  }
+  return found;
+}
+
+/** Layers with URLs of their own need no record. */
+async function blobsWithoutRecord(catalog: Catalog, { spec, blobs }: ManifestCopy): Promise<Digest[]> {
+  const all = spec.blobs ?? [];
+  if (all.length === blobs.length) return [];
+  const needed = await catalog
+    .manifest({ spec })
+    .then((content) => readManifest(content, spec.mediaType).neededBlobs)
+    .catch(() => all);
+  return needed.filter((digest) => !blobs.includes(digest));
+}

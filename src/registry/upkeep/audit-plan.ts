@@ -1,0 +1,57 @@
+/** What makes the records agree with the disks, and which files may go. The disks are believed. Pure. */
+import type { ImageBlob } from '../../api/image-registry/types.ts';
+import type { NodeAddress } from '../blobs/node-store.ts';
+import type { Digest } from '../digest.ts';
+import { unrecordedLayers } from '../reconcile/findings.ts';
+import { imageKey } from '../reconcile/manifest-copy.ts';
+import type { Survey } from '../reconcile/survey.ts';
+import { judgeUnrecordedCopy, neededBlobs, neededKey } from './plan.ts';
+
+export interface AuditPlan {
+  /** Copies that are on a disk and not in the record. */
+  readonly found: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
+  /** Copies that are in the record and not on the disk. */
+  readonly missing: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
+  /** `others`: of a surplus copy, the nodes that keep the blob. Absent: the blob itself was deleted. */
+  readonly remove: { readonly digest: Digest; readonly node: NodeAddress; readonly others?: readonly NodeAddress[] }[];
+  /** Copies of manifests from other epochs whose image the cluster has. */
+  readonly outdated: { readonly id: string; readonly node: NodeAddress }[];
+  readonly unrecorded: ReadonlySet<Digest>;
+}
+
+export function planAudit(survey: Survey, wantedCopies: number): AuditPlan {
+  const unrecorded = new Set(unrecordedLayers(survey).map(({ digest }) => digest));
+  const plan: AuditPlan = { found: [], missing: [], remove: [], outdated: [], unrecorded };
+  const needed = neededBlobs(survey.images);
+  const records = Map.groupBy(survey.blobs, ({ spec }) => spec.digest);
+  const present = new Set(survey.images.map(({ metadata, spec }) => imageKey(metadata?.namespace, spec)));
+  const disks = new Map<string, ReadonlySet<Digest> | undefined>([
+    ...[...survey.silent.keys()].map((name) => [name, undefined] as const),
+    ...survey.disks.map(({ node, blobs }) => [node.name, new Set(blobs.keys())] as const),
+  ]);
+  for (const { node, blobs, earlier } of survey.disks) {
+    const isHolder = ({ spec }: ImageBlob) => spec.nodes.includes(node.name);
+    for (const blob of survey.blobs)
+      if (isHolder(blob) && !blobs.has(blob.spec.digest)) plan.missing.push({ blob, node });
+    for (const [id, copy] of earlier)
+      if (present.has(imageKey(copy.namespace, copy.spec))) plan.outdated.push({ id, node });
+    for (const digest of blobs.keys()) {
+      const own = records.get(digest);
+      if (!own) {
+        if (!unrecorded.has(digest)) plan.remove.push({ digest, node });
+        continue;
+      }
+      const verdicts = own.map((blob) =>
+        isHolder(blob) || !needed.has(neededKey(blob.metadata?.namespace, digest))
+          ? 'keep'
+          : judgeUnrecordedCopy(blob, disks, wantedCopies),
+      );
+      for (const [index, blob] of own.entries()) if (verdicts[index] === 'adopt') plan.found.push({ blob, node });
+      if (!verdicts.every((verdict) => verdict === 'surplus')) continue;
+      const holders = new Set(own.flatMap(({ spec }) => spec.nodes));
+      const others = survey.disks.filter((disk) => holders.has(disk.node.name) && disk.blobs.has(digest));
+      plan.remove.push({ digest, node, others: others.map((disk) => disk.node) });
+    }
+  }
+  return plan;
+}

@@ -1,0 +1,67 @@
+/** Compares the nodes' disks with the records and carries out `audit-plan.ts`. */
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { NodeAddress } from '../blobs/node-store.ts';
+import type { Digest } from '../digest.ts';
+import { FileRemover } from '../reconcile/file-remover.ts';
+import { ifUnsupported, type SurveyOptions, takeSurvey } from '../reconcile/survey.ts';
+import { type AuditPlan, planAudit } from './audit-plan.ts';
+import type { EpochSync } from './epoch-sync.ts';
+
+export interface AuditOptions extends SurveyOptions {
+  readonly sync: EpochSync;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** False: some of it has to be tried again. */
+export async function auditDisks(options: AuditOptions, wantedCopies: number): Promise<boolean> {
+  const { catalog, store, sync, logger } = options;
+  const survey = await takeSurvey(options);
+  const plan = planAudit(survey, wantedCopies);
+  for (const { blob, node } of plan.found) {
+    logger.info({ node: node.name, digest: blob.spec.digest }, 'a copy of a blob was found again');
+    await catalog.changeNodes(blob, (names) => [...new Set([...names, node.name])]);
+  }
+  let isComplete = await strikeMissing(options, plan);
+  sync.reset(survey.disks);
+  if (await sync.run(survey)) for (const { node, id } of plan.outdated) await store.removeManifest?.(node, id);
+  else isComplete = false;
+  const remover = new FileRemover(options, survey.blobs);
+  for (const { node, digest, others } of plan.remove) {
+    const isSafe = !others || (await areIntact(options, others, digest));
+    if (isSafe && (await remover.remove(node, digest).catch(() => false)))
+      logger.info({ node: node.name, digest }, 'a blob that no image needs was removed');
+    else isComplete = false;
+  }
+  if (plan.unrecorded.size > 0)
+    logger.warn({ count: plan.unrecorded.size }, 'layers without a record are kept: see "trimast image check"');
+  return isComplete;
+}
+
+async function strikeMissing({ catalog, store, logger }: AuditOptions, { missing }: AuditPlan): Promise<boolean> {
+  let isComplete = true;
+  for (const [node, own] of Map.groupBy(missing, (one) => one.node)) {
+    // Some may have arrived since the disk was read.
+    const listed = await store.list(node).catch(() => undefined);
+    if (!listed) {
+      isComplete = false;
+      continue;
+    }
+    const present = new Set(listed.map(({ digest }) => digest));
+    for (const { blob } of own) {
+      if (present.has(blob.spec.digest)) continue;
+      logger.warn({ node: node.name, digest: blob.spec.digest }, 'a copy of a blob is missing');
+      await catalog.changeNodes(blob, (names) => names.filter((name) => name !== node.name));
+    }
+  }
+  return isComplete;
+}
+
+/** A listed file may be damaged, and then the surplus copy is a needed one. */
+async function areIntact({ store }: AuditOptions, nodes: readonly NodeAddress[], digest: Digest): Promise<boolean> {
+  const results = await Promise.allSettled(
+    nodes.map(async (node) => store.verify?.(node, digest).catch(ifUnsupported)),
+  );
+  return results.every(({ status }) => status === 'fulfilled');
+}
