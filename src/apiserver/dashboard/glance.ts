@@ -4,13 +4,13 @@
  * take {@link maxShare} of a core, however many there are: of very many the answer is some seconds old.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
-import { printedStatus } from '../../api/kinds/pod/printed-status.ts';
 import { podRequests, toResources } from '../../api/meta/pod-resources.ts';
 import { milliValue, parseQuantity, unitValue } from '../../api/meta/quantity.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { RequestContext } from '../types.ts';
+import { groupUnhealthy, type UnhealthyPods } from './unhealthy-pods.ts';
 
 const sumsMs = 2_000;
 const maxShare = 1 / 200;
@@ -45,7 +45,7 @@ export interface Glance {
   /** Of all of them. */
   readonly nodeCount?: number;
   /** Those that are not well. Absent: the user may not list pods there. */
-  readonly pods?: readonly { readonly namespace: string; readonly name: string; readonly text: string }[];
+  readonly pods?: readonly UnhealthyPods[];
 }
 
 export interface GlanceOptions {
@@ -79,6 +79,7 @@ export class Glances {
   #sums: Sums = { byNode: new Map(), unwell: [] };
   /** What {@link #sums} are of: it would keep pods in memory that are gone. */
   #summed: WeakRef<readonly Pod[]> | undefined;
+  #unhealthy: readonly UnhealthyPods[] = [];
   #nextSumMs = Number.NEGATIVE_INFINITY;
   #usage: readonly NodeUsage[] = [];
 
@@ -100,8 +101,8 @@ export class Glances {
       may(resources.pods),
     ]);
     const sums = this.#currentSums();
-    const found = pods ? sums.unwell.filter(({ metadata }) => !namespace || metadata?.namespace === namespace) : [];
-    const unwell = pods && { pods: found.slice(0, maxPods).map(describePod) };
+    const found = pods ? this.#unhealthy.filter((group) => !namespace || group.namespace === namespace) : [];
+    const unwell = pods && { pods: found.slice(0, maxPods) };
     if (!nodes) return { ...unwell };
     const { items } = await client.list<Node>(resources.nodes, { resourceVersion: '0' });
     const known = allPods ? sums : undefined;
@@ -123,6 +124,7 @@ export class Glances {
     if (pods === this.#summed?.deref()) return this.#sums;
     this.#summed = new WeakRef(pods);
     this.#sums = sumUp(pods);
+    this.#unhealthy = groupUnhealthy(this.#sums.unwell);
     const endedMs = performance.now();
     this.#nextSumMs = endedMs + Math.max(sumsMs, (endedMs - beganMs) / maxShare);
     return this.#sums;
@@ -215,12 +217,6 @@ function isWell({ status }: Pod): boolean {
   return status?.phase === 'Running' && !status.containerStatuses?.some(({ state }) => state?.waiting);
 }
 
-const describePod = (pod: Pod) => ({
-  namespace: pod.metadata?.namespace ?? '',
-  name: pod.metadata?.name ?? '',
-  text: printedStatus(pod).status,
-});
-
 /** `sums` absent: the user may not see pods. */
 export function describeNodes(
   nodes: readonly Node[],
@@ -237,7 +233,7 @@ export function describeNodes(
     const usedCpu = used?.get('cpu');
     return {
       name,
-      problem: ready?.status === 'True' ? '' : ready?.message || 'it has never reported',
+      problem: ready?.status === 'True' ? '' : ready?.message || 'The node has not reported its status.',
       isCordoned: spec?.unschedulable === true,
       cpu: {
         of: (of.get('cpu') ?? 0) / 1_000,

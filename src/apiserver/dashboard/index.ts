@@ -109,7 +109,7 @@ export class Dashboard {
         return this.#goToIssuer(exchange);
     }
     if (method !== 'GET' && method !== 'HEAD')
-      throw new ApiError('MethodNotAllowed', `${method} is not possible on ${pathname}`);
+      throw new ApiError('MethodNotAllowed', `${method} is not allowed on ${pathname}`);
     const { pages } = this.#options;
     const view = path === '' && isOpened(exchange.request) ? await this.#firstView(exchange, serve) : undefined;
     return pages && view ? sendFirstView(pages, exchange, view) : sendPage(pages, exchange, path);
@@ -122,7 +122,11 @@ export class Dashboard {
   async #giveCode(exchange: Exchange, { user, token, session }: Caller): Promise<void> {
     mustBeSomebody(user);
     // Else a session could go on for ever, and outlive its token.
-    if (session) throw new ApiError('Forbidden', 'a session gives no codes: ask with a certificate or a token');
+    if (session)
+      throw new ApiError(
+        'Forbidden',
+        'a session cannot create sign-in codes: authenticate with a certificate or a token',
+      );
     const code = this.sessions.createCode(token === undefined ? { user } : { token });
     await exchange.sendJson(201, { code, expiresSeconds: codeMs / 1_000 });
   }
@@ -165,7 +169,7 @@ export class Dashboard {
     const { namespace, service, from, port, protocol } = parse(await readBody(exchange.request));
     const { explainReach } = this.#options;
     if (!explainReach || !isText(namespace) || !isText(service))
-      throw new ApiError('BadRequest', 'ask with {"namespace": "...", "service": "..."}');
+      throw new ApiError('BadRequest', 'the body must be {"namespace": "...", "service": "..."}');
     const more = { from: textOf(from), port: textOf(port), protocol: textOf(protocol) };
     await exchange.sendJson(200, await explainReach(user, { namespace, service, ...more }));
   }
@@ -187,7 +191,7 @@ export class Dashboard {
   #oidc(): OidcSignIn {
     const { oidc } = this.#options;
     if (oidc) return oidc;
-    throw new ApiError('BadRequest', 'this cluster has no provider to sign in at');
+    throw new ApiError('BadRequest', 'this cluster has no OIDC provider for the dashboard');
   }
 
   async #holderOf({ code, token }: Record<string, unknown>): Promise<Holder> {
@@ -219,7 +223,7 @@ function parse(body: Buffer): Record<string, unknown> {
   try {
     return Object(JSON.parse(body.toString()));
   } catch {
-    throw new ApiError('BadRequest', 'the body is no JSON');
+    throw new ApiError('BadRequest', 'the body is not valid JSON');
   }
 }
 
@@ -228,10 +232,10 @@ function mustBeOwnPage({ request }: Exchange): void {
   if (!isOwnPage(request.headers))
     throw new ApiError(
       'Forbidden',
-      'only the dashboard itself may ask this, in a browser that says where requests come from',
+      'only the dashboard may send this request, from a browser that sets the Sec-Fetch-Site header',
     );
 }
 
 function mustBeSomebody({ groups }: UserInfo): void {
-  if (groups.includes(identities.unauthenticatedGroup)) throw new ApiError('Unauthorized', 'nobody is signed in');
+  if (groups.includes(identities.unauthenticatedGroup)) throw new ApiError('Unauthorized', 'you are not signed in');
 }

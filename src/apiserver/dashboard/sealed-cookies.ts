@@ -26,10 +26,7 @@ export class SealedCookies {
   set(purpose: Purpose, value: object, lifeMs: number): string {
     const sealed = this.#seal.close(purpose, value);
     if (this.#nameOf(purpose).length + sealed.length > maxCookieBytes)
-      throw new ApiError(
-        'BadRequest',
-        `the token is too long for a browser to keep: ${sealed.length} bytes when sealed`,
-      );
+      throw new ApiError('BadRequest', `the token is too long for a cookie: ${sealed.length} bytes when encrypted`);
     return this.#header(purpose, sealed, lifeMs);
   }
 

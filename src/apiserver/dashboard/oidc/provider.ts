@@ -120,7 +120,7 @@ export class Provider {
       if (error instanceof oauth.ResponseBodyError)
         throw refused(`${issuer} refuses: ${error.error_description ?? error.error}`);
       if (error instanceof oauth.WWWAuthenticateChallengeError)
-        throw refused(`${issuer} refuses the client ID or secret`);
+        throw refused(`${issuer} rejected the client ID or secret`);
       throw unreachable(issuer, (error as Error).message, error);
     }
   }
@@ -140,9 +140,9 @@ export class Provider {
 function secure(address: string): URL {
   const url = URL.parse(address);
   if (url?.protocol === 'https:') return url;
-  throw unreachable(address, 'this is no https URL, and nothing is sent in plain text');
+  throw unreachable(address, 'the URL must use https');
 }
 
 const refused = (message: string) => new ApiError('Unauthorized', message);
 const unreachable = (who: string, why: string, cause?: unknown) =>
-  new ApiError('ServiceUnavailable', `the sign-in at ${who} does not work: ${why}`, undefined, { cause });
+  new ApiError('ServiceUnavailable', `sign-in at ${who} failed: ${why}`, undefined, { cause });

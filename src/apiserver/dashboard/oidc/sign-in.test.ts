@@ -89,7 +89,7 @@ test('a session is renewed with the refresh token, also after its own token; eac
     message: `${issuer.url} refuses: wrong: invalid_grant`,
   });
   issuer.claims.sub = 'another';
-  expect((await ask('PUT', '/ui/session')).body.message).toContain('somebody else');
+  expect((await ask('PUT', '/ui/session')).body.message).toContain('another user');
   delete issuer.claims.sub;
 });
 
@@ -101,7 +101,7 @@ test('signing out ends renewing, here and at the provider, also for who has copi
   for (const [name, value] of jar) copy.jar.set(name, value);
   await ask('DELETE', '/ui/session');
   expect([...jar.keys()]).toEqual([]);
-  expect((await copy.ask('PUT', '/ui/session')).body.message).toContain('nothing to renew');
+  expect((await copy.ask('PUT', '/ui/session')).body.message).toContain('no session to renew');
   expect((await copy.ask('GET', '/ui/session')).status).toBe(401);
   await expect.poll(() => issuer.refreshTokens.size).toBe(0);
 });
@@ -111,8 +111,8 @@ test('only who began a sign-in ends it, and only with its own answer', async () 
   const eve = browser();
   const asked = await ann.begin();
   await eve.begin();
-  expect((await eve.comeBack(asked)).body.message).toContain('not begun here');
-  expect((await browser().comeBack(asked)).body.message).toContain('not begun here');
+  expect((await eve.comeBack(asked)).body.message).toContain('started in another browser');
+  expect((await browser().comeBack(asked)).body.message).toContain('started in another browser');
   const forged = await ann.ask('POST', '/ui/session', { code: 'guessed', state: asked.searchParams.get('state')! });
   expect(forged.body.message).toContain('invalid_grant');
   const others = new URL(asked);
@@ -140,5 +140,5 @@ test('a configuration that cannot work is refused', () => {
       ...{ sessions: {} as Sessions, authenticator: http.api.authenticator, clock: systemClock },
     });
   expect(() => signIn({ addresses: [address], clientId: 'x' })).toThrow('one of the audiences');
-  expect(() => signIn({ addresses: ['http://cluster.example'] })).toThrow('no https URL');
+  expect(() => signIn({ addresses: ['http://cluster.example'] })).toThrow('not an https URL');
 });

@@ -79,7 +79,7 @@ export class OidcSignIn {
     if (!addresses.some((one) => new URL(one).origin === URL.parse(address)?.origin))
       throw new ApiError(
         'BadRequest',
-        `nobody can come back from ${provider.config.issuer} to ${address}: open the dashboard at ${addresses.join(' or ')}`,
+        `${address} is not a redirect address for ${provider.config.issuer}: open the dashboard at ${addresses.join(' or ')}`,
       );
     const [state, nonce, verifier] = [generateRandomState(), generateRandomNonce(), generateRandomCodeVerifier()];
     const returnTo = address + returnPath;
@@ -97,7 +97,7 @@ export class OidcSignIn {
   async finish(taken: TakenCookies, { code, state }: { code: string; state: string }): Promise<string[]> {
     const begun = taken('sign-in') as Begun | undefined;
     if (!begun || begun.endsMs <= this.#options.clock.nowMs() || begun.state !== state)
-      throw new ApiError('Unauthorized', 'this sign-in was not begun here, or took too long: begin again');
+      throw new ApiError('Unauthorized', 'this sign-in expired or was started in another browser: sign in again');
     const provider = this.#provider(begun.issuer);
     const tokens = await provider.tokensFor({
       grant_type: 'authorization_code',
@@ -114,7 +114,7 @@ export class OidcSignIn {
     const { sessions, clock } = this.#options;
     const renewal = taken('renewal') as Renewal | undefined;
     if (!renewal || renewal.endsMs <= clock.nowMs() || sessions.hasEnded(renewal))
-      throw new ApiError('Unauthorized', 'there is nothing to renew: sign in');
+      throw new ApiError('Unauthorized', 'there is no session to renew: sign in again');
     const provider = this.#provider(renewal.issuer);
     const { refreshToken } = renewal;
     const tokens = await provider.tokensFor({ grant_type: 'refresh_token', refresh_token: refreshToken });
@@ -148,10 +148,10 @@ export class OidcSignIn {
     const { iss, aud, sub = '', exp = 0 } = decodeJwt(idToken);
     const isOurs = iss === provider.config.issuer && [aud].flat().includes(provider.clientId);
     if (!isOurs || (subject !== undefined && sub !== subject))
-      throw new ApiError('Unauthorized', 'the ID token is for somebody else');
+      throw new ApiError('Unauthorized', 'the ID token belongs to another user');
     await authenticator.authenticateToken(idToken).catch((error: unknown) => {
       if (!(error instanceof TokenError)) throw error;
-      throw new ApiError('Unauthorized', `the ID token is not accepted: ${error.message}`, undefined, { cause: error });
+      throw new ApiError('Unauthorized', `the ID token was rejected: ${error.message}`, undefined, { cause: error });
     });
     if (refreshToken === undefined) return [sessions.begin({ token: idToken })];
     const nowMs = clock.nowMs();
@@ -164,7 +164,7 @@ export class OidcSignIn {
   #provider(issuer: unknown): Provider {
     const provider = this.#providers.get(String(issuer));
     if (provider) return provider;
-    throw new ApiError('BadRequest', `nobody signs in at ${JSON.stringify(issuer)} here`);
+    throw new ApiError('BadRequest', `${JSON.stringify(issuer)} is not configured for dashboard sign-in`);
   }
 }
 
@@ -176,5 +176,7 @@ function checkConfig({ issuer, audiences, dashboard }: OidcConfig): void {
     );
   const wrong = addresses.find((one) => URL.parse(one)?.protocol !== 'https:');
   if (wrong !== undefined)
-    throw new Error(`OIDC issuer ${issuer}: dashboard.addresses has ${JSON.stringify(wrong)}, which is no https URL`);
+    throw new Error(
+      `OIDC issuer ${issuer}: dashboard.addresses has ${JSON.stringify(wrong)}, which is not an https URL`,
+    );
 }
