@@ -211,7 +211,7 @@ try {
   const page = await freshPage(browser, state);
   page.setDefaultTimeout(allRowsMs);
   await page.goto(address);
-  await page.getByRole('heading', { name: /All is well|Not well/ }).waitFor();
+  await page.getByRole('heading', { name: /problems/i }).waitFor();
   await sleep(settleMs);
   const overviewShare = await shareOfCore();
   const firstRowsMs = await timeOfList(page);

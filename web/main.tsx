@@ -9,6 +9,7 @@ import { persist } from './api/persist.ts';
 import { findRights, forgetRights } from './api/rights.ts';
 import { type Answers, keepSentAlong } from './api/sent-along.ts';
 import { findSession, hasCode, signIn, takeCode } from './api/session.ts';
+import { guardDrafts } from './drafts/drafts.ts';
 import { learn } from './first-view/questions.ts';
 import { SignIn } from './pages/sign-in.tsx';
 import { Shell } from './parts/shell.tsx';
@@ -49,7 +50,7 @@ const messageOf = (error: unknown) => (error as Error).message;
 
 async function untilAnswered(ask: () => Promise<void>): Promise<void> {
   await persist(ask, (error) => {
-    problem.value = `${messageOf(error)}. Trying again…`;
+    problem.value = `${messageOf(error)}. Retrying…`;
   });
   problem.value = '';
 }
@@ -67,11 +68,11 @@ function App() {
   if (problem.value) {
     return (
       <main class="alone">
-        <h1>The cluster does not answer</h1>
+        <h1>Cannot reach the cluster</h1>
         <p role="status">{problem.value}</p>
         {!isTrying.value && (
           <button type="button" onClick={begin}>
-            Try again
+            Retry
           </button>
         )}
       </main>
@@ -82,6 +83,7 @@ function App() {
 
 followLinks();
 keepSignedIn();
+guardDrafts();
 // Rights in a namespace are asked for when it is first looked at.
 effect(() => {
   const { namespace } = route.value;

@@ -75,9 +75,9 @@ const numberOf = (line: string | null | undefined) => Number(/^line (\d+)$/.exec
 test('the log of before a crash is three steps away', async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'crashing' }).first().click({ timeout: 120_000 });
-  await page.getByText('main ends again and again, last with exit code 3.').waitFor({ timeout: 120_000 });
+  await page.getByText('Container main keeps crashing, most recently with exit code 3.').waitFor({ timeout: 120_000 });
   expect(await barriersEverywhere(page, 'crashing')).toEqual([]);
-  await page.getByRole('link', { name: 'What it wrote before it ended' }).click();
+  await page.getByRole('link', { name: 'View logs from before the crash' }).click();
   await page.getByRole('log').getByText(`no database ${hostile}`).first().waitFor();
   expect(await page.evaluate(() => 'hurt' in globalThis)).toBe(false);
   await page.context().close();
@@ -109,8 +109,8 @@ test('files go into a container and come back', async () => {
   const buffer = Buffer.alloc(300_000, 'trimast ');
   const files = page.getByRole('region', { name: 'Files' });
   await files.locator('input[type=file]').setInputFiles({ name: 'a file.txt', mimeType: 'text/plain', buffer });
-  await files.getByText('a file.txt is in /tmp').waitFor();
-  await files.getByLabel('File or folder').fill('/tmp/a file.txt');
+  await files.getByText('Uploaded a file.txt to /tmp').waitFor();
+  await files.getByLabel('File or directory').fill('/tmp/a file.txt');
   const saved = page.waitForEvent('download');
   await files.getByRole('button', { name: 'Download' }).click();
   const chunks: Buffer[] = [];
@@ -152,8 +152,8 @@ test('with the leader killed, list and log go on without a gap or a double line,
 
   const state = await terminal.getByRole('region', { name: 'Terminal' }).getByRole('status').first().textContent();
   if (state !== 'Connected') {
-    expect(state).toContain('The connection broke');
-    await terminal.getByRole('button', { name: 'Open again' }).click();
+    expect(state).toContain('The connection was lost');
+    await terminal.getByRole('button', { name: 'Reconnect' }).click();
     await terminal.getByText('Connected').waitFor();
   }
   await terminal.getByRole('textbox', { name: 'Terminal input' }).focus();
@@ -180,7 +180,7 @@ test('logs of a workload are in order of time, with the pods that come later', a
   await expect.poll(async () => (await pods()).size).toBe(2);
   await cluster.kubectl('scale deployment/web --replicas=3');
   await expect.poll(async () => (await pods()).size, { timeout: 60_000 }).toBe(3);
-  await page.getByRole('button', { name: 'Times' }).click();
+  await page.getByRole('button', { name: 'Timestamps' }).click();
   const times = await log.locator('p .muted').evaluateAll((all) => all.map((one) => one.textContent ?? ''));
   expect(times.length).toBeGreaterThan(10);
   expect(times).toEqual(times.toSorted());
@@ -194,14 +194,14 @@ test('logs of deleted pods are found from the list, in their workload, and under
   const lastWords = page.getByRole('log').getByText('the last words');
   await lastWords.waitFor({ timeout: 60_000 });
   await cluster.kubectl('delete pod short --grace-period=1');
-  await page.getByText('It has been deleted').waitFor();
+  await page.getByText('Deleted. Showing the last known state').waitFor();
   // Asks anew for what was written.
   await page.getByLabel('Show').selectOption('1h');
   await lastWords.waitFor();
 
   await page.getByRole('link', { name: 'Pods', exact: true }).first().click();
   await page.getByRole('button', { name: 'Deleted…' }).click();
-  const dialog = page.getByRole('dialog', { name: 'Logs of pods that were deleted' });
+  const dialog = page.getByRole('dialog', { name: 'Logs of deleted pods' });
   await dialog.getByRole('link', { name: 'short' }).waitFor();
   expect(await barriersEverywhere(page, 'deleted')).toEqual([]);
   await dialog.getByRole('link', { name: 'short' }).click();

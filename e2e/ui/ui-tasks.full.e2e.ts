@@ -62,7 +62,7 @@ test('scale', async () => {
   await open('deployments.apps/default/web');
   await task(
     () => button('Scale').click(),
-    () => dialog().getByRole('spinbutton', { name: 'Pods' }).fill('3'),
+    () => dialog().getByRole('spinbutton', { name: 'Replicas' }).fill('3'),
     () => page.keyboard.press('Enter'),
   );
   await expect.poll(() => read('deployment/web', '.spec.replicas')).toBe('3');
@@ -117,7 +117,7 @@ test('two people save the same object: both changes are there, or the second see
   await write(second, 'image: shop:4', 'image: shop:6');
   await save(page);
   await button('Save', second).click();
-  await dialog(second).getByText('Somebody else has changed the same').waitFor();
+  await dialog(second).getByText('Someone else also changed these fields').waitFor();
   await dialog(second).getByText('image: shop:5').waitFor();
   expect(await images()).toBe('shop:5 log:4');
   await second.context().close();
@@ -145,7 +145,7 @@ test('change a Secret without seeing it; other values stay byte for byte', async
   await task(
     () => page.getByRole('textbox', { name: 'password' }).fill('lion'),
     () => button('Save').click(),
-    () => dialog().getByText('another value').waitFor(),
+    () => dialog().getByText('hidden, changed').waitFor(),
     () => button('Save', dialog()).click(),
   );
   const data = async () => JSON.parse(await read('secret/keys', '.data'));
@@ -177,7 +177,7 @@ test('restart: new pods take the place of the old ones', async () => {
     () => button('Restart').click(),
     () => button('Restart', dialog()).click(),
   );
-  await page.getByText('web restarts.').waitFor();
+  await page.getByText('Restarting web.').waitFor();
   await cluster.kubectl('rollout status deployment/web');
   const after = (await pods()).trim().split('\n');
   expect(after.filter((pod) => before.includes(pod))).toEqual([]);
@@ -188,7 +188,7 @@ test('a rollout that is paused waits until it is resumed', async () => {
   await open('deployments.apps/default/web');
   await task(
     () => button('Pause rollout').click(),
-    () => dialog().getByText('Changes of its template wait').waitFor(),
+    () => dialog().getByText('not rolled out until you resume').waitFor(),
     () => button('Pause', dialog()).click(),
   );
   await expect.poll(paused).toBe('true');
@@ -204,7 +204,7 @@ test('who scales what an autoscaler scales is told so', async () => {
   await cluster.kubectl('autoscale deployment/web --min=2 --max=5 --cpu-percent=80');
   await open('deployments.apps/default/web');
   await button('Scale').click();
-  await dialog().getByText('it keeps 2 to 5 pods').waitFor();
+  await dialog().getByText('keeps 2 to 5 replicas').waitFor();
   await look('autoscaled');
   await page.keyboard.press('Escape');
   await cluster.kubectl('delete hpa/web');
@@ -282,7 +282,7 @@ test('drain a node: who leaves, who stays and why', async () => {
   await open('nodes/hollow-1');
   await task(
     () => button('Drain').click(),
-    () => dialog().getByText('nobody makes it again').waitFor(),
+    () => dialog().getByText('no controller recreates it').waitFor(),
     () => button('Drain', dialog()).click(),
     () => button('Close', dialog()).click(),
   );
@@ -301,7 +301,7 @@ test('dialogs stand in nobody’s way, and texts of objects stay texts in them',
     await page.keyboard.type(name);
     await page.keyboard.press('Enter');
     await dialog()
-      .getByText(name === 'Undo' ? hostile : 'With it go')
+      .getByText(name === 'Undo' ? hostile : 'These dependents are deleted too')
       .waitFor();
     await look(name.toLowerCase());
     await page.keyboard.press('Escape');

@@ -52,7 +52,7 @@ test('"trimast ui" signs in once; the first page is small and shows who leads', 
   });
   await page.goto(link);
   const leader = (await cluster.leader()).name;
-  await expect.poll(() => page.getByRole('listitem').filter({ hasText: 'leads' }).textContent()).toContain(leader);
+  await expect.poll(() => page.getByRole('listitem').filter({ hasText: 'leader' }).textContent()).toContain(leader);
   expect(page.url()).toBe(ui);
   expect(bytes).toBeLessThan(100_000);
   console.log(`first page: ${bytes} bytes, ${await page.evaluate(() => Math.round(performance.now()))} ms`);
@@ -67,13 +67,13 @@ test('the page of the masters tells of a failover, and how far each of them is',
   await page.getByRole('link', { name: 'Masters and nodes' }).click();
   const before = (await cluster.leader()).name;
   const master = (name: string) => page.getByRole('heading', { name });
-  await expect.poll(() => master(before).textContent()).toContain('leads');
+  await expect.poll(() => master(before).textContent()).toContain('leader');
   await cluster.must('kill', before);
   await expect.poll(() => page.getByText(`took over from ${before}`).count()).toBeGreaterThan(0);
-  await expect.poll(() => master(before).textContent()).toContain('does not answer');
+  await expect.poll(() => master(before).textContent()).toContain('unreachable');
   await cluster.must('up');
-  await expect.poll(() => master(before).textContent()).toContain('follows');
-  await expect.poll(() => page.getByText('has everything').count()).toBe(3);
+  await expect.poll(() => master(before).textContent()).toContain('follower');
+  await expect.poll(() => page.getByText('up to date').count()).toBe(3);
   await page.context().close();
 });
 
@@ -106,7 +106,7 @@ test('who is signed in sees the cluster before any script runs', async () => {
   const nodes = page.getByRole('heading', { name: 'Nodes' });
   // A busy machine sends the page without it.
   await expect.poll(async () => (await page.goto(ui)) && nodes.count(), { timeout: 30_000 }).toBe(1);
-  expect(await page.getByRole('listitem').filter({ hasText: 'leads' }).count()).toBe(1);
+  expect(await page.getByRole('listitem').filter({ hasText: 'leader' }).count()).toBe(1);
   await page.context().close();
 });
 
@@ -150,10 +150,10 @@ test('nothing on a page stands in the way of anybody, light, dark and small', as
   await apply({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' }, spec });
   const page = await signedIn();
   const views = [
-    ['overview', '', 'follows'],
+    ['overview', '', 'follower'],
     ['cluster', 'cluster', 'Backups'],
     ['list', 'list/pods', 'web-'],
-    ['object', 'object/deployments.apps/default/web', 'Enough pods are available'],
+    ['object', 'object/deployments.apps/default/web', 'Minimum replicas available'],
     ['yaml', 'object/deployments.apps/default/web?tab=yaml', 'YAML'],
     ['reach', 'object/services/default/web?tab=reach', '5 of 5 endpoints are ready'],
     ['ports', 'object/services/default/web?tab=ports', 'kubectl port-forward'],
@@ -176,16 +176,16 @@ test('the keyboard alone finds an object by a part of its name, and asks who rea
   while ((await found.getAttribute('aria-selected')) !== 'true') await page.keyboard.press('ArrowDown');
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: 'web', exact: true }).waitFor();
-  const tab = page.getByRole('link', { name: 'Who reaches it' });
+  const tab = page.getByRole('link', { name: 'Connectivity' });
   await tab.waitFor();
-  const isThere = async () => (await page.evaluate('document.activeElement?.textContent')) === 'Who reaches it';
+  const isThere = async () => (await page.evaluate('document.activeElement?.textContent')) === 'Connectivity';
   // The focus went to the new page with the user.
   for (let steps = 0; steps < 12 && !(await isThere()); steps++) await page.keyboard.press('Tab');
   expect(await isThere()).toBe(true);
   await page.keyboard.press('Enter');
   await page.getByLabel('From pod').waitFor();
   await page.getByLabel('From pod').press('Enter');
-  await page.getByText('It arrives.').waitFor();
+  await page.getByText('The connection reaches the Service.').waitFor();
   await page.context().close();
 });
 

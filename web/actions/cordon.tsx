@@ -8,13 +8,21 @@ const mayCordon = ({ kind, object }: Target) => kind.id === 'nodes' && may('patc
 export const cordon: Action = {
   title: 'Cordon',
   isOffered: (target) => mayCordon(target) && !isCordoned(target),
-  Dialog: (props) => <Cordon {...props} verb="Cordon" text="It gets no new pods. Those that it has stay." />,
+  Dialog: (props) => (
+    <Cordon {...props} verb="Cordon" text="No new pods are scheduled on this node. Existing pods keep running." />
+  ),
 };
 
 export const uncordon: Action = {
   title: 'Uncordon',
   isOffered: (target) => mayCordon(target) && isCordoned(target),
-  Dialog: (props) => <Cordon {...props} verb="Uncordon" text="It gets new pods again. None move back by themselves." />,
+  Dialog: (props) => (
+    <Cordon
+      {...props}
+      verb="Uncordon"
+      text="New pods can be scheduled on this node again. Existing pods are not moved back."
+    />
+  ),
 };
 
 function Cordon({ kind, object, onClose, verb, text }: ActionProps & { verb: string; text: string }) {
@@ -27,7 +35,7 @@ function Cordon({ kind, object, onClose, verb, text }: ActionProps & { verb: str
       changes={[
         { method: 'PATCH', path: pathOfTarget({ kind, object }), type: 'merge', body: { spec: { unschedulable } } },
       ]}
-      done={unschedulable ? `${name} gets no new pods.` : `${name} gets new pods again.`}
+      done={`${verb}ed ${name}.`}
       onClose={onClose}
     >
       <p>{text}</p>

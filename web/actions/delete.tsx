@@ -3,6 +3,7 @@ import { useEffect } from 'preact/hooks';
 import { type Amount, findDependents } from '../api/dependents.ts';
 import { may } from '../api/rights.ts';
 import { Confirmation } from '../parts/confirmation.tsx';
+import { dataLoss } from '../text/data-loss.ts';
 import { plural } from '../text/kind-names.ts';
 import { type Action, type ActionProps, pathOfTarget } from './action.ts';
 
@@ -39,17 +40,21 @@ function Delete({ kind, object, onClose }: ActionProps) {
       button="Delete"
       isDangerous
       changes={[{ method: 'DELETE', path: pathOfTarget({ kind, object }), body }]}
-      done={`${name} is deleted.`}
+      done={`Deleted ${name}.`}
       onClose={onClose}
     >
+      {dataLoss[kind.id] && <p class="conflicts">{dataLoss[kind.id]}</p>}
       {owner && (
         <p>
-          It belongs to {owner.kind} {owner.name}, which may make another in its place.
+          Its owner, {owner.kind} {owner.name}, may create a replacement.
         </p>
       )}
-      {problem.value && <p class="busy">What goes along could not be found out: {problem}</p>}
+      {problem.value && <p class="busy">Cannot list the dependents: {problem}</p>}
       {!problem.value && (
-        <Dependents found={dependents.value} text={isNamespace ? 'All that is in it is deleted:' : 'With it go:'} />
+        <Dependents
+          found={dependents.value}
+          text={isNamespace ? 'Everything in this namespace is deleted:' : 'These dependents are deleted too:'}
+        />
       )}
       {!isNamespace && (dependents.value ?? []).length > 0 && (
         <label class="choice">
@@ -60,7 +65,7 @@ function Delete({ kind, object, onClose }: ActionProps) {
               isOrphaning.value = event.currentTarget.checked;
             }}
           />
-          Leave them, without an owner
+          Keep the dependents (orphan them)
         </label>
       )}
     </Confirmation>
@@ -68,8 +73,8 @@ function Delete({ kind, object, onClose }: ActionProps) {
 }
 
 function Dependents({ found, text }: { found: readonly Amount[] | undefined; text: string }) {
-  if (!found) return <p class="muted">Looking for what goes along…</p>;
-  if (found.length === 0) return <p>Nothing else goes with it.</p>;
+  if (!found) return <p class="muted">Looking for dependents…</p>;
+  if (found.length === 0) return <p>No dependents were found.</p>;
   return (
     <div>
       <p>{text}</p>

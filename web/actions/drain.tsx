@@ -6,9 +6,10 @@ import { evict, evictAll, type Progress } from '../api/evict.ts';
 import { kindById, pathOf } from '../api/kinds.ts';
 import { reach } from '../api/persist.ts';
 import { may, mayList } from '../api/rights.ts';
-import { type Fate, type Pod, planDrain } from '../edit/drain-plan.ts';
+import { type Fate, type Pod, planDrain, replanDrain } from '../edit/drain-plan.ts';
 import { closeDialog, Dialog } from '../parts/dialog.tsx';
 import { notice } from '../parts/notice.tsx';
+import { countOf } from '../text/kind-names.ts';
 import { type Action, type ActionProps, pathOfTarget } from './action.ts';
 
 export const drain: Action = {
@@ -23,6 +24,14 @@ export const drain: Action = {
 
 const uidOf = ({ pod }: Fate) => pod.metadata.uid ?? '';
 
+const leaving = (fates: readonly Fate[], withUnmanaged: boolean) =>
+  fates.filter(({ type }) => type === 'goes' || (type === 'lost' && withUnmanaged));
+
+async function podsOn(node: string, signal: AbortSignal): Promise<Pod[]> {
+  const path = `${pathOf(kindById('pods')!)}?fieldSelector=spec.nodeName%3D${encodeURIComponent(node)}`;
+  return (await reach(() => getJson<{ items: Pod[] }>(path, { signal }), signal)).items;
+}
+
 function Drain({ kind, object, onClose }: ActionProps) {
   const { name } = object.metadata;
   const fates = useSignal<readonly Fate[] | undefined>(undefined);
@@ -31,7 +40,7 @@ function Drain({ kind, object, onClose }: ActionProps) {
   const phase = useSignal<'asks' | 'runs' | 'ended'>('asks');
   const problem = useSignal('');
   const ending = useRef(new AbortController());
-  const going = (fates.value ?? []).filter(({ type }) => type === 'goes' || (type === 'lost' && withLost.value));
+  const going = leaving(fates.value ?? [], withLost.value);
   const gone = going.filter((fate) => progress.value[uidOf(fate)] === 'gone').length;
 
   const tell = (uid: string, next: Progress) => {
@@ -40,9 +49,8 @@ function Drain({ kind, object, onClose }: ActionProps) {
 
   useEffect(() => {
     const { signal } = ending.current;
-    const path = `${pathOf(kindById('pods')!)}?fieldSelector=spec.nodeName%3D${encodeURIComponent(name)}`;
     const look = async () => {
-      fates.value = planDrain((await reach(() => getJson<{ items: Pod[] }>(path, { signal }), signal)).items);
+      fates.value = planDrain(await podsOn(name, signal));
       // What a budget keeps is known before anything is done.
       for (const fate of fates.value.filter(({ type }) => type === 'goes')) {
         if (phase.value !== 'asks') return;
@@ -66,11 +74,12 @@ function Drain({ kind, object, onClose }: ActionProps) {
       const body = { spec: { unschedulable: true } };
       await make({ method: 'PATCH', path: pathOfTarget({ kind, object }), type: 'merge', body });
       const { signal } = ending.current;
-      const pods = going.map(({ pod }) => pod);
+      fates.value = replanDrain(fates.value ?? [], await podsOn(name, signal));
+      const pods = leaving(fates.value, withLost.value).map(({ pod }) => pod);
       await evictAll(pods, tell, signal);
       if (signal.aborted) return;
       phase.value = 'ended';
-      notice.value = `${name} is drained: ${pods.length} pods have left.`;
+      notice.value = `Drained ${name}: ${countOf(pods.length, 'pod')} evicted.`;
     } catch (error) {
       phase.value = 'asks';
       fail(error as Error);
@@ -79,7 +88,7 @@ function Drain({ kind, object, onClose }: ActionProps) {
 
   function close(): void {
     if (phase.value === 'runs')
-      notice.value = `Draining ${name} was stopped: ${gone} of ${going.length} pods have left. It gets no new pods.`;
+      notice.value = `Stopped draining ${name}: ${gone} of ${going.length} pods evicted. The node stays cordoned.`;
     onClose();
   }
 
@@ -87,20 +96,20 @@ function Drain({ kind, object, onClose }: ActionProps) {
     <Dialog title={`Drain ${name}`} onClose={close}>
       <form onSubmit={run}>
         {phase.value === 'asks' ? (
-          <p>It gets no new pods. Those that are made again on other nodes are asked to leave.</p>
+          <p>This cordons the node and evicts its pods. Their controllers recreate them on other nodes.</p>
         ) : (
           <p role="status">
-            <progress aria-label="Pods that have left" max={going.length || 1} value={gone} /> {gone} of {going.length}{' '}
-            pods have left.
+            <progress aria-label="Evicted pods" max={going.length || 1} value={gone} /> {gone} of {going.length} pods
+            evicted.
           </p>
         )}
         {fates.value ? (
           <>
-            <Pods title="Leave" fates={going} progress={progress.value} />
-            <Pods title="Stay" fates={fates.value.filter((fate) => !going.includes(fate))} progress={{}} />
+            <Pods title="Evict" fates={going} progress={progress.value} />
+            <Pods title="Skip" fates={fates.value.filter((fate) => !going.includes(fate))} progress={{}} />
           </>
         ) : (
-          <p class="muted">Looking at its pods…</p>
+          <p class="muted">Loading pods…</p>
         )}
         {phase.value === 'asks' && fates.value?.some(({ type }) => type === 'lost') && (
           <label class="choice">
@@ -111,7 +120,7 @@ function Drain({ kind, object, onClose }: ActionProps) {
                 withLost.value = event.currentTarget.checked;
               }}
             />
-            Also delete the pods that nobody makes again
+            Also evict pods without a controller; they are not recreated
           </label>
         )}
         <p class="problem" role="alert">
@@ -165,6 +174,6 @@ function Pods({ title, fates, progress }: PodsProps) {
 
 function textOf(progress: Progress | undefined): string {
   if (typeof progress === 'object') return progress.waits;
-  if (progress === 'asked') return 'is leaving';
-  return progress === 'gone' ? 'has left' : '';
+  if (progress === 'asked') return 'terminating';
+  return progress === 'gone' ? 'evicted' : '';
 }

@@ -10,7 +10,7 @@ export const pause: Action = {
   isOffered: (target) => mayPause(target) && !isPaused(target),
   Dialog: (props) => (
     <Pause {...props} verb="Pause" paused>
-      <p>Its pods stay as they are. Changes of its template wait until the rollout is resumed; scaling goes on.</p>
+      <p>Changes to the pod template are not rolled out until you resume. Scaling still works.</p>
     </Pause>
   ),
 };
@@ -20,7 +20,7 @@ export const resume: Action = {
   isOffered: (target) => mayPause(target) && isPaused(target),
   Dialog: (props) => (
     <Pause {...props} verb="Resume" paused={false}>
-      <p>What has changed in its template since it was paused is rolled out.</p>
+      <p>Pending changes to the pod template are rolled out.</p>
     </Pause>
   ),
 };
@@ -38,7 +38,7 @@ function Pause({ kind, object, onClose, verb, paused, children }: PauseProps) {
       title={`${verb} the rollout of ${name}`}
       button={verb}
       changes={[{ method: 'PATCH', path: pathOfTarget({ kind, object }), type: 'merge', body: { spec: { paused } } }]}
-      done={`The rollout of ${name} is ${paused ? 'paused' : 'resumed'}.`}
+      done={`${verb}d the rollout of ${name}.`}
       onClose={onClose}
     >
       {children}

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import { getJson } from '../api/call.ts';
 import { kindById, pathOf } from '../api/kinds.ts';
 import type { KubernetesObject } from '../api/object.ts';
@@ -49,16 +49,17 @@ function RollBack({ kind, object, onClose }: ActionProps) {
     );
   }, []);
 
-  const base = editable(object);
-  const mine = chosen.value && { ...base, spec: { ...spec, template: chosen.value.template } };
+  // Fixed when the dialog opens, so that a rollout which starts meanwhile shows up as a conflict.
+  const base = useMemo(() => editable(object), []);
+  const mine = chosen.value && { ...base, spec: { ...base.spec, template: chosen.value.template } };
   return (
     <EditConfirmation
       kind={kind}
       object={object}
-      title={`Roll ${name} back`}
+      title={`Roll back ${name}`}
       button="Roll back"
       change={mine && { base, mine }}
-      done={`${name} goes back to revision ${chosen.value?.number}.`}
+      done={`Rolling back ${name} to revision ${chosen.value?.number}.`}
       onClose={onClose}
     >
       {problem.value && <p class="problem">{problem}</p>}
@@ -75,7 +76,7 @@ function RollBack({ kind, object, onClose }: ActionProps) {
           chosen.value = revision;
         }}
       />
-      {spec.paused && <p>Its rollout is paused: new pods come when it is resumed.</p>}
+      {spec.paused && <p>The rollout is paused. Pods are replaced after you resume it.</p>}
     </EditConfirmation>
   );
 }

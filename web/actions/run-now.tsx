@@ -24,11 +24,11 @@ function RunNow({ kind, object, onClose }: ActionProps) {
       title={`Run ${name} now`}
       button="Run now"
       changes={[{ method: 'POST', path: pathOf(jobs, namespace), body: job }]}
-      done={`${job.metadata.name} has begun.`}
+      done={`Created Job ${job.metadata.name}.`}
       onDone={() => go({ page: 'object', kind: jobs.id, namespace, name: job.metadata.name })}
       onClose={onClose}
     >
-      <p>One job is started at once, as {job.metadata.name}. The schedule stays as it is.</p>
+      <p>This creates the Job {job.metadata.name} now. The schedule does not change.</p>
     </Confirmation>
   );
 }

@@ -1,67 +1,80 @@
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import { type Autoscaler, findAutoscaler } from '../api/autoscalers.ts';
+import type { ChangeOptions } from '../api/change.ts';
 import { may } from '../api/rights.ts';
-import { Confirmation } from '../parts/confirmation.tsx';
+import { replicasOf, scaleFrom } from '../api/scale.ts';
+import { Checkbox } from '../parts/checkbox.tsx';
+import { Question } from '../parts/question.tsx';
 import { formatRoute } from '../route.ts';
+import { countOf } from '../text/kind-names.ts';
 import { type Action, type ActionProps, pathOfTarget } from './action.ts';
 
 export const scale: Action = {
   title: 'Scale',
   isOffered: ({ kind, object }) =>
-    kind.subresources.includes('scale') && may('patch', kind, object.metadata, 'scale') && replicasOf(object) >= 0,
+    kind.subresources.includes('scale') &&
+    may('patch', kind, object.metadata, 'scale') &&
+    replicasOf(object) !== undefined,
   Dialog: Scale,
 };
 
 function Scale({ kind, object, onClose }: ActionProps) {
   const { name, namespace = '' } = object.metadata;
-  const current = replicasOf(object);
+  const current = replicasOf(object) ?? 0;
+  const initial = useMemo(() => current, []);
+  /** The count that the user has agreed to overwrite. */
+  const accepted = useSignal(initial);
   const text = useSignal(String(current));
   const autoscaler = useSignal<Autoscaler | undefined>(undefined);
   useEffect(() => {
     const ending = new AbortController();
     findAutoscaler(kind, object, ending.signal).then(
-      (found) => {
-        autoscaler.value = found;
-      },
-      // It is a hint: one can scale without it.
+      (found) => (autoscaler.value = found),
+      // Scaling works without this hint.
       () => undefined,
     );
     return () => ending.abort();
   }, []);
   const wanted = /^\d+$/.test(text.value.trim()) ? Number(text.value) : undefined;
-  const change = {
-    method: 'PATCH' as const,
-    path: pathOfTarget({ kind, object }, 'scale'),
-    type: 'merge' as const,
-    body: { spec: { replicas: wanted } },
-  };
+  const hasConflict = current !== initial && current !== wanted;
+  const canScale = wanted !== undefined && (!hasConflict || accepted.value === current);
+  const attempt = (options: ChangeOptions) => scaleFrom(pathOfTarget({ kind, object }), object, wanted!, options);
   return (
-    <Confirmation
+    <Question
       title={`Scale ${name}`}
       button="Scale"
-      changes={wanted === undefined ? [] : [change]}
-      done={`${name} is asked to have ${pods(wanted ?? 0)}.`}
+      attempt={canScale ? attempt : undefined}
+      about={`${wanted} ${canScale}`}
+      done={`Scaled ${name} to ${countOf(wanted ?? 0, 'replica')}.`}
       onClose={onClose}
     >
       <label>
-        Pods
+        Replicas
         <input
           type="number"
           min={0}
           required
           value={text}
           onFocus={(event) => event.currentTarget.select()}
-          onInput={(event) => {
-            text.value = event.currentTarget.value;
-          }}
+          onInput={(event) => (text.value = event.currentTarget.value)}
         />
       </label>
-      <p>{wanted === undefined ? 'How many?' : describe(current, wanted)}</p>
+      <p>{wanted === undefined ? 'Enter the number of replicas.' : describe(current, wanted)}</p>
+      {hasConflict && (
+        <section class="conflicts">
+          <p role="alert">
+            <strong>Conflict.</strong> Someone else changed the replicas from {initial} to {current}.
+          </p>
+          <Checkbox isChecked={accepted.value === current} onChange={(is) => (accepted.value = is ? current : initial)}>
+            Overwrite their value
+          </Checkbox>
+        </section>
+      )}
       {autoscaler.value && wanted !== undefined && (
         <AutoscalerHint autoscaler={autoscaler.value} namespace={namespace} wanted={wanted} />
       )}
-    </Confirmation>
+    </Question>
   );
 }
 
@@ -71,29 +84,19 @@ interface HintProps {
   readonly wanted: number;
 }
 
-/** It takes its hands off what has no pods. */
 function AutoscalerHint({ autoscaler: { kind, name, least, most }, namespace, wanted }: HintProps) {
   return (
     <p class="busy">
-      The autoscaler <a href={formatRoute({ page: 'object', kind, namespace, name })}>{name}</a>{' '}
+      The HorizontalPodAutoscaler <a href={formatRoute({ page: 'object', kind, namespace, name })}>{name}</a>{' '}
       {wanted === 0
-        ? 'rests until it is scaled up again.'
-        : `decides, too: it keeps ${least} to ${pods(most)}, and changes this number when it looks next.`}
+        ? 'is inactive at 0 replicas, until you scale up again.'
+        : `keeps ${least} to ${countOf(most, 'replica')} and may override this value.`}
     </p>
   );
 }
 
 function describe(current: number, wanted: number): string {
-  if (wanted === current) return `It has ${pods(current)} already.`;
-  if (wanted === 0) return `All ${pods(current)} end. Nothing answers until it is scaled up.`;
-  const difference = pods(Math.abs(wanted - current));
-  return wanted > current ? `${difference} more, ${wanted} in all.` : `${difference} fewer, ${wanted} are left.`;
-}
-
-const pods = (count: number) => `${count} ${count === 1 ? 'pod' : 'pods'}`;
-
-/** -1: it does not say so where all others do. */
-function replicasOf({ spec }: ActionProps['object']): number {
-  const { replicas = -1 } = Object(spec);
-  return replicas;
+  if (wanted === current) return `The workload already has ${countOf(current, 'replica')}.`;
+  if (wanted === 0) return 'This stops all pods. The workload is unavailable until you scale it up.';
+  return `This scales ${wanted > current ? 'up' : 'down'} from ${current} to ${countOf(wanted, 'replica')}.`;
 }

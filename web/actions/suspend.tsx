@@ -5,10 +5,10 @@ import { type Action, type ActionProps, pathOfTarget, type Target } from './acti
 const isSuspended = ({ object }: Target) => Object(object.spec).suspend === true;
 const texts: Readonly<Record<string, readonly [suspend: string, resume: string]>> = {
   'cronjobs.batch': [
-    'No new jobs are started. Those that run go on.',
-    'Jobs are started on schedule again. Of those that were missed, at most the latest is made up for.',
+    'No new Jobs are started. Running Jobs continue.',
+    'Jobs start on schedule again. The most recent missed run may start immediately.',
   ],
-  'jobs.batch': ['Its running pods are ended, and start anew when it is resumed.', 'Its pods are started.'],
+  'jobs.batch': ['Running pods are terminated. New pods start when you resume the Job.', 'The Job starts its pods.'],
 };
 const maySuspend = ({ kind, object }: Target) => kind.id in texts && may('patch', kind, object.metadata);
 /** What has ended cannot be held up. */
@@ -35,7 +35,7 @@ function Suspend({ kind, object, onClose, isSuspending }: ActionProps & { isSusp
       title={`${verb} ${name}`}
       button={verb}
       changes={[{ method: 'PATCH', path: pathOfTarget({ kind, object }), type: 'merge', body }]}
-      done={`${name} is ${isSuspending ? 'suspended' : 'resumed'}.`}
+      done={`${isSuspending ? 'Suspended' : 'Resumed'} ${name}.`}
       onClose={onClose}
     >
       <p>{texts[kind.id]?.[isSuspending ? 0 : 1]}</p>

@@ -41,20 +41,20 @@ function Undo({ kind, object, onClose }: ActionProps) {
     <EditConfirmation
       kind={kind}
       object={object}
-      title={`Undo a change of ${name}`}
+      title={`Undo a change to ${name}`}
       button="Undo"
       change={chosen.value && { base: chosen.value.to, mine: chosen.value.from }}
-      done={`The change of ${name} is undone.`}
+      done={`Undid the change to ${name}.`}
       onClose={onClose}
     >
       {problem.value && <p class="problem">{problem}</p>}
-      {!found.value && !problem.value && <p class="muted">Looking for the last change…</p>}
-      {found.value?.length === 0 && <p>Nobody has changed it in the last minutes.</p>}
+      {!found.value && !problem.value && <p class="muted">Loading recent changes…</p>}
+      {found.value?.length === 0 && <p>There were no changes in the last few minutes.</p>}
       <Choices
         label="Change"
         choices={(found.value ?? []).map((change, index) => ({
           value: change,
-          text: index === 0 ? 'The last change' : `${index + 1} changes ago`,
+          text: index === 0 ? 'Latest change' : `${index + 1} changes ago`,
           hint: [change.atMs && `${cellText({ sinceMs: change.atMs })} ago`, change.by && `by ${change.by}`]
             .filter(Boolean)
             .join(', '),

@@ -33,7 +33,9 @@ export interface ChangeOptions {
 
 /** A connection that breaks, as when a master dies, is tried again: what had been done by then is not done twice. @throws Failure */
 export async function make(change: Change, { isTrial = false, signal }: ChangeOptions = {}): Promise<Answer> {
-  const { method, path, body, type } = change;
+  const { method, path, type } = change;
+  // Kubernetes ignores the query's options for a DELETE that has a body.
+  const body = method === 'DELETE' && isTrial ? { ...Object(change.body), dryRun: ['All'] } : change.body;
   // Nobody else has a say in who manages the fields that people change here.
   const query = new URLSearchParams({ fieldManager: 'trimast-ui', ...(isTrial && { dryRun: 'All' }) });
   let tries = 0;

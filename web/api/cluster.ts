@@ -32,12 +32,20 @@ export interface NodeRoom {
   readonly pods: Room;
 }
 
+/** Pods of one workload with the same status. Masters of earlier versions list each pod. */
+export interface UnhealthyPod {
+  readonly namespace: string;
+  readonly name: string;
+  readonly text: string;
+  readonly workload?: { readonly kind: string; readonly name: string };
+  readonly count?: number;
+}
+
 export interface Glance {
   /** The fullest of them first. Absent: this user may not see them. */
   readonly nodes?: readonly NodeRoom[];
   readonly nodeCount?: number;
-  /** Those that are not well. */
-  readonly pods?: readonly { readonly namespace: string; readonly name: string; readonly text: string }[];
+  readonly pods?: readonly UnhealthyPod[];
 }
 
 export const mastersPath = '/debug/masters';

@@ -41,12 +41,12 @@ export interface ControlPlane {
   readonly backups: Backups;
 }
 
-const path = '/debug/control-plane';
+export const controlPlanePath = '/debug/control-plane';
 
-export const maySeeControlPlane = () => mayGetPath(path);
+export const maySeeControlPlane = () => mayGetPath(controlPlanePath);
 
 /** @throws Failure */
-export const findControlPlane = () => getJson<ControlPlane>(path);
+export const findControlPlane = () => getJson<ControlPlane>(controlPlanePath);
 
 export interface Certificate {
   readonly name: string;

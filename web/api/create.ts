@@ -37,6 +37,6 @@ export async function createAll(
 
 function placeOf({ apiVersion, kind: name, metadata }: NewObject, namespace: string): string {
   const kind = kindByName(apiVersion, name);
-  if (!kind) throw new Error(`this cluster has no such kind in ${apiVersion}.`);
+  if (!kind) throw new Error(`the cluster does not serve this kind in ${apiVersion}.`);
   return pathOf({ ...kind, version: apiVersion.split('/').at(-1)! }, metadata.namespace ?? namespace);
 }

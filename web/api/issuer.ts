@@ -34,7 +34,10 @@ export function takeAnswer(): Record<string, string> | undefined {
 /** @throws Failure, also in the provider's words */
 export async function signInWith({ code, state, error, error_description }: Record<string, string>): Promise<void> {
   if (!code || !state)
-    throw new Failure(401, `the provider refuses: ${error_description ?? error ?? 'it does not say why'}`);
+    throw new Failure(
+      401,
+      `the identity provider rejected the sign-in: ${error_description ?? error ?? 'no reason given'}`,
+    );
   await call(sessionPath, { method: 'POST', body: { code, state } });
   localStorage.setItem(renewableKey, 'yes');
 }

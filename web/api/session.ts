@@ -33,8 +33,10 @@ export async function signIn(by: { readonly token: string } | { readonly code: s
   await call(sessionPath, { method: 'POST', body: by });
 }
 
-export async function signOut(): Promise<void> {
+/** `cleanUp` runs once the session has ended, before the page reloads. */
+export async function signOut(cleanUp: () => void): Promise<void> {
   await call(sessionPath, { method: 'DELETE' });
+  cleanUp();
   // What was shown belongs to who has left.
   location.assign('/ui/');
 }

@@ -43,6 +43,7 @@ export interface Row {
   readonly key: string;
   readonly namespace: string;
   readonly name: string;
+  readonly uid?: string | undefined;
   readonly cells: readonly Cell[];
   /** All that can be searched for, in lower case. */
   readonly text: string;
@@ -66,7 +67,7 @@ export function readRow(columns: readonly Column[], cells: readonly unknown[], m
   });
   const key = keyOf(metadata);
   const searched = [key, ...read.filter((cell) => typeof cell === 'string' && cell !== name)].join('\n');
-  return { key, namespace, name, cells: read, text: searched.toLowerCase() };
+  return { key, namespace, name, uid: metadata.uid, cells: read, text: searched.toLowerCase() };
 }
 
 function textOf(cell: unknown): string {

@@ -1,6 +1,7 @@
-/** How certificates and backups are, and what is to be done about them, in plain words. Pure. */
-import type { Backups, Certificate, Certificates } from '../api/control-plane.ts';
+/** The state of the certificates, and what to do about it. Pure. */
+import type { Certificate, Certificates } from '../api/control-plane.ts';
 import { formatDuration } from '../text/duration.ts';
+import { countOf } from '../text/kind-names.ts';
 
 export interface Advice {
   readonly tone: 'good' | 'busy' | 'bad';
@@ -16,7 +17,7 @@ const maxNamed = 5;
 
 const isLate = ({ beginsMs, endsMs }: Certificate, nowMs: number) => endsMs - nowMs < (endsMs - beginsMs) * lateShare;
 const endOf = ({ endsMs }: Certificate, nowMs: number) =>
-  endsMs < nowMs ? `ended ${formatDuration(nowMs - endsMs)} ago` : `ends in ${formatDuration(endsMs - nowMs)}`;
+  endsMs < nowMs ? `expired ${formatDuration(nowMs - endsMs)} ago` : `expires in ${formatDuration(endsMs - nowMs)}`;
 
 export function adviseOnCertificates({ nowMs, authorities, members, unknown, change }: Certificates): Advice[] {
   const late = members.filter((one) => isLate(one, nowMs));
@@ -33,8 +34,8 @@ export function adviseOnCertificates({ nowMs, authorities, members, unknown, cha
       ? [
           {
             tone: 'bad' as const,
-            text: `So it is with ${late.length - maxNamed} more.`,
-            todo: '“trimast certs” names them.',
+            text: `${countOf(late.length - maxNamed, 'more certificate')} ${late.length - maxNamed === 1 ? 'needs' : 'need'} renewal.`,
+            todo: 'Run “trimast certs” to list them.',
           },
         ]
       : []),
@@ -42,7 +43,7 @@ export function adviseOnCertificates({ nowMs, authorities, members, unknown, cha
       ? [
           {
             tone: 'good' as const,
-            text: `${countOf(members.length, 'certificate')} of members ${members.length === 1 ? 'is' : 'are'} renewed by the masters. The first ${endOf(first, nowMs)}.`,
+            text: `The masters renew ${countOf(members.length, 'certificate')} automatically. The earliest ${endOf(first, nowMs)}.`,
           },
         ]
       : []),
@@ -58,46 +59,25 @@ export function adviseOnCertificates({ nowMs, authorities, members, unknown, cha
 }
 
 function adviseOnAuthority(authority: Certificate, nowMs: number): Advice {
-  const text = `The authority that signs them ${endOf(authority, nowMs)}.`;
+  const text = `The cluster CA ${endOf(authority, nowMs)}.`;
   if (!isLate(authority, nowMs)) return { tone: 'good', text };
-  return { tone: 'bad', text, todo: 'Replace it while all runs: “trimast certs authority replace”.' };
+  return { tone: 'bad', text, todo: 'Run “trimast certs authority replace” to replace it without downtime.' };
 }
 
 function adviseOnChange({ step, waitingFor }: NonNullable<Certificates['change']>): Advice {
-  const waiting = waitingFor.length > 0 ? ` It waits for ${listOf(waitingFor)}.` : '';
+  const waiting = waitingFor.length > 0 ? ` Waiting for ${listOf(waitingFor)}.` : '';
   return {
     tone: 'busy',
-    text: `The authority is being replaced, step “${step}”.${waiting}`,
-    todo: '“trimast certs authority follow” shows how far that is.',
+    text: `The cluster CA is being replaced (step “${step}”).${waiting}`,
+    todo: 'Run “trimast certs authority follow” to see the progress.',
   };
 }
 
 function todoFor(kind: string, hasEnded: boolean): string {
-  if (hasEnded && kind === 'master') return 'Start it: then it renews its own.';
-  if (hasEnded && kind === 'node') return 'On its machine: “trimast certs enrol”.';
-  return 'It should have been renewed: its log says why it was not.';
+  if (hasEnded && kind === 'master') return 'Start the master. It renews its own certificate.';
+  if (hasEnded && kind === 'node') return 'Run “trimast certs enrol” on that node.';
+  return 'Renewal is overdue. Check that component’s log for the cause.';
 }
-
-export function adviseOnBackups({ configured, lastAt, nextAt, problem }: Backups, nowMs: number): Advice {
-  if (!configured)
-    return {
-      tone: 'busy',
-      text: 'Nobody makes backups on a schedule.',
-      todo: 'Add “backup” to the masters’ configuration. “trimast backup create” makes one at once.',
-    };
-  const last = lastAt ? `The last backup is ${formatDuration(Math.max(0, nowMs - Date.parse(lastAt)))} old.` : '';
-  if (problem)
-    return {
-      tone: 'bad',
-      text: `The latest try failed: ${problem}. ${last || 'There is no backup yet.'}`,
-      todo: 'It is tried again every minute.',
-    };
-  if (!last) return { tone: 'busy', text: 'There is no backup yet.', todo: 'The master that leads makes the first.' };
-  const next = nextAt ? ` The next comes in ${formatDuration(Math.max(0, Date.parse(nextAt) - nowMs))}.` : '';
-  return { tone: 'good', text: last + next };
-}
-
-const countOf = (count: number, noun: string) => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 function listOf(names: readonly string[]): string {
   const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : '';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Certificates, ControlPlane } from '../api/control-plane.ts';
-import { adviseOnBackups, adviseOnCertificates } from './advice.ts';
+import { adviseOnCertificates } from './advice.ts';
 import { describeChanges, timelineOf } from './timeline.ts';
 
 const hourMs = 3_600_000;
@@ -42,11 +42,11 @@ test('the plot shows six hours at most, a lane for each master, and when nobody 
 
 test('changes are told the latest first, with the time without a leader', () => {
   expect(describeChanges(leaders, 3).map(({ text }) => text)).toEqual([
-    'm2 was elected again, at once',
-    'm2 took over from m1, after 180 ms without a leader',
-    'm1 took over from old, at once',
+    'm2 was re-elected immediately',
+    'm2 took over from m1 after 180 ms without a leader',
+    'm1 took over from old immediately',
   ]);
-  expect(describeChanges(leaders, 9).at(-1)?.text).toBe('old leads, the first that is known');
+  expect(describeChanges(leaders, 9).at(-1)?.text).toBe('old is the earliest known leader');
 });
 
 const certificate = (name: string, days: number) => ({
@@ -64,8 +64,8 @@ const certificates: Certificates = {
 
 test('certificates: all is well, or whose is late and what to do', () => {
   expect(adviseOnCertificates(certificates)).toEqual([
-    { tone: 'good', text: 'The authority that signs them ends in 8y80d.' },
-    { tone: 'good', text: '2 certificates of members are renewed by the masters. The first ends in 200d.' },
+    { tone: 'good', text: 'The cluster CA expires in 8y80d.' },
+    { tone: 'good', text: 'The masters renew 2 certificates automatically. The earliest expires in 200d.' },
   ]);
   const members = [
     certificate('n1', -2),
@@ -75,23 +75,8 @@ test('certificates: all is well, or whose is late and what to do', () => {
   const said = adviseOnCertificates({ ...certificates, members, unknown: ['x'] }).slice(1);
   expect(said.map(({ tone }) => tone)).toEqual(['bad', 'busy', 'busy', 'busy', 'busy', 'bad', 'busy']);
   expect(said[0]).toMatchObject({
-    text: 'The certificate of node n1 ended 2d ago.',
+    text: 'The certificate of node n1 expired 2d ago.',
     todo: expect.stringContaining('enrol'),
   });
-  expect(said[5]?.text).toBe('So it is with 2 more.');
-});
-
-test('backups: none, late, failing and good', () => {
-  const at = (hours: number) => new Date(nowMs + hours * hourMs).toISOString();
-  expect(adviseOnBackups({ configured: false }, nowMs)).toMatchObject({
-    tone: 'busy',
-    todo: expect.stringContaining('backup'),
-  });
-  expect(adviseOnBackups({ configured: true }, nowMs).text).toBe('There is no backup yet.');
-  expect(adviseOnBackups({ configured: true, lastAt: at(-2), nextAt: at(4) }, nowMs)).toEqual({
-    tone: 'good',
-    text: 'The last backup is 2h old. The next comes in 4h.',
-  });
-  const failing = adviseOnBackups({ configured: true, lastAt: at(-2), problem: 'no space' }, nowMs);
-  expect(failing).toMatchObject({ tone: 'bad', text: 'The latest try failed: no space. The last backup is 2h old.' });
+  expect(said[5]?.text).toBe('2 more certificates need renewal.');
 });

@@ -13,13 +13,13 @@ export function Leaders({ found }: { found: ControlPlane }) {
   const changes = describeChanges(leaders, maxChanges);
   return (
     <section class="card leaders">
-      <h2>Who has led</h2>
+      <h2>Leader history</h2>
       {/* What it shows stands below in words. */}
       <div class="lanes" aria-hidden="true">
         {lanes.map(({ name, stretches }) => (
           <Lane key={name} name={name} stretches={stretches} />
         ))}
-        {gaps.length > 0 && <Lane name="nobody" stretches={gaps} isGap />}
+        {gaps.length > 0 && <Lane name="no leader" stretches={gaps} isGap />}
         <span />
         <div class="axis">
           <span>{timeOf(fromMs)}</span>
@@ -37,7 +37,7 @@ export function Leaders({ found }: { found: ControlPlane }) {
           </li>
         ))}
       </ol>
-      <p class="muted">The masters remember elections since {momentOf(leaders.sinceMs, untilMs)}.</p>
+      <p class="muted">The history starts at {momentOf(leaders.sinceMs, untilMs)}.</p>
     </section>
   );
 }

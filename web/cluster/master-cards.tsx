@@ -51,24 +51,24 @@ function factsOf(master: DescribedMaster, nowMs: number): Fact[] {
     ...(term === undefined ? [] : [{ name: 'Term', text: String(term) }]),
     ...(revision === undefined ? [] : [{ name: 'Revision', text: revision.toLocaleString('en') }]),
     ...(behind === undefined ? [] : [progressOf(behind)]),
-    ...(stateBytes === undefined ? [] : [{ name: 'State', text: formatBytes(stateBytes) }]),
+    ...(stateBytes === undefined ? [] : [{ name: 'State size', text: formatBytes(stateBytes) }]),
     ...(machine ? memoryAndDisk(machine) : []),
-    ...(beganMs === undefined ? [] : [{ name: 'Runs for', text: formatDuration(Math.max(0, nowMs - beganMs)) }]),
+    ...(beganMs === undefined ? [] : [{ name: 'Uptime', text: formatDuration(Math.max(0, nowMs - beganMs)) }]),
   ];
 }
 
 function progressOf(behind: number): Fact {
-  if (behind < noticeableEntries) return { name: 'Progress', text: 'has everything' };
-  return { name: 'Progress', text: `${behind.toLocaleString('en')} changes behind`, tone: 'busy' };
+  if (behind < noticeableEntries) return { name: 'Replication', text: 'up to date' };
+  return { name: 'Replication', text: `${behind.toLocaleString('en')} entries behind`, tone: 'busy' };
 }
 
 function memoryAndDisk(machine: NonNullable<DescribedMaster['machine']>): Fact[] {
   const { memoryBytes, machineMemoryBytes, disk } = machine;
   const memory = {
     name: 'Memory',
-    text: `${formatBytes(memoryBytes)}, the machine has ${formatBytes(machineMemoryBytes)}`,
+    text: `${formatBytes(memoryBytes)} of ${formatBytes(machineMemoryBytes)}`,
   };
   if (!disk) return [memory];
-  const text = `${formatBytes(disk.freeBytes)} of ${formatBytes(disk.bytes)} free`;
+  const text = `${formatBytes(disk.freeBytes)} free of ${formatBytes(disk.bytes)}`;
   return [memory, { name: 'Disk', text, ...(disk.freeBytes < littleRoom * disk.bytes && { tone: 'bad' as const }) }];
 }

@@ -18,7 +18,7 @@ export function Nodes({ glance, title, isWhole = false, most }: NodesProps) {
   return (
     <section class="card">
       <h2>{title}</h2>
-      {nodeCount === 0 && <p class="muted">There are no nodes: pods wait until one joins.</p>}
+      {nodeCount === 0 && <p class="muted">There are no nodes. Pods stay Pending until one joins.</p>}
       <ul class="nodes">
         {nodes.map((node) => (
           <li key={node.name}>
@@ -31,7 +31,7 @@ export function Nodes({ glance, title, isWhole = false, most }: NodesProps) {
         ))}
       </ul>
       {nodes.some(({ cpu }) => cpu.requested !== undefined) && (
-        <p class="muted more">The wide bar is what pods requested, the thin one what is in use.</p>
+        <p class="muted more">The wide bar shows requests, and the thin bar shows usage.</p>
       )}
       {nodeCount > nodes.length && (
         <p class="more">
@@ -44,5 +44,5 @@ export function Nodes({ glance, title, isWhole = false, most }: NodesProps) {
 
 function State({ node: { problem, isCordoned } }: { node: NodeRoom }) {
   if (problem) return <span class="bad">{problem}</span>;
-  return isCordoned ? <span class="busy">takes no new pods</span> : <span class="good">ready</span>;
+  return isCordoned ? <span class="busy">cordoned</span> : <span class="good">ready</span>;
 }

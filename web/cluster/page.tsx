@@ -8,9 +8,11 @@ import {
   maySeeCertificates,
   maySeeControlPlane,
 } from '../api/control-plane.ts';
+import { adviseOnBackups } from '../backups/problems.ts';
 import { connectionLost } from '../parts/table-state.tsx';
 import { usePolled } from '../parts/use-polled.ts';
-import { type Advice, adviseOnBackups, adviseOnCertificates } from './advice.ts';
+import { adviseOnCertificates } from './advice.ts';
+import { AdviceCard } from './advice-card.tsx';
 import { Leaders } from './leaders.tsx';
 import { MasterCards } from './master-cards.tsx';
 import { Nodes } from './node-room.tsx';
@@ -32,9 +34,9 @@ export function ClusterPage() {
       {mayAsk ? (
         <Masters />
       ) : (
-        <p class="card">You may not see the masters: that takes the right to get /debug/control-plane.</p>
+        <p class="card">To see the masters, you need the get permission on /debug/control-plane.</p>
       )}
-      {glance?.nodes && <Nodes title="Nodes, the fullest first" glance={glance} isWhole />}
+      {glance?.nodes && <Nodes title="Nodes, fullest first" glance={glance} isWhole />}
     </div>
   );
 }
@@ -60,21 +62,5 @@ function Certificates() {
 }
 
 function Backups({ found: { backups, nowMs } }: { found: ControlPlane }) {
-  return <AdviceCard title="Backups" advice={[adviseOnBackups(backups, nowMs)]} />;
-}
-
-function AdviceCard({ title, advice }: { title: string; advice: readonly Advice[] }) {
-  return (
-    <section class="card">
-      <h2>{title}</h2>
-      <ul class="conditions">
-        {advice.map(({ tone, text, todo }) => (
-          <li key={text} class={tone}>
-            {text}
-            {todo && <p class="muted">{todo}</p>}
-          </li>
-        ))}
-      </ul>
-    </section>
-  );
+  return <AdviceCard title="Backups of the cluster state" advice={[adviseOnBackups(backups, nowMs)]} />;
 }

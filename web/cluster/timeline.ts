@@ -63,11 +63,9 @@ export function describeChanges({ reigns }: ControlPlane['leaders'], max: number
 }
 
 function describe({ name, fromMs }: Reign, before: Reign | undefined): string {
-  if (!before) return `${name} leads, the first that is known`;
+  if (!before) return `${name} is the earliest known leader`;
   const gapMs = fromMs - (before.untilMs ?? fromMs);
   const after =
-    gapMs <= 0 ? 'at once' : `after ${gapMs < 1_000 ? `${gapMs} ms` : formatDuration(gapMs)} without a leader`;
-  return before.name === name
-    ? `${name} was elected again, ${after}`
-    : `${name} took over from ${before.name}, ${after}`;
+    gapMs <= 0 ? 'immediately' : `after ${gapMs < 1_000 ? `${gapMs} ms` : formatDuration(gapMs)} without a leader`;
+  return before.name === name ? `${name} was re-elected ${after}` : `${name} took over from ${before.name} ${after}`;
 }

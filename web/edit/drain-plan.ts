@@ -18,14 +18,23 @@ export function planDrain(pods: readonly Pod[]): Fate[] {
   return pods.map((pod) => ({ pod, ...fateOf(pod) }));
 }
 
+/** Includes pods that arrived before the node was cordoned. Of the unmanaged ones, only those that the user saw may go. */
+export function replanDrain(confirmed: readonly Fate[], pods: readonly Pod[]): Fate[] {
+  const seen = new Set(confirmed.filter(({ type }) => type === 'lost').map(({ pod }) => pod.metadata.uid));
+  return planDrain(pods).map((fate) =>
+    fate.type === 'lost' && !seen.has(fate.pod.metadata.uid)
+      ? { ...fate, type: 'stays', note: 'no controller; created after this dialog opened' }
+      : fate,
+  );
+}
+
 function fateOf({ metadata, spec, status }: Pod): Omit<Fate, 'pod'> {
   const owner = metadata.ownerReferences?.find(({ controller }) => controller);
   const isOver = status?.phase === 'Succeeded' || status?.phase === 'Failed';
-  if (metadata.annotations?.['kubernetes.io/config.mirror'])
-    return { type: 'stays', note: 'a static pod: its file on the node makes it' };
-  if (isOver) return { type: 'goes', note: 'it has ended' };
-  if (owner?.kind === 'DaemonSet') return { type: 'stays', note: `DaemonSet ${owner.name} has one on each node` };
-  if (!owner) return { type: 'lost', note: 'nobody makes it again' };
+  if (metadata.annotations?.['kubernetes.io/config.mirror']) return { type: 'stays', note: 'static pod' };
+  if (isOver) return { type: 'goes', note: 'finished' };
+  if (owner?.kind === 'DaemonSet') return { type: 'stays', note: `managed by DaemonSet ${owner.name}` };
+  if (!owner) return { type: 'lost', note: 'no controller recreates it' };
   const hasScratch = spec?.volumes?.some(({ emptyDir }) => emptyDir !== undefined);
-  return { type: 'goes', note: hasScratch ? 'what is in its emptyDir volumes is lost' : '' };
+  return { type: 'goes', note: hasScratch ? 'its emptyDir data is lost' : '' };
 }

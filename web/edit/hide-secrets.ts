@@ -11,10 +11,11 @@ const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
 
 export function hideSecrets(before: Secret, after: Secret): [before: Secret, after: Secret] {
   const known = before.data ?? {};
-  return [
-    hide(before, () => hidden),
-    hide(after, (key, value) => (key in known && known[key] !== value ? '(hidden, another value)' : hidden)),
-  ];
+  const describe = (key: string, value: string) => {
+    if (!Object.hasOwn(known, key) || known[key] === value) return hidden;
+    return value === '' ? '(empty)' : '(hidden, changed)';
+  };
+  return [hide(before, () => hidden), hide(after, describe)];
 }
 
 function hide({ data, metadata, ...rest }: Secret, textOf: (key: string, value: string) => string): Secret {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { KubernetesObject } from '../api/object.ts';
 import { fieldsAt } from '../api/schema.ts';
-import { type Pod, planDrain } from './drain-plan.ts';
+import { type Pod, planDrain, replanDrain } from './drain-plan.ts';
 import { earlierChanges } from './earlier-changes.ts';
 import { entriesOf, toBase64, withEdits } from './entries.ts';
 import { hideSecrets } from './hide-secrets.ts';
@@ -49,7 +49,7 @@ test('the difference of two Secrets says which values are others, and none of th
   };
   const shown = hideSecrets(secret({ a: 'QQ==', b: 'Qg==' }), secret({ a: 'QUE=', b: 'Qg==' }));
   expect(JSON.stringify(shown)).not.toMatch(/==|QUE/);
-  expect(shown[1]).toMatchObject({ data: { a: '(hidden, another value)', b: '(hidden)' } });
+  expect(shown[1]).toMatchObject({ data: { a: '(hidden, changed)', b: '(hidden)' } });
 });
 
 test('who leaves a drained node, and who does not', () => {
@@ -169,4 +169,13 @@ test('what was deleted is made as it was, without what the server gives to each 
   expect(restored(deleted('Job', { selector, template })).spec).toEqual({
     template: { metadata: { labels: { app: 'a' } }, spec: {} },
   });
+});
+
+test('a drain includes pods that arrived meanwhile, but no unmanaged pod that the user has not seen', () => {
+  const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'rs', controller: true };
+  const pod = (name: string, ...ownerReferences: (typeof owner)[]) => ({
+    metadata: { name, uid: name, ownerReferences },
+  });
+  const fates = replanDrain(planDrain([pod('seen')]), [pod('seen'), pod('unseen'), pod('web-1', owner)]);
+  expect(fates.map(({ type }) => type)).toEqual(['lost', 'stays', 'goes']);
 });

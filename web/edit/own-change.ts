@@ -19,9 +19,14 @@ export interface Proposal {
   readonly conflicts: readonly Conflict[];
 }
 
-export function propose({ base, mine }: OwnChange, current: KubernetesObject): Proposal {
+/** Whose value is taken where both changed the same field. */
+export type Side = 'mine' | 'theirs';
+
+export function propose(change: OwnChange, current: KubernetesObject, winner: Side = 'mine'): Proposal {
   const before = editable(current);
-  const { value: after, conflicts } = merge(editablePart(base), editablePart(mine), before);
+  const [base, mine] = [editablePart(change.base), editablePart(change.mine)];
+  const { value, conflicts } = merge(base, mine, before);
+  const after = winner === 'mine' ? value : merge(base, before, mine).value;
   return { before, after: after as KubernetesObject, patch: patchBetween(before, after), conflicts };
 }
 

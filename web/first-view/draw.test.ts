@@ -48,7 +48,7 @@ function drawFor(user: string, mayList: readonly string[], address = 'https://ho
 
 test('the first view shows what the server told, as text', () => {
   const markup = drawFor('anna', ['*'])!;
-  expect(markup).toContain('<h2>Not well</h2>');
+  expect(markup).toContain('<h2>Problems</h2>');
   expect(markup).toContain('&lt;img src=x onerror=&quot;hurt()&quot;&gt;&lt;/script&gt;');
   expect(markup).not.toMatch(/<img|<script/);
 });

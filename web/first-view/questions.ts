@@ -6,6 +6,7 @@ import { forgetRights, learnRights, type RulesReview, rightsPath, rightsQuestion
 import { type Answers, keepSentAlong } from '../api/sent-along.ts';
 import { learnSession, type Session, sessionPath } from '../api/session.ts';
 import { tableAccept } from '../api/table.ts';
+import { backupPaths } from '../backups/use-backup-problems.ts';
 import { tablesOfTroubles } from '../parts/use-troubles.ts';
 import { parseRoute } from '../route.ts';
 
@@ -46,6 +47,7 @@ export function nextQuestions(address: string, answers: Answers): readonly Quest
     { key: namespacesPath, path: namespacesPath, accept: namespacesAccept },
     ...(maySeeMasters() ? [{ key: mastersPath, path: mastersPath }] : []),
     { key: glancePath(namespace), path: glancePath(namespace) },
+    ...backupPaths(namespace).map((path) => ({ key: path, path })),
     ...tables.map((path) => ({ key: path, path, accept: tableAccept })),
   ];
   return shown.filter(({ key }) => !(key in answers));

@@ -15,7 +15,7 @@ const silenceMs = 60_000;
 const endPauseMs = 1_000;
 const retryPauseMs = 100;
 const notFound = 404;
-const gapNote = 'Lines may be missing here: the log was rotated while there was no connection.';
+const gapNote = 'Lines may be missing here: the log was rotated while the connection was down.';
 
 /** Where a log begins: the last lines, or all since a moment. */
 export type Beginning = { readonly tailLines: number } | { readonly sinceTime: string };

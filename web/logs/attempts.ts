@@ -58,6 +58,14 @@ export function containersOf({ metadata, spec = {} }: Pod): readonly string[] {
   return chosen && names.includes(chosen) ? [chosen, ...names.filter((name) => name !== chosen)] : names;
 }
 
+/** The first container, or the init container that keeps it from starting. */
+export function defaultContainer(pods: readonly Pod[]): string {
+  const [first = ''] = pods.flatMap(containersOf);
+  if (pods.some((pod) => attemptOf(pod, first))) return first;
+  const started = pods.flatMap((pod) => pod.spec?.initContainers?.findLast(({ name }) => attemptOf(pod, name)) ?? []);
+  return started[0]?.name ?? first;
+}
+
 function statusOf({ status = {} }: Pod, container: string): ContainerStatus | undefined {
   const { containerStatuses = [], initContainerStatuses = [], ephemeralContainerStatuses = [] } = status;
   const all = [...containerStatuses, ...initContainerStatuses, ...ephemeralContainerStatuses];
@@ -95,7 +103,7 @@ export function stillness(pod: Pod, container: string): string {
   const status = statusOf(pod, container);
   const { running, waiting, terminated } = status?.state ?? {};
   if (running) return '';
-  if (terminated) return `The container has ended with exit code ${terminated.exitCode ?? 0}`;
+  if (terminated) return `The container terminated with exit code ${terminated.exitCode ?? 0}`;
   const why = [waiting?.reason, waiting?.message].filter(Boolean).join(': ');
-  return `The container waits to be started${why && ` (${why})`}`;
+  return `The container is waiting to start${why && ` (${why})`}`;
 }

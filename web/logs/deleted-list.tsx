@@ -30,9 +30,11 @@ export function DeletedList({ namespace, onClose }: DeletedListProps) {
   const pods = found.value;
   const nowMs = Date.now();
   return (
-    <Dialog title="Logs of pods that were deleted" onClose={onClose}>
+    <Dialog title="Logs of deleted pods" onClose={onClose}>
       {problem.value && <p class="problem">{problem}</p>}
-      {!problem.value && !pods?.length && <p class="muted">{pods ? 'No node has any.' : 'Looking…'}</p>}
+      {!problem.value && !pods?.length && (
+        <p class="muted">{pods ? 'No node has logs of deleted pods.' : 'Loading…'}</p>
+      )}
       {pods && pods.length > 0 && (
         <ul class="deleted-pods">
           {pods.map((pod) => (

@@ -127,7 +127,7 @@ export class LogFeed {
 
 function startNote({ pod, container, restarts }: Attempt): string {
   const who = `${container} of ${pod}`;
-  return restarts > 0 ? `${who} was started again (restart ${restarts}).` : `${who} was started.`;
+  return restarts > 0 ? `${who} restarted (restart ${restarts}).` : `${who} started.`;
 }
 
 function isHttp1(): boolean {

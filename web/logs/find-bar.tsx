@@ -52,10 +52,10 @@ export function FindBar({ find, hits, marked }: FindBarProps) {
             {at < 0 ? '' : `${at + 1} of `}
             {hits.length === 1 ? '1 line' : `${hits.length.toLocaleString('en')} lines`}
           </output>
-          <button type="button" aria-label="Line before" disabled={hits.length === 0} onClick={() => jump(-1)}>
+          <button type="button" aria-label="Previous match" disabled={hits.length === 0} onClick={() => jump(-1)}>
             ↑
           </button>
-          <button type="button" aria-label="Next line" disabled={hits.length === 0} onClick={() => jump(1)}>
+          <button type="button" aria-label="Next match" disabled={hits.length === 0} onClick={() => jump(1)}>
             ↓
           </button>
         </>

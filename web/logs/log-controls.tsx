@@ -21,15 +21,15 @@ export function LogState({ feed, stillness, isPrevious }: LogStateProps) {
       : feed.loading.value > 0
         ? ['loading', 'Loading…']
         : isPrevious
-          ? ['', 'The log of before the last start']
+          ? ['', 'Logs of the previous container']
           : stillness
             ? ['', stillness]
             : ['live', 'Live'];
   return (
     <p class={`state ${state}`} role="status">
       {text}
-      {feed.waiting.value > 0 && ` · ${feed.waiting.value} more logs come when others end`}
-      {dropped > 0 && ` · only the newest ${lines.length.toLocaleString('en')} lines are kept here`}
+      {feed.waiting.value > 0 && ` · ${feed.waiting.value} more containers are queued`}
+      {dropped > 0 && ` · showing the newest ${lines.length.toLocaleString('en')} lines`}
       {lines.length === 0 && feed.loading.value === 0 && ' · no lines yet'}
     </p>
   );

@@ -8,7 +8,15 @@ import { ContainerChoice } from '../parts/container-choice.tsx';
 import { formatRoute, go, route } from '../route.ts';
 import { relatedTo } from '../text/related.ts';
 import { logPath } from './attempt-log.ts';
-import { type Attempt, attemptOf, containersOf, hasPrevious, type Pod, stillness } from './attempts.ts';
+import {
+  type Attempt,
+  attemptOf,
+  containersOf,
+  defaultContainer,
+  hasPrevious,
+  type Pod,
+  stillness,
+} from './attempts.ts';
 import { beginningOf, beginnings } from './beginnings.ts';
 import type { DeletedPodChoice } from './deleted-pods.ts';
 import { LogFeed } from './feed.ts';
@@ -72,7 +80,7 @@ export function Logs({ name, pods: existing, deleted }: LogsProps) {
   );
   const marked = useSignal<number | undefined>(undefined);
   const isFollowing = useSignal(true);
-  const container = chosen.value || containers[0] || '';
+  const container = chosen.value || defaultContainer(pods);
 
   const feed = useMemo(() => {
     isFollowing.value = true;
@@ -108,9 +116,9 @@ export function Logs({ name, pods: existing, deleted }: LogsProps) {
       <div class="toolbar">
         <ContainerChoice containers={containers} container={container} chosen={chosen} />
         <BeginningChoice from={from} />
-        {mayHavePrevious && <Switch title="Before the last start" on={previous} />}
+        {mayHavePrevious && <Switch title="Previous container" on={previous} />}
         {deleted && <Switch title="Deleted pods" on={withDeleted} />}
-        <Switch title="Times" on={withTimes} />
+        <Switch title="Timestamps" on={withTimes} />
         <Switch title="Wrap lines" on={wraps} />
         <button type="button" onClick={download}>
           Download
@@ -150,7 +158,7 @@ function stillnessOf(pods: readonly Pod[], container: string, attempts: readonly
   const [only] = pods;
   if (!only) return 'There are no pods';
   if (pods.length === 1) return stillness(only, container);
-  return attempts.some(({ isRunning }) => isRunning) ? '' : 'None of the containers runs';
+  return attempts.some(({ isRunning }) => isRunning) ? '' : 'No container is running';
 }
 
 /** Pods of a workload begin with its name. */

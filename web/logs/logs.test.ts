@@ -107,5 +107,5 @@ test('a container has a log once it was started, and says why it is still', () =
   expect(containersOf(pod)).toEqual(['b', 'a', 'i']);
   expect(attemptOf(pod, 'a')).toBeUndefined();
   expect(attemptOf(pod, 'b')).toMatchObject({ id: 'u/b/containerd://1', restarts: 2, isRunning: false });
-  expect(stillness(pod, 'b')).toBe('The container waits to be started (CrashLoopBackOff)');
+  expect(stillness(pod, 'b')).toBe('The container is waiting to start (CrashLoopBackOff)');
 });

@@ -1,13 +1,16 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { type Kind, pathOf } from '../api/kinds.ts';
+import { may } from '../api/rights.ts';
+import { bulkActionsOf, verbOf } from '../bulk/bulk-actions.ts';
 import { DeletedLogsButton } from '../parts/deleted-logs-button.tsx';
 import { RestoreButton } from '../parts/restore-button.tsx';
 import { Rows } from '../parts/rows.tsx';
 import { TableState } from '../parts/table-state.tsx';
 import { useLiveTable } from '../parts/use-live-table.ts';
+import { isTooLargeForUsage, maxPodsWithUsage, useTableUsage } from '../pod/use-usage.ts';
 import { go, type ListRoute } from '../route.ts';
-import { plural } from '../text/kind-names.ts';
+import { countOf, plural } from '../text/kind-names.ts';
 
 /** Nobody wants them back, and their history is long. */
 const comingAndGoing = new Set([
@@ -24,6 +27,8 @@ export function ListPage({ kind, route }: { kind: Kind; route: ListRoute }) {
   const { find, labels, sort } = route;
   const namespace = kind.namespaced ? route.namespace : '';
   const table = useLiveTable({ path: pathOf(kind, namespace), labelSelector: labels });
+  const isPods = kind.id === 'pods';
+  const usage = useTableUsage(table, isPods ? { namespace, labelSelector: labels } : undefined);
   const findInput = useRef<HTMLInputElement>(null);
   const title = plural(kind.kind);
 
@@ -53,9 +58,10 @@ export function ListPage({ kind, route }: { kind: Kind; route: ListRoute }) {
         />
         <LabelFilter labels={labels} onChange={(next) => go({ ...route, labels: next }, true)} />
         {!comingAndGoing.has(kind.id) && <RestoreButton text="Deleted…" kind={kind} namespace={namespace} />}
-        {kind.id === 'pods' && <DeletedLogsButton key={namespace} pods={kind} namespace={namespace} />}
+        {isPods && <DeletedLogsButton key={namespace} pods={kind} namespace={namespace} />}
       </div>
       <Rows
+        key={namespace}
         label={title}
         table={table}
         kind={kind}
@@ -63,8 +69,15 @@ export function ListPage({ kind, route }: { kind: Kind; route: ListRoute }) {
         find={find}
         sort={sort || (kind.kind === 'Event' ? 'Last Seen' : '')}
         onSort={(next) => go({ ...route, sort: next }, true)}
-        empty={find || labels ? 'Nothing matches the filters.' : `There are no ${title} here.`}
+        usage={usage}
+        actions={bulkActionsOf(kind).filter((action) => may(verbOf(action), kind, { namespace }))}
+        empty={find || labels ? 'Nothing matches the filters.' : `No ${title} found.`}
       />
+      {isPods && isTooLargeForUsage(table) && (
+        <p class="muted">
+          To see CPU and memory usage, narrow the list to {countOf(maxPodsWithUsage, 'pod')} by namespace or labels.
+        </p>
+      )}
     </section>
   );
 }

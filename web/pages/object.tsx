@@ -29,6 +29,13 @@ const withWhy = new Set([
   'jobs.batch',
   ...['deployments', 'statefulsets', 'replicasets', 'daemonsets'].map((one) => `${one}.apps`),
 ]);
+const withRules = new Set([
+  ...['ingresses', 'networkpolicies'].map((one) => `${one}.networking.k8s.io`),
+  ...['roles', 'clusterroles', 'rolebindings', 'clusterrolebindings'].map((one) => `${one}.rbac.authorization.k8s.io`),
+]);
+const loadContainers = async () => (await import('../pod/containers-card.tsx')).ContainersCard;
+const loadClaimBackup = async () => (await import('../backups/claim-backup.tsx')).ClaimBackup;
+const loadRules = async () => (await import('../rules/rules.tsx')).Rules;
 const loadWhy = async () => (await import('../why/why.tsx')).Why;
 const loadDeletedPod = async () => (await import('../logs/deleted-pod.tsx')).DeletedPod;
 const loadEntries = async () => (await import('../parts/entries.tsx')).Entries;
@@ -62,13 +69,13 @@ export function ObjectPage({ kind, route }: ObjectProps) {
 
   return (
     <article class="object">
-      <nav aria-label="Where this is" class="muted">
+      <nav aria-label="Breadcrumb" class="muted">
         <a href={formatRoute(listOf(kind.id, namespace))}>{plural(kind.kind)}</a>
         {namespace && ` in ${namespace}`}
       </nav>
       <div class="toolbar">
         <h1>{name}</h1>
-        {isGone ? <p class="state bad">It has been deleted. This is what it was.</p> : <TableState table={table} />}
+        {isGone ? <p class="state bad">Deleted. Showing the last known state.</p> : <TableState table={table} />}
       </div>
       {object.value ? (
         <>
@@ -77,7 +84,8 @@ export function ObjectPage({ kind, route }: ObjectProps) {
               <RestoreButton text="Restore" kind={kind} namespace={namespace} object={object.value} />
             </fieldset>
           ) : (
-            <ActionBar kind={kind} object={object.value} />
+            // An open dialog must not carry over to a recreated object.
+            <ActionBar key={object.value.metadata.uid} kind={kind} object={object.value} />
           )}
           <TabBar route={route} offered={tabs.filter((one) => one.isOffered({ kind, object: object.value! }))} />
           {tab ? (
@@ -110,6 +118,7 @@ function Details({ kind, object, table }: DetailsProps) {
     return relatedKind && mayList(relatedKind, namespace) ? [{ ...one, kind: relatedKind }] : [];
   });
   const events = kindById('events');
+  const containers = <Lazy load={loadContainers} props={{ kind, object }} />;
   return (
     <>
       {withWhy.has(kind.id) && <Lazy load={loadWhy} props={{ kind, object }} />}
@@ -117,6 +126,9 @@ function Details({ kind, object, table }: DetailsProps) {
         <Facts table={table} object={object} />
         <Conditions kind={kind} object={object} />
       </div>
+      {kind.id === 'pods' && containers}
+      {kind.id === 'persistentvolumeclaims' && <Lazy load={loadClaimBackup} props={{ kind, object }} />}
+      {withRules.has(kind.id) && <Lazy load={loadRules} props={{ kind, object }} />}
       {withEntries.has(kind.id) && <Lazy load={loadEntries} props={{ kind, object }} />}
       {related.map((one) => (
         <RelatedTable
@@ -129,6 +141,7 @@ function Details({ kind, object, table }: DetailsProps) {
           owner={one.owned ? uid : undefined}
         />
       ))}
+      {kind.id !== 'pods' && (withWhy.has(kind.id) || kind.id === 'cronjobs.batch') && containers}
       {events && mayList(events, namespace) && (
         <RelatedTable title="Events" kind={events} namespace={namespace} fieldSelector={about} sort="Last Seen" />
       )}
@@ -167,7 +180,7 @@ function Facts({ table, object }: Pick<DetailsProps, 'table' | 'object'>) {
           };
           return (
             <div key={owner.uid}>
-              <dt>Belongs to</dt>
+              <dt>Owner</dt>
               <dd>
                 {owner.kind} {to ? <a href={formatRoute(to)}>{owner.name}</a> : owner.name}
               </dd>

@@ -1,4 +1,4 @@
-/** The cluster at a glance: what is not well comes first. */
+/** The overview: problems first, then masters and nodes. */
 import { isCutOff } from '../api/call.ts';
 import {
   findGlance,
@@ -13,6 +13,7 @@ import {
 import { kindById, kinds } from '../api/kinds.ts';
 import { mayList } from '../api/rights.ts';
 import { seeSentAlong } from '../api/sent-along.ts';
+import { type ProblemRow, useBackupProblems } from '../backups/use-backup-problems.ts';
 import { Nodes } from '../cluster/node-room.tsx';
 import { connectionLost } from '../parts/table-state.tsx';
 import { usePolled } from '../parts/use-polled.ts';
@@ -55,7 +56,9 @@ function Place({ namespace, masters, areMastersKnown }: PlaceProps) {
       {kinds.value.some((kind) => mayList(kind, namespace)) ? (
         <Troubles namespace={namespace} glance={glance} />
       ) : (
-        <p class="card">You may not list anything here. Who manages the cluster can give you a role.</p>
+        <p class="card">
+          You have no permission to list resources here. Ask a cluster administrator for a role binding.
+        </p>
       )}
       {masters && <Masters masters={masters} />}
       {areMastersKnown && glance?.nodes && <Nodes title="Nodes" glance={glance} most={mostNodes} />}
@@ -65,32 +68,47 @@ function Place({ namespace, masters, areMastersKnown }: PlaceProps) {
 
 function Troubles({ namespace, glance }: { namespace: string; glance: Glance | undefined }) {
   const troubles = useTroubles(namespace, glance);
-  if (troubles && troubles.length > 0) {
+  const backups = useBackupProblems(namespace);
+  const rows = [...backups.rows, ...(troubles ?? []).map(rowOf)];
+  if (rows.length > 0) {
     return (
       <section class="card">
-        <h2>Not well</h2>
-        <TroubleList troubles={troubles} />
+        <h2>Problems</h2>
+        <ProblemList rows={rows} withNamespace={!namespace} />
       </section>
     );
   }
-  const all = namespace ? 'Every workload has its pods.' : 'All nodes are ready, and every workload has its pods.';
+  const isKnown = troubles !== undefined && backups.isKnown;
+  const healthy = glance?.nodes ? 'All nodes and workloads are ready.' : 'All workloads are ready.';
   return (
-    <section class="card" aria-busy={!troubles}>
-      <h2>{troubles ? 'All is well' : 'How it is'}</h2>
-      <p class={troubles ? 'good' : 'muted'}>{troubles ? all : 'Looking…'}</p>
+    <section class="card" aria-busy={!isKnown}>
+      <h2>{isKnown ? 'No problems' : 'Health'}</h2>
+      <p class={isKnown ? 'good' : 'muted'}>{isKnown ? healthy : 'Checking…'}</p>
     </section>
   );
 }
 
-function TroubleList({ troubles }: { troubles: readonly Trouble[] }) {
+function rowOf({ text, details, kind, namespace, name }: Trouble): ProblemRow {
+  const href = formatRoute({ page: 'object', kind, namespace, name });
+  return { label: kindById(kind)?.kind ?? '', name, namespace, href, text, details };
+}
+
+function ProblemList({ rows, withNamespace }: { rows: readonly ProblemRow[]; withNamespace: boolean }) {
   return (
     <ul class="troubles">
-      {troubles.map(({ text, ...place }) => (
-        <li key={`${place.kind}/${place.namespace}/${place.name}`}>
-          <span class="muted">{kindById(place.kind)?.kind}</span>
-          <a href={formatRoute({ page: 'object', ...place })}>{place.name}</a>
-          {!route.value.namespace && <span class="muted">{place.namespace}</span>}
-          <span class="bad">{text}</span>
+      {rows.map(({ label, name, namespace, href, text, details }) => (
+        <li key={href}>
+          <span class="muted">{label}</span>
+          <a href={href}>{name}</a>
+          {withNamespace && <span class="muted">{namespace}</span>}
+          <div>
+            <p class="bad">{text}</p>
+            {details.map((detail) => (
+              <p key={detail} class="muted">
+                {detail}
+              </p>
+            ))}
+          </div>
         </li>
       ))}
     </ul>

@@ -69,16 +69,16 @@ export function SignIn({ onSignedIn, reason }: { onSignedIn: () => Promise<void>
         </button>
       </form>
       <div id="how" class="muted">
-        <p>Where you use the command line, one of these is all you need:</p>
+        <p>Or run one of these commands:</p>
         <dl>
           <dt>
             <code>trimast ui</code>
           </dt>
-          <dd>opens this page signed in as you</dd>
+          <dd>opens the dashboard and signs you in</dd>
           <dt>
             <code>kubectl create token NAME</code>
           </dt>
-          <dd>prints a token of a service account</dd>
+          <dd>prints a service account token</dd>
         </dl>
       </div>
     </main>

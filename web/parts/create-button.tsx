@@ -1,7 +1,9 @@
 import { signal } from '@preact/signals';
 import { kinds } from '../api/kinds.ts';
 import { may } from '../api/rights.ts';
+import { createDraftKey, drafts } from '../drafts/drafts.ts';
 import { route } from '../route.ts';
+import { Badge } from './badge.tsx';
 import { Lazy } from './lazy.tsx';
 
 const isOpen = signal(false);
@@ -22,6 +24,7 @@ export function CreateButton() {
       {mayCreate() && (
         <button type="button" class="create" onClick={openCreate}>
           Create
+          {drafts().get(createDraftKey) !== undefined && <Badge text="draft" />}
         </button>
       )}
       {isOpen.value && <Lazy load={load} props={{ onClose: close }} />}

@@ -5,34 +5,57 @@ import { createAll } from '../api/create.ts';
 import { kindByName } from '../api/kinds.ts';
 import { namespaces } from '../api/namespaces.ts';
 import type { KubernetesObject } from '../api/object.ts';
+import { createDraftKey, drafts } from '../drafts/drafts.ts';
 import { deploymentOf, type NewObject, objectsOf } from '../edit/new-objects.ts';
+import { sameValue } from '../edit/values.ts';
 import type { Problem } from '../edit/yaml.ts';
 import { go, route } from '../route.ts';
 import { Choices } from './choices.tsx';
-import { DeploymentFields } from './deployment-fields.tsx';
+import { DeploymentFields, type Fields } from './deployment-fields.tsx';
 import { Question } from './question.tsx';
 import { TextEditor } from './text-editor.tsx';
 import { useYaml } from './use-yaml.ts';
 
 const ways = [
   { value: 'form', text: 'Deployment', hint: 'from an image' },
-  { value: 'yaml', text: 'YAML', hint: 'any objects, with --- between them' },
+  { value: 'yaml', text: 'YAML', hint: 'one or more objects, separated by ---' },
 ] as const;
 
+interface CreateDraft {
+  readonly way: 'form' | 'yaml';
+  readonly form: Fields;
+  readonly text: string;
+  readonly namespace: string;
+}
+
+const emptyForm: Fields = { name: '', image: '', replicas: '1', port: '' };
+
+/** Closing the dialog keeps its input as a draft. */
 export function Create({ onClose }: { onClose: () => void }) {
   const yaml = useYaml();
-  const way = useSignal<'form' | 'yaml'>('form');
-  const form = useSignal({ name: '', image: '', replicas: '1', port: '' });
-  const text = useSignal('');
-  const namespace = useSignal(route.value.namespace || firstNamespace());
+  const blank: CreateDraft = {
+    way: 'form',
+    form: emptyForm,
+    text: '',
+    namespace: route.value.namespace || firstNamespace(),
+  };
+  const input = useSignal(drafts().get<CreateDraft>(createDraftKey) ?? blank);
+  const { way, form, text, namespace } = input.value;
   const made = useRef({ about: '', places: new Set<number>() });
-  const about = JSON.stringify([way.value, form.value, text.value, namespace.value]);
-  const { objects, problem } =
-    way.value === 'form' ? { objects: fromForm(form.value), problem: undefined } : fromText();
+  const about = JSON.stringify(input.value);
+  const { objects, problem } = way === 'form' ? { objects: fromForm(form), problem: undefined } : fromText();
+
+  function edit(changed: Partial<CreateDraft>): void {
+    const next = { ...input.value, ...changed };
+    input.value = next;
+    const isEmpty = next.text.trim() === '' && sameValue(next.form, emptyForm);
+    // Unfinished YAML may hold secret values before it names its kind.
+    drafts().set(createDraftKey, isEmpty ? undefined : next, { isMemoryOnly: next.text !== '' });
+  }
 
   function fromText(): { objects: readonly NewObject[]; problem: Problem | undefined } {
     try {
-      const documents = yaml?.readDocuments(text.value) ?? [];
+      const documents = yaml?.readDocuments(text) ?? [];
       return { objects: objectsOf(documents.map(({ value }) => value)), problem: undefined };
     } catch (error) {
       return { objects: [], problem: yaml!.problemOfText(error as Error) };
@@ -42,15 +65,16 @@ export function Create({ onClose }: { onClose: () => void }) {
   async function attempt(options: ChangeOptions) {
     // What was made stays made as long as the text does.
     if (made.current.about !== about) made.current = { about, places: new Set() };
-    return createAll(objects, namespace.value, made.current.places, options);
+    return createAll(objects, namespace, made.current.places, options);
   }
 
   function open(last: KubernetesObject | undefined): void {
+    drafts().set(createDraftKey, undefined);
     const first = objects.length === 1 ? last : undefined;
     const { apiVersion, kind: name, metadata } = (first ?? objects[0]!) as NewObject;
     const kind = kindByName(apiVersion, name);
     if (!kind || !metadata.name) return;
-    const place = kind.namespaced ? (metadata.namespace ?? namespace.value) : '';
+    const place = kind.namespaced ? (metadata.namespace ?? namespace) : '';
     go({ page: 'object', kind: kind.id, namespace: place, name: metadata.name });
   }
 
@@ -58,22 +82,19 @@ export function Create({ onClose }: { onClose: () => void }) {
     <Question
       title="Create"
       button="Create"
-      isWide={way.value === 'yaml'}
+      isWide={way === 'yaml'}
       attempt={objects.length > 0 ? attempt : undefined}
       about={about}
-      done={
-        objects.map(({ kind, metadata }) => `${kind} ${metadata.name ?? ''}`).join(', ') +
-        (objects.length === 1 ? ' is made.' : ' are made.')
-      }
+      done={`Created ${objects.map(({ kind, metadata }) => `${kind} ${metadata.name ?? ''}`).join(', ')}.`}
       onDone={open}
       onClose={onClose}
     >
       <Choices
-        label="What"
+        label="Input method"
         choices={ways}
-        chosen={way.value}
+        chosen={way}
         onChoose={(next) => {
-          way.value = next;
+          edit({ way: next });
         }}
       />
       <label>
@@ -81,7 +102,7 @@ export function Create({ onClose }: { onClose: () => void }) {
         <select
           value={namespace}
           onChange={(event) => {
-            namespace.value = event.currentTarget.value;
+            edit({ namespace: event.currentTarget.value });
           }}
         >
           {namespaces.value.map((name) => (
@@ -89,23 +110,31 @@ export function Create({ onClose }: { onClose: () => void }) {
           ))}
         </select>
       </label>
-      {way.value === 'form' ? (
+      {way === 'form' ? (
         <DeploymentFields
-          form={form.value}
+          form={form}
           onChange={(next) => {
-            form.value = next;
+            edit({ form: next });
           }}
         />
       ) : (
         <TextEditor
           label="YAML"
           minLines={14}
-          text={text.value}
+          text={text}
           problems={problem ? [problem] : []}
           onChange={(next) => {
-            text.value = next;
+            edit({ text: next });
           }}
         />
+      )}
+      {drafts().get(createDraftKey) !== undefined && (
+        <p class="muted draft-note">
+          Your input is kept as a draft if you close this dialog.
+          <button type="button" onClick={() => edit({ ...blank, way })}>
+            Discard draft
+          </button>
+        </p>
       )}
     </Question>
   );
@@ -115,12 +144,7 @@ function firstNamespace(): string {
   return namespaces.value.includes('default') ? 'default' : (namespaces.value[0] ?? '');
 }
 
-function fromForm({
-  name,
-  image,
-  replicas,
-  port,
-}: Record<'name' | 'image' | 'replicas' | 'port', string>): NewObject[] {
+function fromForm({ name, image, replicas, port }: Fields): NewObject[] {
   if (!name.trim() || !image.trim()) return [];
   return deploymentOf({
     name: name.trim(),

@@ -8,8 +8,8 @@ export interface Fields {
 const fields = [
   { id: 'name', label: 'Name', attributes: { required: true, autofocus: true, placeholder: 'web' } },
   { id: 'image', label: 'Image', attributes: { required: true, placeholder: 'nginx:1.29' } },
-  { id: 'replicas', label: 'Pods', attributes: { required: true, type: 'number', min: 0 } },
-  { id: 'port', label: 'Port, if others connect to it', attributes: { type: 'number', min: 1, max: 65_535 } },
+  { id: 'replicas', label: 'Replicas', attributes: { required: true, type: 'number', min: 0 } },
+  { id: 'port', label: 'Port (optional)', attributes: { type: 'number', min: 1, max: 65_535 } },
 ] as const;
 
 export function DeploymentFields({ form, onChange }: { form: Fields; onChange: (next: Fields) => void }) {
@@ -29,7 +29,7 @@ export function DeploymentFields({ form, onChange }: { form: Fields; onChange: (
           />
         </label>
       ))}
-      {form.port && form.name && <p class="muted">A Service makes it known in the cluster as {form.name}.</p>}
+      {form.port && form.name && <p class="muted">This also creates a ClusterIP Service named {form.name}.</p>}
     </>
   );
 }

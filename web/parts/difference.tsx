@@ -23,7 +23,7 @@ export function Difference({ before, after, none }: DifferenceProps) {
   if (lines.length === 0) return <p class="muted">{none}</p>;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reached by the keyboard
-    <section class="difference" tabIndex={0} aria-label="Difference">
+    <section class="difference" tabIndex={0} aria-label="Diff">
       {lines.map(({ type, text }, index) => {
         const Tag = tags[type];
         return (

@@ -1,44 +1,44 @@
 /**
- * Shows what somebody's change makes of an object as it is by now, and saves that change alone. Others may write other fields meanwhile: then it is
- * carried over once more. Who wants what somebody else has just changed is shown that, and decides.
+ * Shows a diff of the user's change against the current object, and saves only that change. Concurrent changes of
+ * other fields are merged. For a conflict the user must choose a side, and chooses again if the conflict changes.
  */
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import { type ActionProps, pathOfTarget } from '../actions/action.ts';
 import { getJson } from '../api/call.ts';
 import { type ChangeOptions, make } from '../api/change.ts';
-import type { KubernetesObject } from '../api/object.ts';
+import { isOlder, type KubernetesObject } from '../api/object.ts';
 import { reach } from '../api/persist.ts';
 import { hideSecrets } from '../edit/hide-secrets.ts';
 import type { Conflict } from '../edit/merge.ts';
-import { type OwnChange, propose } from '../edit/own-change.ts';
+import { type OwnChange, propose, type Side } from '../edit/own-change.ts';
+import { sameValue } from '../edit/values.ts';
+import { Choices } from './choices.tsx';
 import { Difference } from './difference.tsx';
 import { Question, type QuestionProps } from './question.tsx';
 
 interface EditProps extends Omit<QuestionProps, 'attempt' | 'about' | 'isWide'>, ActionProps {
-  /** Undefined: there is none yet. */
+  /** Undefined while there is nothing to save yet. */
   readonly change: OwnChange | undefined;
 }
 
-/** As often may somebody else be faster. */
 const maxTries = 10;
 
 export function EditConfirmation({ kind, object, change, children, ...question }: EditProps) {
-  const current = useSignal(object);
-  useEffect(() => {
-    current.value = object;
-  }, [object]);
-  const proposal = change && propose(change, current.value);
+  const fetched = useSignal<KubernetesObject | undefined>(undefined);
+  const choice = useSignal<{ readonly side: Side; readonly conflicts: readonly Conflict[] } | undefined>(undefined);
+  const current = fetched.value && isOlder(object, fetched.value) ? fetched.value : object;
+  const conflicts = change ? propose(change, current).conflicts : [];
+  const side = sameValue(choice.value?.conflicts, conflicts) ? choice.value?.side : undefined;
+  const proposal = change && propose(change, current, side);
   const { before, after } = proposal ?? {};
   const shown = kind.id === 'secrets' && proposal ? hideSecrets(proposal.before, proposal.after) : [before, after];
-  const hasEffect = proposal !== undefined && proposal.patch.length > 0;
+  const canSave = proposal !== undefined && proposal.patch.length > 0 && (conflicts.length === 0 || side !== undefined);
 
   async function attempt(options: ChangeOptions) {
     const path = pathOfTarget({ kind, object });
-    let seen = current.peek();
-    const shown = propose(change!, seen).conflicts.length;
+    let seen = current;
     for (let tries = 1; ; tries++) {
-      const { patch } = propose(change!, seen);
+      const { patch } = propose(change!, seen, side);
       try {
         return patch.length > 0 ? [await make({ method: 'PATCH', path, type: 'json', body: patch }, options)] : [];
       } catch (error) {
@@ -46,27 +46,47 @@ export function EditConfirmation({ kind, object, change, children, ...question }
         const isSame = latest.metadata.resourceVersion === seen.metadata.resourceVersion;
         if (isSame || tries === maxTries) throw error;
         seen = latest;
-        current.value = latest;
-        if (propose(change!, latest).conflicts.length > shown)
-          throw new Error('Somebody else has changed the same just now. See what is there, and decide again.');
+        fetched.value = latest;
+        const isNew = (found: Conflict) => !conflicts.some((known) => sameValue(known, found));
+        if (propose(change!, latest).conflicts.some(isNew))
+          throw new Error('Not saved: someone else just changed the same fields. Review the diff and choose again.');
       }
     }
   }
 
   return (
-    <Question {...question} isWide attempt={hasEffect ? attempt : undefined} about={JSON.stringify(proposal?.patch)}>
+    <Question
+      {...question}
+      isWide
+      attempt={canSave ? attempt : undefined}
+      about={JSON.stringify([proposal?.patch, side])}
+    >
       {children}
-      {proposal && <Conflicts conflicts={proposal.conflicts} />}
-      {proposal && <Difference before={shown[0]} after={shown[1]} none="That is what it is already." />}
+      {conflicts.length > 0 && (
+        <Conflicts conflicts={conflicts} side={side} onChoose={(next) => (choice.value = { side: next, conflicts })} />
+      )}
+      {proposal && <Difference before={shown[0]} after={shown[1]} none="There are no changes to save." />}
     </Question>
   );
 }
 
-function Conflicts({ conflicts }: { conflicts: readonly Conflict[] }) {
-  if (conflicts.length === 0) return null;
+const sides = [
+  { value: 'mine', text: 'Overwrite their values', hint: '' },
+  { value: 'theirs', text: 'Keep their values', hint: 'and save only my other changes' },
+] as const;
+
+interface ConflictsProps {
+  readonly conflicts: readonly Conflict[];
+  readonly side: Side | undefined;
+  readonly onChoose: (side: Side) => void;
+}
+
+function Conflicts({ conflicts, side, onChoose }: ConflictsProps) {
   return (
     <section class="conflicts">
-      <p>Somebody else has changed the same since you began. If you go on, yours takes the place of theirs:</p>
+      <p role="alert">
+        <strong>Conflict.</strong> Someone else also changed these fields:
+      </p>
       <ul>
         {conflicts.map(({ field }) => (
           <li key={field}>
@@ -74,6 +94,7 @@ function Conflicts({ conflicts }: { conflicts: readonly Conflict[] }) {
           </li>
         ))}
       </ul>
+      <Choices label="Conflict resolution" choices={sides} chosen={side} onChoose={onChoose} />
     </section>
   );
 }

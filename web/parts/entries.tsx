@@ -1,87 +1,56 @@
-/** What a ConfigMap or Secret holds, key by key. Values of Secrets are hidden until somebody asks; a new one can be written without seeing the old. */
+/** The data of a ConfigMap or Secret, key by key. A secret value can be replaced without showing it. */
 import { useSignal } from '@preact/signals';
 import type { Target } from '../actions/action.ts';
 import { may } from '../api/rights.ts';
-import { type Edit, type Edits, type Entry, entriesOf, fromBase64, withEdits } from '../edit/entries.ts';
-import { editable, type OwnChange } from '../edit/own-change.ts';
-import { formatBytes } from '../text/quantity.ts';
+import { draftKey, drafts } from '../drafts/drafts.ts';
+import { type Edit, entriesOf } from '../edit/entries.ts';
+import { changeOfDrafts, type EntryDraft, withDraft } from '../edit/entry-drafts.ts';
+import type { OwnChange } from '../edit/own-change.ts';
 import { EditConfirmation } from './edit-confirmation.tsx';
+import { EntryValue } from './entry-value.tsx';
 
 export function Entries({ kind, object }: Target) {
   const isSecret = kind.id === 'secrets';
-  const edits = useSignal<Edits>(new Map());
-  const newKey = useSignal('');
+  const key = draftKey({ kind, object });
+  const edits = drafts().get<readonly EntryDraft[]>(key) ?? [];
   const change = useSignal<OwnChange | undefined>(undefined);
-  const isFixed = Object(object).immutable === true;
-  const mayEdit = may('patch', kind, object.metadata) && !isFixed;
-  const entries = entriesOf(object, isSecret);
-  const added = [...edits.value].filter(([key, edit]) => edit && !entries.some((entry) => entry.key === key));
+  const isImmutable = Object(object).immutable === true;
+  const mayEdit = may('patch', kind, object.metadata) && !isImmutable;
+  const entries = new Map(entriesOf(object, isSecret).map((entry) => [entry.key, entry]));
+  const names = [...new Set([...entries.keys(), ...edits.map((draft) => draft.key)])];
 
-  function edit(key: string, value: Edit): void {
-    edits.value = new Map(edits.value).set(key, value);
+  function keep(next: readonly EntryDraft[]): void {
+    const isMemoryOnly = isSecret || next.some(({ edit }) => edit && 'bytes' in edit);
+    drafts().set(key, next.length > 0 ? next : undefined, { isMemoryOnly });
   }
 
-  function reset(key: string): void {
-    const rest = new Map(edits.value);
-    rest.delete(key);
-    edits.value = rest;
-  }
-
-  function add(event: Event): void {
-    event.preventDefault();
-    edit(newKey.value.trim(), { text: '' });
-    newKey.value = '';
-  }
-
-  function save(): void {
-    const base = editable(object);
-    change.value = { base, mine: withEdits(base, isSecret, edits.value) };
-  }
+  const edit = (name: string, value: Edit) => keep(withDraft(edits, name, value, entries.get(name)));
 
   return (
     <section class="card entries">
-      <h2>{isSecret ? 'Secret values' : 'Values'}</h2>
-      {isFixed && <p class="muted">It is immutable: only another in its place can have other values.</p>}
-      {entries.length + added.length === 0 && <p class="muted">It has none.</p>}
-      {entries.map((entry) => (
-        <Value
-          key={entry.key}
-          entry={entry}
+      <h2>Data</h2>
+      {isImmutable && <p class="muted">This {kind.kind} is immutable. To change its data, delete and recreate it.</p>}
+      {names.length === 0 && <p class="muted">No keys.</p>}
+      {names.map((name) => (
+        <EntryValue
+          key={name}
+          name={name}
+          entry={entries.get(name)}
+          draft={edits.find((draft) => draft.key === name)}
           isSecret={isSecret}
-          edit={edits.value.get(entry.key)}
-          isRemoved={edits.value.has(entry.key) && !edits.value.get(entry.key)}
-          onEdit={mayEdit ? (next) => edit(entry.key, next) : undefined}
-          onReset={() => reset(entry.key)}
-        />
-      ))}
-      {added.map(([key, value]) => (
-        <Value
-          key={key}
-          entry={{ key, text: '', bytes: 0, raw: '', field: 'data' }}
-          isSecret={false}
-          edit={value}
-          isRemoved={false}
-          onEdit={(next) => (next ? edit(key, next) : reset(key))}
-          onReset={() => reset(key)}
+          onEdit={mayEdit ? (next) => edit(name, next) : undefined}
+          onReset={() => keep(edits.filter((draft) => draft.key !== name))}
         />
       ))}
       {mayEdit && (
         <div class="buttons">
-          <form onSubmit={add}>
-            <input
-              type="text"
-              aria-label="New key"
-              placeholder="New key"
-              required
-              pattern="[\-._a-zA-Z0-9]+"
-              value={newKey}
-              onInput={(event) => {
-                newKey.value = event.currentTarget.value;
-              }}
-            />
-            <button type="submit">Add</button>
-          </form>
-          <button type="button" class="primary" disabled={edits.value.size === 0} onClick={save}>
+          <NewKey taken={names} onAdd={(name) => edit(name, { text: '' })} />
+          <button
+            type="button"
+            class="primary"
+            disabled={edits.length === 0}
+            onClick={() => (change.value = changeOfDrafts(object, isSecret, edits))}
+          >
             Save
           </button>
         </div>
@@ -93,104 +62,44 @@ export function Entries({ kind, object }: Target) {
           title={`Save ${object.metadata.name}`}
           button="Save"
           change={change.value}
-          done={`${object.metadata.name} is saved.`}
-          onDone={() => {
-            edits.value = new Map();
-          }}
-          onClose={() => {
-            change.value = undefined;
-          }}
+          done={`Saved ${object.metadata.name}.`}
+          onDone={() => keep([])}
+          onClose={() => (change.value = undefined)}
         >
-          <p>
-            Pods that have it as files see the change within a minute or two. Those that have it as variables need a
-            restart.
-          </p>
+          <p>Mounted volumes are updated within two minutes. Pods that use environment variables must be restarted.</p>
         </EditConfirmation>
       )}
     </section>
   );
 }
 
-interface ValueProps {
-  readonly entry: Entry;
-  readonly isSecret: boolean;
-  readonly edit: Edit;
-  readonly isRemoved: boolean;
-  readonly onEdit: ((edit: Edit) => void) | undefined;
-  readonly onReset: () => void;
-}
+function NewKey({ taken, onAdd }: { taken: readonly string[]; onAdd: (name: string) => void }) {
+  const name = useSignal('');
+  const isTaken = taken.includes(name.value);
 
-const maxLines = 20;
-
-function Value({ entry, isSecret, edit, isRemoved, onEdit, onReset }: ValueProps) {
-  const { key, text, bytes } = entry;
-  const isShown = useSignal(!isSecret);
-  const isEdited = edit !== undefined || isRemoved;
-  const isText = edit ? 'text' in edit : text !== undefined;
-  const shown = edit && 'text' in edit ? edit.text : isShown.value ? (text ?? '') : '';
-  const size = isEdited ? 'changed' : formatBytes(bytes);
-
-  async function takeFile(event: Event & { readonly currentTarget: HTMLInputElement }): Promise<void> {
-    const [file] = event.currentTarget.files ?? [];
-    if (file) onEdit?.({ bytes: new Uint8Array(await file.arrayBuffer()) });
+  function add(event: Event): void {
+    event.preventDefault();
+    onAdd(name.value);
+    name.value = '';
   }
 
   return (
-    <div class="entry">
-      <div class="toolbar">
-        <strong>{key}</strong>
-        <span class="muted">{isRemoved ? 'will be removed' : `${isText ? '' : 'binary, '}${size}`}</span>
-        <span class="buttons">
-          {isSecret && isText && !isEdited && (
-            <button
-              type="button"
-              aria-label={`${isShown.value ? 'Hide' : 'Show'} ${key}`}
-              onClick={() => {
-                isShown.value = !isShown.value;
-              }}
-            >
-              {isShown.value ? 'Hide' : 'Show'}
-            </button>
-          )}
-          {!isText && !isEdited && (
-            <button type="button" aria-label={`Download ${key}`} onClick={() => download(entry)}>
-              Download
-            </button>
-          )}
-          {isEdited && (
-            <button type="button" aria-label={`Reset ${key}`} onClick={onReset}>
-              Reset
-            </button>
-          )}
-          {onEdit && !isRemoved && (
-            <button type="button" aria-label={`Remove ${key}`} onClick={() => onEdit(undefined)}>
-              Remove
-            </button>
-          )}
-        </span>
-      </div>
-      {isText && !isRemoved && (
-        <textarea
-          aria-label={key}
-          spellcheck={false}
-          autocapitalize="off"
-          readOnly={!onEdit}
-          rows={Math.min(maxLines, shown.split('\n').length)}
-          placeholder={isShown.value ? '' : onEdit ? 'Hidden: write a new value' : 'Hidden'}
-          value={shown}
-          onInput={(event) => onEdit?.({ text: event.currentTarget.value })}
-        />
-      )}
-      {!isText && !isRemoved && onEdit && (
-        <input type="file" aria-label={`A file in place of ${key}`} onChange={takeFile} />
-      )}
-    </div>
+    <form onSubmit={add}>
+      <input
+        type="text"
+        aria-label="New key"
+        placeholder="New key"
+        required
+        pattern="[\-._a-zA-Z0-9]+"
+        value={name}
+        onInput={(event) => (name.value = event.currentTarget.value)}
+      />
+      <button type="submit" disabled={isTaken}>
+        Add
+      </button>
+      <span class="bad" role="status">
+        {isTaken && 'This key already exists.'}
+      </span>
+    </form>
   );
-}
-
-function download({ key, raw }: Entry): void {
-  const address = URL.createObjectURL(new Blob([fromBase64(raw)]));
-  const link = Object.assign(document.createElement('a'), { href: address, download: key });
-  link.click();
-  URL.revokeObjectURL(address);
 }

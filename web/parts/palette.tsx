@@ -6,7 +6,8 @@ import type { FoundObject } from '../api/find.ts';
 import { kindById, kinds } from '../api/kinds.ts';
 import { namespaces } from '../api/namespaces.ts';
 import { mayList } from '../api/rights.ts';
-import { go, listOf, type Route, route } from '../route.ts';
+import { createDraftKey, drafts } from '../drafts/drafts.ts';
+import { go, listOf, parseRoute, type Route, route } from '../route.ts';
 import { plural } from '../text/kind-names.ts';
 import { offeredActions } from './action-bar.tsx';
 import { mayCreate, openCreate } from './create-button.tsx';
@@ -46,6 +47,7 @@ function targets(): Target[] {
       choose: open,
     })),
     ...(mayCreate() ? [{ title: 'Create', hint: 'from a form or YAML', words: 'create new', choose: openCreate }] : []),
+    ...drafts().keys.flatMap(draftTarget),
     { title: 'Overview', hint: '', words: 'overview', choose: to({ page: 'overview', namespace }) },
     ...(maySeeControlPlane() ? [{ ...aboutMasters, choose: to({ page: 'cluster', namespace }) }] : []),
     ...offered.map(({ id, kind, group, shortNames }) => ({
@@ -61,6 +63,14 @@ function targets(): Target[] {
       choose: to(listOf('pods', name)),
     })),
   ];
+}
+
+function draftTarget(key: string): Target[] {
+  const place = key === createDraftKey ? undefined : parseRoute(key);
+  if (place?.page !== 'object') return [];
+  const { kind, namespace, name, tab } = place;
+  const hint = `unsaved ${tab ? 'YAML ' : ''}draft, ${objectTarget({ kind, namespace, name }).hint}`;
+  return [{ title: name, hint, words: `unsaved drafts ${name}`, choose: () => go(place) }];
 }
 
 function objectTarget({ kind, namespace, name }: FoundObject): Target {
@@ -141,7 +151,7 @@ export function Palette() {
         }}
         onKeyDown={onKeyDown}
       />
-      <div id="palette-list" role="listbox" aria-label="Places">
+      <div id="palette-list" role="listbox" aria-label="Results">
         {found.map((target, index) => (
           <div
             key={`${target.hint}/${target.title}`}
@@ -155,7 +165,7 @@ export function Palette() {
           </div>
         ))}
       </div>
-      {found.length === 0 && <p class="empty">Nothing is called like that.</p>}
+      {found.length === 0 && <p class="empty">No matches.</p>}
     </dialog>
   );
 }

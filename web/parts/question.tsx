@@ -89,11 +89,11 @@ export function Question(props: QuestionProps) {
         {children}
         {warnings.value.map((text) => (
           <p key={text} class="busy">
-            The server warns: {text}
+            Warning: {text}
           </p>
         ))}
         <p class="problem" role="alert">
-          {isBusy.value && isCutOff.value ? 'Connection lost, trying again.' : problem}
+          {isBusy.value && isCutOff.value ? 'Connection lost. Retrying…' : problem}
         </p>
         <div class="buttons">
           <button type="button" onClick={(event) => closeDialog(event.currentTarget)}>

@@ -1,5 +1,6 @@
 import { type Kind, pathOf } from '../api/kinds.ts';
 import type { Metadata } from '../api/table.ts';
+import { useTableUsage } from '../pod/use-usage.ts';
 import { Rows } from './rows.tsx';
 import { TableState } from './table-state.tsx';
 import { useLiveTable } from './use-live-table.ts';
@@ -28,6 +29,7 @@ export function RelatedTable({
   const isOwned = ({ ownerReferences = [] }: Metadata) => ownerReferences.some(({ uid }) => uid === owner);
   const path = pathOf(kind, namespace);
   const table = useLiveTable({ path, labelSelector, fieldSelector, ...(owner !== undefined && { accepts: isOwned }) });
+  const usage = useTableUsage(table, kind.id === 'pods' ? { namespace, labelSelector, fieldSelector } : undefined);
   return (
     <section class="card related">
       <div class="toolbar">
@@ -40,6 +42,7 @@ export function RelatedTable({
         kind={kind}
         withNamespace={kind.namespaced && namespace === ''}
         sort={sort}
+        usage={usage}
         empty="None."
       />
     </section>

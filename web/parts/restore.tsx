@@ -53,18 +53,18 @@ export function Restore({ kind, namespace, object, onClose }: RestoreProps) {
   const shown = kind.id === 'secrets' && wanted ? hideSecrets(wanted, wanted)[1] : wanted;
   return (
     <Question
-      title={object ? `Restore ${name}` : `${plural(kind.kind)} that were deleted`}
+      title={object ? `Restore ${name}` : `Recently deleted ${plural(kind.kind)}`}
       button="Restore"
       isWide
       attempt={wanted && attempt}
       about={JSON.stringify(wanted)}
-      done={`${name} is there again.`}
+      done={`Restored ${name}.`}
       onDone={() => go({ page: 'object', kind: kind.id, namespace: place, name })}
       onClose={onClose}
     >
       {problem.value && <p class="problem">{problem}</p>}
       {!object && found.value.length === 0 && !problem.value && (
-        <p class="muted">{isLooking.value ? 'Looking…' : 'None was deleted in the last minutes.'}</p>
+        <p class="muted">{isLooking.value ? 'Loading…' : 'Nothing was deleted in the last few minutes.'}</p>
       )}
       <Choices
         label="Deleted"
@@ -80,7 +80,7 @@ export function Restore({ kind, namespace, object, onClose }: RestoreProps) {
       />
       {yaml && shown && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reached by the keyboard
-        <section class="difference" tabIndex={0} aria-label="What it was">
+        <section class="difference" tabIndex={0} aria-label="Last known manifest">
           <span>{yaml.writeYaml(shown)}</span>
         </section>
       )}

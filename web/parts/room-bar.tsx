@@ -17,7 +17,7 @@ export function RoomBar({ label, room, format, unit = '', isWhole = false }: Roo
   const parts = [
     requested !== undefined && `${format(requested)} requested`,
     used !== undefined && `${format(used)} used`,
-    requested !== undefined && `${format(Math.max(0, of - requested))} left`,
+    requested !== undefined && `${format(Math.max(0, of - requested))} free`,
   ].filter((part) => part !== false);
   const total = `${format(of)} ${unit}`.trim();
   return (

@@ -1,12 +1,17 @@
 /**
  * The rows of a live table. Only those in sight are in the document, so 100,000 scroll like ten. The keyboard moves a mark (arrows, Page, Home, End),
- * Enter opens the row that has it.
+ * Enter opens the row that has it. In a list with actions, Space, Shift with an arrow, and Ctrl A select rows.
  */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { Kind } from '../api/kinds.ts';
 import type { LiveTable } from '../api/live-table.ts';
 import type { Column } from '../api/table.ts';
+import type { BulkAction } from '../bulk/bulk-actions.ts';
+import { SelectAll, SelectRow } from '../bulk/checkboxes.tsx';
+import { SelectionBar } from '../bulk/selection-bar.tsx';
+import { useSelection } from '../bulk/use-selection.ts';
+import { type PodUsage, usageColumns, withUsage } from '../pod/usage.ts';
 import { go, parseRoute } from '../route.ts';
 import { columnWidths, sampleRows } from '../text/column-widths.ts';
 import { cellText } from '../text/now.ts';
@@ -16,7 +21,7 @@ import { isNarrow } from './is-narrow.ts';
 import { rowLink } from './row-link.ts';
 
 /** As in styles/3-rows.css. */
-const heights = { wide: 36, narrow: 60 };
+const heights = { wide: 36, narrow: 60, narrowWithUsage: 80 };
 /** Drawn ahead on both sides. */
 const spareRows = 8;
 
@@ -30,18 +35,30 @@ export interface RowsProps {
   /** Absent: headings are no buttons. */
   readonly onSort?: (sort: string) => void;
   readonly empty: string;
+  /** Adds the CPU and memory columns to a list of pods. */
+  readonly usage?: PodUsage | undefined;
+  /** Rows can be selected if there are any. */
+  readonly actions?: readonly BulkAction[];
 }
 
-export function Rows({ label, table, kind, withNamespace, find = '', sort = '', onSort, empty }: RowsProps) {
+export function Rows(props: RowsProps) {
+  const { label, table, kind, withNamespace, find = '', sort = '', onSort, empty, usage, actions = [] } = props;
   const scroller = useRef<HTMLDivElement>(null);
   const top = useSignal(0);
   const height = useSignal(600);
   const marked = useSignal(0);
   const changes = table.changes.value;
-  const columns = table.columns.value;
+  const listed = table.columns.value;
+  const hasUsage = usage !== undefined && listed.length > 0;
+  const columns = useMemo(() => (hasUsage ? [...listed, ...usageColumns] : listed), [listed, hasUsage]);
   // Not for every frame of scrolling.
-  const rows = useMemo(() => selectRows(table.rows, columns, { find, sort }), [table, changes, columns, find, sort]);
-  const rowHeight = isNarrow.value ? heights.narrow : heights.wide;
+  const rows = useMemo(
+    () => selectRows(usage ? withUsage(table.rows, usage) : table.rows, columns, { find, sort }),
+    [table, changes, columns, find, sort, usage],
+  );
+  const selection = useSelection(rows, changes);
+  const isSelectable = actions.length > 0;
+  const rowHeight = isNarrow.value ? (hasUsage ? heights.narrowWithUsage : heights.narrow) : heights.wide;
   const headHeight = isNarrow.value ? 0 : heights.wide;
   const link = rowLink(kind, columns);
   const isEmpty = rows.length === 0 && table.state.value !== 'loading';
@@ -79,20 +96,33 @@ export function Rows({ label, table, kind, withNamespace, find = '', sort = '', 
     const step = steps[event.key];
     if (step !== undefined) {
       marked.value = Math.max(0, Math.min(rows.length - 1, mark + step));
+      if (isSelectable && event.shiftKey) selection.add(mark, marked.value);
       const at = marked.value * rowHeight;
       const view = scroller.current!;
       if (at < view.scrollTop) view.scrollTop = at;
       else view.scrollTop = Math.max(view.scrollTop, at + rowHeight + headHeight - height.value);
     } else if (event.key === 'Enter' && rows[mark]) go(parseRoute(link.hrefOf(rows[mark])));
+    else if (!isSelectable) return;
+    else if (event.key === ' ') selection.toggle(mark, event.shiftKey);
+    else if (event.key.toLowerCase() === 'a' && (event.ctrlKey || event.metaKey)) selection.selectAll();
+    else if (event.key === 'Escape') selection.clear();
     else return;
     event.preventDefault();
+  }
+
+  const focusGrid = () => scroller.current?.querySelector('table')?.focus({ preventScroll: true });
+
+  function onSelect(index: number, isRange: boolean): void {
+    selection.toggle(index, isRange);
+    marked.value = index;
+    focusGrid();
   }
 
   const grid = { gridTemplateColumns: widths };
   return (
     <>
       <div
-        class="rows"
+        class={hasUsage ? 'rows with-usage' : 'rows'}
         hidden={isEmpty}
         ref={scroller}
         onScroll={(event) => {
@@ -104,12 +134,14 @@ export function Rows({ label, table, kind, withNamespace, find = '', sort = '', 
           role="grid"
           aria-label={label}
           aria-rowcount={rows.length + 1}
+          aria-multiselectable={isSelectable || undefined}
           tabIndex={0}
           aria-activedescendant={mark >= from && mark < until ? rowId(label, mark) : undefined}
           onKeyDown={onKeyDown}
         >
           <thead>
             <tr aria-rowindex={1} style={grid}>
+              {isSelectable && <SelectAll selection={selection} />}
               {withNamespace && <th>Namespace</th>}
               {shown.map(({ column }) => (
                 <Heading key={column.name} column={column} sort={sort} onSort={onSort} />
@@ -123,8 +155,16 @@ export function Rows({ label, table, kind, withNamespace, find = '', sort = '', 
                 id={rowId(label, from + index)}
                 class={from + index === mark ? 'marked' : ''}
                 aria-rowindex={from + index + 2}
+                aria-selected={isSelectable ? selection.has(row) : undefined}
                 style={grid}
               >
+                {isSelectable && (
+                  <SelectRow
+                    row={row}
+                    isSelected={selection.has(row)}
+                    onToggle={(isRange) => onSelect(from + index, isRange)}
+                  />
+                )}
                 {withNamespace && <td class="muted">{row.namespace}</td>}
                 {shown.map(({ column, index }) => (
                   <td key={column.name} class={toneOf(column.name, row.cells[index])} data-number={numberName(column)}>
@@ -144,6 +184,7 @@ export function Rows({ label, table, kind, withNamespace, find = '', sort = '', 
       </div>
       {/* Who could not be asked has not said that there is nothing. */}
       {isEmpty && typeof table.state.value === 'string' && <p class="empty">{empty}</p>}
+      {isSelectable && <SelectionBar kind={kind} actions={actions} selection={selection} onLeave={focusGrid} />}
     </>
   );
 }

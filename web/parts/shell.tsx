@@ -5,11 +5,12 @@ import { maySeeControlPlane } from '../api/control-plane.ts';
 import { kindById, kinds } from '../api/kinds.ts';
 import { knowsRights, mayList } from '../api/rights.ts';
 import { session, signOut } from '../api/session.ts';
+import { drafts } from '../drafts/drafts.ts';
 import { ListPage } from '../pages/list.tsx';
 import { ObjectPage } from '../pages/object.tsx';
 import { Overview } from '../pages/overview.tsx';
 import { formatRoute, listOf, route } from '../route.ts';
-import { plural, sectionsOf } from '../text/kind-names.ts';
+import { countOf, plural, sectionsOf } from '../text/kind-names.ts';
 import { CreateButton } from './create-button.tsx';
 import { Lazy } from './lazy.tsx';
 import { Logo } from './logo.tsx';
@@ -83,7 +84,7 @@ function Page() {
   if (current.page === 'overview') return <Overview />;
   if (current.page === 'cluster') return <Lazy load={loadCluster} props={{}} />;
   const kind = kindById(current.kind);
-  if (!kind) return <h1>This cluster has no kind “{current.kind}”</h1>;
+  if (!kind) return <h1>Unknown resource type “{current.kind}”</h1>;
   if (current.page === 'list') return <ListPage key={kind.id} kind={kind} route={current} />;
   const { tab: _, options: __, ...glance } = current;
   return <ObjectPage key={formatRoute(glance)} kind={kind} route={current} />;
@@ -122,13 +123,19 @@ function Menu({ isOpen }: { isOpen: boolean }) {
   );
 }
 
+async function leave(): Promise<void> {
+  const count = drafts().keys.length;
+  if (count > 0 && !confirm(`Sign out and discard ${countOf(count, 'unsaved draft')}?`)) return;
+  await signOut(() => drafts().clear());
+}
+
 function User() {
   const { user = '', signedIn } = session.value ?? {};
   return (
     <div class="user">
       <span title={user}>{user.replace(/^system:serviceaccount:/, '')}</span>
       {signedIn && (
-        <button type="button" onClick={signOut}>
+        <button type="button" onClick={leave}>
           Sign out
         </button>
       )}

@@ -1,6 +1,6 @@
 import type { LiveTable } from '../api/live-table.ts';
 
-export const connectionLost = 'Connection lost, trying again. This is what was last known.';
+export const connectionLost = 'Connection lost. Showing the last known state while reconnecting.';
 
 /** One line on how true a list is; read aloud when it changes, but not how many rows have come so far. `isQuiet`: says nothing while all is well. */
 export function TableState({ table, isQuiet = false }: { table: LiveTable; isQuiet?: boolean }) {
@@ -18,7 +18,7 @@ export function TableState({ table, isQuiet = false }: { table: LiveTable; isQui
   if (isQuiet && state === 'live' && missing === 0) return null;
   const texts = {
     loading: 'Loading…',
-    live: missing > 0 ? `${count} loaded, ${missing.toLocaleString('en')} to come` : 'Live',
+    live: missing > 0 ? `${count} loaded, ${missing.toLocaleString('en')} remaining` : 'Live',
     reconnecting: connectionLost,
   };
   return (

@@ -9,3 +9,12 @@ export function useLiveTable(source: Source): LiveTable {
   useLayoutEffect(() => table.start(), [table]);
   return table;
 }
+
+/** The same for a source that may be absent. The component renders again whenever the rows change. */
+export function useOptionalTable(source: Source | undefined): LiveTable | undefined {
+  const { path, labelSelector, fieldSelector } = source ?? {};
+  const table = useMemo(() => source && new LiveTable(source), [path, labelSelector, fieldSelector]);
+  useLayoutEffect(() => table?.start(), [table]);
+  void table?.changes.value;
+  return table;
+}

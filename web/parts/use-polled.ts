@@ -5,9 +5,9 @@ const usualMs = 5_000;
 
 /**
  * The latest answer, asked for again and again while somebody looks. What does not answer leaves the last answer standing. `first`: what is known
- * already.
+ * already. A new `key` starts a new request at once.
  */
-export function usePolled<T>(ask: () => Promise<T>, everyMs = usualMs, first?: T): Signal<T | undefined> {
+export function usePolled<T>(ask: () => Promise<T>, everyMs = usualMs, first?: T, key = ''): Signal<T | undefined> {
   const answer = useSignal<T | undefined>(first);
   // Asked for before the page is drawn, not after.
   useLayoutEffect(() => {
@@ -25,6 +25,6 @@ export function usePolled<T>(ask: () => Promise<T>, everyMs = usualMs, first?: T
       isOver = true;
       clearTimeout(timer);
     };
-  }, []);
+  }, [key]);
   return answer;
 }

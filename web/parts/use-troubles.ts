@@ -6,7 +6,7 @@ import { mayList } from '../api/rights.ts';
 import { nowMs } from '../text/now.ts';
 import { type Trouble, troublesOf } from '../text/troubles.ts';
 
-const workloadKinds = ['deployments.apps', 'statefulsets.apps'];
+const workloadKinds = ['deployments.apps', 'statefulsets.apps', 'daemonsets.apps'];
 
 /** By id of the kind; of those that this user may list. */
 export function tablesOfTroubles(namespace: string): ReadonlyMap<string, LiveTable> {
@@ -43,7 +43,7 @@ export function useTroubles(namespace: string, glance: Glance | undefined): read
     glance,
     workloads: Object.fromEntries(workloadKinds.map((id) => [id, rowsOf(id)])),
     warnings: rowsOf('events'),
-    kinds: kinds.value,
+    kinds: kinds.value.filter((kind) => mayList(kind, namespace)),
     nowMs: nowMs.value,
   });
 }

@@ -1,103 +1,113 @@
-/** An object's YAML. Who may change it edits it in place, and saves what they have changed. */
+/** An object's YAML, editable if the user may patch it, next to its read-only status. */
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import { Failure } from '../api/call.ts';
-import { isOlder } from '../api/object.ts';
+import { isOlder, type KubernetesObject } from '../api/object.ts';
 import { may } from '../api/rights.ts';
+import { draftKey, drafts } from '../drafts/drafts.ts';
+import { withoutStringData } from '../edit/entry-drafts.ts';
 import { editable, type OwnChange } from '../edit/own-change.ts';
+import { isRecord, sameValue } from '../edit/values.ts';
 import type { Problem } from '../edit/yaml.ts';
 import type { TabProps } from '../tabs/tab.ts';
 import { EditConfirmation } from './edit-confirmation.tsx';
 import { TextEditor } from './text-editor.tsx';
 import { useYaml } from './use-yaml.ts';
 
-/** Values of Secrets are shown only if somebody asks for them. */
+interface YamlDraft {
+  /** The object at the first edit. */
+  readonly base: KubernetesObject;
+  readonly text: string;
+}
+
+/** A Secret is shown only on request. */
 export function Yaml(props: TabProps) {
-  const isAsked = useSignal(props.kind.id !== 'secrets');
-  if (isAsked.value) return <Editor {...props} />;
+  const isRevealed = useSignal(props.kind.id !== 'secrets');
+  if (!isRevealed.value) {
+    return (
+      <section class="card">
+        <button type="button" onClick={() => (isRevealed.value = true)}>
+          Show YAML with secret values
+        </button>
+      </section>
+    );
+  }
   return (
-    <section class="card">
-      <button
-        type="button"
-        onClick={() => {
-          isAsked.value = true;
-        }}
-      >
-        Show it with its secret values
-      </button>
-    </section>
+    <div class="yaml-panes">
+      <Editor {...props} />
+      <Status status={props.object.status} />
+    </div>
   );
 }
 
 function Editor({ kind, object }: TabProps) {
   const yaml = useYaml();
-  const from = useSignal(object);
-  const text = useSignal('');
+  const saved = useSignal<KubernetesObject | undefined>(undefined);
   const problems = useSignal<readonly Problem[]>([]);
   const change = useSignal<OwnChange | undefined>(undefined);
-  const original = yaml ? yaml.writeYaml(editable(from.value)) : '';
-  const isChanged = text.value !== '' && text.value !== original;
+  if (!yaml) return null;
+
+  const isSecret = kind.id === 'secrets';
+  const key = draftKey({ kind, object }, 'yaml');
+  const draft = drafts().get<YamlDraft>(key);
+  // The response to a save can arrive before the watch event.
+  const latest = editable(saved.value && isOlder(object, saved.value) ? saved.value : object);
+  const base = draft?.base ?? latest;
+  const original = yaml.writeYaml(base);
+  const text = draft?.text ?? original;
   const isEditable = may('patch', kind, object.metadata);
 
-  // It follows the cluster until somebody begins to write, which may be just now.
-  useEffect(() => {
-    if (!yaml || isOlder(object, from.value)) return;
-    if (text.value !== '' && text.value !== yaml.writeYaml(editable(from.value))) return;
-    from.value = object;
-    text.value = yaml.writeYaml(editable(object));
-  }, [yaml, object]);
+  function edit(next: string): void {
+    drafts().set(key, next === original ? undefined : { base, text: next }, { isMemoryOnly: isSecret });
+  }
+
+  function discard(): void {
+    drafts().set(key, undefined);
+    problems.value = [];
+  }
 
   function save(): void {
     problems.value = [];
     try {
-      change.value = { base: editable(from.value), mine: yaml!.readDocuments(text.value)[0]?.value };
+      const [document, ...others] = yaml!.readDocuments(text);
+      const mine = document?.value;
+      if (!isRecord(mine) || others.length > 0) throw new Error('The editor must contain exactly one object.');
+      change.value = { base, mine: isSecret ? withoutStringData(mine) : mine };
     } catch (error) {
       problems.value = [yaml!.problemOfText(error as Error)];
     }
   }
 
   function refuse(reason: Error): void {
-    const [document] = yaml!.readDocuments(text.value);
+    const [document] = yaml!.readDocuments(text);
     const causes = reason instanceof Failure ? reason.causes.filter(({ field }) => field) : [];
-    problems.value = causes.map((cause) => yaml!.problemOfField(text.value, document!, cause));
+    problems.value = causes.map((cause) => yaml!.problemOfField(text, document!, cause));
   }
 
-  if (!yaml) return null;
   return (
     <section class="card yaml">
-      <div class="buttons">
-        <button type="button" onClick={() => navigator.clipboard.writeText(text.value)}>
-          Copy
-        </button>
-        {isChanged && (
-          <button
-            type="button"
-            onClick={() => {
-              text.value = original;
-              problems.value = [];
-            }}
-          >
-            Discard
+      <div class="toolbar">
+        <h2>Manifest</h2>
+        <p class="busy" role="status">
+          {draft &&
+            (sameValue(base, latest) ? 'Unsaved draft' : 'Unsaved draft. The object has changed on the server.')}
+        </p>
+        <div class="buttons">
+          <button type="button" onClick={() => navigator.clipboard.writeText(text)}>
+            Copy
           </button>
-        )}
-        {isEditable && (
-          <button type="button" class="primary" disabled={!isChanged} onClick={save}>
-            Save
-          </button>
-        )}
+          {draft && (
+            <button type="button" onClick={discard}>
+              Discard
+            </button>
+          )}
+          {isEditable && (
+            <button type="button" class="primary" disabled={!draft} onClick={save}>
+              Save
+            </button>
+          )}
+        </div>
       </div>
-      <TextEditor
-        label="YAML"
-        text={text.value}
-        problems={problems.value}
-        onChange={
-          isEditable
-            ? (next) => {
-                text.value = next;
-              }
-            : undefined
-        }
-      />
+      <TextEditor label="YAML" text={text} problems={problems.value} onChange={isEditable ? edit : undefined} />
       {change.value && (
         <EditConfirmation
           kind={kind}
@@ -105,17 +115,35 @@ function Editor({ kind, object }: TabProps) {
           title={`Save ${object.metadata.name}`}
           button="Save"
           change={change.value}
-          done={`${object.metadata.name} is saved.`}
-          onDone={(saved) => {
-            from.value = saved ?? object;
-            text.value = yaml.writeYaml(editable(from.value));
+          done={`Saved ${object.metadata.name}.`}
+          onDone={(result) => {
+            saved.value = result;
+            discard();
           }}
           onRefused={refuse}
-          onClose={() => {
-            change.value = undefined;
-          }}
+          onClose={() => (change.value = undefined)}
         />
       )}
+    </section>
+  );
+}
+
+function Status({ status }: { status: KubernetesObject['status'] }) {
+  const yaml = useYaml();
+  if (!yaml || Object.keys(status ?? {}).length === 0) return null;
+  const text = yaml.writeYaml({ status });
+  return (
+    <section class="card yaml">
+      <div class="toolbar">
+        <h2>Status</h2>
+        <p class="muted">Read-only</p>
+        <div class="buttons">
+          <button type="button" aria-label="Copy status" onClick={() => navigator.clipboard.writeText(text)}>
+            Copy
+          </button>
+        </div>
+      </div>
+      <TextEditor label="Status" text={text} problems={[]} onChange={undefined} />
     </section>
   );
 }

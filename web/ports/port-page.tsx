@@ -14,7 +14,7 @@ export function PortPage({ kind, object }: Target) {
   return (
     <section class="card ports">
       <h2>Ports</h2>
-      <p class="muted">The command makes a port of your machine lead here, for as long as it runs.</p>
+      <p class="muted">Run a command to forward a local port. Forwarding lasts until you stop the command.</p>
       <ul>
         {portsOf(kind.id, object).map(({ port, title }) => {
           const own = port < firstFreePort ? 8000 + port : port;

@@ -42,7 +42,7 @@ export function describeEndpoints(slices: readonly Slice[], pods: readonly Pod[]
   const known = told.map(({ addresses, conditions = {}, nodeName = '', targetRef }): Endpoint => {
     const pod = targetRef?.kind === 'Pod' ? (targetRef.name ?? '') : '';
     const isReady = conditions.ready !== false;
-    const why = isReady ? '' : conditions.terminating ? 'it is being deleted' : reasonOf(byName.get(pod));
+    const why = isReady ? '' : conditions.terminating ? 'terminating' : reasonOf(byName.get(pod));
     return { address: addresses[0] ?? '', pod, node: nodeName, isReady, why };
   });
   const names = new Set(known.map(({ pod }) => pod));
@@ -59,15 +59,15 @@ export function describeEndpoints(slices: readonly Slice[], pods: readonly Pod[]
 }
 
 function reasonOf(pod: Pod | undefined): string {
-  if (!pod) return 'its pod is gone';
+  if (!pod) return 'the pod no longer exists';
   const { spec, status = {}, metadata } = pod;
-  if (metadata.deletionTimestamp) return 'it is being deleted';
+  if (metadata.deletionTimestamp) return 'terminating';
   const conditionOf = (type: string) => status.conditions?.find((one) => one.type === type);
-  if (!spec?.nodeName) return conditionOf('PodScheduled')?.message ?? 'it has no node yet';
+  if (!spec?.nodeName) return conditionOf('PodScheduled')?.message ?? 'not scheduled yet';
   const container = status.containerStatuses?.find(({ ready }) => !ready);
-  if (!container) return conditionOf('Ready')?.message ?? 'it has just started';
+  if (!container) return conditionOf('Ready')?.message ?? 'starting';
   const { waiting, terminated } = container.state ?? {};
   const trouble = waiting ?? terminated;
   if (trouble) return `container ${container.name}: ${[trouble.reason, trouble.message].filter(Boolean).join(', ')}`;
-  return `container ${container.name} runs, and its readiness probe has not succeeded`;
+  return `container ${container.name} is running, but its readiness probe has not succeeded`;
 }

@@ -54,7 +54,7 @@ function Endpoints({ endpoints, namespace }: { endpoints: readonly Endpoint[]; n
       <h2>
         {ready} of {endpoints.length} endpoints {endpoints.length === 1 ? 'is' : 'are'} ready
       </h2>
-      {endpoints.length === 0 && <p class="bad">No pod has the labels that this Service selects.</p>}
+      {endpoints.length === 0 && <p class="bad">No pod matches this Service’s selector.</p>}
       <ul class="conditions">
         {endpoints.map(({ address, pod, node, isReady, why }) => (
           <li key={`${pod}/${address}`} class={isReady ? 'good' : 'bad'}>
@@ -96,14 +96,14 @@ function Question({ namespace, name }: { namespace: string; name: string }) {
 
   return (
     <section class="card reach">
-      <h2>Does it arrive?</h2>
+      <h2>Trace a connection</h2>
       <form class="toolbar" onSubmit={ask}>
         <label for="reach-from">From pod</label>
         <input
           id="reach-from"
           list="reach-pods"
           autocomplete="off"
-          placeholder="Empty: from outside"
+          placeholder="Empty for an external client"
           value={from}
           onInput={(event) => suggest(event.currentTarget.value)}
         />
@@ -126,7 +126,9 @@ function Answer({ lines, reaches }: Explanation) {
   return (
     <>
       <p class={reaches ? 'good' : 'bad'}>
-        <strong>{reaches ? 'It arrives.' : 'It does not arrive.'}</strong>
+        <strong>
+          {reaches ? 'The connection reaches the Service.' : 'The connection does not reach the Service.'}
+        </strong>
       </p>
       <ol>
         {lines.map((line, index) => (

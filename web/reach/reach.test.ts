@@ -34,9 +34,9 @@ test('what is not ready comes first, with the reason', () => {
     pod('done', { phase: 'Succeeded' }),
   ];
   expect(describeEndpoints(slices, pods).map(({ pod, address, why }) => `${pod || address}: ${why}`)).toEqual([
-    'slow: container main runs, and its readiness probe has not succeeded',
-    'gone: its pod is gone',
-    'ending: it is being deleted',
+    'slow: container main is running, but its readiness probe has not succeeded',
+    'gone: the pod no longer exists',
+    'ending: terminating',
     'crashing: container main: CrashLoopBackOff',
     'waiting: 0/3 nodes are available',
     'good: ',

@@ -2,7 +2,7 @@ import type { Tab } from './tab.ts';
 
 export const reach: Tab = {
   id: 'reach',
-  title: 'Who reaches it',
+  title: 'Connectivity',
   isOffered: ({ kind }) => kind.id === 'services',
   load: async () => (await import('../reach/reach-page.tsx')).ReachPage,
 };

@@ -16,7 +16,7 @@ export function Files({ place }: { place: Place }) {
     try {
       state.value = await work();
     } catch (error) {
-      state.value = `It did not work: ${(error as Error).message}`;
+      state.value = `Transfer failed: ${(error as Error).message}`;
     } finally {
       isBusy.value = false;
     }
@@ -25,7 +25,7 @@ export function Files({ place }: { place: Place }) {
   const fetchIt = () =>
     attempt(async () => {
       const { name, archive } = await download(place, path.value, (bytes) => {
-        state.value = `${formatBytes(bytes)} so far`;
+        state.value = `${formatBytes(bytes)} downloaded`;
       });
       saveFile(name, archive);
       return `${name}, ${formatBytes(archive.size)}`;
@@ -40,7 +40,7 @@ export function Files({ place }: { place: Place }) {
         });
         sent.push(file.name);
       }
-      return `${sent.join(', ')} ${sent.length === 1 ? 'is' : 'are'} in ${path.value}`;
+      return `Uploaded ${sent.join(', ')} to ${path.value}`;
     });
 
   return (
@@ -64,7 +64,7 @@ export function Files({ place }: { place: Place }) {
       <div class="toolbar">
         <input
           type="text"
-          aria-label="File or folder in the container"
+          aria-label="File or directory in the container"
           value={path}
           onInput={(event) => {
             path.value = event.currentTarget.value;
@@ -74,7 +74,7 @@ export function Files({ place }: { place: Place }) {
           Download as tar
         </button>
         <label class="button">
-          Upload into this folder
+          Upload to this directory
           <input
             type="file"
             multiple

@@ -68,7 +68,7 @@ export class RemoteProcess {
     this.ended = new Promise((resolve) => {
       this.#socket.addEventListener('close', () => {
         if (status) resolve(readStatus(status, errors.trim()));
-        else if (isOpen) resolve({ exitCode: undefined, message: 'the connection broke', isCutOff: true });
+        else if (isOpen) resolve({ exitCode: undefined, message: 'the connection was lost', isCutOff: true });
         else void reasonOf(path).then((message) => resolve({ exitCode: undefined, message, isCutOff: false }));
       });
     });
@@ -126,6 +126,6 @@ export function readStatus({ status, reason, message = '', details }: Status, er
 
 /** Browsers do not tell why a WebSocket was refused, but a plain request gets the same answer. */
 async function reasonOf(path: string): Promise<string> {
-  const isAnswered = () => 'the server does not take the connection';
+  const isAnswered = () => 'the server rejected the connection';
   return call(path).then(isAnswered, (error: Error) => error.message);
 }

@@ -89,7 +89,7 @@ function Shell({ place }: { place: Place }) {
         </p>
         <span class="muted">Shift Esc leaves the terminal</span>
         <button type="button" ref={again} onClick={() => tries.value++}>
-          {isOpen || end === 'starting' ? 'Restart shell' : 'Open again'}
+          {isOpen || end === 'starting' ? 'Restart shell' : 'Reconnect'}
         </button>
       </div>
       {end === 'no shell' && <CommandLine text={debugCommand(place)} />}

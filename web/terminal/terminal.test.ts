@@ -20,9 +20,9 @@ test('a command that ended is told from one that never began', () => {
 });
 
 test('the end of a terminal is one line', () => {
-  expect(endText(exited(0))).toBe('The shell has ended.');
+  expect(endText(exited(0))).toBe('The shell exited.');
   expect(endText(exited(3))).toContain('exit code 3');
-  expect(endText({ exitCode: undefined, message: '', isCutOff: true })).toContain('connection broke');
+  expect(endText({ exitCode: undefined, message: '', isCutOff: true })).toContain('connection was lost');
   expect(endText(failure('it is not running'))).toContain('it is not running');
 });
 

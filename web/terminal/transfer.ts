@@ -70,5 +70,5 @@ export async function upload(
 function mustBeWell({ exitCode, message }: Outcome, program: string): void {
   if (exitCode === 0) return;
   const isMissing = exitCode === undefined && /executable file not found|no such file or directory/i.test(message);
-  throw new Error(isMissing ? `the image of this container has no ${program.replace(/^a /, '')}` : message);
+  throw new Error(isMissing ? `the container image has no ${program.replace(/^a /, '')}` : message);
 }

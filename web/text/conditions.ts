@@ -4,29 +4,29 @@ import { words } from './kind-names.ts';
 
 /** If it is so, and if it is not; by type, or by kind and type. */
 const sentences: Readonly<Record<string, readonly [yes: string, no: string]>> = {
-  'Pod.PodScheduled': ['It has a node', 'It has no node yet'],
-  'Pod.PodReadyToStartContainers': ['Its network is set up', 'Its network is not set up'],
-  'Pod.Initialized': ['Its init containers are done', 'Its init containers are not done'],
-  'Pod.ContainersReady': ['All of its containers are ready', 'Not all of its containers are ready'],
-  'Pod.DisruptionTarget': ['It is about to be evicted', 'It is not about to be evicted'],
-  'Deployment.Available': ['Enough pods are available', 'Too few pods are available'],
-  'Deployment.Progressing': ['Its rollout is complete or moves on', 'Its rollout is stuck'],
-  'Deployment.ReplicaFailure': ['Some pods could not be made', 'All pods could be made'],
-  'Node.MemoryPressure': ['It is short of memory', 'It has enough memory'],
-  'Node.DiskPressure': ['It is short of disk space', 'It has enough disk space'],
-  'Node.PIDPressure': ['It is short of process IDs', 'It has enough process IDs'],
-  'Node.NetworkUnavailable': ['Its network is not set up', 'Its network is set up'],
-  'CustomResourceDefinition.NamesAccepted': ['Its names are its own', 'Another definition has its names'],
-  'CustomResourceDefinition.Established': ['It is served', 'It is not served'],
-  Ready: ['It is ready', 'It is not ready'],
-  Complete: ['It is complete', 'It is not complete'],
-  Failed: ['It has failed', 'It has not failed'],
-  Suspended: ['It is suspended', 'It is not suspended'],
+  'Pod.PodScheduled': ['Scheduled', 'Not scheduled'],
+  'Pod.PodReadyToStartContainers': ['Sandbox and network ready', 'Sandbox and network not ready'],
+  'Pod.Initialized': ['Initialized', 'Not initialized'],
+  'Pod.ContainersReady': ['Containers ready', 'Containers not ready'],
+  'Pod.DisruptionTarget': ['Marked for disruption', 'Not marked for disruption'],
+  'Deployment.Available': ['Minimum replicas available', 'Minimum replicas unavailable'],
+  'Deployment.Progressing': ['Rollout complete or progressing', 'Rollout stalled'],
+  'Deployment.ReplicaFailure': ['Replica failure', 'No replica failure'],
+  'Node.MemoryPressure': ['Memory pressure', 'No memory pressure'],
+  'Node.DiskPressure': ['Disk pressure', 'No disk pressure'],
+  'Node.PIDPressure': ['PID pressure', 'No PID pressure'],
+  'Node.NetworkUnavailable': ['Network unavailable', 'Network available'],
+  'CustomResourceDefinition.NamesAccepted': ['Names accepted', 'Names not accepted'],
+  'CustomResourceDefinition.Established': ['Established', 'Not established'],
+  Ready: ['Ready', 'Not ready'],
+  Complete: ['Complete', 'Not complete'],
+  Failed: ['Failed', 'Not failed'],
+  Suspended: ['Suspended', 'Not suspended'],
 };
 
 /** Types of which it is good when they are not so. */
 const unwelcome =
-  /(Pressure|Unavailable|Failure|Failed|Suspended|DisruptionTarget|Remaining|Degraded|Stalled|NonStructuralSchema)$/;
+  /(Pressure|Unavailable|Failure|FailureTarget|Failed|Suspended|DisruptionTarget|Remaining|Degraded|Stalled|NonStructuralSchema)$/;
 
 export interface PlainCondition {
   readonly text: string;
@@ -43,7 +43,7 @@ export function describeCondition(
   const isTrue = status === 'True';
   const isKnown = isTrue || status === 'False';
   const text = !isKnown
-    ? `${words(type)}: nobody knows`
+    ? `${words(type)}: unknown`
     : known
       ? known[isTrue ? 0 : 1]
       : `${words(type)}: ${isTrue ? 'yes' : 'no'}`;

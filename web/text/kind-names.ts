@@ -14,6 +14,11 @@ export function plural(kind: string): string {
   return /(s|x|ch|sh)$/.test(kind) ? `${kind}es` : `${kind}s`;
 }
 
+/** `1 pod`, `2 pods`. */
+export function countOf(count: number, noun: string): string {
+  return `${count.toLocaleString('en')} ${count === 1 ? noun : plural(noun)}`;
+}
+
 const sections: Readonly<Record<string, readonly string[]>> = {
   Workloads: [
     'pods',

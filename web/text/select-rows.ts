@@ -1,5 +1,6 @@
 /** Which rows are shown, in which order. */
-import type { Cell, Column, Row } from '../api/table.ts';
+import type { Column, Row } from '../api/table.ts';
+import { type SortKey, sortKeys } from './sort-keys.ts';
 
 export interface Selection {
   /** Every word has to be somewhere in a row. */
@@ -21,20 +22,15 @@ export function selectRows(
   const column = columns.findIndex((one) => one.name === name);
   if (column < 0) return found;
   const sign = descending ? -1 : 1;
-  // Looked at once, not in each of the many comparisons.
-  const ranked = found.map((row) => ({ row, rank: rankOf(row.cells[column]) }));
-  ranked.sort((a, b) => sign * compare(a.rank, b.rank) || (a.row.key < b.row.key ? -1 : 1));
+  const keys = sortKeys(found.map(({ cells }) => cells[column]));
+  const ranked = found.map((row, index) => ({ row, key: keys[index] }));
+  ranked.sort((a, b) => compare(a.key, b.key, sign) || (a.row.key < b.row.key ? -1 : 1));
   return ranked.map(({ row }) => row);
 }
 
-/** Numbers by size, also at the beginning of a text; what is young before what is old. */
-function compare(a: number | string, b: number | string): number {
-  if (typeof a === 'number' && typeof b === 'number') return a - b;
-  return a === b ? 0 : a < b ? -1 : 1;
-}
-
-function rankOf(cell: Cell | undefined): number | string {
-  if (typeof cell === 'object') return -cell.sinceMs;
-  if (typeof cell === 'string' && /^\d/.test(cell)) return Number.parseFloat(cell);
-  return cell ?? '';
+/** Cells without a value come last in both directions. */
+function compare(a: SortKey, b: SortKey, sign: number): number {
+  if (a === b) return 0;
+  if (a === undefined || b === undefined) return a === undefined ? 1 : -1;
+  return a < b ? -sign : sign;
 }

@@ -47,9 +47,9 @@ test('conditions say what they mean, and whether that is good', () => {
     const { text, isGood } = describeCondition(kind, { type, status });
     return `${isGood ? '+' : '-'} ${text}`;
   };
-  expect(say('Node', 'MemoryPressure', 'False')).toBe('+ It has enough memory');
-  expect(say('Deployment', 'Available', 'False')).toBe('- Too few pods are available');
-  expect(say('Node', 'Ready', 'Unknown')).toBe('- Ready: nobody knows');
+  expect(say('Node', 'MemoryPressure', 'False')).toBe('+ No memory pressure');
+  expect(say('Deployment', 'Available', 'False')).toBe('- Minimum replicas unavailable');
+  expect(say('Node', 'Ready', 'Unknown')).toBe('- Ready: unknown');
   expect(say('Boat', 'EngineRunning', 'True')).toBe('+ Engine running: yes');
 });
 

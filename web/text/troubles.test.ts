@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Kind } from '../api/kinds.ts';
 import type { Cell, Row } from '../api/table.ts';
-import { troublesOf } from './troubles.ts';
+import { type Found, troublesOf } from './troubles.ts';
 
 const nowMs = Date.UTC(2026, 0, 30);
 const table = (names: readonly string[], ...rows: readonly (readonly Cell[])[]) => ({
@@ -11,32 +11,47 @@ const table = (names: readonly string[], ...rows: readonly (readonly Cell[])[]) 
 const kinds = [
   { id: 'pods', kind: 'Pod', namespaced: true },
   { id: 'nodes', kind: 'Node', namespaced: false },
+  { id: 'deployments.apps', kind: 'Deployment', namespaced: true },
+  { id: 'replicasets.apps', kind: 'ReplicaSet', namespaced: true },
 ] as unknown as Kind[];
+const event = (object: string, message: string, agoMs = 0): Cell[] => [{ sinceMs: nowMs - agoMs }, object, message];
+const warnings = (...events: Cell[][]) => table(['Last Seen', 'Object', 'Message'], ...events);
+const web = { kind: 'deployments.apps', name: 'web' };
+const crashing = { namespace: 'shop', name: 'web-5d8f7c9b6-x2k4p', text: 'CrashLoopBackOff', workload: web, count: 2 };
+const linesOf = (found: Partial<Found>) =>
+  troublesOf({ glance: {}, workloads: {}, warnings: warnings(), kinds, nowMs, ...found }).map(
+    ({ kind, name, text, details }) => [`${kind}/${name}`, text, ...details].join(' | '),
+  );
 
-test('each object that is not well stands there once, with the plainest reason', () => {
+test('pods, ReplicaSets and their warnings are folded into one row per workload', () => {
   const room = { of: 1 };
-  const node = { name: 'n1', problem: 'it is silent', isCordoned: false, cpu: room, memory: room, pods: room };
-  const event = (object: string, message: string, agoMs: number): Cell[] => [
-    { sinceMs: nowMs - agoMs },
-    object,
-    message,
-  ];
-  const found = troublesOf({
-    glance: { nodes: [node], pods: [{ namespace: 'shop', name: 'web-1', text: 'CrashLoopBackOff' }] },
-    workloads: { 'deployments.apps': table(['Name', 'Ready'], ['web', '1/3'], ['db', '2/2']) },
-    warnings: table(
-      ['Last Seen', 'Object', 'Message'],
-      event('pod/web-1', 'Back-off', 0),
-      event('pod/web-2', 'no such image', 0),
+  const node = { name: 'n1', problem: 'unreachable', isCordoned: false, cpu: room, memory: room, pods: room };
+  const found = linesOf({
+    glance: { nodes: [node], pods: [crashing, { namespace: 'shop', name: 'web-debug', text: 'Pending' }] },
+    workloads: {
+      'deployments.apps': table(['Name', 'Ready'], ['web', '1/3'], ['db', '2/2'], ['web-api', '0/1']),
+      'daemonsets.apps': table(['Name', 'Desired', 'Ready'], ['agent', 3, 2], ['fine', 3, 3]),
+    },
+    warnings: warnings(
+      event('pod/web-5d8f7c9b6-bbbbb', 'Back-off'),
+      event('pod/web-5d8f7c9b6-x2k4p', 'older', 5_000),
+      event('replicaset/web-api-7c9b6d8f5', 'exceeded quota'),
+      event('pod/web-2', 'no such image'),
       event('node/n2', 'was rebooted', 60 * 60_000),
     ),
-    kinds,
-    nowMs,
   });
-  expect(found.map(({ kind, namespace, name, text }) => [kind, namespace, name, text].join(' '))).toEqual([
-    'nodes  n1 it is silent',
-    'deployments.apps shop web 1 of 3 pods are ready',
-    'pods shop web-1 CrashLoopBackOff',
-    'pods shop web-2 no such image',
+  expect(found).toEqual([
+    'nodes/n1 | unreachable',
+    'deployments.apps/web | 1 of 3 pods ready | 2 pods: CrashLoopBackOff | Back-off',
+    'deployments.apps/web-api | 0 of 1 pod ready | exceeded quota',
+    'daemonsets.apps/agent | 2 of 3 pods ready',
+    'pods/web-debug | Pending',
+    'pods/web-2 | no such image',
+  ]);
+});
+
+test('a user who may not open the workload gets a link to one of its pods', () => {
+  expect(linesOf({ glance: { pods: [crashing] }, kinds: kinds.slice(0, 1) })).toEqual([
+    'pods/web-5d8f7c9b6-x2k4p | CrashLoopBackOff (and 1 more pod)',
   ]);
 });

@@ -1,13 +1,14 @@
-/** What is not well, in one line each. Pure. */
-import type { Glance } from '../api/cluster.ts';
+/** The problems on the overview, one row per node, workload or other object. Pure. */
+import type { Glance, UnhealthyPod } from '../api/cluster.ts';
 import type { Kind } from '../api/kinds.ts';
 import type { Column, Row } from '../api/table.ts';
+import { countOf } from './kind-names.ts';
+import { type Place, placeKey, workloadsByName } from './workload-names.ts';
 
-export interface Trouble {
-  readonly kind: string;
-  readonly namespace: string;
-  readonly name: string;
+export interface Trouble extends Place {
   readonly text: string;
+  /** The state of the workload's pods, and the latest warning. */
+  readonly details: readonly string[];
 }
 
 export interface Rows {
@@ -15,55 +16,88 @@ export interface Rows {
   readonly rows: readonly Row[];
 }
 
-/** More would not fit on a page that is read at a glance. */
 const maxTroubles = 100;
-/** A warning that has not come again for so long is over. */
+/** Older warnings count as resolved. */
 const warningMs = 10 * 60_000;
 
 export interface Found {
   readonly glance: Glance;
-  /** By id of the kind. */
+  /** By kind ID. */
   readonly workloads: Readonly<Record<string, Rows>>;
   readonly warnings: Rows;
+  /** The kinds that the user may open. */
   readonly kinds: readonly Kind[];
   readonly nowMs: number;
 }
 
-/** Nodes that are not ready, workloads with too few pods that are, pods that do not run, and what the latest warnings are about. Each object once. */
+type Line = Place & { readonly text: string };
+
+/** Pods and ReplicaSets are folded into their workload. A row's first line is its text, and the others are details. */
 export function troublesOf({ glance, workloads, warnings, kinds, nowMs }: Found): Trouble[] {
   const { nodes = [], pods = [] } = glance;
-  const all = [
+  const podLines = pods.map((pod) => podLine(pod, kinds));
+  const listed = Object.entries(workloads).flatMap(([kind, { rows }]) =>
+    rows.map(({ namespace, name }) => ({ kind, namespace, name })),
+  );
+  const workloadOf = workloadsByName([...listed, ...podLines]);
+  const exact = new Map(pods.map((pod, index) => [placeKey({ ...pod, kind: 'pods' }), podLines[index]!]));
+  const latestWarnings = new Map<string, Line>();
+  for (const warning of recentWarnings(warnings, kinds, nowMs)) {
+    const { kind, namespace, name } = exact.get(placeKey(warning)) ?? workloadOf(warning) ?? warning;
+    const line = { kind, namespace, name, text: warning.text };
+    latestWarnings.set(placeKey(line), line);
+  }
+  const lines: Line[] = [
     ...nodes.flatMap(({ name, problem }) => (problem ? [{ kind: 'nodes', namespace: '', name, text: problem }] : [])),
     ...Object.entries(workloads).flatMap(([kind, found]) => unreadyIn(kind, found)),
-    ...pods.map((pod) => ({ kind: 'pods', ...pod })),
-    ...warned(warnings, kinds, nowMs),
+    ...podLines,
+    ...latestWarnings.values(),
   ];
-  const first = new Map<string, Trouble>();
-  for (const trouble of all) {
-    const key = `${trouble.kind}/${trouble.namespace}/${trouble.name}`;
-    if (!first.has(key)) first.set(key, trouble);
+  const troubles = new Map<string, Trouble>();
+  for (const line of lines) {
+    const known = troubles.get(placeKey(line));
+    troubles.set(
+      placeKey(line),
+      known ? { ...known, details: [...known.details, line.text] } : { ...line, details: [] },
+    );
   }
-  return [...first.values()].slice(0, maxTroubles);
+  return [...troubles.values()].slice(0, maxTroubles);
 }
 
-function unreadyIn(kind: string, { columns, rows }: Rows): Trouble[] {
-  const place = columns.findIndex(({ name }) => name === 'Ready');
+function podLine({ namespace, name, text, workload, count = 1 }: UnhealthyPod, kinds: readonly Kind[]): Line {
+  if (workload && kinds.some(({ id }) => id === workload.kind))
+    return { ...workload, namespace, text: `${countOf(count, 'pod')}: ${text}` };
+  return { kind: 'pods', namespace, name, text: count > 1 ? `${text} (and ${countOf(count - 1, 'more pod')})` : text };
+}
+
+function unreadyIn(kind: string, { columns, rows }: Rows): Line[] {
+  const [readyAt, desiredAt] = ['Ready', 'Desired'].map((wanted) => columns.findIndex(({ name }) => name === wanted));
   return rows.flatMap(({ namespace, name, cells }) => {
-    const [ready, wanted] = String(cells[place]).split('/').map(Number);
-    return ready! < wanted! ? [{ kind, namespace, name, text: `${ready} of ${wanted} pods are ready` }] : [];
+    // DaemonSets have two columns where the others have `1/3`.
+    const [ready, wanted = Number(cells[desiredAt!])] = String(cells[readyAt!]).split('/').map(Number);
+    return ready! < wanted ? [{ kind, namespace, name, text: `${ready} of ${countOf(wanted, 'pod')} ready` }] : [];
   });
 }
 
-function warned({ columns, rows }: Rows, kinds: readonly Kind[], nowMs: number): Trouble[] {
+/** The oldest first. */
+function recentWarnings({ columns, rows }: Rows, kinds: readonly Kind[], nowMs: number): Line[] {
   const placeOf = (wanted: string) => columns.findIndex(({ name }) => name === wanted);
   const [seen, object, message] = ['Last Seen', 'Object', 'Message'].map(placeOf) as [number, number, number];
-  return rows.flatMap(({ namespace, cells }) => {
+  const found = rows.flatMap(({ namespace, cells }) => {
     const at = cells[seen];
     if (typeof at !== 'object' || at.sinceMs < nowMs - warningMs) return [];
     const [type, name = ''] = String(cells[object]).split('/');
     const kind = kinds.find((one) => one.kind.toLowerCase() === type);
-    return kind
-      ? [{ kind: kind.id, namespace: kind.namespaced ? namespace : '', name, text: String(cells[message]) }]
-      : [];
+    if (!kind) return [];
+    return [
+      {
+        kind: kind.id,
+        namespace: kind.namespaced ? namespace : '',
+        name,
+        text: String(cells[message]),
+        atMs: at.sinceMs,
+      },
+    ];
   });
+  return found.sort((a, b) => a.atMs - b.atMs);
 }

@@ -1,85 +1,70 @@
-/** The pods that an object is about, as far as they are not well, each with its reasons. */
-import { getJson } from '../api/call.ts';
-import { type Kind, kindById, pathOf } from '../api/kinds.ts';
+/** Fetches what is needed to explain an unhealthy pod or workload. */
+import type { Target } from '../actions/action.ts';
+import { Failure, getJson } from '../api/call.ts';
+import { kindById, pathOf } from '../api/kinds.ts';
 import type { KubernetesObject } from '../api/object.ts';
 import { mayList } from '../api/rights.ts';
-import { relatedTo } from '../text/related.ts';
+import type { Pod } from '../pod/types.ts';
 import { type Reason, reasonsOf, type Warning } from './reasons.ts';
+import { stalledRollout, workloadReasons } from './workload.ts';
 
-export interface Unwell {
-  readonly pod: KubernetesObject;
-  readonly reasons: readonly Reason[];
+export interface Finding extends Reason {
+  /** The pods that have this problem. Empty if it is a problem of the workload itself. */
+  readonly pods: readonly string[];
 }
 
-/** Pods of one workload mostly have the same trouble. */
-const maxPods = 100;
-
-/** What workloads say of themselves. */
-interface Counts {
-  readonly replicas?: number;
-  readonly readyReplicas?: number;
-  readonly desiredNumberScheduled?: number;
-  readonly numberReady?: number;
-  readonly failed?: number;
-}
-
-/** So that nobody is asked about what is well. */
-export function mayBeUnwell(kind: Kind, { status }: KubernetesObject): boolean {
+/** `podNames` are the workload's pods to inspect. Pods with the same problem share one finding. */
+export async function findProblems(
+  { kind, object }: Target,
+  podNames: readonly string[],
+  signal: AbortSignal,
+): Promise<Finding[]> {
+  const warnings = await warningsOf(object, signal);
   if (kind.id === 'pods') {
-    return Object(status).phase !== 'Succeeded' && !status?.conditions?.some(isReady);
+    return reasonsOf(object as Pod, warnings).map((reason) => ({ ...reason, pods: [object.metadata.name] }));
   }
-  const {
-    replicas = 0,
-    readyReplicas = 0,
-    desiredNumberScheduled = 0,
-    numberReady = 0,
-    failed = 0,
-  } = (status ?? {}) as Counts;
-  return readyReplicas < replicas || numberReady < desiredNumberScheduled || failed > 0;
+  const inspect = async (name: string) => {
+    const pod = await podNamed(object.metadata.namespace, name, signal);
+    return pod ? reasonsOf(pod, await warningsOf(pod, signal)).map((reason) => ({ ...reason, pods: [name] })) : [];
+  };
+  const byText = new Map<string, Finding>();
+  for (const finding of (await Promise.all(podNames.map(inspect))).flat()) {
+    const known = byText.get(finding.text);
+    byText.set(finding.text, known ? { ...known, pods: [...known.pods, ...finding.pods] } : finding);
+  }
+  const own = (reasons: readonly Reason[]) => reasons.map((reason) => ({ ...reason, pods: [] }));
+  return [...own(workloadReasons(kind.id, object, warnings)), ...byText.values(), ...own(stalledRollout(object))];
 }
 
-const isReady = ({ type, status }: { readonly type: string; readonly status: string }) =>
-  type === 'Ready' && status === 'True';
-
-export async function findUnwell(kind: Kind, object: KubernetesObject, signal: AbortSignal): Promise<Unwell[]> {
-  const pods = kind.id === 'pods' ? [object] : await podsOf(kind, object, signal);
-  const found = await Promise.all(
-    pods
-      .filter((pod) => mayBeUnwell(kindById('pods')!, pod))
-      .map(async (pod) => ({ pod, reasons: reasonsOf(pod, kind.id === 'pods' ? await warningsOf(pod, signal) : []) })),
-  );
-  return found.filter(({ reasons }) => reasons.length > 0);
-}
-
-async function podsOf(kind: Kind, object: KubernetesObject, signal: AbortSignal): Promise<readonly KubernetesObject[]> {
-  const { namespace = '', uid } = object.metadata;
-  const pods = kindById('pods');
-  const related = relatedTo(kind.id, object).find((one) => one.kind === 'pods');
-  if (!pods || !related?.labelSelector || !mayList(pods, namespace)) return [];
-  const query = new URLSearchParams({ labelSelector: related.labelSelector, limit: String(maxPods) });
-  const { items } = await getJson<{ items: KubernetesObject[] }>(`${pathOf(pods, namespace)}?${query}`, { signal });
-  return related.owned
-    ? items.filter(({ metadata }) => metadata.ownerReferences?.some((owner) => owner.uid === uid))
-    : items;
+async function podNamed(namespace: string | undefined, name: string, signal: AbortSignal): Promise<Pod | undefined> {
+  try {
+    return await getJson<Pod>(pathOf(kindById('pods')!, namespace, name), { signal });
+  } catch (error) {
+    // The pod has just been deleted, or the user may not get it.
+    if (error instanceof Failure && error.isFinal) return undefined;
+    throw error;
+  }
 }
 
 interface Event {
   readonly reason?: string;
   readonly message?: string;
+  readonly involvedObject?: { readonly fieldPath?: string };
   readonly lastTimestamp?: string;
   readonly eventTime?: string;
 }
 
-async function warningsOf({ metadata }: KubernetesObject, signal: AbortSignal): Promise<Warning[]> {
+async function warningsOf({ metadata }: Pick<KubernetesObject, 'metadata'>, signal: AbortSignal): Promise<Warning[]> {
   const { name, namespace = '', uid } = metadata;
   const events = kindById('events');
   if (!events || !mayList(events, namespace)) return [];
   const fieldSelector = `involvedObject.name=${name},involvedObject.uid=${uid},type=Warning`;
   const path = `${pathOf(events, namespace)}?${new URLSearchParams({ fieldSelector })}`;
   const { items } = await getJson<{ items: Event[] }>(path, { signal });
-  return items.map(({ reason = '', message = '', lastTimestamp, eventTime }) => ({
+  return items.map(({ reason = '', message = '', involvedObject, lastTimestamp, eventTime }) => ({
     reason,
     message,
+    fieldPath: involvedObject?.fieldPath,
     atMs: Date.parse(lastTimestamp ?? eventTime ?? '') || 0,
   }));
 }

@@ -1,98 +1,94 @@
-/** Why a pod is not well, in plain words, from what the cluster knows of it. Pure. */
-import type { KubernetesObject } from '../api/object.ts';
+/** Why a pod is unhealthy, from its status and its warning events. Pure. */
+import { containersIn, describeExit, isStarting, type PodContainer } from '../pod/containers.ts';
+import type { Pod, Termination } from '../pod/types.ts';
 
 export interface Reason {
   readonly text: string;
-  /** In the words of whoever found it out. */
+  /** The message of the component that reported it. */
   readonly detail: string;
-  /** A container of which the log before its last start may tell more. */
-  readonly ended?: string;
+  /** The log that probably says more. */
+  readonly log?: { readonly container: string; readonly isPrevious: boolean };
 }
 
-interface End {
-  readonly exitCode?: number;
-  readonly reason?: string;
-  readonly message?: string;
-}
-
-interface ContainerStatus {
-  readonly name: string;
-  readonly image?: string;
-  readonly ready?: boolean;
-  readonly state?: {
-    readonly running?: object;
-    readonly waiting?: { readonly reason?: string; readonly message?: string };
-    readonly terminated?: End;
-  };
-  readonly lastState?: { readonly terminated?: End };
-}
-
-interface PodStatus {
-  readonly phase?: string;
-  readonly reason?: string;
-  readonly message?: string;
-  readonly conditions?: readonly { readonly type: string; readonly status: string; readonly message?: string }[];
-  readonly initContainerStatuses?: readonly ContainerStatus[];
-  readonly containerStatuses?: readonly ContainerStatus[];
-}
-
-/** What somebody has warned of, as events say it. */
+/** A warning event. */
 export interface Warning {
   readonly reason?: string;
   readonly message?: string;
+  /** `spec.containers{main}`, if the event is about one container. */
+  readonly fieldPath?: string | undefined;
   readonly atMs: number;
 }
 
-/** All that a pod goes through while it starts. */
-const onTheWay = new Set(['ContainerCreating', 'PodInitializing']);
-const ofImages = /Image|Registry/;
+const setupFailures: Readonly<Record<string, string>> = {
+  FailedMount: 'A volume cannot be mounted.',
+  FailedAttachVolume: 'A volume cannot be attached.',
+  FailedCreatePodSandBox: 'The pod sandbox cannot be created.',
+};
+/** A liveness failure this long before an exit is taken as its cause. It covers the default grace period. */
+const probeKillMs = 60_000;
 
-/** Empty: it is well, or on its way. */
-export function reasonsOf(pod: KubernetesObject, warnings: readonly Warning[]): Reason[] {
-  const status = pod.status as PodStatus | undefined;
-  const { phase, reason = '', message = '', conditions = [] } = status ?? {};
+/** Empty if the pod is healthy or starting normally. */
+export function reasonsOf(pod: Pod, warnings: readonly Warning[]): Reason[] {
+  const { phase, reason = '', message = '', conditions = [] } = pod.status ?? {};
   if (phase === 'Succeeded') return [];
-  const unplaced = conditions.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
-  if (unplaced) return [{ text: 'No node takes it.', detail: unplaced.message ?? '' }];
-  if (reason) return [{ text: `It was ended: ${reason}.`, detail: message }];
+  const unmet = (type: string) => conditions.find((one) => one.type === type && one.status !== 'True');
+  const unscheduled = unmet('PodScheduled');
+  if (unscheduled) return [{ text: 'The pod cannot be scheduled.', detail: unscheduled.message ?? '' }];
+  if (reason)
+    return [{ text: `The pod ${phase === 'Failed' ? 'failed' : 'is not running'}: ${reason}.`, detail: message }];
   const latest = warnings.toSorted((a, b) => b.atMs - a.atMs);
-  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const containers = containersIn(pod).filter(({ role }) => role !== 'ephemeral');
   const found = containers.flatMap((container) => reasonOf(container, latest) ?? []);
-  const isWaiting = containers.length === 0 || containers.some(({ state }) => state?.waiting);
-  const [warning] = latest;
-  if (found.length > 0 || !isWaiting || !warning) return found;
-  return [{ text: 'It cannot be set up yet.', detail: warning.message ?? '' }];
-}
-
-function reasonOf({ name, image, ready, state = {}, lastState }: ContainerStatus, warnings: readonly Warning[]) {
-  const { waiting, terminated, running } = state;
-  if (waiting) return reasonOfWaiting({ name, image, waiting, last: lastState?.terminated });
-  if (terminated) {
-    if (terminated.exitCode === 0) return undefined;
-    return { text: `${name} has ended ${endOf(terminated)}.`, detail: terminated.message ?? '' };
+  if (found.length > 0) return found;
+  if (containers.some(({ status }) => !status || status.state?.waiting)) {
+    const warning = latest.find((one) => Object.hasOwn(setupFailures, one.reason ?? '')) ?? latest[0];
+    if (!warning) return [];
+    return [
+      { text: setupFailures[warning.reason ?? ''] ?? 'The pod cannot start yet.', detail: warning.message ?? '' },
+    ];
   }
-  if (!running || ready) return undefined;
-  const probe = warnings.find(({ reason }) => reason === 'Unhealthy');
-  return { text: `${name} runs, but is not ready.`, detail: probe?.message ?? 'Its probes have not succeeded yet.' };
+  // A readiness gate is not met, or the node is unreachable.
+  const unready = unmet('Ready');
+  return unready ? [{ text: 'The pod is not ready.', detail: unready.message ?? unready.reason ?? '' }] : [];
 }
 
-interface WaitingContainer {
-  readonly name: string;
-  readonly image: string | undefined;
-  readonly waiting: { readonly reason?: string; readonly message?: string };
-  readonly last: End | undefined;
-}
-
-function reasonOfWaiting({ name, image, waiting, last }: WaitingContainer): Reason | undefined {
-  const { reason = '', message = '' } = waiting;
-  if (last) {
-    return { text: `${name} ends again and again, last ${endOf(last)}.`, detail: last.message ?? message, ended: name };
+function reasonOf(container: PodContainer, warnings: readonly Warning[]): Reason | undefined {
+  const { role, spec, status } = container;
+  const { waiting, terminated, running } = status?.state ?? {};
+  const subject = `${role === 'init' ? 'Init container' : 'Container'} ${spec.name}`;
+  const log = { container: spec.name, isPrevious: false };
+  const probes = warnings.filter(
+    ({ reason, fieldPath }) => reason === 'Unhealthy' && (!fieldPath || fieldPath.endsWith(`{${spec.name}}`)),
+  );
+  const last = status?.lastState?.terminated;
+  const exited = (text: string, exit: Termination, isPrevious: boolean): Reason => ({
+    text: `${subject} ${text} ${describeExit(exit)}.`,
+    detail: causeOfExit(container, exit, probes) ?? waiting?.message ?? '',
+    log: { ...log, isPrevious },
+  });
+  if (terminated) return terminated.exitCode ? exited('terminated with', terminated, false) : undefined;
+  if (waiting) {
+    const { reason = '', message = '' } = waiting;
+    if (/Image|Registry/.test(reason)) return { text: `${subject} cannot pull image ${spec.image}.`, detail: message };
+    if (last && reason === 'CrashLoopBackOff') return exited('keeps crashing, most recently with', last, true);
+    return isStarting(reason) ? undefined : { text: `${subject} cannot start: ${reason}.`, detail: message };
   }
-  if (reason === '' || onTheWay.has(reason)) return undefined;
-  if (ofImages.test(reason)) return { text: `The image ${image} of ${name} cannot come.`, detail: message };
-  return { text: `${name} cannot be started: ${reason}.`, detail: message };
+  if (!running || status?.ready) return undefined;
+  if (role === 'init') {
+    if (last?.exitCode) return exited('is being retried after', last, true);
+    return { text: `${subject} has not finished.`, detail: 'The other containers start after it completes.', log };
+  }
+  const hasProbe = spec.readinessProbe ?? spec.startupProbe;
+  const detail = probes[0]?.message ?? (hasProbe ? 'Its probes have not succeeded yet.' : '');
+  return { text: `${subject} is running but not ready.`, detail, log };
 }
 
-function endOf({ exitCode = 0, reason }: End): string {
-  return reason === 'OOMKilled' ? 'because it needed more memory than it may have' : `with exit code ${exitCode}`;
+function causeOfExit({ spec }: PodContainer, exit: Termination, probes: readonly Warning[]): string | undefined {
+  const limit = spec.resources?.limits?.memory;
+  if (exit.reason === 'OOMKilled') return `It ran out of memory.${limit ? ` Its memory limit is ${limit}.` : ''}`;
+  const endMs = Date.parse(exit.finishedAt ?? '');
+  const fatal = probes.find(
+    ({ message = '', atMs }) => /^(Liveness|Startup)/.test(message) && atMs > endMs - probeKillMs,
+  );
+  return exit.message ?? fatal?.message;
 }

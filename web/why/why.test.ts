@@ -1,40 +1,103 @@
 import { expect, test } from 'vitest';
 import type { KubernetesObject } from '../api/object.ts';
-import { reasonsOf } from './reasons.ts';
+import { defaultContainer } from '../logs/attempts.ts';
+import type { ContainerState, Pod } from '../pod/types.ts';
+import { reasonsOf, type Warning } from './reasons.ts';
+import { mayBeUnhealthy, unreadyPods, workloadReasons } from './workload.ts';
 
-const pod = (status: object) => ({ metadata: { name: 'web' }, status }) as unknown as KubernetesObject;
-const container = (state: object, more: object = {}) =>
-  pod({ phase: 'Running', containerStatuses: [{ name: 'main', image: 'shop:9', state, ...more }] });
-const textsOf = (object: KubernetesObject, ...warnings: Parameters<typeof reasonsOf>[1]) =>
+const main = { name: 'main', image: 'shop:9', resources: { limits: { memory: '64Mi' } } };
+const pod = (status: object, spec: object = {}): Pod => ({
+  metadata: { name: 'web' },
+  spec: { containers: [main], ...spec },
+  status,
+});
+const container = (state: ContainerState, more: object = {}) =>
+  pod({ phase: 'Running', containerStatuses: [{ name: 'main', state, ...more }] });
+const textsOf = (object: Pod, ...warnings: Warning[]) =>
   reasonsOf(object, warnings).map(({ text, detail }) => [text, detail]);
+const crashing = { waiting: { reason: 'CrashLoopBackOff', message: 'back-off 40s' } };
+const exited = (terminated: object) => ({ lastState: { terminated } });
+const probe = (message: string, atMs: number, name = 'main') => {
+  return { reason: 'Unhealthy', message, atMs, fieldPath: `spec.containers{${name}}` };
+};
 
-test('a pod says why it is not well', () => {
+test('scheduling, image and crash problems are named', () => {
   const unplaced = { type: 'PodScheduled', status: 'False', message: '0/3 nodes are available: 3 Insufficient cpu.' };
-  expect(textsOf(pod({ phase: 'Pending', conditions: [unplaced] }))).toEqual([['No node takes it.', unplaced.message]]);
-  expect(textsOf(container({ waiting: { reason: 'ImagePullBackOff', message: 'no such tag' } }))).toEqual([
-    ['The image shop:9 of main cannot come.', 'no such tag'],
+  expect(textsOf(pod({ conditions: [unplaced] }))).toEqual([['The pod cannot be scheduled.', unplaced.message]]);
+  const pulling = { waiting: { reason: 'ImagePullBackOff', message: 'no such tag' } };
+  // An earlier exit is not the reason why it waits now.
+  expect(textsOf(container(pulling, exited({ exitCode: 0 })))).toEqual([
+    ['Container main cannot pull image shop:9.', 'no such tag'],
   ]);
-  const ended = (terminated: object) => ({ lastState: { terminated } });
-  const crashing = { waiting: { reason: 'CrashLoopBackOff', message: 'back-off 40s' } };
-  expect(textsOf(container(crashing, ended({ exitCode: 3 })))).toEqual([
-    ['main ends again and again, last with exit code 3.', 'back-off 40s'],
+  expect(textsOf(container(crashing, exited({ exitCode: 3 })))).toEqual([
+    ['Container main keeps crashing, most recently with exit code 3.', 'back-off 40s'],
   ]);
-  expect(textsOf(container(crashing, ended({ exitCode: 137, reason: 'OOMKilled' })))[0]![0]).toContain('more memory');
+  expect(textsOf(container(crashing, exited({ exitCode: 137, reason: 'OOMKilled' })))[0]![1]).toContain(
+    'limit is 64Mi',
+  );
 });
 
-test('the failing probe is the latest of which somebody has warned', () => {
-  const probe = (message: string, atMs: number) => ({ reason: 'Unhealthy', message, atMs });
-  expect(textsOf(container({ running: {} }), probe('old', 1), probe('Readiness probe failed: 500', 2))).toEqual([
-    ['main runs, but is not ready.', 'Readiness probe failed: 500'],
+test('the latest probe failure of the same container is shown', () => {
+  const warnings = [probe('old', 1), probe('Readiness probe failed: 500', 2), probe('another', 3, 'side')];
+  expect(textsOf(container({ running: {} }), ...warnings)).toEqual([
+    ['Container main is running but not ready.', 'Readiness probe failed: 500'],
   ]);
 });
 
-test('what is well, has ended well or is on its way needs no reason; what cannot be set up has one', () => {
+test('a liveness failure explains an exit only if it came shortly before', () => {
+  const killed = container(crashing, exited({ exitCode: 137, finishedAt: new Date(600_000).toISOString() }));
+  expect(textsOf(killed, probe('Liveness probe failed', 590_000))[0]![1]).toBe('Liveness probe failed');
+  expect(textsOf(killed, probe('Liveness probe failed', 1_000))[0]![1]).toBe('back-off 40s');
+});
+
+test('a running init container is not blamed on probes, and its log opens first', () => {
+  const initializing = pod(
+    {
+      initContainerStatuses: [{ name: 'wait', containerID: 'c1', state: { running: {} } }],
+      containerStatuses: [{ name: 'main', state: { waiting: { reason: 'PodInitializing' } } }],
+    },
+    { initContainers: [{ name: 'wait' }, { name: 'later' }] },
+  );
+  expect(reasonsOf(initializing, [])).toEqual([
+    {
+      text: 'Init container wait has not finished.',
+      detail: 'The other containers start after it completes.',
+      log: { container: 'wait', isPrevious: false },
+    },
+  ]);
+  expect(defaultContainer([initializing])).toBe('wait');
+  expect(defaultContainer([initializing, container({ running: {} }, { containerID: 'c2' })])).toBe('main');
+});
+
+test('a healthy or starting pod has no reason, unless its setup fails', () => {
   expect(textsOf(container({ running: {} }, { ready: true }))).toEqual([]);
   expect(textsOf(pod({ phase: 'Succeeded' }))).toEqual([]);
   const starting = container({ waiting: { reason: 'ContainerCreating' } });
   expect(textsOf(starting)).toEqual([]);
-  expect(textsOf(starting, { reason: 'FailedMount', message: 'no secret "keys"', atMs: 1 })).toEqual([
-    ['It cannot be set up yet.', 'no secret "keys"'],
+  const mount = { reason: 'FailedMount', message: 'no secret "keys"', atMs: 1 };
+  expect(textsOf(starting, mount, { reason: 'DNSConfigForming', atMs: 2 })).toEqual([
+    ['A volume cannot be mounted.', 'no secret "keys"'],
   ]);
+});
+
+test('a workload without any pod says why they are rejected', () => {
+  const workload = (status: object) =>
+    ({ metadata: { name: 'web' }, spec: { replicas: 2 }, status }) as KubernetesObject;
+  const refused = workload({ conditions: [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }] });
+  expect(workloadReasons('deployments.apps', refused, [])[0]?.detail).toBe('exceeded quota');
+  const events = [{ reason: 'FailedCreate', message: 'no service account', atMs: 1 }];
+  expect(mayBeUnhealthy('statefulsets.apps', workload({}))).toBe(true);
+  expect(workloadReasons('statefulsets.apps', workload({}), events)[0]?.detail).toBe('no service account');
+  expect(workloadReasons('statefulsets.apps', workload({ replicas: 2 }), events)).toEqual([]);
+  expect(mayBeUnhealthy('statefulsets.apps', workload({ replicas: 2, readyReplicas: 2 }))).toBe(false);
+  const retried = workload({ failed: 1, conditions: [{ type: 'Complete', status: 'True' }] });
+  expect(mayBeUnhealthy('jobs.batch', retried)).toBe(false);
+});
+
+test('one pod of each status is inspected first', () => {
+  const columns = ['Ready', 'Status'].map((name) => ({ name, type: 'string', description: '', priority: 0 }));
+  const rows = ['1/1 Running', '0/1 Pending', '0/1 Pending', '0/1 Completed', '1/2 Error'].map((text, index) => {
+    return { key: '', namespace: '', name: `p${index}`, cells: text.split(' '), text };
+  });
+  expect(unreadyPods(columns, rows).map(({ name }) => name)).toEqual(['p1', 'p4', 'p2']);
 });

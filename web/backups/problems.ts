@@ -1,0 +1,56 @@
+/** Failed and stale backups of the cluster state and of volumes. Pure. */
+import type { Backups } from '../api/control-plane.ts';
+import type { Metadata } from '../api/table.ts';
+import type { Advice } from '../cluster/advice.ts';
+import { formatDuration } from '../text/duration.ts';
+
+/** Has the name of its PersistentVolumeClaim. */
+export interface VolumeBackup {
+  readonly metadata: Metadata;
+  readonly status?: { readonly problem?: string; readonly lastSuccessAt?: string; readonly staleAt?: string };
+}
+
+export interface VolumeBackupPolicy {
+  readonly metadata: Metadata;
+  readonly spec?: { readonly suspend?: boolean };
+  readonly status?: { readonly problem?: string };
+}
+
+export const backupKind = 'volumebackups.backup.trimast.io';
+export const policyKind = 'volumebackuppolicies.backup.trimast.io';
+
+/** A backup that is due may take this long before it counts as overdue. */
+const graceMs = 15 * 60_000;
+
+const since = (time: string, nowMs: number) => formatDuration(Math.max(0, nowMs - Date.parse(time)));
+const lastSuccess = (time: string | undefined, nowMs: number) =>
+  time ? `The last successful backup was ${since(time, nowMs)} ago.` : 'No backup has succeeded yet.';
+
+export function adviseOnBackups({ configured, lastAt, nextAt, problem }: Backups, nowMs: number): Advice {
+  if (!configured) {
+    const todo = 'Add “backup” to each master’s configuration, or run “trimast backup create”.';
+    return { tone: 'busy', text: 'Scheduled backups of the cluster state are off.', todo };
+  }
+  const last = lastSuccess(lastAt, nowMs);
+  if (problem) return { tone: 'bad', text: `Backup failed: ${problem}`, todo: `${last} It is retried every minute.` };
+  if (nextAt && Date.parse(nextAt) + graceMs < nowMs)
+    return {
+      tone: 'bad',
+      text: `Backup is overdue by ${since(nextAt, nowMs)}`,
+      todo: `${last} Check the leader’s log.`,
+    };
+  const next = nextAt ? ` The next is due in ${formatDuration(Math.max(0, Date.parse(nextAt) - nowMs))}.` : '';
+  return lastAt ? { tone: 'good', text: last + next } : { tone: 'busy', text: `There is no backup yet.${next}` };
+}
+
+export function adviseOnVolume({ status = {} }: VolumeBackup, nowMs: number): Advice {
+  const { problem, lastSuccessAt, staleAt } = status;
+  const last = lastSuccess(lastSuccessAt, nowMs);
+  if (problem) return { tone: 'bad', text: `Backup failed: ${problem}`, todo: last };
+  if (staleAt && Date.parse(staleAt) < nowMs) return { tone: 'bad', text: 'Backup is stale', todo: last };
+  return { tone: lastSuccessAt ? 'good' : 'busy', text: last };
+}
+
+export function policyProblem({ spec, status }: VolumeBackupPolicy): string | undefined {
+  return spec?.suspend || !status?.problem ? undefined : `Backup repository failed: ${status.problem}`;
+}

@@ -1,0 +1,26 @@
+/** The selected rows of a list, by UID, so that a recreated object is not selected. Pure. */
+import type { Row } from '../api/table.ts';
+
+/** Every selected object is named in the confirmation and changed by a request of its own. */
+export const maxSelected = 500;
+
+/** Rows that the filters hide do not count. */
+export function selectedRows(rows: readonly Row[], uids: ReadonlySet<string>): Row[] {
+  return uids.size === 0 ? [] : rows.filter(({ uid }) => uid !== undefined && uids.has(uid));
+}
+
+/** Selects or deselects `rows[from]` to `rows[to]`, in either order, and forgets rows that are not listed. */
+export function withRange(
+  rows: readonly Row[],
+  uids: ReadonlySet<string>,
+  [from, to]: readonly [number, number],
+  isSelected: boolean,
+): Set<string> {
+  const next = new Set(selectedRows(rows, uids).map(({ uid }) => uid!));
+  for (const { uid } of rows.slice(Math.min(from, to), Math.max(from, to) + 1)) {
+    if (uid === undefined) continue;
+    if (!isSelected) next.delete(uid);
+    else if (next.size < maxSelected) next.add(uid);
+  }
+  return next;
+}

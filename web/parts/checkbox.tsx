@@ -1,0 +1,16 @@
+import type { ComponentChildren } from 'preact';
+
+interface CheckboxProps {
+  readonly isChecked: boolean;
+  readonly onChange: (isChecked: boolean) => void;
+  readonly children: ComponentChildren;
+}
+
+export function Checkbox({ isChecked, onChange, children }: CheckboxProps) {
+  return (
+    <label class="choice">
+      <input type="checkbox" checked={isChecked} onChange={(event) => onChange(event.currentTarget.checked)} />
+      <span>{children}</span>
+    </label>
+  );
+}

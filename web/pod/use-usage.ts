@@ -1,0 +1,47 @@
+import { getJson } from '../api/call.ts';
+import { kindById, pathOf } from '../api/kinds.ts';
+import type { LiveTable } from '../api/live-table.ts';
+import { mayList } from '../api/rights.ts';
+import { usePolled } from '../parts/use-polled.ts';
+import { type PodMetrics, type PodUsage, readUsage } from './usage.ts';
+
+export interface PodSelection {
+  /** Empty for all namespaces. */
+  readonly namespace: string;
+  readonly labelSelector?: string;
+  readonly fieldSelector?: string;
+}
+
+/** The metrics API has no watch, and masters cache each measurement for this long. */
+const pollMs = 10_000;
+/** The metrics API has no paging either, so larger lists go without usage. */
+export const maxPodsWithUsage = 2_000;
+const none: PodUsage = new Map();
+
+export function isTooLargeForUsage(table: LiveTable): boolean {
+  void table.changes.value;
+  return table.rows.length + table.missing.value > maxPodsWithUsage;
+}
+
+/** Undefined without a selection, or if the user may not read pod metrics. */
+export function useUsage(selection: PodSelection | undefined, isPaused = false): PodUsage | undefined {
+  const { namespace = '', labelSelector = '', fieldSelector = '' } = selection ?? {};
+  const kind = kindById('pods.metrics.k8s.io');
+  const isAllowed = selection !== undefined && kind !== undefined && mayList(kind, namespace);
+  const path =
+    isAllowed && !isPaused ? `${pathOf(kind, namespace)}?${new URLSearchParams({ labelSelector, fieldSelector })}` : '';
+  const ask = async () => {
+    if (!path) return none;
+    // An old measurement would look like a current one, so a failure shows none.
+    const { items } = await getJson<{ items?: PodMetrics[] }>(path).catch(() => ({ items: [] }));
+    return readUsage(items ?? []);
+  };
+  const usage = usePolled(ask, pollMs, undefined, path).value;
+  return isAllowed ? (usage ?? none) : undefined;
+}
+
+/** Usage for the rows of a pod list. It waits for the first page, which tells how long the list is. */
+export function useTableUsage(table: LiveTable, selection: PodSelection | undefined): PodUsage | undefined {
+  const isTooLarge = selection !== undefined && isTooLargeForUsage(table);
+  return useUsage(isTooLarge ? undefined : selection, table.state.value === 'loading');
+}

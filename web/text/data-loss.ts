@@ -1,0 +1,7 @@
+/** What else is lost when objects of a kind are deleted, by kind ID. Restoring the object does not bring it back. */
+export const dataLoss: Readonly<Record<string, string>> = {
+  namespaces: 'Deleting a namespace deletes all its objects, including PersistentVolumeClaims and their data.',
+  persistentvolumeclaims: 'Deleting a claim deletes the data in its volume, unless the reclaim policy is Retain.',
+  persistentvolumes: 'Deleting a PersistentVolume can delete its data, unless the reclaim policy is Retain.',
+  'customresourcedefinitions.apiextensions.k8s.io': 'Deleting a definition deletes all custom resources of its kind.',
+};
