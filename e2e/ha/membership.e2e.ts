@@ -82,7 +82,7 @@ test("what is entered through etcd's interface lets a master in, and it votes wh
   const [beside] = (await cluster.status()).members.filter(({ kind }) => kind === 'master');
   const { name: host, address, ports } = beside!;
   const pki = new PkiDirectory(join(cluster.dir, 'pki'));
-  const etcd = new GrpcClient(EtcdCluster, `${address}:${ports.etcd}`, clientCredentials(pki.files('etcd-client')));
+  const etcd = new GrpcClient(EtcdCluster, `${address}:${ports.etcd}`, clientCredentials(pki.files('admin')));
   const running = await WrittenMaster.of(cluster, host);
   let added: number | undefined;
   try {

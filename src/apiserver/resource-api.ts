@@ -3,6 +3,7 @@
  * authenticated; everything after that happens here, in the order authorization, decoding and defaults, admission, strategy,
  * validation, and a store transaction that decides where it stands in the log. Every failure is an ApiError.
  */
+
 import { randomUUID } from 'node:crypto';
 import type { KindRegistry, ResourceDefinition } from '../api/definition.ts';
 import type { TokenRequest } from '../api/generated/types/authentication-v1.ts';
@@ -23,6 +24,7 @@ import { type ConnectService, WebhookClient } from './admission/webhooks/client.
 import { ServiceAllocator } from './allocation/service-allocator.ts';
 import type { Allocators } from './allocation/types.ts';
 import { Authenticator, type TokenAuthenticator } from './authentication/index.ts';
+import type { Revocations } from './authentication/revocations.ts';
 import type { ServiceAccountTokens } from './authentication/service-account-tokens.ts';
 import { createAuthorization, type OtherAuthorizers } from './authorization/index.ts';
 import { escalationCheck } from './authorization/rbac/escalation.ts';
@@ -65,6 +67,8 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly admission?: readonly AdmissionPlugin[];
   /** Absent: no service-account tokens are made or understood. */
   readonly tokens?: ServiceAccountTokens | undefined;
+  /** Absent: no token is revoked. */
+  readonly revocations?: Revocations | undefined;
   /** Who else says what is allowed. */
   readonly otherAuthorizers?: OtherAuthorizers | undefined;
   /** Who else knows tokens, in order. */
@@ -109,6 +113,7 @@ export class ResourceApi {
     this.authenticator = new Authenticator({
       store,
       tokens: options.tokens,
+      revocations: options.revocations,
       others: options.tokenAuthenticators ?? [],
       clock: options.clock ?? systemClock,
     });

@@ -6,6 +6,17 @@ export interface UserInfo {
   readonly uid?: string | undefined;
   readonly groups: readonly string[];
   readonly extra?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** Absent: no revocation concerns this user. */
+  readonly credential?: Credential | undefined;
+}
+
+/** What a revocation is compared with. Dashboard sessions and registry tokens carry that of their certificate. */
+export interface Credential {
+  /** The common name of a certificate; for a pod's token, the user name of its node. */
+  readonly holder: string;
+  readonly issuedMs: number;
+  /** Absent for the cluster's own certificates, whose connections outlive a renewal. */
+  readonly expiresMs?: number | undefined;
 }
 
 /** Who asks, and the bounds of the asking. Travels through every call. */
@@ -61,6 +72,9 @@ export const identities = {
   peersOrganization: 'trimast:masters',
   /** Organization of load balancers: they are told who the masters are. */
   loadBalancersGroup: 'trimast:load-balancers',
+  masterUserPrefix: 'trimast:master:',
+  /** Of the kubeconfig that masters write. */
+  administratorUser: 'kubernetes-admin',
   authenticatedGroup: 'system:authenticated',
   unauthenticatedGroup: 'system:unauthenticated',
 } as const;

@@ -35,14 +35,16 @@ const propagationPolicies: Readonly<Partial<Record<PropagationPolicy, DeleteOpti
   [PropagationPolicy.ORPHAN]: 'Orphan',
 };
 
+type Call = Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getAuthContext' | 'getPeer' | 'metadata'>;
+
 /** `clientFor` gives a client with the rights of the user; it is called once per call. */
 export function addResourceService(
   server: grpc.Server,
-  clientFor: (user: UserInfo) => ApiClient,
+  clientFor: (user: UserInfo, call: Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getPeer'>) => ApiClient,
   logger: Logger,
 ): void {
-  const clientOf = (call: Parameters<typeof callerOf>[0]): ApiClient => clientFor(callerOf(call));
-  const writerOf = (call: Parameters<typeof callerOf>[0] & { readonly metadata: grpc.Metadata }): ApiClient => {
+  const clientOf = (call: Call): ApiClient => clientFor(callerOf(call), call);
+  const writerOf = (call: Call): ApiClient => {
     const headers = call.metadata.toJSON();
     if (headerSwitch('force', headers.force?.toString()))
       throw new ApiError('BadRequest', 'force: ResourceService takes it in PatchRequest, not as a header');

@@ -2,8 +2,10 @@
  * The cluster's certificate authority: its own (ECDSA P-256) or one that somebody brings, X.509 v3 (RFC 5280). Everything that listens or dials in a
  * cluster proves who it is with a certificate from here; the common name is the user and every organization a group.
  */
+
 import { createPrivateKey, createPublicKey, randomBytes, webcrypto, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { serialIssuedAt } from '../lib/tls/issued-at.ts';
 import { parseCertificates, splitCertificates } from '../lib/tls/pem.ts';
 import { backdateMs, certificateDays, shortestLifeMs } from './life.ts';
 import { importSigningKey, type SigningAlgorithm } from './signing-key.ts';
@@ -29,6 +31,8 @@ export interface CertificateRequest {
   readonly usages: readonly CertificateUsage[];
   /** Default {@link certificateDays}, at least {@link shortestLifeMs}; parts of a day are fine. Never outlives the CA. */
   readonly days?: number;
+  /** When the identity was first issued (`issued-at.ts`). Default now. */
+  readonly issuedMs?: number;
 }
 
 /** An authority ready to sign: parsed once, used for many certificates. */
@@ -153,7 +157,7 @@ async function sign(
     ...ips.map((value) => ({ type: 'ip', value }) as const),
   ];
   const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: serialNumber(),
+    serialNumber: serialIssuedAt(request.issuedMs ?? nowMs),
     subject: distinguishedName(commonName, organizations),
     issuer: ca.certificate.subjectName,
     notBefore: new Date(nowMs - backdateMs(lifeMs)),

@@ -1,6 +1,8 @@
 /** Signs what others ask for: PKCS #10 requests (RFC 2986), with usages and a life of the signer's choice. */
+
 import { webcrypto } from 'node:crypto';
-import { authorityKeyIdentifier, type CertificateAuthority, pemOf, serialNumber } from './certificate-authority.ts';
+import { serialIssuedAt } from '../lib/tls/issued-at.ts';
+import { authorityKeyIdentifier, type CertificateAuthority, pemOf } from './certificate-authority.ts';
 import { x509 } from './x509-library.ts';
 
 export interface ParsedCertificateRequest {
@@ -76,7 +78,7 @@ export async function signCertificateRequest(
   const names = alternativeNames(request);
   const publicKey = await request.publicKey.export(webcrypto as unknown as Crypto);
   const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: serialNumber(),
+    serialNumber: serialIssuedAt(nowMs),
     subject: request.subjectName,
     issuer: ca.certificate.subjectName,
     notBefore: new Date(nowMs - backdateMs),

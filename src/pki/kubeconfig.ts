@@ -10,8 +10,17 @@ export interface KubeconfigOptions {
   readonly files: CertificateFiles;
 }
 
-export function renderKubeconfig({ server, clusterName, userName, files }: KubeconfigOptions): string {
-  const embed = (path: string) => readFileSync(path).toString('base64');
+export function renderKubeconfig({ files, ...options }: KubeconfigOptions): string {
+  const [ca, cert, key] = [readFileSync(files.caFile), readFileSync(files.certFile), readFileSync(files.keyFile)];
+  return renderKubeconfigWith(options, { ca, cert, key });
+}
+
+/** From PEM in memory. */
+export function renderKubeconfigWith(
+  { server, clusterName, userName }: Omit<KubeconfigOptions, 'files'>,
+  pems: Readonly<Record<'ca' | 'cert' | 'key', Buffer | string>>,
+): string {
+  const embed = (pem: Buffer | string) => Buffer.from(pem).toString('base64');
   const context = `${userName}@${clusterName}`;
   return `${[
     'apiVersion: v1',
@@ -20,12 +29,12 @@ export function renderKubeconfig({ server, clusterName, userName, files }: Kubec
     `- name: ${JSON.stringify(clusterName)}`,
     '  cluster:',
     `    server: ${server}`,
-    `    certificate-authority-data: ${embed(files.caFile)}`,
+    `    certificate-authority-data: ${embed(pems.ca)}`,
     'users:',
     `- name: ${JSON.stringify(userName)}`,
     '  user:',
-    `    client-certificate-data: ${embed(files.certFile)}`,
-    `    client-key-data: ${embed(files.keyFile)}`,
+    `    client-certificate-data: ${embed(pems.cert)}`,
+    `    client-key-data: ${embed(pems.key)}`,
     'contexts:',
     `- name: ${JSON.stringify(context)}`,
     '  context:',

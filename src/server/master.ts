@@ -14,6 +14,7 @@ import { followCertificates } from './parts/certificates.ts';
 import { type Consensus, type ConsensusOptions, startConsensus } from './parts/consensus.ts';
 import { startEncryption } from './parts/encryption.ts';
 import { startEtcd } from './parts/etcd.ts';
+import { startGate } from './parts/gate.ts';
 import { startGrpc } from './parts/grpc.ts';
 import { startHttps } from './parts/https.ts';
 import { startLeading } from './parts/leader/index.ts';
@@ -81,13 +82,15 @@ export async function startMaster(
   parts.add(certificates, members);
   const encryption = await startEncryption(context, consensus, members);
   parts.add(encryption);
-  const api = createApi(context, encryption, certificates);
+  const gate = startGate(context, encryption, members);
+  parts.add(gate);
+  const api = createApi(context, encryption, certificates, gate.gate);
   const { store } = consensus;
   const snapshotSource: SnapshotSource = { store, takeSnapshot: () => store.snapshotStream(), identity: config };
 
   const care = careForCertificates(context, consensus, members, api);
   const https = await startHttps(context, consensus, encryption, certificates, members, api, care);
-  const etcd = await startEtcd(context, consensus, certificates, members);
+  const etcd = await startEtcd(context, consensus, certificates, members, gate.gate);
   const grpc = await startGrpc(
     context,
     consensus,

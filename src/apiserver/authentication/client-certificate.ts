@@ -1,7 +1,9 @@
 /** The subject of a client certificate of the cluster's CA. */
+
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
-import { identities, type UserInfo } from '../types.ts';
+import { type DatedCertificate, issuedAtMs } from '../../lib/tls/issued-at.ts';
+import { type Credential, identities, type UserInfo } from '../types.ts';
 
 /** The part of a TLS socket that says who is at the other end. */
 export interface PeerCertificateSource {
@@ -12,6 +14,7 @@ export interface PeerCertificateSource {
     | undefined;
   /** What is wrong with the certificate, where that is known. */
   readonly problem?: string | undefined;
+  readonly dates?: DatedCertificate | undefined;
 }
 
 const problemKey = Symbol('what is wrong with the certificate of the client');
@@ -24,8 +27,9 @@ export function noteProblem(socket: TLSSocket, problem: string): void {
 
 export function peerOf(socket: TLSSocket): PeerCertificateSource {
   // After a resumed session the certificate is the one of the first handshake.
-  const { subject } = socket.getPeerCertificate() ?? {};
-  return { authorized: socket.authorized, subject, problem: (socket as Judged)[problemKey] };
+  const { subject, serialNumber, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate() ?? {};
+  const dates = subject && { serialNumber, validFrom, validTo };
+  return { authorized: socket.authorized, subject, dates, problem: (socket as Judged)[problemKey] };
 }
 
 /**
@@ -33,7 +37,7 @@ export function peerOf(socket: TLSSocket): PeerCertificateSource {
  * @throws ApiError Unauthorized for one that is not of our CA, or names nobody
  */
 export function certificateUser(peer: PeerCertificateSource): UserInfo | undefined {
-  const { authorized, subject, problem } = peer;
+  const { authorized, subject, problem, dates } = peer;
   if (!subject) return undefined;
   const name = subject.CN;
   if (problem !== undefined)
@@ -41,5 +45,15 @@ export function certificateUser(peer: PeerCertificateSource): UserInfo | undefin
   // Two common names would be two users.
   if (!authorized || typeof name !== 'string' || name === '') throw new ApiError('Unauthorized', 'Unauthorized');
   const organizations = subject.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];
-  return { name, groups: [...organizations, identities.authenticatedGroup] };
+  const groups = [...organizations, identities.authenticatedGroup];
+  return { name, groups, ...(dates && { credential: credentialOf(name, dates) }) };
+}
+
+const renewedByCluster = /^(system:node:|trimast:|(kubernetes-admin|etcd-client)$)/;
+
+function credentialOf(holder: string, dates: DatedCertificate): Credential {
+  const issuedMs = issuedAtMs(dates);
+  return renewedByCluster.test(holder)
+    ? { holder, issuedMs }
+    : { holder, issuedMs, expiresMs: Date.parse(dates.validTo) };
 }

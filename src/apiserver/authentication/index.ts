@@ -2,11 +2,13 @@
  * Who is calling. A certificate of the cluster's CA, or a bearer token; who shows neither is `system:anonymous`, whom the default roles
  * let see little more than versions and health. What is shown and does not hold is a 401, never taken for nothing.
  */
+
 import { ApiError } from '../../api/status.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Store } from '../../store/types.ts';
 import { identities, type UserInfo } from '../types.ts';
 import { bootstrapTokenUser } from './bootstrap-tokens.ts';
+import type { Revocations } from './revocations.ts';
 import { type ServiceAccountTokens, TokenError, type VerifiedToken } from './service-account-tokens.ts';
 
 export const anonymousUser: UserInfo = { name: 'system:anonymous', groups: [identities.unauthenticatedGroup] };
@@ -22,6 +24,7 @@ export interface AuthenticatorOptions {
   readonly tokens?: ServiceAccountTokens | undefined;
   readonly others?: readonly TokenAuthenticator[];
   readonly clock?: Clock;
+  readonly revocations?: Pick<Revocations, 'problem'> | undefined;
 }
 
 export class Authenticator {
@@ -51,9 +54,14 @@ export class Authenticator {
 
   /** @throws TokenError */
   async authenticateToken(token: string, audiences?: readonly string[]): Promise<VerifiedToken> {
-    const { store, tokens, others = [], clock = systemClock } = this.#options;
+    const { store, tokens, others = [], clock = systemClock, revocations } = this.#options;
     if (token === '') throw new TokenError('the token is empty');
-    if (tokens?.isOurs(token)) return tokens.verify(token, audiences);
+    if (tokens?.isOurs(token)) {
+      const verified = await tokens.verify(token, audiences);
+      const problem = verified.user.credential && revocations?.problem(verified.user.credential);
+      if (problem !== undefined) throw new TokenError(problem);
+      return verified;
+    }
     const user = bootstrapTokenUser(store, clock, token);
     if (user) return { user, audiences: audiences ?? [] };
     for (const other of others) {

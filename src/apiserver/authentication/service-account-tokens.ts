@@ -210,7 +210,10 @@ export class ServiceAccountTokens {
         'authentication.kubernetes.io/node-uid': [node.uid],
       }),
     };
-    return { ...serviceAccountUser(namespace, serviceaccount.name, serviceaccount.uid), extra };
+    // A node holds the tokens of its pods, so they are revoked with it.
+    const credential = node && { holder: identities.nodeUserPrefix + node.name, issuedMs: (claims.iat ?? 0) * 1_000 };
+    const user = serviceAccountUser(namespace, serviceaccount.name, serviceaccount.uid);
+    return { ...user, extra, ...(credential && { credential }) };
   }
 
   #uidOf(

@@ -1,6 +1,8 @@
 /** Whom a connection's client certificate names: looked up once, since it cannot change within the connection. */
+
 import type { TLSSocket } from 'node:tls';
 import { certificateUser, peerOf } from '../authentication/client-certificate.ts';
+import type { Connection } from '../gate/open-connections.ts';
 import { certificateShown } from '../metrics/caller-metrics.ts';
 import type { HttpRequest } from '../streaming-types.ts';
 import { identities, type UserInfo } from '../types.ts';
@@ -35,4 +37,9 @@ export function certificateOf(request: HttpRequest): UserInfo | undefined {
 /** Its own connections only bring questions for `/readyz`; what it carries for clients comes with their certificates. */
 export function isLoadBalancer(connection: object): boolean {
   return callers.get(connection)?.user?.groups.includes(identities.loadBalancersGroup) ?? false;
+}
+
+/** The HTTP/2 session or the socket that carries the request. */
+export function connectionOf(request: HttpRequest): Connection | undefined {
+  return (request as { stream?: { session?: Connection } }).stream?.session ?? request.socket;
 }

@@ -1,4 +1,5 @@
 /** The way of one request: who asks, as whom, its traces in metrics, audit log and spans, and an answer whatever happens. */
+
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -6,52 +7,57 @@ import { ApiError } from '../../api/status.ts';
 import type { AuditTrail } from '../audit/index.ts';
 import { takeAuthorization } from '../authentication/bearer-protocol.ts';
 import { anonymousUser } from '../authentication/index.ts';
+import { RevokedError } from '../authentication/revocations.ts';
 import { type Caller, Dashboard } from '../dashboard/index.ts';
+import { Gate } from '../gate/index.ts';
 import { callerKnown } from '../metrics/caller-metrics.ts';
 import { authenticated, beginRequest, notAuthenticated } from '../metrics/request-metrics.ts';
 import { fromStoreError } from '../store-errors.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
 import type { RequestContext, UserInfo } from '../types.ts';
-import { certificateOf } from './caller-certificate.ts';
+import { certificateOf, connectionOf } from './caller-certificate.ts';
 import { Exchange } from './exchange.ts';
 import { impersonate } from './impersonation.ts';
+import { expectRegistryCaller } from './registry-callers.ts';
 import { isLongRunning, parseRequestInfo, type RequestInfo, type ResourceRequestInfo } from './request-info.ts';
 import type { Router } from './router.ts';
-import type { ApiServerOptions } from './server.ts';
+import type { ApiServerOptions, ImageRegistry } from './server.ts';
 
 /** Whoever could not be told. */
 const nobody: UserInfo = { name: '', groups: [] };
 const switchingProtocols = 101;
 const internalError = 500;
 
-export class RequestHandler {
-  readonly #options: Pick<ApiServerOptions, 'api' | 'logger' | 'tracer' | 'auditor' | 'dashboard' | 'registry'>;
-  readonly #router: Router;
+/** A node that has left is revoked. If it asks again because the answer was lost, it hears that it is done. */
+const leavePath = '/trimast/leave';
 
-  constructor(
-    options: Pick<ApiServerOptions, 'api' | 'logger' | 'tracer' | 'auditor' | 'dashboard' | 'registry'>,
-    router: Router,
-  ) {
+type HandlerOptions = Pick<
+  ApiServerOptions,
+  'api' | 'logger' | 'tracer' | 'gate' | 'auditor' | 'dashboard' | 'registry'
+>;
+
+export class RequestHandler {
+  readonly #options: HandlerOptions;
+  readonly #router: Router;
+  readonly #gate: Gate;
+
+  constructor(options: HandlerOptions, router: Router) {
     this.#options = options;
     this.#router = router;
+    this.#gate = options.gate ?? new Gate({ auditor: options.auditor });
   }
 
   async serve(request: HttpRequest, response: HttpResponse): Promise<void> {
     (response as ServerResponse).setHeader('audit-id', auditId(request));
     const url = urlOf(request);
     const { registry } = this.#options;
-    if (url && registry?.owns(url.pathname)) return registry.answer(request, response);
+    if (url && registry?.owns(url.pathname)) return this.#serveRegistry(registry, request, response, url);
     const exchange = new Exchange(request, response, url ?? new URL('https://unknown/'), anonymousUser);
     try {
       const info = url && infoOf(request, url);
       if (info && !(info instanceof ApiError)) this.#observe(exchange, info);
       const { dashboard } = this.#options;
-      if (dashboard && url && Dashboard.owns(url.pathname))
-        return await dashboard.answer(
-          exchange,
-          () => this.#identify(request),
-          (asked, answer) => this.serve(asked, answer),
-        );
+      if (dashboard && url && Dashboard.owns(url.pathname)) return await this.#serveDashboard(dashboard, exchange);
       const caller = await this.#authenticate(request).catch((error: unknown) => {
         if (info && !(info instanceof ApiError)) this.#audit(exchange, info, nobody, nobody);
         throw error;
@@ -68,8 +74,53 @@ export class RequestHandler {
       this.#audit(exchange, info, caller, user);
       await this.#router.answer(exchange, info);
     } catch (error) {
+      if (error instanceof RevokedError && url?.pathname === leavePath)
+        return exchange.sendJson(200, { done: true, pods: [], unmanaged: [] });
       await this.#fail(exchange, error);
     }
+  }
+
+  #serveRegistry(registry: ImageRegistry, request: HttpRequest, response: HttpResponse, url: URL): Promise<void> {
+    let caller = anonymousUser;
+    expectRegistryCaller(request, (user) => {
+      caller = user;
+      this.#gate.admit(withCredential(user), connectionOf(request));
+    });
+    this.#auditAtEnd(request, response, url, () => caller);
+    return registry.answer(request, response);
+  }
+
+  /** Calls for a user wait for their turn and are audited, as are sign-ins. The page's files are neither. */
+  async #serveDashboard(dashboard: Dashboard, exchange: Exchange): Promise<void> {
+    const { request, response, url, signal } = exchange;
+    let caller = request.method === 'GET' || request.method === 'HEAD' ? undefined : anonymousUser;
+    let admission: { release(): void } | undefined;
+    this.#auditAtEnd(request, response, url, () => caller);
+    const identify = async () => {
+      caller = nobody;
+      const identified = await this.#identify(request);
+      caller = identified.user;
+      admission ??= await this.#gate.fairness?.admit(caller, pathInfo(request, url), () => 1, signal);
+      return identified;
+    };
+    try {
+      await dashboard.answer(exchange, identify, (asked, answer) => this.serve(asked, answer));
+    } finally {
+      admission?.release();
+    }
+  }
+
+  /** For routes that learn late who calls. Their bodies and queries may hold credentials, and are left out. */
+  #auditAtEnd(request: HttpRequest, response: HttpResponse, url: URL, callerOf: () => UserInfo | undefined): void {
+    if (!this.#gate.auditor) return;
+    const answer = response as ServerResponse;
+    const id = String(answer.getHeader('audit-id'));
+    const source = request.socket?.remoteAddress;
+    answer.once('close', () => {
+      const caller = callerOf();
+      const info = pathInfo(request, url);
+      if (caller) this.#trailOf(request, id, info, caller, caller, info.path, source)?.end(answer.statusCode);
+    });
   }
 
   /**
@@ -119,16 +170,23 @@ export class RequestHandler {
 
   /** Resolves when the connection is over. @throws ApiError before anything was written */
   async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
-    const caller = await this.#authenticate(request);
     const url = urlOf(request);
-    if (!url) throw new ApiError('BadRequest', 'the request path is no valid URL');
-    const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer);
-    const info = parseRequestInfo(request.method ?? 'GET', url.pathname, url.searchParams);
-    const trail = this.#trailOf(request, auditId(request), info, caller, user);
+    const info = url && infoOf(request, url);
+    let caller = nobody;
+    let trail: AuditTrail | undefined;
+    let isAdmitted = false;
     try {
+      caller = await this.#authenticate(request);
+      if (!url || !info) throw new ApiError('BadRequest', 'the request path is no valid URL');
+      if (info instanceof ApiError) throw info;
+      const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer);
+      isAdmitted = true;
+      trail = this.#trailOf(request, auditId(request), info, caller, user);
       await this.#router.upgrade({ request, socket, head, url, info, user });
       trail?.end(switchingProtocols);
     } catch (error) {
+      if (!isAdmitted && info && !(info instanceof ApiError))
+        trail = this.#trailOf(request, auditId(request), info, caller, caller);
       trail?.end(error instanceof ApiError ? error.code : internalError);
       throw error;
     }
@@ -180,17 +238,20 @@ export class RequestHandler {
     caller: UserInfo,
     user: UserInfo,
     requestUri = request.url ?? '/',
+    source?: string,
   ): AuditTrail | undefined {
-    const { headers, socket } = request;
-    return this.#options.auditor?.begin({
+    const { auditor } = this.#gate;
+    if (!auditor) return undefined;
+    const address = source ?? request.socket?.remoteAddress;
+    return auditor.begin({
       auditId,
       info,
       requestUri,
       caller,
       impersonated: user === caller ? undefined : user,
       // A socket for both families says `::ffff:10.0.0.1`.
-      sourceIps: socket?.remoteAddress ? [socket.remoteAddress.replace(/^::ffff:/, '')] : [],
-      userAgent: headers['user-agent'],
+      sourceIps: address ? [address.replace(/^::ffff:/, '')] : [],
+      userAgent: request.headers['user-agent'],
     });
   }
 
@@ -208,8 +269,9 @@ export class RequestHandler {
       const token = session && 'token' in session.holder ? session.holder.token : undefined;
       const user =
         session && 'user' in session.holder
-          ? session.holder.user
+          ? withCredential(session.holder.user)
           : await api.authenticator.authenticate(certificate, token === undefined ? given : `Bearer ${token}`);
+      this.#gate.admit(user, connectionOf(request));
       authenticated.add();
       callerKnown(user.name);
       return { user, session, token: certificate ? undefined : given?.replace(/^bearer +/i, '') };
@@ -253,6 +315,15 @@ function infoOf(request: HttpRequest, url: URL): RequestInfo | ApiError {
     if (error instanceof ApiError) return error;
     throw error;
   }
+}
+
+function pathInfo({ method = 'GET' }: HttpRequest, { pathname }: URL): RequestInfo {
+  return { kind: 'other', verb: method.toLowerCase(), path: pathname };
+}
+
+/** A session or registry token from a released version does not say how old its certificate is: any revocation ends it. */
+function withCredential(user: UserInfo): UserInfo {
+  return user.credential ? user : { ...user, credential: { holder: user.name, issuedMs: 0 } };
 }
 
 function spanName(info: RequestInfo): string {

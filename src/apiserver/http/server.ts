@@ -24,6 +24,7 @@ import type { Auditor } from '../audit/index.ts';
 import { noteProblem } from '../authentication/client-certificate.ts';
 import type { Dashboard } from '../dashboard/index.ts';
 import type { Fairness } from '../fairness/index.ts';
+import { Gate } from '../gate/index.ts';
 import { GrpcCalls } from '../grpc/index.ts';
 import { failedHandshakes } from '../metrics/request-metrics.ts';
 import type { MetricsSource } from '../metrics-api/metrics-source.ts';
@@ -39,7 +40,6 @@ import { allPass, createHealthRoutes, type HealthChecks } from './health-routes.
 import { RequestHandler } from './request-handler.ts';
 import { Router } from './router.ts';
 import { refuseUpgrade } from './upgrade.ts';
-import { WatchSeats } from './watch-seats.ts';
 
 const defaultHandshakeTimeoutMs = 10_000;
 /** For the head of an HTTP/1.1 request. */
@@ -71,6 +71,8 @@ export interface ApiServerOptions {
   readonly proxy?: ResourceProxy | undefined;
   /** Absent: nothing is traced. */
   readonly tracer?: Tracer | undefined;
+  /** Shared with the master's other entrances. Absent: one for this server alone, with `auditor` and `fairness`. */
+  readonly gate?: Gate | undefined;
   /** Absent: nothing is audited. */
   readonly auditor?: Auditor | undefined;
   /** Absent: `metrics.k8s.io` is answered with 503. */
@@ -107,6 +109,7 @@ export interface ApiServerOptions {
 
 export interface ImageRegistry {
   owns(path: string): boolean;
+  /** Passes the caller to `admitRegistryCaller` (`registry-callers.ts`) once it knows who that is. */
   answer(request: HttpRequest, response: HttpResponse): Promise<void>;
 }
 
@@ -151,9 +154,11 @@ class HttpsApiServer implements ApiServer {
     this.#options = options;
     const closing = () => (this.#closing.signal.aborted ? 'this server is closing' : undefined);
     const readyz = { ...readiness, closing };
+    const gate = options.gate ?? new Gate({ auditor: options.auditor, fairness: options.fairness });
     const router = new Router({
       ...options,
-      resources: { api, streaming, proxy, metrics, watches: new WatchSeats(), closing: this.#closing.signal },
+      fairness: gate.fairness,
+      resources: { api, streaming, proxy, metrics, watches: gate.watches, closing: this.#closing.signal },
       documents: createDiscoveryRoutes(
         api,
         () => options.advertised ?? `${this.host}:${this.port}`,
@@ -161,7 +166,7 @@ class HttpsApiServer implements ApiServer {
       ),
       health: createHealthRoutes({ livez: liveness, readyz, lifelinePort, masters }),
     });
-    this.#requests = new RequestHandler(options, router);
+    this.#requests = new RequestHandler({ ...options, gate }, router);
     this.#calls = new GrpcCalls({
       ...{ api, requests: this.#requests, isReady: () => allPass(readyz) },
       closing: this.#closing.signal,

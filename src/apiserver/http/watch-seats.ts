@@ -9,17 +9,20 @@ const retrySeconds = 5;
 export class WatchSeats {
   readonly #limits: { readonly total: number; readonly perUser: number };
   readonly #byUser = new Map<string, number>();
+  readonly #what: string;
   #taken = 0;
 
-  constructor(limits = defaultLimits) {
+  /** `what`: for refusals. */
+  constructor(limits = defaultLimits, what = 'watches') {
     this.#limits = limits;
+    this.#what = what;
   }
 
   /** Returns what gives the seat back; to be called once. @throws ApiError TooManyRequests */
   take({ name }: UserInfo): () => void {
     const own = this.#byUser.get(name) ?? 0;
-    if (this.#taken >= this.#limits.total) throw refused(`this server has ${this.#taken} open watches`);
-    if (own >= this.#limits.perUser) throw refused(`user "${name}" has ${own} open watches on this server`);
+    if (this.#taken >= this.#limits.total) throw refused(`this server has ${this.#taken} open ${this.#what}`);
+    if (own >= this.#limits.perUser) throw refused(`user "${name}" has ${own} open ${this.#what} on this server`);
     this.#taken++;
     this.#byUser.set(name, own + 1);
     return () => this.#giveBack(name);

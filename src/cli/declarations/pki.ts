@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import type { MasterOptions, UserOptions } from '../commands/pki.ts';
 import { anywhereCommand, clusterCommand, collect, wholeNumber } from './shared.ts';
+import { addUserCommands } from './users.ts';
 
 function addCertificateCommands(program: Command): void {
   const load = () => import('../commands/certs.ts');
@@ -50,6 +51,7 @@ export function addPkiCommands(program: Command): void {
       .option('--days <n>', 'days until it expires (default 365)', wholeNumber)
       .option('--force', 'replace a certificate that is still valid');
   addCertificateCommands(program);
+  addUserCommands(program);
   const load = () => import('../commands/pki.ts');
   const issuing =
     (action: 'pkiIssueMaster' | 'pkiIssueAgent' | 'pkiIssueLoadBalancer' | 'pkiIssueUser') =>

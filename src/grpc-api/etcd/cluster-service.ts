@@ -28,6 +28,7 @@ export interface MemberDirectory {
   etcdAddress(member: RaftMember): string | undefined;
   /** An id that no member has had before. */
   newMemberId(): number | Promise<number>;
+  beforeRemoval?(member: RaftMember): Promise<void>;
 }
 
 export function clusterMethods(
@@ -77,7 +78,9 @@ export function clusterMethods(
     [
       '/etcdserverpb.Cluster/MemberRemove',
       unary(MemberRemoveRequestSchema, MemberRemoveResponseSchema, async ({ ID }) => {
-        const members = await change({ type: 'remove', id: find(ID).id });
+        const member = find(ID);
+        await directory.beforeRemoval?.(member);
+        const members = await change({ type: 'remove', id: member.id });
         return { header: header.message(), members: messages(members) };
       }),
     ],

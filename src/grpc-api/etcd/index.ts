@@ -2,7 +2,7 @@
 
 import { LeanServer, type Method, type PeerIdentity } from '../../lib/lean-grpc/index.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { RefusalLog } from '../../lib/tls/admit-client.ts';
+import { RefusalLog, type ScreenClient } from '../../lib/tls/admit-client.ts';
 import type { RaftNode } from '../../raft/types.ts';
 import type { Store } from '../../store/types.ts';
 import { kvStreamMethods } from '../kv/kv-stream-service.ts';
@@ -39,12 +39,21 @@ export interface EtcdApiOptions {
   readonly directory: MemberDirectory;
   /** Absent: plain text, for tests. */
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
+  /** Absent: every client of the organizations above may call everything. */
+  readonly entrance?: EtcdEntrance | undefined;
   readonly logger: Logger;
 }
 
+export interface EtcdEntrance {
+  readonly screen: ScreenClient;
+  /** The method with its access rule in front of it. */
+  guard(path: string, method: Method): Method;
+}
+
 export function createEtcdServer(options: EtcdApiOptions): LeanServer {
-  const { store, raft, logger, tls } = options;
+  const { store, raft, logger, tls, entrance } = options;
   const methods = etcdMethods(options);
+  if (entrance) for (const [path, method] of methods) methods.set(path, entrance.guard(path, method));
   const onFailure = (path: string, error: unknown) =>
     logger.error({ err: error, path, leaderId: raft.leadership().leaderId, revision: store.revision }, 'a call failed');
   return new LeanServer({
@@ -52,7 +61,7 @@ export function createEtcdServer(options: EtcdApiOptions): LeanServer {
     http: etcdHttp({ methods, onFailure }, store, raft),
     tls,
     acceptors,
-    ...(tls && { refuse: refusePeer, refusals: new RefusalLog(logger) }),
+    ...(tls && { refuse: refusePeer, refusals: new RefusalLog(logger, entrance?.screen) }),
     onFailure,
   });
 }

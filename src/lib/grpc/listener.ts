@@ -4,7 +4,7 @@
  */
 import type { Server } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import { createServer } from 'node:tls';
+import { createServer, type TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { Logger } from '../logger.ts';
 import { admission, admitClient, RefusalLog } from '../tls/admit-client.ts';
@@ -21,6 +21,8 @@ export interface GrpcListenerOptions {
   readonly certificates: ReloadingCertificates;
   /** Answers clients that speak HTTP/1.1 instead of gRPC. Absent: there are none. */
   readonly http?: Server | undefined;
+  /** Told of each accepted gRPC connection before its first call. */
+  readonly onConnection?: ((socket: TLSSocket) => void) | undefined;
   readonly logger: Pick<Logger, 'warn'>;
 }
 
@@ -50,8 +52,10 @@ export async function listenForGrpc(server: grpc.Server, options: GrpcListenerOp
       socket.on('error', () => socket.destroy());
       const problem = admitClient(socket, certificates.current.ca, refusals);
       if (problem === undefined && socket.alpnProtocol !== 'h2' && http) http.emit('connection', socket);
-      else if (problem === undefined) connections.injectConnection(socket);
-      else if (socket.alpnProtocol !== notesProtocol) socket.destroy();
+      else if (problem === undefined) {
+        options.onConnection?.(socket);
+        connections.injectConnection(socket);
+      } else if (socket.alpnProtocol !== notesProtocol) socket.destroy();
     },
   );
   listener.on('tlsClientError', (error, socket) => {

@@ -27,13 +27,19 @@ export function clientProblem(socket: TLSSocket, ca: Buffer | string): string | 
   });
 }
 
+/** Why a client with a valid certificate is refused all the same; undefined if it is not. */
+export type ScreenClient = (socket: TLSSocket) => string | undefined;
+
 /** Tells apart what was told already. */
 export class RefusalLog {
+  /** The server's own reasons for a refusal, which {@link admitClient} adds to those of TLS. */
+  readonly screen: ScreenClient | undefined;
   readonly #logger: Log;
   readonly #toldMs = new Map<string, number>();
 
-  constructor(logger: Log) {
+  constructor(logger: Log, screen?: ScreenClient) {
     this.#logger = logger;
+    this.screen = screen;
   }
 
   /** `problem`: as {@link clientProblem} has it. */
@@ -66,7 +72,7 @@ export class RefusalLog {
 
 /** For `secureConnection`. The problem of a client that must not be served; `'notes'` for a connection that is only about that, and is being dealt with. */
 export function admitClient(socket: TLSSocket, ca: Buffer | string, log: RefusalLog): string | undefined {
-  const problem = clientProblem(socket, ca);
+  const problem = clientProblem(socket, ca) ?? log.screen?.(socket);
   const address = (socket as Socket).remoteAddress;
   if (problem !== undefined) log.refused(address, problem);
   if (socket.alpnProtocol !== notesProtocol) return problem;

@@ -9,6 +9,7 @@ import { ApiError } from '../../api/status.ts';
 import { identities } from '../../apiserver/types.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { commonName } from '../../lib/tls/certificate-problem.ts';
+import { issuedAtMs } from '../../lib/tls/issued-at.ts';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import { madeAtMs } from '../../pki/life.ts';
 import { hasKey } from '../../pki/new-key.ts';
@@ -148,7 +149,9 @@ export class CertificateApi {
       throw new ApiError('BadRequest', 'the member does not have the key that it asks a certificate for');
     const authority = await this.#signing().load();
     const { issueForKey } = await import('../../pki/certificate-authority.ts');
-    const certificate = await issueForKey(authority, { ...identity, days }, publicKey);
+    // A renewal that races with a revocation is revoked with it.
+    const issuedMs = issuedAtMs(present);
+    const certificate = await issueForKey(authority, { ...identity, days, issuedMs }, publicKey);
     logger.info({ member: name, until: new X509Certificate(certificate).validTo }, 'a member renewed its certificate');
     return { certificate };
   }

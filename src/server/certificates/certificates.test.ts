@@ -11,6 +11,7 @@ import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { type GrpcListener, listenForGrpc } from '../../lib/grpc/listener.ts';
 import { checkMasterIdentity, GrpcClient, type TlsFiles } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
+import { issuedAtMs } from '../../lib/tls/issued-at.ts';
 import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { reloadingClientCredentials } from '../../lib/tls/reloading-credentials.ts';
 import { fingerprintsOf } from '../../lib/tls/trusted-authorities.ts';
@@ -142,6 +143,10 @@ test('users, deleted nodes and removed masters do not renew', async () => {
   await expect(ask(pki.files('caller'), '/authority-key', { authority: '' })).rejects.toThrow('is not a master');
   expect((await renewAs(masterNamed('two'))).subject).toContain('CN=trimast:master:two');
   expect((await renewAs(loadBalancerCertificate('lb'))).subject).toContain('CN=trimast:lb:lb');
+});
+
+test('a renewed certificate keeps its time of issue, so that it cannot outrun a revocation', async () => {
+  expect(issuedAtMs(await renewAs({ ...agentCertificate('worker-3', []), issuedMs: 1_234 }))).toBe(1_234);
 });
 
 test("a node's renewed certificate has neither other groups nor the API's names", async () => {

@@ -3,6 +3,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
+import type { EndCall } from '../../apiserver/gate/index.ts';
 import type { Exchange } from '../../apiserver/http/exchange.ts';
 import { createServer } from '../../lib/http/node-http.ts';
 import type { CertificateApi } from './certificate-api.ts';
@@ -29,29 +30,33 @@ export async function answerExchange(office: CertificateApi, exchange: Exchange)
 }
 
 /** For connections whose client certificate was accepted. Does not listen: they are handed over with `emit('connection')`. */
-export function createCertificateServer(office: CertificateApi): Server {
+export function createCertificateServer(office: CertificateApi, enter?: (request: IncomingMessage) => EndCall): Server {
   const server = createServer({ requestTimeout: requestTimeoutMs }, (request, response) => {
+    let end: EndCall | undefined;
     const send = (code: number, answer: object) => {
+      end?.(code);
       const text = JSON.stringify(answer);
       response.writeHead(code, { 'content-type': 'application/json', connection: 'close' }).end(text);
     };
     const certificate = (request.socket as TLSSocket).getPeerX509Certificate();
     const { O = [] } = (certificate?.toLegacyObject().subject ?? {}) as { O?: string | string[] };
     const about = { method: request.method ?? '', path: request.url ?? '', certificate, groups: [O].flat() };
-    readJson(request)
-      .then((body) => office.answer({ ...about, body }))
-      .then(
-        (answer) => send(200, answer),
-        (error: Error) => {
-          const known = error instanceof ApiError ? error : new ApiError('InternalError', error.message);
-          send(known.code, known.toStatus());
-        },
-      );
+    const respond = async () => {
+      end = enter?.(request);
+      return office.answer({ ...about, body: await readJson(request) });
+    };
+    respond().then(
+      (answer) => send(200, answer),
+      (error: Error) => {
+        const known = error instanceof ApiError ? error : new ApiError('InternalError', error.message);
+        send(known.code, known.toStatus());
+      },
+    );
   });
   return server;
 }
 
-async function readJson(request: IncomingMessage): Promise<unknown> {
+export async function readJson(request: IncomingMessage): Promise<unknown> {
   const pieces: Buffer[] = [];
   let bytes = 0;
   for await (const piece of request as AsyncIterable<Buffer>) {

@@ -26,6 +26,12 @@ export class MemberRegistry {
     return this.#store.range({ key: prefix, end: prefixEnd(prefix) }).items.map(({ value }) => decode(value));
   }
 
+  /** Whether a member of that name was entered, or announced itself, after that revision. */
+  hasSince(name: string, revision: number): boolean {
+    const { items } = this.#store.range({ key: prefix, end: prefixEnd(prefix) });
+    return items.some(({ value, modRevision }) => modRevision > revision && decode(value).name === name);
+  }
+
   /** Nothing is written when the record has changed since it was read, or `refuse` gives a reason, which is thrown. */
   async save(record: MemberRecord, refuse: (known: MemberRecord | undefined) => string | undefined): Promise<void> {
     await this.#store.linearizable();

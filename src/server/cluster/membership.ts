@@ -26,6 +26,8 @@ export function createMembership(
   logger: Logger,
   /** A master comes back empty; called once it is let go of. */
   onRejoin: (name: string, reason: string) => void,
+  /** An administrator is about to remove this member. */
+  beforeRemoval: (id: number) => Promise<void> = async () => undefined,
 ): Membership {
   const options = { timeoutMs: changeTimeoutMs };
   const peer = ({ id, name, raftAddress }: MemberRecord) => ({ id, name, address: raftAddress });
@@ -63,6 +65,7 @@ export function createMembership(
           return;
         case 'remove': {
           const id = Number(change.value);
+          await beforeRemoval(id);
           await raft.changeMembership({ type: 'remove', id }, options);
           return registry.remove(id);
         }
@@ -70,6 +73,7 @@ export function createMembership(
           const { id, by } = change.value;
           if (!by) throw refused('the replacement is missing');
           const record = fromWire(by);
+          await beforeRemoval(Number(id));
           await enter(record);
           await raft.changeMembership({ type: 'replace', id: Number(id), by: peer(record) }, options);
           return registry.remove(Number(id));

@@ -2,11 +2,13 @@
  * Machines come to the cluster and leave it: everything below `/trimast/` on the API's port, the one address that a new machine has to know. It has no
  * certificate yet, only a token in the body of its request. What a token allows is checked here and nowhere else.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
+import type { Revocations } from '../../apiserver/authentication/revocations.ts';
 import type { Exchange } from '../../apiserver/http/exchange.ts';
 import { readBody } from '../../apiserver/http/read-body.ts';
 import { identities } from '../../apiserver/types.ts';
@@ -59,6 +61,8 @@ export interface JoinServiceOptions {
   /** As this master itself. */
   readonly client: ApiClient;
   readonly evict: EmptyNodeOptions['evict'];
+  /** Absent: a node that has left keeps its identity. */
+  readonly revocations?: Pick<Revocations, 'revoke' | 'nextIssueMs'> | undefined;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly logger: Logger;
 }
@@ -158,7 +162,7 @@ class Joining {
   }
 
   async #worker(exchange: Exchange, request: WorkerRequest): Promise<WorkerAnswer> {
-    const { config, client, logger } = this.#options;
+    const { config, client, revocations, logger } = this.#options;
     // A master's token may do all that a worker's may.
     const { id, role } = await this.#tokens.check(request.token);
     const { name, address, moreAddresses, publicKey, proof } = request;
@@ -177,7 +181,8 @@ class Joining {
     const authority = await this.#signing().load();
     const { issueForKey } = await import('../../pki/certificate-authority.ts');
     const wanted = { ...agentCertificate(name, [address, ...moreAddresses]), days: lifeDays(config) };
-    const certificate = await issueForKey(authority, wanted, publicKey);
+    const issuedMs = (await revocations?.nextIssueMs(wanted.commonName)) ?? Date.now();
+    const certificate = await issueForKey(authority, { ...wanted, issuedMs }, publicKey);
     logger.info({ node: name, address, token: id }, 'a machine joins as a worker');
     return {
       clusterId: config.clusterId,
@@ -259,8 +264,11 @@ class Joining {
     const { user } = exchange.context;
     if (user.name !== identities.nodeUserPrefix + request.node) requireAdministrator(exchange);
     refuse(nameProblem(request.node));
-    const { client, evict } = this.#options;
-    return emptyNode({ client, evict }, { node: request.node, force: request.force === true });
+    const { client, evict, revocations } = this.#options;
+    const answer = await emptyNode({ client, evict }, { node: request.node, force: request.force === true });
+    const name = identities.nodeUserPrefix + request.node;
+    if (answer.done) await revocations?.revoke(name, user.name === name ? user.credential?.issuedMs : undefined);
+    return answer;
   }
 }
 

@@ -1,9 +1,12 @@
 /** The generic path of every object over the store, and clients of it for what runs inside this master. */
+
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { logPipelineDefinition } from '../../api/log-pipelines/definition.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import { readServiceAccountKeys } from '../../apiserver/authentication/service-account-keys.ts';
 import { ServiceAccountTokens } from '../../apiserver/authentication/service-account-tokens.ts';
+import { gatedClient } from '../../apiserver/gate/gated-client.ts';
+import { Gate } from '../../apiserver/gate/index.ts';
 import { createLocalClient } from '../../apiserver/local-client.ts';
 import { type ConnectService, podDialer, serviceConnector } from '../../apiserver/proxy/index.ts';
 import { ResourceApi } from '../../apiserver/resource-api.ts';
@@ -25,6 +28,9 @@ export interface Api extends Part {
   readonly tokens: ServiceAccountTokens;
   /** As that user; with a term, its writes count only while that term lasts. */
   readonly clientFor: (user: UserInfo, fenceTerm?: number) => ApiClient;
+  /** For a caller at that IP address, within the limits of REST. */
+  readonly remoteClientFor: (user: UserInfo, source: string) => ApiClient;
+  readonly gate: Gate;
   /** As this master itself. */
   readonly client: ApiClient;
   readonly agents: AgentClient;
@@ -40,6 +46,7 @@ export function createApi(
   { config, logger, clusterLogger }: MasterContext,
   { objects: store }: ReadableStore,
   certificates: Certificates,
+  gate = new Gate(),
 ): Api {
   const tokens = new ServiceAccountTokens({
     keys: readServiceAccountKeys(config.serviceAccountKeyFile),
@@ -55,20 +62,25 @@ export function createApi(
   const api = new ResourceApi({
     store,
     tokens,
+    revocations: gate.revocations,
     ...outsideAuthorities(config.apiServer ?? {}, tokens.issuer, logger.child({ part: 'auth' })),
     connectService,
     customChecks: { [logPipelineDefinition.metadata!.name!]: checkPipeline, ...registryChecks },
     serviceFamilies: serviceFamilies(config.network.serviceCidr),
     mutatingAdmissionPolicies: config.apiServer?.mutatingAdmissionPolicies,
   });
-  const clientFor = (user: UserInfo, fenceTerm?: number) => createLocalClient(api, { user, fenceTerm });
+  const clientFor = (user: UserInfo, fenceTerm?: number) =>
+    gatedClient(createLocalClient(api, { user, fenceTerm }), gate, { user, isLimited: false });
   const client = clientFor(systemUser('system:trimast'));
   const events = new EventRecorder({ client, component: 'trimast-master', logger: clusterLogger });
   return {
     name: 'api',
     api,
     tokens,
+    gate,
     clientFor,
+    remoteClientFor: (user, source) =>
+      gatedClient(createLocalClient(api, { user }), gate, { user, source, isLimited: true }),
     client,
     agents,
     findNode,

@@ -1,5 +1,7 @@
 /** The port for etcd's clients, where the configuration names one. */
+import { Gate } from '../../apiserver/gate/index.ts';
 import { createEtcdServer } from '../../grpc-api/etcd/index.ts';
+import { etcdEntrance } from '../access/etcd-entrance.ts';
 import { nextMemberId } from '../join/member-ids.ts';
 import { listenBeside, listeningAt } from '../listening.ts';
 import type { Certificates } from './certificates.ts';
@@ -11,7 +13,8 @@ export async function startEtcd(
   { config, self, logger }: MasterContext,
   { store, raft }: Consensus,
   certificates: Certificates,
-  { directory }: Members,
+  { directory, revokeMaster }: Members,
+  gate = new Gate(),
 ): Promise<Part> {
   if (self.etcdAddress === undefined) return { name: 'etcd' };
   const server = createEtcdServer({
@@ -21,10 +24,12 @@ export async function startEtcd(
     raft,
     directory: {
       etcdAddress: ({ id }) => directory.list().find((member) => member.id === id)?.etcdAddress || undefined,
+      beforeRemoval: ({ id }) => revokeMaster(id),
       // Small, because it goes into the new master's configuration.
       newMemberId: () => nextMemberId(store, () => directory.list().map(({ id }) => id)),
     },
     tls: config.tls,
+    entrance: etcdEntrance(gate),
     logger: logger.child({ part: 'etcd' }),
   });
   certificates.own.onChange((pems) => server.setCertificates(pems));

@@ -1,5 +1,9 @@
 /** The gRPC port: agents, other services, and the masters among each other. */
+
 import type * as grpc from '@grpc/grpc-js';
+import { resources } from '../../api/types.ts';
+import { infoOf } from '../../apiserver/gate/gated-client.ts';
+import { endTrail } from '../../apiserver/gate/index.ts';
 import { findObject } from '../../apiserver/local-client.ts';
 import { createDispatcher, type Dispatcher } from '../../dispatcher/index.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
@@ -10,6 +14,8 @@ import { ResourceService } from '../../gen/trimast/resource/v1/resource_pb.ts';
 import { addHealthService, addReflectionService, addResourceService } from '../../grpc-api/index.ts';
 import { listenForGrpc } from '../../lib/grpc/listener.ts';
 import { createGrpcServer } from '../../lib/grpc/server.ts';
+import { GrpcEntrance } from '../access/grpc-entrance.ts';
+import { enterMachineRoute } from '../access/machine-routes.ts';
 import { createCertificateServer } from '../certificates/http-answers.ts';
 import { addClusterService } from '../cluster/cluster-service.ts';
 import { LastSeenPeers } from '../cluster/last-seen-peers.ts';
@@ -41,7 +47,7 @@ export async function startGrpc(
   { objects, encryption }: ReadableStore,
   certificates: Certificates,
   { registry, directory, membership, hashWatch, level }: Members,
-  { api, client, clientFor }: Api,
+  { api, client, clientFor, remoteClientFor, gate }: Api,
   { office }: CertificateCare,
   snapshotSource: SnapshotSource,
   restart: () => void,
@@ -52,7 +58,18 @@ export async function startGrpc(
     systemClient: client,
     find: (resource, key) => findObject(objects, resource, key),
     clientFor,
-    issueToken: (user, request) => issuePodToken(api, user, request),
+    issueToken(user, request) {
+      const account = { namespace: request.namespace, name: request.serviceAccount };
+      const info = infoOf('create', resources.serviceAccounts, account, 'token');
+      // The result is a token, and stays out of the audit log.
+      const trail = gate.audit({ user, info });
+      const issued = issuePodToken(api, user, request);
+      issued.then(
+        () => endTrail(trail, 201),
+        (error: Error) => endTrail(trail, error),
+      );
+      return issued;
+    },
     peers: () => lastSeenPeers.current(),
     masters: {
       current: () => servingMembers(directory, 'grpcAddress').map(({ address }) => address),
@@ -64,12 +81,18 @@ export async function startGrpc(
   });
   api.held.add('pods', (key) => dispatcher.pod(key));
   api.held.add('nodes', ({ name }) => dispatcher.node(name));
+  const entrance = new GrpcEntrance(gate);
   const server = createGrpcServer({
+    interceptors: [entrance.interceptor],
     'grpc.max_receive_message_length': maxMessageBytes,
     'grpc.max_send_message_length': maxMessageBytes,
   });
   dispatcher.addTo(server);
-  addResourceService(server, clientFor, logger.child({ part: 'grpc' }));
+  addResourceService(
+    server,
+    (user, call) => remoteClientFor(user, call.getPeer().replace(/:\d+$/, '')),
+    logger.child({ part: 'grpc' }),
+  );
   addClusterService(server, {
     memberId: config.memberId,
     raft,
@@ -100,7 +123,8 @@ export async function startGrpc(
     ...listening,
     certificates: certificates.own,
     // Agents know this port only.
-    http: createCertificateServer(office),
+    http: createCertificateServer(office, (request) => enterMachineRoute(gate, request)),
+    onConnection: entrance.onConnection,
     logger: grpcLogger,
   });
   const endBeside = await listenBeside(listening, (socket) => listener.accept(socket), grpcLogger);

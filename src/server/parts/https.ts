@@ -8,7 +8,6 @@ import { resources } from '../../api/types.ts';
 import { immortalNamespaces } from '../../apiserver/admission/namespace-lifecycle.ts';
 import { Aggregator } from '../../apiserver/aggregation/aggregator.ts';
 import { RemoteServices } from '../../apiserver/aggregation/remote-services.ts';
-import { createAuditor } from '../../apiserver/audit/index.ts';
 import { readServiceAccountKeys } from '../../apiserver/authentication/service-account-keys.ts';
 import { rbacResources } from '../../apiserver/authorization/rbac/policy.ts';
 import { Glances } from '../../apiserver/dashboard/glance.ts';
@@ -18,6 +17,7 @@ import { readPages } from '../../apiserver/dashboard/pages.ts';
 import { Seal } from '../../apiserver/dashboard/seal.ts';
 import { Sessions } from '../../apiserver/dashboard/sessions.ts';
 import { Fairness } from '../../apiserver/fairness/index.ts';
+import { requireRule } from '../../apiserver/gate/rules.ts';
 import { kubernetesVersion } from '../../apiserver/http/discovery-routes.ts';
 import { type ApiServer, createApiServer } from '../../apiserver/http/server.ts';
 import { objectKey } from '../../apiserver/keys.ts';
@@ -33,9 +33,11 @@ import { decodeText } from '../../lib/config/decode-text.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { certificatesPath } from '../../pki/renewal/messages.ts';
 import { authorizeAgentCall } from '../access/agent-calls.ts';
+import { machineRule } from '../access/machine-routes.ts';
 import { describeMasters, hearMasters } from '../all-masters.ts';
 import type { BackupLoopStatus } from '../backup-loop.ts';
 import { answerExchange } from '../certificates/http-answers.ts';
+import { SigningAuthority } from '../certificates/signing-authority.ts';
 import { servingMembers } from '../cluster/member-directory.ts';
 import { describeControlPlane } from '../control-plane.ts';
 import { explainReach } from '../explain-reach.ts';
@@ -48,7 +50,8 @@ import { addMasterMetrics } from '../master-metrics.ts';
 import { answerRemovedLogs, removedLogsPath } from '../removed-logs.ts';
 import { askStatus } from '../repair/ask-status.ts';
 import { masterStatus } from '../status.ts';
-import { type Api, systemUser } from './api.ts';
+import { createIdentityRoutes, isIdentityRoute } from '../users/routes.ts';
+import type { Api } from './api.ts';
 import type { CertificateCare } from './certificate-care.ts';
 import type { Certificates } from './certificates.ts';
 import type { Consensus } from './consensus.ts';
@@ -75,14 +78,13 @@ export async function startHttps(
   { store, raft, lifelinePort }: Consensus,
   { objects }: ReadableStore,
   certificates: Certificates,
-  { hashWatch, progress, leader, nextEpoch, directory, registry, membership }: Members,
-  { api, client, clientFor, agents, findNode, dial, connectService }: Api,
+  { hashWatch, progress, leader, nextEpoch, directory, registry, membership, revocations }: Members,
+  { api, gate, client, clientFor, agents, findNode, dial, connectService }: Api,
   { office }: CertificateCare,
 ): Promise<Https> {
-  const { audit, tracing } = config.apiServer ?? {};
+  const { tracing } = config.apiServer ?? {};
   const tracer = tracing && new Tracer(tracing, self.name, systemClock, logger.child({ part: 'tracing' }));
-  const auditor = audit && createAuditor(audit, systemClock, logger.child({ part: 'audit' }));
-  const fairness = new Fairness({ store: objects, clock: systemClock });
+  const fairness = gate.fairness ?? new Fairness({ store: objects, clock: systemClock });
   const { front } = certificates;
   const aggregator =
     front && new Aggregator({ services: new RemoteServices(objects), connectService, frontCertificates: front });
@@ -99,10 +101,20 @@ export async function startHttps(
       removeMember: (id) =>
         membership.change(create(ChangeMembershipRequestSchema, { change: { case: 'remove', value: BigInt(id) } })),
       client,
-      evict: (pod) => evictAs(api, pod),
+      evict: (pod) => client.evict(pod),
+      revocations,
       clock: systemClock,
       logger: logger.child({ part: 'join' }),
     });
+  const identityRoutes = createIdentityRoutes({
+    store,
+    revocations,
+    clientFor,
+    caFile: config.tls.caFile,
+    signing: config.signing && new SigningAuthority(config.signing),
+    clock: systemClock,
+    logger: logger.child({ part: 'users' }),
+  });
   const { schedulerConfigFile } = config;
   const schedulerConfiguration =
     schedulerConfigFile === undefined ? undefined : decodeText(readFileSync(schedulerConfigFile));
@@ -151,9 +163,8 @@ export async function startHttps(
     advertised: self.apiAddress,
     streaming: createStreamingProxy({ findNode, agents }),
     aggregator,
-    auditor,
+    gate,
     tracer,
-    fairness,
     metrics: usage,
     proxy: createResourceProxy({
       client,
@@ -188,6 +199,9 @@ export async function startHttps(
       shutdown: () => (ending.aborted ? 'this master is shutting down' : undefined),
     },
     machines(exchange) {
+      const { pathname } = exchange.url;
+      requireRule(exchange.context.user, machineRule(exchange.request.method, pathname), pathname);
+      if (isIdentityRoute(pathname)) return identityRoutes(exchange);
       if (exchange.url.pathname.startsWith(certificatesPath)) return answerExchange(office, exchange);
       if (exchange.url.pathname.startsWith(removedLogsPath))
         return answerRemovedLogs({ api, client, agents }, exchange);
@@ -219,14 +233,7 @@ export async function startHttps(
       endBeside();
       await server.close();
       await images.stop();
-      await Promise.all([auditor?.close(), tracer?.close()]);
+      await tracer?.close();
     },
   };
-}
-
-/** As this master itself; disruption budgets count. */
-function evictAs(api: Api['api'], { namespace, name }: { readonly namespace: string; readonly name: string }) {
-  const object = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name } };
-  const target = { resource: resources.pods, subresource: 'eviction', namespace, name };
-  return api.evict({ user: systemUser('system:trimast') }, target, { object });
 }

@@ -1,6 +1,10 @@
 /** The masters among each other: who they are and where, changes of that, and whether their replicas agree. */
+
 import { join } from 'node:path';
+import { Revocations } from '../../apiserver/authentication/revocations.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import { systemClock } from '../../lib/clock.ts';
+import { isAdmittedMaster, revokeMaster } from '../access/removed-masters.ts';
 import { keepAnnouncing } from '../cluster/announce.ts';
 import { loadIdentityKey } from '../cluster/identity-key.ts';
 import { createMemberDirectory, type MemberDirectory } from '../cluster/member-directory.ts';
@@ -24,6 +28,9 @@ export interface Members extends Part {
   readonly registry: MemberRegistry;
   readonly directory: MemberDirectory;
   readonly membership: Membership;
+  readonly revocations: Revocations;
+  /** Before a removal that does not go through `membership`. */
+  readonly revokeMaster: (id: number) => Promise<void>;
   readonly hashWatch: HashWatch;
   readonly progress: ProgressWatch;
   readonly leader: LeaderWatch;
@@ -63,7 +70,13 @@ export function followMembers(
   const clients = new PeerClients(peerCredentials);
   const registry = new MemberRegistry(store);
   const directory = createMemberDirectory(config, raft, registry, logger, ending);
-  const membership = createMembership(raft, registry, logger, onRebuilding);
+  const revocations = new Revocations({
+    store,
+    clock: systemClock,
+    isMaster: (name, revision) => isAdmittedMaster(directory, registry, name, revision),
+  });
+  const revoke = (id: number) => revokeMaster(revocations, directory, id, logger);
+  const membership = createMembership(raft, registry, logger, onRebuilding, revoke);
   const progress = createProgressWatch({ raft, logger, onStuck: onStateLost });
   const hashWatch = startHashWatch({
     memberId: config.memberId,
@@ -111,6 +124,8 @@ export function followMembers(
     registry,
     directory,
     membership,
+    revocations,
+    revokeMaster: revoke,
     hashWatch,
     progress,
     leader,

@@ -1,0 +1,38 @@
+/** Who may use a route that is not an API resource. Every such route declares one of these rules. Pure. */
+import { ApiError } from '../../api/status.ts';
+import { identities, type UserInfo } from '../types.ts';
+
+export type AccessRule =
+  /** Whoever reaches the port. */
+  | 'public'
+  /** The handler checks a join token in the body. */
+  | 'join-token'
+  /** The handler asks the authorizer about each object. */
+  | 'rbac'
+  /** The handler checks that the caller is the member in question, or an administrator. */
+  | 'self'
+  | 'node'
+  | 'master'
+  | 'administrator'
+  | 'etcd-client';
+
+const administrators = [identities.mastersGroup, identities.peersOrganization];
+
+const requirements: Readonly<Record<AccessRule, { readonly who: string; readonly groups: string[] } | undefined>> = {
+  public: undefined,
+  'join-token': undefined,
+  rbac: undefined,
+  self: { who: 'member', groups: [identities.nodesGroup, identities.loadBalancersGroup, ...administrators] },
+  node: { who: 'node', groups: [identities.nodesGroup] },
+  master: { who: 'master of this cluster', groups: [identities.peersOrganization] },
+  administrator: { who: 'administrator', groups: administrators },
+  'etcd-client': { who: 'etcd client', groups: ['trimast:etcd-clients', ...administrators] },
+};
+
+/** A route without a rule is closed to everybody. @throws ApiError Forbidden */
+export function requireRule(user: UserInfo, rule: AccessRule | undefined, route: string): void {
+  if (rule === undefined) throw new ApiError('Forbidden', `${route} has no access rule, so nobody may use it`);
+  const needed = requirements[rule];
+  if (!needed || needed.groups.some((group) => user.groups.includes(group))) return;
+  throw new ApiError('Forbidden', `"${user.name}" is no ${needed.who}: a member of ${needed.groups[0]} is needed`);
+}

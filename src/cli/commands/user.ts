@@ -1,0 +1,115 @@
+/** `trimast user add|list|revoke` and `trimast node remove`: identities that can be taken back. */
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { HttpsTransport } from '../../client/https-transport.ts';
+import type { ClusterAccess } from '../../client/kubeconfig.ts';
+import { renderKubeconfigWith } from '../../pki/kubeconfig.ts';
+import { createKey, proveKey } from '../../pki/new-key.ts';
+import { writeAtomically } from '../../pki/pki-directory.ts';
+import {
+  nodesPath,
+  type UserAnswer,
+  type UserDescription,
+  type UserRequest,
+  userKeyPurpose,
+  usersPath,
+} from '../../server/users/types.ts';
+import { CliError } from '../cli-error.ts';
+import { meetingPlace } from '../install/token-client.ts';
+import { parseLife } from '../install/token-life.ts';
+import { type ClusterOptions, reachCluster } from '../reach/index.ts';
+import { renderTable } from '../render-table.ts';
+
+type ForceOptions = ClusterOptions & { readonly force?: boolean | undefined };
+
+export interface UserAddOptions extends ForceOptions {
+  readonly role: string;
+  readonly namespace?: string[] | undefined;
+  readonly group?: string[] | undefined;
+  readonly ttl: string;
+  readonly file?: string | undefined;
+  readonly server?: string | undefined;
+}
+
+export async function userAdd(name: string, options: UserAddOptions): Promise<void> {
+  const { role, namespace: namespaces = [], group: groups = [], ttl, force = false } = options;
+  const lifeMs = parseLife(ttl);
+  if (lifeMs === undefined) throw new CliError(`--ttl ${ttl}: expected a time such as 8h or 30d`, { exitCode: 2 });
+  const file = resolve(options.file ?? `${name.replaceAll('/', '-')}.kubeconfig`);
+  // Before the certificate is issued: its key exists nowhere else.
+  requireWritable(file, force);
+  const chosenServer = options.server === undefined ? undefined : serverUrl(options.server);
+  const cluster = reachCluster(options);
+  const access = await cluster.api();
+  const key = createKey();
+  const proof = Buffer.from(proveKey(key, userKeyPurpose(name))).toString('base64');
+  const request: UserRequest = { name, role, namespaces, groups, lifeMs, force, publicKey: key.publicKeyPem, proof };
+  const { certificate, authorities, expiresMs } = await call<UserAnswer>(access, 'POST', usersPath, request);
+  const server = chosenServer ?? meetingPlace(cluster, access).server;
+  const pems = { ca: authorities, cert: certificate, key: key.keyPem };
+  writeAtomically(file, renderKubeconfigWith({ server, clusterName: 'trimast', userName: name }, pems), 0o600);
+  const scope = namespaces.length === 0 ? 'all namespaces' : namespaces.join(', ');
+  process.stdout.write(`Wrote ${file}\n${name} has the role ${role} in ${scope} until ${iso(expiresMs)}.\n`);
+}
+
+export async function userList(options: ClusterOptions & { readonly output?: string | undefined }): Promise<void> {
+  if (options.output !== undefined && options.output !== 'json')
+    throw new CliError(`--output ${options.output}: expected json`, { exitCode: 2 });
+  const { users } = await call<{ users: UserDescription[] }>(await reachCluster(options).api(), 'GET', usersPath);
+  const rows = users.map(({ name, status, role, namespaces, groups, expiresMs }) => [
+    name,
+    status,
+    role ?? '-',
+    namespaces === undefined ? '-' : namespaces.join(',') || '(all)',
+    groups?.join(',') || '-',
+    expiresMs === undefined ? '-' : iso(expiresMs),
+  ]);
+  if (options.output === 'json') process.stdout.write(`${JSON.stringify(users, undefined, 2)}\n`);
+  else if (rows.length === 0) process.stdout.write('There are no users. "trimast user add" adds one.\n');
+  else process.stdout.write(renderTable([['NAME', 'STATUS', 'ROLE', 'NAMESPACES', 'GROUPS', 'EXPIRES'], ...rows]));
+}
+
+export async function userRevoke(name: string, options: ForceOptions): Promise<void> {
+  await remove(usersPath, name, options);
+  process.stdout.write(`Revoked every certificate of ${name}, with its dashboard sessions and registry tokens.\n`);
+}
+
+export async function nodeRemove(name: string, options: ForceOptions): Promise<void> {
+  await remove(nodesPath, name, options);
+  process.stdout.write(
+    `Removed node ${name}, and revoked its certificate and the tokens of its pods.\n` +
+      'If its disk is not in trusted hands, replace the Secrets that its pods used.\n',
+  );
+}
+
+async function remove(path: string, name: string, options: ForceOptions): Promise<void> {
+  const target = `${path}/${encodeURIComponent(name)}?force=${options.force === true}`;
+  await call(await reachCluster(options).api(), 'DELETE', target);
+}
+
+function requireWritable(file: string, force: boolean): void {
+  if (existsSync(file) && !force) throw new CliError(`${file} exists: name another with --file, or add --force`);
+  try {
+    accessSync(dirname(file), constants.W_OK);
+  } catch (cause) {
+    throw new CliError(`cannot write to ${dirname(file)}: name another file with --file`, { cause });
+  }
+}
+
+function serverUrl(text: string): string {
+  const url = URL.parse(text.includes('://') ? text : `https://${text}`);
+  if (url?.protocol === 'https:') return url.origin;
+  throw new CliError(`--server ${text}: expected an address such as cluster.example:6443`, { exitCode: 2 });
+}
+
+async function call<T>(access: ClusterAccess, method: string, path: string, body?: object): Promise<T> {
+  const transport = new HttpsTransport(access);
+  try {
+    const answer = await transport.send({ method, path, ...(body && { body: JSON.stringify(body) }) });
+    return JSON.parse(answer.toString('utf8')) as T;
+  } finally {
+    transport.close();
+  }
+}
+
+const iso = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');

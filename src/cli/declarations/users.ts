@@ -1,0 +1,28 @@
+/** Commands for identities that can be revoked. */
+import type { Command } from 'commander';
+import { anywhereCommand, collect } from './shared.ts';
+
+export function addUserCommands(program: Command): void {
+  const load = () => import('../commands/user.ts');
+  const user = program.command('user').description('give people access to the cluster, and revoke it');
+  anywhereCommand(user, 'add <name>', 'write a kubeconfig with a role and an expiry')
+    .requiredOption('--role <clusterrole>', 'view, edit, admin, cluster-admin or another ClusterRole')
+    .option('-n, --namespace <name>', 'limit the role to this namespace; once for each (default: all)', collect)
+    .option('--group <group>', 'group, for bindings of your own; once for each', collect)
+    .option('--ttl <time>', 'lifetime, at most 365d', '30d')
+    .option('--file <file>', 'where to write the kubeconfig (default NAME.kubeconfig)')
+    .option('--server <address>', "the API's address as the user reaches it")
+    .option('--force', "overwrite the file, and revoke the user's earlier kubeconfig")
+    .action(async (name: string, _, command: Command) => (await load()).userAdd(name, command.optsWithGlobals()));
+  anywhereCommand(user, 'list', 'list users with role, expiry and status')
+    .option('-o, --output <format>', 'json')
+    .action(async (_, command: Command) => (await load()).userList(command.optsWithGlobals()));
+  anywhereCommand(user, 'revoke <name>', "end a user's access at once, open streams included")
+    .option('--force', 'also a name that "user add" did not create, such as one from "pki issue-user"')
+    .action(async (name: string, _, command: Command) => (await load()).userRevoke(name, command.optsWithGlobals()));
+
+  const node = program.command('node').description('remove a worker that cannot leave by itself');
+  anywhereCommand(node, 'remove <name>', "delete a dead or stolen worker's Node and revoke its certificate")
+    .option('--force', 'also if it is Ready, or its Node object is gone')
+    .action(async (name: string, _, command: Command) => (await load()).nodeRemove(name, command.optsWithGlobals()));
+}

@@ -1,0 +1,38 @@
+/** A master's certificate is refused from its removal until a master of that name is admitted again. */
+import type { Revocations } from '../../apiserver/authentication/revocations.ts';
+import { identities } from '../../apiserver/types.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { MemberDirectory } from '../cluster/member-directory.ts';
+import type { MemberRegistry } from '../cluster/member-registry.ts';
+
+type Directory = Pick<MemberDirectory, 'list'>;
+
+/** For `RevocationsOptions.isMaster`. */
+export function isAdmittedMaster(
+  directory: Directory,
+  registry: Pick<MemberRegistry, 'hasSince'>,
+  name: string,
+  revision: number,
+): boolean {
+  // A member that `etcdctl member add` has entered has no name until it arrives.
+  return (
+    directory.list().some((member) => member.name === name || member.name === '') || registry.hasSince(name, revision)
+  );
+}
+
+/**
+ * To be called before the removal: the record has no effect on a member, and a master that removes itself cannot write
+ * afterwards. A failure does not stop the removal, which may be what the cluster needs to recover.
+ */
+export async function revokeMaster(
+  revocations: Pick<Revocations, 'revoke'>,
+  directory: Directory,
+  id: number,
+  logger: Pick<Logger, 'error'>,
+): Promise<void> {
+  const name = directory.list().find((member) => member.id === id)?.name;
+  if (!name) return;
+  await revocations.revoke(identities.masterUserPrefix + name).catch(({ message: reason }: Error) => {
+    logger.error({ master: name, reason }, "the master's certificate was not revoked; if it is removed, rotate the CA");
+  });
+}

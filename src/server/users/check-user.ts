@@ -1,0 +1,52 @@
+/** Which users may be added and revoked. Pure. */
+import { identities } from '../../apiserver/types.ts';
+import { shortestLifeMs } from '../../pki/life.ts';
+import type { UserRequest } from './types.ts';
+
+const longestLifeMs = 365 * 24 * 3_600_000;
+const maxNamespaces = 100;
+const maxGroups = 20;
+const maxRevokedNameLength = 256;
+/** A common name has at most 64 characters. Without a colon it cannot be one of the cluster's own. */
+const userName = /^[A-Za-z0-9][A-Za-z0-9@._-]{0,63}$/;
+const groupName = /^(?!system:|trimast:)[A-Za-z0-9][A-Za-z0-9@:._-]{0,63}$/;
+const namespaceName = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+const ownUsers: readonly string[] = [identities.administratorUser, 'etcd-client'];
+
+export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserRequest): string | undefined {
+  if (!matches(userName, name))
+    return `"${name}" cannot name a user: use at most 64 letters, digits, "@", ".", "_" and "-"`;
+  if (ownUsers.includes(name)) return `"${name}" is one of the cluster's own identities: choose another name`;
+  if (!matches(/^[^/]+$/, role)) return 'a role is required, such as view, edit, admin or cluster-admin';
+  if (!isList(namespaces, maxNamespaces) || !isList(groups, maxGroups))
+    return `a user has at most ${maxNamespaces} namespaces and ${maxGroups} groups`;
+  const namespace = namespaces.find((one) => !matches(namespaceName, one));
+  if (namespace !== undefined) return `"${namespace}" cannot name a namespace`;
+  const group = groups.find((one) => !matches(groupName, one));
+  if (group !== undefined)
+    return `"${group}" cannot be a user's group: system: and trimast: are reserved. For full access, use the role cluster-admin`;
+  if (!(typeof lifeMs === 'number' && lifeMs >= shortestLifeMs && lifeMs <= longestLifeMs))
+    return "a user's certificate lives for at least a minute and at most a year";
+  return undefined;
+}
+
+/** The masters' own kubeconfig cannot be revoked, so nobody can lock everybody out. */
+export function revocationProblem(name: string, caller: string): string | undefined {
+  if (name === '' || name.length > maxRevokedNameLength) return 'this is not the name of a user';
+  if (name === identities.administratorUser)
+    return `${name} is the administrator of every master's kubeconfig. To invalidate its copies, run "trimast certs authority replace"`;
+  if (name === caller) return `"${name}" is you: ask another administrator, or use the kubeconfig of a master`;
+  if (name.startsWith(identities.masterUserPrefix)) return `"${name}" is a master: use "trimast member remove"`;
+  if (name.startsWith(identities.nodeUserPrefix)) return `"${name}" is a node: use "trimast node remove"`;
+  if (name.startsWith('system:serviceaccount:'))
+    return `"${name}" is a service account: delete the ServiceAccount to end its tokens`;
+  return undefined;
+}
+
+function matches(pattern: RegExp, value: unknown): boolean {
+  return typeof value === 'string' && pattern.test(value);
+}
+
+function isList(value: unknown, maxLength: number): boolean {
+  return Array.isArray(value) && value.length <= maxLength;
+}

@@ -1,0 +1,39 @@
+/** Removes a node that cannot run `trimast leave`, because it is dead or in other hands. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Node } from '../../api/generated/types/core-v1.ts';
+import { ApiError, isReason } from '../../api/status.ts';
+import { resources } from '../../api/types.ts';
+import type { Revocations } from '../../apiserver/authentication/revocations.ts';
+import { closeAfterMs } from '../../apiserver/gate/index.ts';
+import { identities } from '../../apiserver/types.ts';
+import type { ApiClient } from '../../client/types.ts';
+
+const maxNameLength = 253;
+
+/** `force`: also a node that is Ready, or whose Node object is gone. @throws ApiError */
+export async function removeNode(
+  client: ApiClient,
+  revocations: Pick<Revocations, 'revoke'>,
+  name: string,
+  force: boolean,
+): Promise<void> {
+  if (name.length > maxNameLength || !/^[a-z0-9][a-z0-9.-]*$/.test(name))
+    throw new ApiError('BadRequest', `"${name}" cannot name a node`);
+  const node = await client.get<Node>(resources.nodes, { name }).catch(unlessNotFound);
+  if (!node && !force)
+    throw new ApiError('NotFound', `there is no node "${name}". If its Node object was deleted, add --force`);
+  if (node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') && !force)
+    throw new ApiError(
+      'Conflict',
+      `node "${name}" is Ready: run "trimast leave" on it. --force cuts it off at once, while its pods keep running`,
+    );
+  await revocations.revoke(identities.nodeUserPrefix + name);
+  // Until its session is closed, the agent would register again.
+  await sleep(2 * closeAfterMs);
+  await client.delete(resources.nodes, { name }).catch(unlessNotFound);
+}
+
+function unlessNotFound(error: unknown): undefined {
+  if (isReason(error, 'NotFound')) return undefined;
+  throw error;
+}
