@@ -112,6 +112,9 @@ async function follow(options: ClusterOptions): Promise<void> {
     if (!change) {
       const { name = '' } = authorities.find(({ signs }) => signs) ?? {};
       process.stdout.write(`Done: the authority is "${name}".\n`);
+      process.stdout.write(
+        'Export the keys again with "trimast backup keys FILE": an older file restores the old CA.\n',
+      );
       return;
     }
     const waiting = change.waitingFor.length === 0 ? '' : `; waiting for ${shortList(change.waitingFor)}`;
