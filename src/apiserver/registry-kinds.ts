@@ -1,4 +1,5 @@
 /** The kinds in which the cluster's image registry keeps what it knows, and the default roles' rights to it. */
+import { canonicalJson } from '../api/canonical-json.ts';
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
 import type { ClusterRole } from '../api/generated/types/rbac-v1.ts';
 import { registryDefinitions } from '../api/image-registry/definitions.ts';
@@ -32,6 +33,7 @@ export async function ensureRegistryKinds(client: ApiClient, ensure: Ensure): Pr
     ...registryDefinitions.map(async (definition) => {
       // Nobody else has names in this group, so they need not wait for the controller that gives names out.
       if (await ensure(definitions, definition as TypedObject)) await establish(client, definition.metadata!.name!);
+      else await updateSchema(client, definition);
     }),
     ...roles.map((one) => ensure(rbacResources.clusterRoles, one)),
   ]);
@@ -41,6 +43,13 @@ export async function ensureRegistryKinds(client: ApiClient, ensure: Ensure): Pr
     metadata: { name: registryName },
     spec: { copies: defaultCopies },
   } as TypedObject);
+}
+
+/** An earlier version did not know all fields. */
+async function updateSchema(client: ApiClient, { metadata, spec }: CustomResourceDefinition): Promise<void> {
+  const found = await client.get<CustomResourceDefinition>(definitions, { name: metadata!.name! });
+  if (canonicalJson(found.spec.versions[0]?.schema) === canonicalJson(spec.versions[0]?.schema)) return;
+  await client.update(definitions, { ...found, spec: { ...found.spec, versions: spec.versions } });
 }
 
 async function establish(client: ApiClient, name: string): Promise<void> {

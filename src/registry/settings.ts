@@ -28,6 +28,8 @@ export interface CacheSettings {
   readonly server: string;
   /** Name of the Secret with its account. */
   readonly secret: string | undefined;
+  /** PEM. */
+  readonly ca?: string | undefined;
   readonly maxBytes: number;
 }
 
@@ -43,10 +45,11 @@ export async function readSettings(client: ApiClient): Promise<RegistrySettings>
   const { copies = defaultCopies, caches = [] } = found?.spec ?? {};
   return {
     copies,
-    caches: caches.map(({ registry, server, secret, maxSize = defaultCacheSize }) => ({
+    caches: caches.map(({ registry, server, secret, ca, maxSize = defaultCacheSize }) => ({
       registry,
       server: server ?? `https://${registry === dockerHub ? dockerHubServer : registry}`,
       secret,
+      ca,
       maxBytes: parseQuota(maxSize),
     })),
   };

@@ -103,6 +103,10 @@ const kinds: readonly Kind[] = [
             secret: text(
               'A Secret of kube-system with the account that is used, of the type kubernetes.io/dockerconfigjson.',
             ),
+            ca: text("Certificates in PEM that are trusted for it, besides those of the master's machine.", {
+              pattern: '-----BEGIN CERTIFICATE-----',
+              maxLength: 65_536,
+            }),
             maxSize: text('What its images may take; those that were not used for longest go first.', {
               default: defaultCacheSize,
               pattern: '^[0-9]+([.][0-9]+)?(k|M|G|T|Ki|Mi|Gi|Ti)?$',

@@ -61,6 +61,8 @@ export interface RegistryCache {
   server?: string;
   /** A Secret of `kube-system`, as `kubectl create secret docker-registry` makes it. Absent: nobody signs in. */
   secret?: string;
+  /** PEM: certificates that are trusted for it, besides those of the master's machine. */
+  ca?: string;
   /** Of all its images; default {@link defaultCacheSize}. */
   maxSize?: string;
 }

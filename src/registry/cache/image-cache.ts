@@ -5,7 +5,7 @@
  * nodes that wait for it while it still comes from its registry. All nodes ask the same master for one image, so it comes only once.
  */
 import { mkdir } from 'node:fs/promises';
-import type { Secret } from '../../api/generated/types/core-v1.ts';
+import type { Node, Secret } from '../../api/generated/types/core-v1.ts';
 import { registryAnnotations as annotations, type ImageTag } from '../../api/image-registry/types.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -22,6 +22,7 @@ import { fullName } from '../repository.ts';
 import type { CacheSettings, RegistrySettings } from '../settings.ts';
 import type { Blob } from '../sharing/blob.ts';
 import { Arrivals } from './arrivals.ts';
+import { Backfill, blobsIn, platformsIn } from './backfill.ts';
 import { cachedRepository, type OriginName } from './cached-name.ts';
 import { type OriginAccess, OriginError, Origins } from './origin.ts';
 
@@ -32,6 +33,9 @@ const maxKnown = 10_000;
 const markMs = 600_000;
 /** Of a whole layer to one node. */
 const readLimitMs = 3_600_000;
+const defaultBackfillDelayMs = 30_000;
+/** Of one index; the rest is fetched when a node asks for it. */
+const maxPlatforms = 16;
 const secretNamespace = 'kube-system';
 
 export interface ImageCacheOptions {
@@ -40,6 +44,8 @@ export interface ImageCacheOptions {
   readonly settings: () => Promise<RegistrySettings>;
   /** For layers on their way; made when it is needed. */
   readonly folder: string;
+  /** From a pull until the parts that no node asked for are fetched. Default 30,000. */
+  readonly backfillDelayMs?: number | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -57,12 +63,14 @@ export class ImageCache {
   readonly #arriving: Arrivals;
   /** Where each blob that is on its way comes from. */
   readonly #sources: ExpiringCache<OriginName>;
-  readonly #keeping = new Set<Digest>();
+  readonly #keeping = new Map<Digest, Promise<void>>();
+  readonly #backfill: Backfill;
   readonly #fresh: ExpiringCache<CachedAnswer>;
   readonly #asking = new Map<string, Promise<CachedAnswer>>();
 
   constructor(options: ImageCacheOptions) {
-    const { folder, clock, logger } = options;
+    const { folder, backfillDelayMs: delayMs = defaultBackfillDelayMs, clock, logger } = options;
+    this.#backfill = new Backfill({ delayMs, clock, logger });
     this.#options = options;
     this.#origins = new Origins(clock);
     this.#fresh = new ExpiringCache(maxKnown, clock);
@@ -71,6 +79,7 @@ export class ImageCache {
   }
 
   async stop(): Promise<void> {
+    this.#backfill.stop();
     await this.#arriving.stop();
     this.#origins.close();
   }
@@ -80,6 +89,7 @@ export class ImageCache {
     const cache = await this.#cacheOf(name);
     if (isDigest(reference)) {
       await this.#manifest(name, cache, reference).catch(refuse);
+      this.#completeLater(name, reference);
       return { digest: reference };
     }
     const key = `${name.registry}/${name.path}:${reference}`;
@@ -91,6 +101,7 @@ export class ImageCache {
       this.#asking.set(key, asking);
     }
     const answer = await asking;
+    this.#completeLater(name, answer.digest);
     if (!answer.earlier) this.#fresh.set(key, answer, freshMs);
     return answer;
   }
@@ -108,12 +119,49 @@ export class ImageCache {
       }
       return { sizeBytes: kept.spec.sizeBytes, read, close: () => undefined };
     }
+    const blob = await this.#receive(name, digest);
+    if (blob.sizeBytes <= cache.maxBytes)
+      this.#keep(name, digest).catch(({ message: reason }: Error) =>
+        this.#options.logger.warn({ digest, reason }, 'a blob of another registry was not kept'),
+      );
+    return blob;
+  }
+
+  async #receive(name: OriginName, digest: Digest): Promise<Blob> {
     await mkdir(this.#options.folder, { recursive: true, mode: 0o700 });
     this.#sources.set(digest, name, readLimitMs);
     const blob = await this.#arriving.fetch(digest);
     if (!blob) throw new RegistryError('BLOB_UNKNOWN', `${name.registry} does not give ${digest}`);
-    if (blob.sizeBytes <= cache.maxBytes) void this.#keep(name, digest);
     return blob;
+  }
+
+  #completeLater(name: OriginName, digest: Digest): void {
+    this.#backfill.schedule(`${name.registry}/${name.path}@${digest}`, (signal) =>
+      this.#complete(name, digest, signal),
+    );
+  }
+
+  /** Fetches what the cache lacks of an image, for the architectures of the cluster's nodes. */
+  async #complete(name: OriginName, digest: Digest, signal: AbortSignal): Promise<void> {
+    const { client, holdings, settings } = this.#options;
+    const repository = cachedRepository(name);
+    const cache = (await settings()).caches.find(({ registry }) => registry === name.registry);
+    const image = await holdings.catalog.image(repository, digest);
+    // It has been evicted meanwhile.
+    if (!cache || !image) return;
+    const manifests = [await holdings.catalog.manifest(image)];
+    if (image.spec.manifests) {
+      const { items } = await client.list<Node>(resources.nodes, { resourceVersion: '0' });
+      const architectures = new Set(items.map(({ status }) => status?.nodeInfo?.architecture));
+      for (const part of platformsIn(manifests[0]!, architectures).slice(0, maxPlatforms))
+        manifests.push(await this.#manifest(name, cache, part));
+    }
+    const sizes = new Map(manifests.flatMap(blobsIn).map((blob) => [blob.digest, blob.size ?? 0]));
+    if ([...sizes.values()].reduce((sum, size) => sum + size, 0) > cache.maxBytes) return;
+    for (const blob of sizes.keys()) {
+      signal.throwIfAborted();
+      if (!(await holdings.blob(repository, blob))?.spec.nodes.length) await this.#keep(name, blob);
+    }
   }
 
   /** Asks the registry what a tag stands for; while it does not answer, what it said before counts. */
@@ -167,19 +215,44 @@ export class ImageCache {
     const name = this.#sources.get(digest)!;
     const access = await this.#access(await this.#cacheOf(name));
     const answer = await this.#origins.ask(name, access, { what: 'blobs', reference: digest, offset, signal });
-    return { sizeBytes: offset + Number(answer.headers['content-length']), body: answer as AsyncIterable<Buffer> };
+    const start = answer.statusCode === 206 ? offset : 0;
+    const length = answer.headers['content-length'];
+    try {
+      const sizeBytes = length === undefined ? await this.#sizeOf(name, access, digest) : start + Number(length);
+      return { sizeBytes, body: skipping(answer, offset - start) };
+    } catch (error) {
+      answer.destroy();
+      throw error;
+    }
+  }
+
+  /** Of a blob that is sent without a length: from a manifest that names it, or else by a HEAD request. */
+  async #sizeOf(name: OriginName, access: OriginAccess, digest: Digest): Promise<number> {
+    const { catalog } = this.#options.holdings;
+    const { namespace, name: repository } = cachedRepository(name);
+    const image = (await catalog.images(namespace, repository)).find(({ spec }) => spec.blobs?.includes(digest));
+    let size = image && blobsIn(await catalog.manifest(image)).find((blob) => blob.digest === digest)?.size;
+    if (size === undefined) {
+      const answer = await this.#origins.ask(name, access, { method: 'HEAD', what: 'blobs', reference: digest });
+      size = Number(answer.resume().headers['content-length']);
+    }
+    if (!Number.isSafeInteger(size) || size < 0)
+      throw new Error(`${name.registry} does not tell the size of ${digest}`);
+    return size;
   }
 
   /** Reads it like everybody else, into the disks of nodes. */
-  async #keep(name: OriginName, digest: Digest): Promise<void> {
-    if (this.#keeping.has(digest)) return;
-    this.#keeping.add(digest);
-    const { holdings, logger } = this.#options;
-    const { blobs, catalog } = holdings;
-    const blob = await this.#arriving.fetch(digest);
+  #keep(name: OriginName, digest: Digest): Promise<void> {
+    const keeping = this.#keeping.get(digest) ?? this.#store(name, digest).finally(() => this.#keeping.delete(digest));
+    this.#keeping.set(digest, keeping);
+    return keeping;
+  }
+
+  async #store(name: OriginName, digest: Digest): Promise<void> {
+    const { blobs, catalog } = this.#options.holdings;
+    const blob = await this.#receive(name, digest);
     let upload: string | undefined;
     try {
-      if (!blob) return;
       upload = await blobs.begin();
       await blobs.append(upload, 0, blob.read(0, blob.sizeBytes));
       const { sizeBytes, nodes } = await blobs.commit(upload, digest);
@@ -189,11 +262,10 @@ export class ImageCache {
         ...{ digest, sizeBytes, nodes: [...new Set([...nodes, ...(before?.nodes ?? [])])] },
       }));
     } catch (error) {
-      logger.warn({ digest, reason: (error as Error).message }, 'a blob of another registry was not kept');
       if (upload !== undefined) await blobs.cancel(upload).catch(() => undefined);
+      throw error;
     } finally {
-      blob?.close();
-      this.#keeping.delete(digest);
+      blob.close();
     }
   }
 
@@ -204,8 +276,8 @@ export class ImageCache {
     throw new RegistryError('NAME_UNKNOWN', `images of ${registry} are not cached by this cluster`);
   }
 
-  async #access({ registry, server, secret }: CacheSettings): Promise<OriginAccess> {
-    return { server, login: secret === undefined ? undefined : await this.#login(registry, secret) };
+  async #access({ registry, server, secret, ca }: CacheSettings): Promise<OriginAccess> {
+    return { server, ca, login: secret === undefined ? undefined : await this.#login(registry, secret) };
   }
 
   /** @throws OriginError when there is none: asking without it would use up what is for everybody */
@@ -228,6 +300,14 @@ export class ImageCache {
     if (keys.every((key) => Math.abs(nowMs - Date.parse(marks[key] ?? '')) < markMs)) return;
     const now = new Date(nowMs).toISOString();
     await holdings.catalog.annotateTag(cachedRepository(name), tag, Object.fromEntries(keys.map((key) => [key, now])));
+  }
+}
+
+async function* skipping(source: AsyncIterable<Buffer>, bytes: number): AsyncGenerator<Buffer> {
+  let left = bytes;
+  for await (const chunk of source) {
+    if (left < chunk.length) yield chunk.subarray(left);
+    left = Math.max(0, left - chunk.length);
   }
 }
 

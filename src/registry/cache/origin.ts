@@ -3,12 +3,14 @@
  * cannot be reached is left alone for a moment.
  */
 import type { IncomingMessage } from 'node:http';
-import { buffer } from 'node:stream/consumers';
+import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { OutgoingClient } from '../../lib/outgoing/index.ts';
+import { bodyOf, OutgoingClient } from '../../lib/outgoing/outgoing-client.ts';
+import { programVersion } from '../../lib/process/program.ts';
 import type { DockerLogin } from '../docker-config.ts';
 import type { OriginName } from './cached-name.ts';
+import { tokenIn, tokenUrl } from './token-challenge.ts';
 
 const silenceMs = 20_000;
 const connectTimeoutMs = 5_000;
@@ -19,6 +21,13 @@ const longestLimitMs = 6 * 3_600_000;
 const awayMs = 10_000;
 const tokenLifeMs = 60_000;
 const maxTokens = 1_000;
+const maxTokenBytes = 1024 * 1024;
+const maxClients = 100;
+/** Of a token service. Any other failure says nothing about the account. */
+const refusals = [400, 401, 403, 404];
+const userAgent = `trimast/${programVersion}`;
+
+type Send = (method: string, url: URL, headers: Record<string, string>) => Promise<IncomingMessage>;
 
 const manifestTypes = [
   'application/vnd.oci.image.index.v1+json',
@@ -46,6 +55,8 @@ export interface OriginAccess {
   /** `https://HOST`, without a slash at the end. */
   readonly server: string;
   readonly login: DockerLogin | undefined;
+  /** PEM: trusted besides the machine's authorities. */
+  readonly ca?: string | undefined;
 }
 
 export interface OriginRequest {
@@ -60,29 +71,42 @@ export interface OriginRequest {
 
 export class Origins {
   readonly #clock: Clock;
-  readonly #client = new OutgoingClient({ connectTimeoutMs });
+  /** By the certificates that they trust besides the machine's. */
+  readonly #clients = new Map<string | undefined, OutgoingClient>();
   readonly #tokens: ExpiringCache<string>;
-  /** By registry: why it is not asked now. */
-  readonly #resting = new Map<string, OriginError & { readonly untilMs: number }>();
+  /** Why a registry, or one repository of it, is not asked now. */
+  readonly #resting: ExpiringCache<OriginError>;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#tokens = new ExpiringCache(maxTokens, clock);
+    this.#resting = new ExpiringCache(maxTokens, clock);
   }
 
   close(): void {
-    this.#client.close();
+    for (const client of this.#clients.values()) client.close();
   }
 
-  /** A successful answer. @throws OriginError */
+  /** A successful answer. With an offset it is the rest (206), or all from a server without ranges. @throws OriginError */
   async ask(name: OriginName, access: OriginAccess, request: OriginRequest): Promise<IncomingMessage> {
-    const resting = this.#resting.get(name.registry);
-    const leftMs = (resting?.untilMs ?? 0) - this.#clock.nowMs();
-    // More than the longest pause is left only if the clock was set back.
-    if (resting && leftMs > 0 && leftMs <= longestLimitMs) throw resting;
-    this.#resting.delete(name.registry);
+    const repository = `${name.registry}/${name.path}`;
+    const resting = this.#resting.get(name.registry) ?? this.#resting.get(repository);
+    if (resting) throw resting;
+    let hasAnswered = false;
+    const send: Send = async (method, url, headers) => {
+      const all = { ...headers, 'user-agent': userAgent };
+      const answer = await this.#clientFor(access).send({
+        method,
+        url,
+        headers: all,
+        signal: request.signal,
+        silenceMs,
+      });
+      hasAnswered = true;
+      return answer;
+    };
     try {
-      return await this.#ask(name, access, request);
+      return await this.#ask(name, access, request, send);
     } catch (error) {
       if (request.signal?.aborted) throw error;
       const known =
@@ -92,91 +116,83 @@ export class Origins {
               cause: error,
             });
       if (known.kind === 'refused') throw known;
-      const untilMs = known.untilMs ?? this.#clock.nowMs() + awayMs;
-      this.#resting.set(name.registry, Object.assign(new OriginError(known.kind, known.message, untilMs), { untilMs }));
+      const nowMs = this.#clock.nowMs();
+      const untilMs = known.untilMs ?? nowMs + awayMs;
+      // A registry that answers at all may be failing for one repository only.
+      const scope = known.kind === 'away' && hasAnswered ? repository : name.registry;
+      this.#resting.set(scope, new OriginError(known.kind, known.message, untilMs), untilMs - nowMs);
       throw known;
     }
   }
 
-  async #ask(name: OriginName, access: OriginAccess, request: OriginRequest): Promise<IncomingMessage> {
+  #clientFor({ ca }: OriginAccess): OutgoingClient {
+    const client = this.#clients.get(ca) ?? new OutgoingClient({ connectTimeoutMs, extraCa: ca });
+    this.#clients.set(ca, client);
+    evictOldest(this.#clients, maxClients);
+    return client;
+  }
+
+  /** Follows redirects. Each host gets its own token, and only the registry itself gets the account. */
+  async #ask(name: OriginName, access: OriginAccess, request: OriginRequest, send: Send): Promise<IncomingMessage> {
     const { method = 'GET', what, reference, offset = 0 } = request;
-    const url = new URL(`${access.server}/v2/${name.path}/${what}/${reference}`);
     const headers = {
       accept: what === 'manifests' ? manifestTypes : '*/*',
       ...(offset > 0 && { range: `bytes=${offset}-` }),
     };
-    const key = `${access.server} ${name.path} ${access.login?.username}`;
-    const known = this.#tokens.get(key);
-    const send = (authorization: string | undefined) =>
-      this.#follow(url, method, { ...headers, ...(authorization && { authorization }) }, request.signal);
-    let answer = await send(known);
-    if (answer.statusCode === 401) {
-      answer.resume();
-      const authorization = await this.#authorize(answer, access, request.signal);
-      if (authorization) {
-        this.#tokens.set(key, authorization, tokenLifeMs);
-        answer = await send(authorization);
-      }
-    }
-    const { statusCode = 0 } = answer;
-    if (statusCode === (offset > 0 ? 206 : 200)) return answer;
-    throw await this.#refusal(name, answer, `${what}/${reference}`);
-  }
-
-  /** Layers often lie elsewhere; credentials are for the registry only. */
-  async #follow(
-    url: URL,
-    method: string,
-    headers: Record<string, string>,
-    signal: AbortSignal | undefined,
-  ): Promise<IncomingMessage> {
-    let at = url;
+    let url = new URL(`${access.server}/v2/${name.path}/${what}/${reference}`);
+    const { origin } = url;
     for (let count = 0; ; count++) {
-      const { authorization, ...others } = headers;
-      const own = at.origin === url.origin ? headers : others;
-      const answer = await this.#client.send({ method, url: at, headers: own, signal, silenceMs });
+      const login = url.origin === origin ? access.login : undefined;
+      const path = /^\/v2\/(.+)\/(?:manifests|blobs)\/[^/]+$/.exec(url.pathname)?.[1] ?? name.path;
+      const key = `${url.origin} ${path} ${login?.username}`;
+      const sendWith = (authorization: string | undefined) =>
+        send(method, url, { ...headers, ...(authorization && { authorization }) });
+      let answer = await sendWith(this.#tokens.get(key));
+      if (answer.statusCode === 401) {
+        answer.resume();
+        const authorization = await this.#authorize(answer, login, path, send);
+        if (authorization) {
+          this.#tokens.set(key, authorization, tokenLifeMs);
+          answer = await sendWith(authorization);
+        }
+      }
       const { statusCode = 0, headers: told } = answer;
-      if (statusCode < 301 || statusCode > 308 || told.location === undefined || count === maxRedirects) return answer;
+      if (statusCode === 200 || (offset > 0 && statusCode === 206)) return answer;
+      if (statusCode < 301 || statusCode > 308 || told.location === undefined || count === maxRedirects)
+        throw await this.#refusal(name, answer, `${what}/${reference}`);
       answer.resume();
-      at = new URL(told.location, at);
+      url = new URL(told.location, url);
     }
   }
 
   /** What the registry wants to see, by its challenge. Undefined: there is nothing to show. */
   async #authorize(
     { headers }: IncomingMessage,
-    { login }: OriginAccess,
-    signal: AbortSignal | undefined,
+    login: DockerLogin | undefined,
+    path: string,
+    send: Send,
   ): Promise<string | undefined> {
     const challenge = headers['www-authenticate'] ?? '';
     const basic = login && `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}`;
-    if (/^basic/i.test(challenge)) return basic;
-    const fields = Object.fromEntries(
-      [...challenge.matchAll(/(\w+)="([^"]*)"/g)].map(([, key, value]) => [key, value]),
-    );
-    if (!/^bearer/i.test(challenge) || !fields.realm) return undefined;
-    const url = new URL(fields.realm);
-    for (const field of ['service', 'scope']) if (fields[field]) url.searchParams.set(field, fields[field]);
-    const answer = await this.#client.send({
-      method: 'GET',
-      url,
-      headers: basic ? { authorization: basic } : {},
-      signal,
-      silenceMs,
-    });
-    const text = (await buffer(answer)).toString();
-    if (answer.statusCode === 429) throw this.#limit(url.host, answer);
-    if (answer.statusCode !== 200)
+    const url = tokenUrl(challenge, path);
+    if (!url) return /(?:^|,)\s*basic\b/i.test(challenge) ? basic : undefined;
+    const answer = await send('GET', url, basic ? { authorization: basic } : {});
+    const text = (await bodyOf(answer, maxTokenBytes)).toString();
+    const { statusCode = 0 } = answer;
+    if (statusCode === 429) throw this.#limit(url.host, answer);
+    if (refusals.includes(statusCode))
       throw new OriginError('refused', `${url.host} does not accept the account of the cache`);
-    const { token, access_token } = JSON.parse(text) as { token?: string; access_token?: string };
-    return `Bearer ${token ?? access_token}`;
+    const token = statusCode === 200 ? tokenIn(text) : undefined;
+    if (token === undefined)
+      throw new OriginError('away', `the token service ${url.host} answers ${statusCode} without a token`);
+    return `Bearer ${token}`;
   }
 
   async #refusal({ registry, path }: OriginName, answer: IncomingMessage, what: string): Promise<OriginError> {
     answer.resume();
     const { statusCode = 0 } = answer;
     if (statusCode === 429) return this.#limit(registry, answer);
-    if (statusCode >= 500) return new OriginError('away', `${registry} answers ${statusCode}`);
+    if (statusCode >= 500 || statusCode === 408) return new OriginError('away', `${registry} answers ${statusCode}`);
     return new OriginError('refused', `${registry} answers ${statusCode} for ${path}/${what}`);
   }
 

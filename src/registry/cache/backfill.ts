@@ -1,0 +1,70 @@
+/**
+ * Completes cached images in the background. Nodes ask the cache only for what they lack, so without this an image
+ * whose layers they had from elsewhere could not be pulled while its registry is away.
+ */
+import { Semaphore } from '../../lib/async/semaphore.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { Descriptor } from '../catalog/manifest.ts';
+
+const imagesAtOnce = 2;
+/** More are completed when they are next pulled. */
+const maxPending = 1_000;
+const maxAttempts = 5;
+
+export class Backfill {
+  readonly #options: { readonly delayMs: number; readonly clock: Clock; readonly logger: Logger };
+  readonly #turns = new Semaphore(imagesAtOnce);
+  readonly #stop = new AbortController();
+  /** Each with the function that cancels its timer. */
+  readonly #pending = new Map<string, () => void>();
+
+  /** `delayMs` lets the nodes' own pulls go first. It doubles with each failure. */
+  constructor(options: { readonly delayMs: number; readonly clock: Clock; readonly logger: Logger }) {
+    this.#options = options;
+  }
+
+  schedule(image: string, complete: (signal: AbortSignal) => Promise<void>, attempt = 1): void {
+    const { delayMs, clock, logger } = this.#options;
+    const { signal } = this.#stop;
+    if (signal.aborted || this.#pending.has(image) || this.#pending.size >= maxPending) return;
+    const run = () =>
+      this.#turns
+        .run(() => complete(signal), signal)
+        .finally(() => this.#pending.delete(image))
+        .catch((error: Error) => {
+          if (signal.aborted) return;
+          logger.warn({ image, attempt, reason: error.message }, 'a cached image is incomplete');
+          if (attempt < maxAttempts) this.schedule(image, complete, attempt + 1);
+        });
+    this.#pending.set(
+      image,
+      clock.setTimer(delayMs * 2 ** (attempt - 1), () => void run()),
+    );
+  }
+
+  stop(): void {
+    this.#stop.abort();
+    for (const cancel of this.#pending.values()) cancel();
+  }
+}
+
+interface Parts {
+  readonly config?: Descriptor;
+  readonly layers?: readonly Descriptor[];
+  readonly manifests?: readonly (Descriptor & { readonly platform?: { os?: string; architecture?: string } })[];
+}
+
+/** The config and layers of a valid manifest, without those that lie at URLs of their own. */
+export function blobsIn(manifest: Buffer): Descriptor[] {
+  const { config, layers = [] } = JSON.parse(manifest.toString()) as Parts;
+  return [...(config ? [config] : []), ...layers].filter(({ urls }) => !urls?.length);
+}
+
+/** The digests in a valid index that nodes of these architectures may run. */
+export function platformsIn(index: Buffer, architectures: ReadonlySet<string | undefined>): string[] {
+  const { manifests = [] } = JSON.parse(index.toString()) as Parts;
+  return manifests
+    .filter(({ platform }) => !platform || (platform.os === 'linux' && architectures.has(platform.architecture)))
+    .map(({ digest }) => digest);
+}

@@ -1,0 +1,27 @@
+/** The token authentication of registries (distribution's `spec/auth/token.md`). Pure. */
+
+/** Where to ask for a token, by a `WWW-Authenticate` header. Undefined: it has no Bearer challenge. */
+export function tokenUrl(challenge: string, repository: string): URL | undefined {
+  const start = challenge.search(/(?:^|,)\s*bearer\s/i);
+  if (start < 0) return undefined;
+  const fields = new Map<string, string>();
+  for (const [, key = '', quoted, plain = ''] of challenge.slice(start).matchAll(/(\w+)=(?:"([^"]*)"|([^\s,]+))/g))
+    if (!fields.has(key.toLowerCase())) fields.set(key.toLowerCase(), quoted ?? plain);
+  const url = URL.parse(fields.get('realm') ?? '');
+  if (!url) return undefined;
+  const service = fields.get('service');
+  if (service) url.searchParams.set('service', service);
+  for (const scope of (fields.get('scope') || `repository:${repository}:pull`).split(' '))
+    url.searchParams.append('scope', scope);
+  return url;
+}
+
+/** Undefined: the body is no token response. */
+export function tokenIn(body: string): string | undefined {
+  try {
+    const { token, access_token } = JSON.parse(body) as Record<string, unknown>;
+    return [token, access_token].find((one): one is string => typeof one === 'string' && one !== '');
+  } catch {
+    return undefined;
+  }
+}
