@@ -27,7 +27,18 @@ beforeAll(async () => {
   const root = join(work, 'debian');
   mkdirSync(root);
   // What the package depends on, and what a Debian machine has anyway.
-  await makeHostRoot(root, ['libatomic1', 'libstdc++6', 'iproute2', 'apt', 'systemd', 'systemd-sysv', 'dbus']);
+  await makeHostRoot(root, [
+    'libatomic1',
+    'libstdc++6',
+    'iproute2',
+    'e2fsprogs',
+    'mount',
+    'restic',
+    'apt',
+    'systemd',
+    'systemd-sysv',
+    'dbus',
+  ]);
   await copyPackages(out);
   machines = await MachineSet.create(join(work, 'machines'), {
     names: ['deb', 'tar'],

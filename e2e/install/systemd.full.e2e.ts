@@ -12,7 +12,7 @@ import { MachineSet } from '../support/machines/machine-set.ts';
 
 const repository = resolve(import.meta.dirname, '../..');
 const folder = mkdtempSync(join(tmpdir(), 'trimast-systemd-'));
-const packages = ['systemd', 'systemd-sysv', 'iproute2', 'libatomic1', 'libstdc++6'];
+const packages = ['systemd', 'systemd-sysv', 'iproute2', 'libatomic1', 'libstdc++6', 'e2fsprogs', 'mount', 'restic'];
 let machines: MachineSet;
 let machine: Machine;
 

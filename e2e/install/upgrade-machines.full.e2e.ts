@@ -13,7 +13,7 @@ const out = join(work, 'out');
 /** What the package depends on and recommends. */
 const packages = [
   ...['containerd', 'runc', 'containernetworking-plugins', 'nftables', 'iproute2', 'mount', 'conntrack', 'catatonit'],
-  ...['busybox-static', 'libatomic1', 'libstdc++6'],
+  ...['busybox-static', 'libatomic1', 'libstdc++6', 'e2fsprogs', 'restic'],
 ];
 const masterConfig = '/etc/trimast/master.json';
 let machines: MachineSet;

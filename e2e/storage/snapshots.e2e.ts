@@ -1,4 +1,6 @@
 /** Snapshots of volumes on the disks of the nodes, with stock objects and kubectl only. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { VolumeSnapshot, VolumeSnapshotContent } from '../../src/api/volume-snapshots/types.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
@@ -83,6 +85,18 @@ test('a class that does not exist is told, and the snapshot is taken once there 
     ...made,
   });
   await isReady('tuesday');
+});
+
+test('a volume is backed up to a directory and restored into a new claim', async () => {
+  const place = join(cluster.dir, 'place');
+  mkdirSync(place);
+  await cluster.must('volume', 'backup', 'enable', '--to', place);
+  await cluster.must('volume', 'backup', 'create', 'copy');
+  await write('copy', 'newer');
+  await cluster.must('volume', 'backup', 'restore', 'copy', '--as', 'back');
+  await apply(pod('back'));
+  await isRunning('back');
+  expect([await read('back'), await read('copy')]).toEqual(['new\n', 'newer\n']);
 });
 
 test('nothing is left of snapshots that are deleted', async () => {

@@ -1,9 +1,13 @@
-/** The custom kinds that every cluster has: snapshots, log pipelines; and the class for volumes on the disks of the nodes, which new clusters begin with. */
+/** The custom kinds that every cluster has: snapshots, log pipelines, volume backups; and the class for volumes on the disks of the nodes, which new clusters begin with. */
 import { canonicalJson } from '../api/canonical-json.ts';
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
+import type { ClusterRole } from '../api/generated/types/rbac-v1.ts';
 import { planNames } from '../api/kinds/custom-resource-definition/plan-names.ts';
 import { logPipelineDefinition } from '../api/log-pipelines/definition.ts';
+import { logPipelines } from '../api/log-pipelines/types.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
+import { volumeBackupDefinitions } from '../api/volume-backups/definitions.ts';
+import { backupResources } from '../api/volume-backups/types.ts';
 import { snapshotDefinitions } from '../api/volume-snapshots/definitions.ts';
 import {
   snapshotAnnotations,
@@ -12,6 +16,7 @@ import {
   type VolumeSnapshotClass,
 } from '../api/volume-snapshots/types.ts';
 import type { ApiClient } from '../client/types.ts';
+import { rbacResources } from './authorization/rbac/policy.ts';
 
 const definitions = { group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions' } as const;
 
@@ -23,20 +28,51 @@ const localClass: VolumeSnapshotClass = {
   deletionPolicy: 'Delete',
 };
 
+const read = ['get', 'list', 'watch'];
+const write = ['create', 'update', 'patch', 'delete', 'deletecollection'];
+/**
+ * `admin` includes `edit`, which includes `view`. `view` cannot read LogPipelines, because a spec may hold a password.
+ * Backup policies, restores and moves are for cluster administrators.
+ */
+const roles = [
+  role('view', snapshotResources.snapshots, read),
+  role('view', backupResources.backups, read),
+  role('edit', snapshotResources.snapshots, write),
+  role('edit', logPipelines, [...read, ...write]),
+];
+
+function role(
+  into: 'view' | 'edit',
+  { group, resource }: GroupVersionResource,
+  verbs: string[],
+): TypedObject & ClusterRole {
+  return {
+    apiVersion: 'rbac.authorization.k8s.io/v1',
+    kind: 'ClusterRole',
+    metadata: {
+      name: `${group}:${into}`,
+      labels: { [`rbac.authorization.k8s.io/aggregate-to-${into}`]: 'true' },
+    },
+    rules: [{ apiGroups: [group], resources: [resource], verbs }],
+  };
+}
+
 /** Creates what is missing, and resolves with whether it was. */
 type Ensure = (resource: GroupVersionResource, object: TypedObject) => Promise<boolean>;
 
 /** Definitions of others' groups that somebody has installed stay as they are. `isNew`: nobody has made anything in the cluster yet. */
 export async function ensureOwnKinds(client: ApiClient, ensure: Ensure, isNew: boolean): Promise<void> {
+  const ours = [logPipelineDefinition, ...volumeBackupDefinitions];
   await Promise.all(
-    [...snapshotDefinitions, logPipelineDefinition].map(async (definition) => {
+    [...snapshotDefinitions, ...ours].map(async (definition) => {
       const isMade = await ensure(definitions, definition as TypedObject);
       // Their names are free, so the class need not wait for the controller that gives names out.
       if (isNew && isMade) await establish(client, definition.metadata!.name!);
       // Of an earlier version, which did not know all fields.
-      if (!isMade && definition === logPipelineDefinition) await renew(client, definition);
+      if (!isMade && ours.includes(definition)) await renew(client, definition);
     }),
   );
+  await Promise.all(roles.map((one) => ensure(rbacResources.clusterRoles, one)));
   if (isNew) await ensure(snapshotResources.classes, localClass);
 }
 

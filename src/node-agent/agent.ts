@@ -37,6 +37,7 @@ import { clientRenewalErrors, serverRenewalErrors } from './stats/agent-metrics.
 import { RegistryForwarder } from './streaming/forward-registry.ts';
 import { type StreamingServer, startStreamingServer } from './streaming/index.ts';
 import { TokenCallers } from './streaming/token-callers.ts';
+import { VolumeJobs } from './volume-jobs/index.ts';
 import { CsiVolumes } from './volumes/csi/index.ts';
 import { startDisks } from './volumes/disks.ts';
 import { KubeletFolder } from './volumes/kubelet-folder.ts';
@@ -257,6 +258,16 @@ async function startReal(
   node = started;
   begun.resolve(started);
   started.reportUnreachable(unreachable);
+  const volumeJobs =
+    disks.transfers &&
+    new VolumeJobs({
+      disks: disks.transfers,
+      pods: started.lookup,
+      containerdSocket: socket,
+      certificates,
+      dataDir,
+      logger,
+    });
   const server = await startStreamingServer({
     address: config.address,
     port: config.port,
@@ -265,6 +276,7 @@ async function startReal(
     nodePages: started.pages,
     hostPages: { doctor: createInspector(nodeHost(config, masters, networking)), firewall: networking.firewall },
     driver: (name) => drivers.driver(name),
+    volumeJobs,
     logEvents: (kind, records) => logs.take(kind, records),
     removedPods: () => logs.removedPods(),
     content: (digest) => images.offer(digest),
@@ -295,6 +307,7 @@ async function startReal(
     async stop() {
       stopKeeping();
       await server.close();
+      await volumeJobs?.stop();
       drivers.stop();
       disks.stop();
       images.stop();

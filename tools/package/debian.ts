@@ -2,13 +2,23 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { writeCompletions } from './completions.ts';
 import type { Architecture } from './program-folder.ts';
 import { must } from './run.ts';
 
 export const debianArchitectures: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
-/** What every machine needs: Node.js its libraries, a master with a virtual address `ip`. Masters check for glibc 2.34 when they start. */
-const depends = ['libc6 (>= 2.28)', 'libstdc++6', 'libgcc-s1', 'libatomic1', 'iproute2'];
+/** What every machine needs: Node.js its libraries, a master with a virtual address `ip`. Masters check for glibc 2.34 when they start. The last three are for local volumes and their backups. */
+const depends = [
+  'libc6 (>= 2.28)',
+  'libstdc++6',
+  'libgcc-s1',
+  'libatomic1',
+  'iproute2',
+  'e2fsprogs',
+  'mount',
+  'restic',
+];
 /** Of workers, and of `trimast up`; masters do without. The launcher's find_missing looks for the same. */
 const recommends = [
   'containerd',
@@ -37,6 +47,7 @@ export async function makeDebianPackage(program: string, file: string, options: 
     cpSync(program, join(root, 'usr/lib/trimast'), { recursive: true });
     symlinkSync('../lib/trimast/trimast', join(root, 'usr/bin/trimast'));
     cpSync(join(program, 'LICENSE'), join(root, 'usr/share/doc/trimast/copyright'));
+    await writeCompletions(root);
     const size = (await must('du', ['-sk', '--exclude=DEBIAN', root])).split('\t')[0];
     const control = [
       'Package: trimast',

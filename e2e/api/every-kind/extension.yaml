@@ -198,3 +198,18 @@ spec:
   digest: sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a
   sizeBytes: 2
   nodes: [worker-1]
+---
+apiVersion: backup.trimast.io/v1
+kind: VolumeBackupPolicy
+metadata: { name: default }
+spec: { to: /mnt/backups, schedule: 6h, keep: { last: 7, weekly: 4 } }
+---
+apiVersion: backup.trimast.io/v1
+kind: VolumeBackup
+metadata: { name: every-kind }
+spec: { requestedAt: "2026-01-02T03:04:05Z" }
+---
+apiVersion: backup.trimast.io/v1
+kind: VolumeTransfer
+metadata: { name: every-kind }
+spec: { namespace: every-kind, claim: data, node: worker-1, restore: { snapshot: 4f1c09ab, bytes: 1073741824 } }

@@ -25,7 +25,7 @@ const rules: readonly (readonly [RegExp, string])[] = [
  * - what a hollow node says of a pod: theirs are played by another program, which knows no containers, and no kubelet would say either;
  * - the metrics API: ours has it built in, a kube-apiserver by itself has not;
  * - the kinds of snapshots of volumes: ours has them from the start, elsewhere they are installed;
- * - the kinds of log collection and of the image registry, and the roles for them: only ours has them;
+ * - the kinds of volume backups, log collection and the image registry, and the roles for them: only ours has them;
  * - what a refusal says beyond its code, reason and field: where etcd would have kept the object, the whole object that a patch would have made
  *   (ours repeats the patch), and what of a JSON patch did not fit (only ours says it);
  * - informational log lines of kubectl itself, such as about a watch that its own timeout ended;
@@ -36,7 +36,7 @@ const left: readonly (readonly [RegExp, string])[] = [
   [/^\s*(Container ID:|Image ID:|PodReadyToStartContainers ).*\n/gm, ''],
   [/^.*\bmetrics\.k8s\.io\b.*\n/gm, ''],
   [/^.*\bsnapshot\.storage\.k8s\.io\b.*\n/gm, ''],
-  [/^.*\b(logs|registry)\.trimast\.io\b.*\n/gm, ''],
+  [/^.*\b(backup|logs|registry)\.trimast\.io\b.*\n/gm, ''],
   [/StorageError: invalid object, Code: 4, Key: \S+, ResourceVersion: \d+, AdditionalErrorMsg: /g, ''],
   [/(patch: Invalid value: )".*": /g, '$1OBJECT: '],
   [/(the server rejected our request due to an error in our request): .*/g, '$1'],

@@ -1,4 +1,5 @@
 /** `trimast status`: who runs, who leads, how far each replica is. A master that does not answer is down, not an error. */
+import type { VolumeBackupHealth } from '../../backup/volumes/health.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { dashboardAddress } from '../dashboard/address.ts';
 import { runningProcess } from '../host/pid-file.ts';
@@ -10,6 +11,7 @@ import { reachCluster } from '../reach/index.ts';
 import { warningsOf } from '../reach/master-warnings.ts';
 import { type RegistryLogin, registryLogin } from '../reach/registry-access.ts';
 import { renderTable } from '../render-table.ts';
+import { readBackupHealth, renderBackupHealth } from '../volume-backups/health.ts';
 
 /**
  * `unreachable`: a master whose process runs but which does not answer; of a cluster on machines of their own, any that does not answer. Nodes there are
@@ -56,6 +58,8 @@ export interface ClusterStatus {
   readonly registry?: RegistryLogin;
   /** For etcd's clients. Absent in clusters without this interface, and where no certificate for it is. */
   readonly etcd?: EtcdAccess;
+  /** Absent when they are off, or no master answers. */
+  readonly volumeBackups?: VolumeBackupHealth;
   readonly members: readonly MemberStatus[];
 }
 
@@ -116,7 +120,8 @@ export async function status(options: DirOption & { output?: string | undefined 
       ? await clusterStatus(reached.cluster, reached.paths)
       : await (await import('../reach/remote-status.ts')).remoteStatus(reached);
   const ui = dashboardAddress(found.kubeconfig);
-  const result = { ...found, ...(ui && { ui }) };
+  const volumeBackups = found.members.some(({ leader }) => leader) && (await readBackupHealth(reached));
+  const result = { ...found, ...(ui && { ui }), ...(volumeBackups && { volumeBackups }) };
   if (options.output !== 'json') return void process.stdout.write(renderStatus(result));
   const registry = await registryLogin(found.kubeconfig, reached.pkiDir);
   const whole: ClusterStatus = { ...result, ...(registry && { registry }) };
@@ -143,7 +148,7 @@ export function renderStatus(result: ClusterStatus): string {
   const problems = result.members.flatMap(({ name, problem, warnings = [] }) =>
     [problem, ...warnings].flatMap((text) => (text ? [`${name}: ${text}\n`] : [])),
   );
-  return `${renderTable([header, ...rows])}${problems.join('')}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
+  return `${renderTable([header, ...rows])}${problems.join('')}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
 }
 
 /** What else is at the API's address. */

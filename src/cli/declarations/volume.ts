@@ -1,10 +1,13 @@
 /** `trimast volume`. */
 import type { Command } from 'commander';
 import { anywhereCommand } from './shared.ts';
+import { addVolumeBackupCommands } from './volume-backup.ts';
 import { addOrphanedVolumeCommands } from './volume-orphans.ts';
 
 export function addVolumeCommands(program: Command): void {
-  const volume = program.command('volume').description('persistent volumes: list, explain, snapshot, restore, give-up');
+  const volume = program
+    .command('volume')
+    .description('persistent volumes: list, explain, snapshot, restore, backup, move, give-up');
   const load = () => import('../commands/volume.ts');
   const volumeCommand = (nameAndArgs: string, description: string) =>
     anywhereCommand(volume, nameAndArgs, description).option('-n, --namespace <name>', 'namespace');
@@ -32,4 +35,5 @@ export function addVolumeCommands(program: Command): void {
     .option('--yes', 'skip the confirmation')
     .action(async (node: string, _, command: Command) => (await load()).volumeGiveUp(node, command.optsWithGlobals()));
   addOrphanedVolumeCommands(volume);
+  addVolumeBackupCommands(volume);
 }

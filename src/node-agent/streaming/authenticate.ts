@@ -7,7 +7,7 @@ import type { Route } from './routes.ts';
 import type { TokenCallers } from './token-callers.ts';
 
 const allowedOrganizations: ReadonlySet<string> = new Set(['system:masters', 'trimast:masters']);
-/** They may have images from each other and tell each other who answers for addresses, and nothing else. */
+/** They may fetch images and moving volumes from each other and say who answers for addresses, and nothing else. */
 const nodesOrganization = 'system:nodes';
 
 /**
@@ -39,7 +39,7 @@ function checkCertificate(socket: TLSSocket, route: () => Route): Route {
   if (organizations.some((organization) => allowedOrganizations.has(organization))) return route();
   if (organizations.includes(nodesOrganization)) {
     const wanted = route();
-    if (wanted.kind === 'content' || wanted.kind === 'addresses') return wanted;
+    if (wanted.kind === 'content' || wanted.kind === 'addresses' || wanted.kind === 'volumeImage') return wanted;
   }
   throw new ApiError('Forbidden', `user "${subject.CN ?? ''}" may not use the node's API: only masters may`);
 }

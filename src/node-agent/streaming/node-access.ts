@@ -28,6 +28,8 @@ export function accessTo(route: Route, method = 'GET'): NodeAccess | undefined {
     case 'removedLogs':
     case 'content':
     case 'addresses':
+    case 'volumeJobs':
+    case 'volumeImage':
     case 'connect':
       return undefined;
     case 'node': {

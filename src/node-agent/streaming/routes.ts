@@ -12,6 +12,7 @@ export type Route =
   | { readonly kind: 'removedLogs'; readonly path: RemovedLogPath; readonly query: URLSearchParams }
   | { readonly kind: 'content'; readonly digest: string }
   | { readonly kind: 'addresses' }
+  | { readonly kind: 'volumeJobs' | 'volumeImage'; readonly id: string }
   | { readonly kind: 'host'; readonly what: HostPage }
   | { readonly kind: 'node'; readonly what: NodePage; readonly query: URLSearchParams }
   | { readonly kind: 'restart'; readonly query: URLSearchParams }
@@ -56,6 +57,8 @@ export function parseRoute(url: string): Route {
   if (plain === 'addresses') return { kind: 'addresses' };
   if (first === 'content' && namespace && pod === undefined && digestPattern.test(namespace))
     return { kind: 'content', digest: namespace };
+  if ((first === 'volumeJobs' || first === 'volumeImage') && namespace && pod === undefined)
+    return { kind: first, id: namespace };
   if (first === 'removedLogs' && container === undefined) {
     const path = { ...(namespace && { id: namespace }), ...(pod && { container: pod }) };
     return { kind: 'removedLogs', path, query };

@@ -6,6 +6,7 @@
  *   POST /csi/DRIVER/SERVICE/METHOD (no kubelet has it: a call to a CSI driver)
  *   GET /content/DIGEST (no kubelet has it: a blob of an image, for other nodes)
  *   POST /addresses (no kubelet has it: who answers for addresses of load balancers, among nodes)
+ *   POST /volumeJobs/ID, GET /volumeImage/ID (no kubelet has them: backups and moves of volumes, `../volume-jobs`)
  *   /v2/… (no kubelet has it: the cluster's image registry, of which masters answer)
  *   /registry/… (no kubelet has it: blobs of the cluster's image registry, `src/registry/blobs/node-server.ts`)
  *   GET /doctor, /firewall (no kubelet has them: measurements of this host, `src/doctor`)
@@ -27,6 +28,7 @@ import type { Claim } from '../../network/addresses/claims.ts';
 import type { NodeServer } from '../../registry/index.ts';
 import type { Blob } from '../../registry/sharing/index.ts';
 import type { PodLookup } from '../pod-lookup.ts';
+import type { VolumeJobs } from '../volume-jobs/index.ts';
 import type { Driver } from '../volumes/csi/driver.ts';
 import { authenticate } from './authenticate.ts';
 import { CriStreaming } from './cri-streaming.ts';
@@ -68,6 +70,8 @@ export interface StreamingServerOptions {
   readonly hostPages?: Readonly<Record<HostPage, () => Promise<object>>> | undefined;
   /** Finds a CSI driver of this node. @throws Error when it is not there */
   readonly driver?: ((name: string) => Pick<Driver, 'call'>) | undefined;
+  /** Absent: this node has no local volumes. */
+  readonly volumeJobs?: Pick<VolumeJobs, 'answerJob' | 'answerImage'> | undefined;
   /** Takes what masters have for log pipelines. */
   readonly logEvents?: TakeLogEvents | undefined;
   /** Pods that are gone, whose logs are still here. */
@@ -164,6 +168,13 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
         await handleContent(options.content, route.digest, request, response);
       } else if (route.kind === 'addresses') {
         await handleAddresses(options.addresses, request, response);
+      } else if (route.kind === 'volumeJobs' || route.kind === 'volumeImage') {
+        if (!options.volumeJobs) throw new ApiError('NotFound', 'this node has no local volumes');
+        await options.volumeJobs[route.kind === 'volumeJobs' ? 'answerJob' : 'answerImage'](
+          route.id,
+          request,
+          response,
+        );
       } else if (route.kind === 'host') {
         if (!options.hostPages) throw new ApiError('NotFound', 'this node has no host of its own');
         const body = JSON.stringify(await options.hostPages[route.what]());

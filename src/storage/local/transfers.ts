@@ -102,7 +102,7 @@ export class Transfers {
       const bytes = await writtenBytes(source);
       await this.#pool.withRoomOn(disk, bytes, async () => {
         const mountPoint = await this.#volumes.frozenPlace(source, isBlock);
-        if (await copyImage(source, image, mountPoint)) shared.promisedBytes = bytes;
+        if (await copyImage(source, image, mountPoint, { isDurable: false })) shared.promisedBytes = bytes;
       });
     };
     const discard = new Error('the snapshot is temporary');

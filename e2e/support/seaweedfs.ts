@@ -1,0 +1,39 @@
+/** SeaweedFS as the S3 server of a set of machines. It runs in their network, which leads nowhere else. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { waitFor } from './cluster.ts';
+import type { MachineSet } from './machines/machine-set.ts';
+import { gateway } from './machines/network.ts';
+
+export const s3Endpoint = `http://${gateway}:8333`;
+export const s3Keys = { AWS_ACCESS_KEY_ID: 'test-access-key', AWS_SECRET_ACCESS_KEY: 'test-secret-key' } as const;
+
+/** Resolves once the bucket exists, to the function that stops the server. */
+export async function startSeaweed(machines: MachineSet, folder: string, bucket: string): Promise<() => Promise<void>> {
+  mkdirSync(folder);
+  const credentials = [{ accessKey: s3Keys.AWS_ACCESS_KEY_ID, secretKey: s3Keys.AWS_SECRET_ACCESS_KEY }];
+  const config = join(folder, 's3.json');
+  writeFileSync(config, JSON.stringify({ identities: [{ name: 'test', credentials, actions: ['Admin'] }] }));
+  const [program, ...args] = machines.asClient([
+    ...['weed', 'server', `-dir=${folder}`, `-ip=${gateway}`, '-s3', `-s3.config=${config}`, '-s3.port.iceberg=0'],
+    ...['-master.telemetry=false', '-master.volumeSizeLimitMB=256', '-volume.max=30'],
+  ]);
+  const log = openSync(join(folder, 'log'), 'w');
+  const server = spawn(program!, args, { cwd: folder, stdio: ['ignore', log, log] });
+  closeSync(log);
+  const ended = once(server, 'exit');
+  const stop = async () => {
+    server.kill('SIGKILL');
+    await ended;
+  };
+  const user = `${s3Keys.AWS_ACCESS_KEY_ID}:${s3Keys.AWS_SECRET_ACCESS_KEY}`;
+  const curl = ['curl', '-sfm10', '--noproxy', '*', '--aws-sigv4', 'aws:amz:us-east-1:s3', '--user', user];
+  const create = async () => (await machines.client(...curl, '-XPUT', `${s3Endpoint}/${bucket}`)).code === 0;
+  await waitFor(`SeaweedFS (see ${folder}/log)`, create, 120_000).catch(async (error: unknown) => {
+    await stop();
+    throw error;
+  });
+  return stop;
+}

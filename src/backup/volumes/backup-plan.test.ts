@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest';
+import type { BackupStatus, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import { type BackupWorld, planBackups } from './backup-plan.ts';
+import { healthOf } from './health.ts';
+import { claim, hoursAgo, node, nowMs, volume } from './testing/objects.ts';
+
+const ready = { observedGeneration: 1, readyGeneration: 1, finishedAt: hoursAgo(1), prunedAt: hoursAgo(1) };
+const policy: VolumeBackupPolicy = {
+  metadata: { generation: 1 },
+  spec: { to: '/backups', schedule: '24h', keep: { last: 7 } },
+  status: ready,
+};
+const backup = (name: string, status: BackupStatus = {}): VolumeBackup => ({
+  metadata: {
+    ...{ namespace: 'shop', name, creationTimestamp: hoursAgo(0) },
+    ownerReferences: [{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', name, uid: `uid-${name}` }],
+  },
+  status,
+});
+const succeeded = (name: string, hours: number) =>
+  backup(name, {
+    phase: 'Succeeded',
+    lastSuccessAt: hoursAgo(hours),
+    startedAt: hoursAgo(hours),
+    finishedAt: hoursAgo(hours),
+  });
+const volumes = [volume('a', 'n1'), volume('b', 'n1'), volume('c', 'n2')];
+const plan = (backups: VolumeBackup[], more: Partial<BackupWorld> = {}) =>
+  planBackups({
+    ...{ policy, backups, nowMs, running: new Map(), isMaintaining: false, isRestoring: false },
+    claims: backups.map(({ metadata }) => claim(metadata!.name!)),
+    volume: (name) => volumes.find(({ metadata }) => metadata?.name === name),
+    nodes: [node('n1'), node('n2')],
+    ...more,
+  });
+const started = (...args: Parameters<typeof plan>) => plan(...args).start.map(({ claim }) => claim.metadata?.name);
+
+test('each node backs up one claim at a time, the longest waiting first', () => {
+  const due = [succeeded('a', 25), succeeded('b', 30), succeeded('c', 25)];
+  expect(started(due)).toEqual(['b', 'c']);
+  expect(started(due, { running: new Map([['shop/b', 'n1']]) })).toEqual(['c']);
+  expect(plan([succeeded('a', 20)])).toMatchObject({ start: [], wakeAtMs: Date.parse(hoursAgo(-4)) });
+});
+
+test('an old claim is backed up at once, a new one after an hour, and one from the future now', () => {
+  expect(started([backup('a')])).toEqual(['a']);
+  expect(plan([backup('a')], { claims: [claim('a', 0.5)] }).wakeAtMs).toBe(Date.parse(hoursAgo(-0.5)));
+  expect(started([succeeded('a', -1000)])).toEqual(['a']);
+});
+
+test('a failure is retried with a back-off, and at once for a new volume or on request', () => {
+  const failed = { phase: 'Failed', failures: 3, finishedAt: hoursAgo(0), volumeId: 'id-a' } as const;
+  expect(plan([backup('a', failed)]).wakeAtMs).toBe(nowMs + 4 * 60_000);
+  expect(started([backup('a', { ...failed, volumeId: 'other' })])).toEqual(['a']);
+  expect(started([{ ...backup('a', failed), spec: { requestedAt: hoursAgo(0) } }])).toEqual(['a']);
+});
+
+test("a claim that names another claim's volume is not backed up", () => {
+  const thief = { ...claim('thief'), spec: { volumeName: 'pv-a' } };
+  expect(plan([], { claims: [thief, claim('a')] }).create).toEqual([claim('a')]);
+});
+
+test('a claim without its volume goes stale twelve hours after it was due', () => {
+  const old = succeeded('a', 37);
+  const { staleAt, remove } = plan([old], { volume: () => undefined });
+  expect([staleAt[0]?.at, remove]).toEqual([hoursAgo(1), []]);
+  const backups = [{ ...old, status: { ...old.status, staleAt: staleAt[0]?.at } }];
+  expect(healthOf({ policy, backups }, nowMs)?.problems).toEqual([expect.stringContaining('shop/a is stale')]);
+  expect(healthOf({ policy, backups }, nowMs - 7_200_000)?.problems).toEqual([]);
+});
+
+test('maintenance follows backups and runs alone; only a changed policy may create the repository', () => {
+  const fresh = [succeeded('a', 0.5)];
+  expect(plan(fresh).maintain).toEqual({ node: 'n1', mayCreate: false, expire: true, prune: false });
+  expect(plan(fresh, { running: new Map([['shop/c', 'n2']]) }).maintain).toBeUndefined();
+  expect(plan(fresh, { isRestoring: true }).maintain).toBeUndefined();
+  expect(started([backup('a')], { isMaintaining: true })).toEqual([]);
+  const changed = plan([backup('a')], { policy: { ...policy, metadata: { generation: 2 } } });
+  expect(changed).toMatchObject({ start: [], maintain: { mayCreate: true, expire: false } });
+});
+
+test.each(['sometimes', '0 0 31 2 *'])('the schedule "%s" is reported', (schedule) => {
+  expect(plan([], { policy: { ...policy, spec: { ...policy.spec, schedule } } }).problem).toContain(schedule);
+});

@@ -1,0 +1,75 @@
+/**
+ * Commands that run in a container before and after the snapshot. They are literal environment variables of that
+ * container, not annotations: `env` is immutable, so only whoever defines the container's command can set them, and
+ * the right to patch a pod does not become the right to exec. Pure.
+ */
+import type { Container, Pod } from '../../api/generated/types/core-v1.ts';
+import { parseDurationMs } from '../../lib/duration.ts';
+
+export const hookVariables = {
+  pre: 'TRIMAST_BACKUP_PRE_HOOK',
+  post: 'TRIMAST_BACKUP_POST_HOOK',
+  timeout: 'TRIMAST_BACKUP_HOOK_TIMEOUT',
+} as const;
+
+const defaultTimeoutMs = 60_000;
+/** A node backs up one volume at a time, so these bound how long one tenant can delay the others. */
+const maxTimeoutMs = 10 * 60_000;
+const maxHooks = 4;
+
+export interface Hook {
+  readonly pod: string;
+  readonly podUid: string;
+  readonly container: string;
+  readonly pre: readonly string[] | undefined;
+  readonly post: readonly string[] | undefined;
+  readonly timeoutMs: number;
+}
+
+/** Of the running containers of the pods that use a claim. @throws Error for a hook that cannot be understood */
+export function hooksOf(pods: readonly Pod[]): Hook[] {
+  const hooks = pods.flatMap((pod) => {
+    const statuses = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
+    return [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])]
+      .filter((container) => statuses.some(({ name, state }) => name === container.name && state?.running))
+      .map((container) => hookOf(pod, container))
+      .filter(({ pre, post }) => pre ?? post);
+  });
+  if (hooks.length > maxHooks) throw new Error(`${hooks.length} containers have backup hooks: at most ${maxHooks} may`);
+  return hooks;
+}
+
+function hookOf({ metadata }: Pod, { name: container, env = [] }: Container): Hook {
+  const invalid = (variable: string, why: string) =>
+    new Error(`${variable} of pod "${metadata?.name}", container "${container}" ${why}`);
+  const read = (variable: string) => {
+    const found = env.findLast(({ name }) => name === variable);
+    if (found?.valueFrom) throw invalid(variable, 'must have a literal value');
+    return found?.value?.trim() || undefined;
+  };
+  const command = (variable: string) => {
+    const text = read(variable);
+    if (text === undefined) return undefined;
+    if (!/^\[\s*"/.test(text)) return ['/bin/sh', '-c', text];
+    return parseWords(text) ?? raise(invalid(variable, 'begins with [" but is not a JSON array of strings'));
+  };
+  const timeout = read(hookVariables.timeout);
+  const timeoutMs = timeout === undefined ? defaultTimeoutMs : (parseDurationMs(timeout) ?? 0);
+  if (timeoutMs <= 0 || timeoutMs > maxTimeoutMs)
+    throw invalid(hookVariables.timeout, `must be a duration such as 90s, of at most ${maxTimeoutMs / 60_000}m`);
+  const [pre, post] = [command(hookVariables.pre), command(hookVariables.post)];
+  return { pod: metadata!.name!, podUid: metadata!.uid!, container, pre, post, timeoutMs };
+}
+
+function parseWords(text: string): string[] | undefined {
+  try {
+    const words: unknown[] = JSON.parse(text);
+    return words.every((word) => typeof word === 'string') ? words : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function raise(error: Error): never {
+  throw error;
+}

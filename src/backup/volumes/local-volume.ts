@@ -1,0 +1,46 @@
+/** Volumes of the built-in driver, as the API shows them. Pure. */
+import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+import { claimNames } from '../../api/meta/pod-claims.ts';
+import { unitValue } from '../../api/meta/quantity.ts';
+import { isReservedFor, volumeSize } from '../../api/volume-binding/facts.ts';
+import { isAnswering } from '../../api/volume-binding/home.ts';
+
+export const localDriver = 'local.trimast.io';
+export const nodeLabel = `topology.${localDriver}/node`;
+
+export interface LocalVolume {
+  readonly node: string;
+  readonly volumeId: string;
+  readonly bytes: number;
+}
+
+/** Undefined unless it is local and names the claim. A claim alone can name anybody's volume. */
+export function localVolumeOf(
+  claim: PersistentVolumeClaim,
+  volume: PersistentVolume | undefined,
+): LocalVolume | undefined {
+  const { csi, nodeAffinity } = volume?.spec ?? {};
+  if (!volume || csi?.driver !== localDriver || !isReservedFor(volume, claim)) return undefined;
+  const expressions = nodeAffinity?.required?.nodeSelectorTerms.flatMap((term) => term.matchExpressions ?? []);
+  const node = expressions?.find(({ key }) => key === nodeLabel)?.values?.[0];
+  return node === undefined ? undefined : { node, volumeId: csi.volumeHandle, bytes: unitValue(volumeSize(volume)) };
+}
+
+/** It is ready and runs the driver. */
+export function canHoldVolumes(node: Node | undefined): node is Node {
+  return node !== undefined && isAnswering(node) && node.metadata?.labels?.[nodeLabel] !== undefined;
+}
+
+/** Those of `pods` that use the claim and have not finished. */
+export function podsUsing({ metadata }: PersistentVolumeClaim, pods: readonly Pod[]): Pod[] {
+  return pods.filter(
+    (pod) =>
+      pod.metadata?.namespace === metadata?.namespace &&
+      !['Succeeded', 'Failed'].includes(pod.status?.phase ?? '') &&
+      claimNames(pod).includes(metadata!.name!),
+  );
+}
+
+export function hasController({ metadata }: Pod): boolean {
+  return metadata?.ownerReferences?.some(({ controller }) => controller) === true;
+}

@@ -1,0 +1,139 @@
+/** Runs restic 0.14 or later. Credentials go through its environment, and are removed from what it prints. */
+import { spawn } from 'node:child_process';
+import { mkdir, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { type Repository, secretKeys } from './repository.ts';
+
+/** Enough for a list of about 100,000 snapshots. */
+const maxOutputBytes = 64 * 1024 * 1024;
+const maxErrorLines = 4;
+const maxLineLength = 300;
+/** After SIGINT, restic has this long to remove its lock. */
+const killAfterMs = 10_000;
+/** For commands that move no volume data. Newer versions retry an unreachable server for a quarter of an hour. */
+export const shortTimeoutMs = 3 * 60_000;
+const inherited = /^(PATH|TMPDIR|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
+
+export interface ResticOptions {
+  readonly repository: Repository;
+  /** A private directory: the working directory, which also gets the cache. */
+  readonly folder: string;
+  readonly signal?: AbortSignal | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** A command that prepares something and then runs its remaining arguments. */
+  readonly within?: readonly string[] | undefined;
+  /** Gets the standard output, which is then not returned. */
+  readonly onLine?: ((line: string) => void) | undefined;
+}
+
+/** Returns the standard output. @throws Error with restic's last words */
+export async function runRestic(args: readonly string[], options: ResticOptions): Promise<string> {
+  const { repository, folder, within = [], timeoutMs, onLine } = options;
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const trust = repository.ca === undefined ? [] : [`--cacert=${await writeCa(folder, repository.ca)}`];
+  const deadline = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
+  const signal = AbortSignal.any([options.signal, deadline].filter((one) => one !== undefined));
+  signal.throwIfAborted();
+  const [program, ...rest] = [...within, ...interruptedWithParent, 'restic', ...trust, ...args];
+  const child = spawn(program!, rest, {
+    cwd: folder,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    // Its own process group, so that a signal reaches restic through `within`.
+    detached: true,
+    env: {
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => inherited.test(name))),
+      ...repository.env,
+      RESTIC_REPOSITORY: repository.url,
+      RESTIC_CACHE_DIR: join(folder, 'cache'),
+      RESTIC_PROGRESS_FPS: '0.5',
+    },
+  });
+  let killing: NodeJS.Timeout | undefined;
+  const stop = () => {
+    signalGroup(child.pid, 'SIGINT');
+    killing ??= setTimeout(() => signalGroup(child.pid, 'SIGKILL'), killAfterMs);
+  };
+  signal.addEventListener('abort', stop);
+  const output: Buffer[] = [];
+  let outputBytes = 0;
+  if (onLine) createInterface(child.stdout).on('line', onLine);
+  else
+    child.stdout.on('data', (chunk: Buffer) => {
+      outputBytes += chunk.length;
+      if (outputBytes <= maxOutputBytes) output.push(chunk);
+    });
+  let errors: string[] = [];
+  createInterface(child.stderr).on('line', (line) => {
+    const text = errorText(line, repository);
+    if (text !== undefined && !errors.includes(text)) errors = [...errors, text].slice(-maxErrorLines);
+  });
+  const code = await new Promise<number | null>((resolve, reject) => {
+    child.once('error', (cause) => reject(new Error(`cannot run restic: ${cause.message}`, { cause })));
+    child.once('close', resolve);
+  }).finally(() => {
+    signal.removeEventListener('abort', stop);
+    clearTimeout(killing);
+  });
+  const fail = (why: string) => new Error([`restic ${args[0]} ${why}`, errors.join('; ')].filter(Boolean).join(': '));
+  if (deadline?.aborted) throw fail(`got no result from ${repository.url} in ${timeoutMs! / 1000} s`);
+  if (signal.aborted) throw fail('was canceled');
+  if (code === 127) throw fail('cannot run, install the package "restic"');
+  if (code !== 0) throw fail(code === null ? 'was killed' : 'failed');
+  if (outputBytes > maxOutputBytes) throw fail(`printed more than ${maxOutputBytes} bytes`);
+  return Buffer.concat(output).toString();
+}
+
+/** A killed process leaves its lock. `restic unlock` removes only locks whose owner is known to be gone. */
+export async function runLocking(args: readonly string[], options: ResticOptions): Promise<string> {
+  try {
+    return await runRestic(args, options);
+  } catch (error) {
+    if (!/already locked/.test((error as Error).message)) throw error;
+    await runRestic(['unlock'], { ...options, within: [], timeoutMs: shortTimeoutMs });
+    return runRestic(args, options);
+  }
+}
+
+/** The minor version of restic 0.x; higher than any of those for 1.0 and later. */
+export async function resticMinor(options: ResticOptions): Promise<number> {
+  const [, major = '0', minor = '0'] = /restic (\d+)\.(\d+)/.exec(await runRestic(['version'], options)) ?? [];
+  return Number(major) * 1000 + Number(minor);
+}
+
+const interruptedWithParent = process.platform === 'linux' ? ['setpriv', '--pdeathsig', 'INT', '--'] : [];
+
+function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, name);
+  } catch {
+    // It has ended already.
+  }
+}
+
+let written = 0;
+
+async function writeCa(folder: string, pem: string): Promise<string> {
+  const file = join(folder, 'ca.crt');
+  const temporary = `${file}.${written++}`;
+  await writeFile(temporary, pem);
+  await rename(temporary, file);
+  return file;
+}
+
+/** Undefined for blank lines, stack traces and the details of locks. Pure. */
+export function errorText(line: string, { env }: Pick<Repository, 'env'>): string | undefined {
+  if (/^(\s|$|github\.com\/|main\.|runtime\.|lock was created|storage ID|the `unlock`)/.test(line)) return undefined;
+  const secrets = secretKeys.map((key) => env[key]).filter((secret) => secret !== undefined);
+  return secrets.reduce((text, secret) => text.replaceAll(secret, '***'), messageOf(line)).slice(0, maxLineLength);
+}
+
+function messageOf(line: string): string {
+  try {
+    const { message, error, item } = JSON.parse(line);
+    return [item, message ?? error?.message ?? JSON.stringify(error)].filter(Boolean).join(': ') || line;
+  } catch {
+    // Most errors are plain text.
+    return line;
+  }
+}

@@ -1,0 +1,77 @@
+/** Which backups go into which claims, and on which nodes. Pure. */
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import { keyOf } from '../../client/object-cache.ts';
+import type { StoredVolume } from './catalog.ts';
+import { canHoldVolumes } from './local-volume.ts';
+import { type ClusterVolumes, localVolumes, nodeChooser } from './placement.ts';
+
+export interface RestoreRequest {
+  /** Undefined: all claims that exist in the cluster. */
+  readonly namespace: string | undefined;
+  /** Empty: all of the namespace. */
+  readonly claims: readonly string[];
+  readonly snapshot?: string | undefined;
+  /** `namespace/name`. */
+  readonly as?: string | undefined;
+  readonly node?: string | undefined;
+}
+
+export interface PlannedRestore {
+  readonly backup: StoredVolume;
+  /** `namespace/name` of the claim that gets the data, and that claim if it exists. */
+  readonly key: string;
+  readonly claim: PersistentVolumeClaim | undefined;
+  /** Where the claim's present volume is. */
+  readonly from: string | undefined;
+  readonly node: string;
+}
+
+export interface RestorePlan {
+  readonly restores: readonly PlannedRestore[];
+  /** What is left out, and why. */
+  readonly notes: readonly string[];
+}
+
+const claimKey = ({ namespace, name }: StoredVolume) => `${namespace}/${name}`;
+
+/** `stored` is newest first. @throws Error */
+export function planRestores(
+  request: RestoreRequest,
+  stored: readonly StoredVolume[],
+  cluster: ClusterVolumes,
+): RestorePlan {
+  const { namespace, snapshot = '' } = request;
+  const claims = new Map(cluster.claims.map((claim) => [keyOf(claim), claim]));
+  const volumes = localVolumes(cluster);
+  const series = Map.groupBy(stored, claimKey);
+  const isInScope = (key: string) => namespace === undefined || key.startsWith(`${namespace}/`);
+  const named = request.claims.map((name) => `${namespace}/${name}`);
+  const keys = new Set(named.length > 0 ? named : [...series.keys(), ...volumes.keys()].filter(isInScope));
+  const notes: string[] = [];
+  const chosen = [...keys].sort().flatMap((key) => {
+    const all = (series.get(key) ?? []).filter(({ id }) => id.startsWith(snapshot));
+    // Nobody has named these claims, and a name may have passed to another tenant.
+    const backup = namespace === undefined ? all.find(({ uid }) => uid === claims.get(key)?.metadata?.uid) : all[0];
+    if (backup) return [{ backup, key: request.as ?? key }];
+    if (named.length > 0) throw new Error(`the repository has no backup ${snapshot && `${snapshot} `}of claim ${key}`);
+    const why = all.length > 0 ? 'its backups are of a deleted claim; name it to restore them' : 'it has no backup';
+    notes.push(`${key} is left out: ${why}`);
+    return [];
+  });
+
+  // Volumes that shared a node share one again, because a pod may use several.
+  const choose = nodeChooser(cluster);
+  const homeOf = ({ key, backup }: (typeof chosen)[number]) => volumes.get(key)?.node ?? backup.node;
+  const restores = [...Map.groupBy(chosen, homeOf)].flatMap(([home, group]) => {
+    const isBack = canHoldVolumes(cluster.nodes.find(({ metadata }) => metadata?.name === home));
+    const node = request.node ?? (isBack ? home : choose(group.length));
+    return group.map(({ backup, key }) => ({
+      backup,
+      key,
+      node,
+      claim: claims.get(key),
+      from: volumes.get(key)?.node,
+    }));
+  });
+  return { restores, notes };
+}

@@ -1,0 +1,187 @@
+/**
+ * The phases of a restore or move. Each step can be repeated, and a phase is committed before it has any effect.
+ *
+ *   Stopping → Copying → Rebinding → Cleaning → Succeeded
+ *       └─────────┴────→ Undoing → Failed
+ *
+ * Until Rebinding the claim has its old volume, and the new one is invisible. From then on there is no way back. The
+ * source of a move is deleted last, and a restore deletes nothing.
+ */
+import { randomUUID } from 'node:crypto';
+import type { PersistentVolume } from '../../api/generated/types/core-v1.ts';
+import { isReason } from '../../api/status.ts';
+import { resources } from '../../api/types.ts';
+import { type TransferStatus, transferAnnotation } from '../../api/volume-backups/types.ts';
+import { volumeAnnotations } from '../../api/volume-binding/facts.ts';
+import { orMissing, type VolumeBackupContext } from './context.ts';
+import type { JobRequests, JobResults, JobType } from './jobs.ts';
+import { canHoldVolumes, hasController, localVolumeOf } from './local-volume.ts';
+import { readRepository } from './repository.ts';
+import { capacityOf, obstacleOf, replacementOf, type TransferFacts } from './transfer-plan.ts';
+
+const maxCopyAttempts = 3;
+
+/** Returns the fields of the status that change. @throws Error for what it waits for; it is tried again */
+type Step = (context: VolumeBackupContext, facts: TransferFacts) => Promise<TransferStatus>;
+
+const undo = (cause: string): TransferStatus => ({ phase: 'Undoing', cause, message: cause });
+
+const begin: Step = async (context, facts) => {
+  const { spec, metadata } = facts.transfer;
+  const obstacle = obstacleOf(facts);
+  if (obstacle) return { phase: 'Failed', message: obstacle };
+  const source = localVolumeOf(facts.claim!, facts.volume);
+  if (source && facts.node(source.node)) {
+    const { node, volumeId } = source;
+    const { exists } = await ask(context, node, { type: 'inspect', volumeId }).catch((cause: Error) => {
+      const hint = spec.restore ? `. If the machine is gone for good, run "kubectl delete node ${node}"` : '';
+      throw new Error(`the data may still be on node "${node}": ${cause.message}${hint}`, { cause });
+    });
+    if (exists && spec.restore) return { phase: 'Skipped', message: `the claim still has its data on node "${node}"` };
+    if (!exists && !spec.restore) return { phase: 'Failed', message: `node "${node}" does not have the volume` };
+    if (exists && node === spec.node) return { phase: 'Skipped', message: `the volume is on node "${node}" already` };
+  }
+  const bytes = capacityOf(facts);
+  const { roomBytes } = await ask(context, spec.node, { type: 'inspect', volumeId: metadata!.uid! });
+  if (roomBytes < bytes)
+    return { phase: 'Failed', message: `node "${spec.node}" has room for ${roomBytes} of ${bytes} bytes` };
+  const old = source && { node: source.node, volumeId: source.volumeId };
+  return { phase: 'Stopping', message: 'stopping pods', claimUid: facts.claim!.metadata!.uid, source: old, bytes };
+};
+
+const stop: Step = async (context, facts) => {
+  const { spec, status, metadata } = facts.transfer;
+  const obstacle = obstacleOf(facts);
+  if (obstacle) return undo(obstacle);
+  await annotateClaim(context, facts, { [transferAnnotation]: metadata!.name! });
+  const copying: TransferStatus = { phase: 'Copying', message: 'copying' };
+  if (spec.restore) return copying;
+  const { node, volumeId } = status!.source!;
+  const { isInUse } = await ask(context, node, { type: 'seal', volumeId, reader: spec.node });
+  for (const { metadata: pod } of facts.pods.filter((one) => !one.metadata?.deletionTimestamp)) {
+    const { namespace, name = '', uid } = pod!;
+    await orMissing(context.client.evict({ namespace, name, uid })).catch((cause: Error) => {
+      throw new Error(`cannot evict pod "${name}" yet: ${cause.message}`, { cause });
+    });
+  }
+  return isInUse ? { message: `waiting for node "${node}" to unmount the volume` } : copying;
+};
+
+const copy: Step = async (context, facts) => {
+  const { spec, status, metadata } = facts.transfer;
+  const obstacle = obstacleOf(facts);
+  if (obstacle) return undo(obstacle);
+  const volumeId = metadata!.uid!;
+  const volume = { volumeId, name: facts.claim!.spec!.volumeName!, namespace: spec.namespace, claim: spec.claim };
+  const { source, bytes = 0, failures = 0 } = status!;
+  const answer = await (spec.restore
+    ? context.call(spec.node, volumeId, {
+        type: 'restore',
+        ...{ ...volume, bytes, snapshot: spec.restore.snapshot, isBlock: facts.claim!.spec?.volumeMode === 'Block' },
+        repository: await readRepository(context.client),
+      })
+    : context.call(spec.node, volumeId, {
+        type: 'pull',
+        ...{ ...volume, sourceId: source!.volumeId, source: context.endpointOf(facts.node(source!.node)!) },
+      }));
+  if (answer.state === 'running') return { message: answer.progress };
+  // The facts are as old as the call. The next pass gets the same answer at once, with fresh facts.
+  if (answer.state === 'done' && status?.message !== 'copied') return { message: 'copied' };
+  if (answer.state === 'done') return { phase: 'Rebinding', message: 'rebinding', volume: replacementOf(facts) };
+  const message = `on node "${spec.node}": ${answer.message}`;
+  return failures + 1 < maxCopyAttempts ? { failures: failures + 1, message: `will retry: ${message}` } : undo(message);
+};
+
+const rebind: Step = async ({ client }, { transfer, claim, pods }) => {
+  const { volume: wanted, source, claimUid } = transfer.status!;
+  const key = { name: wanted!.metadata!.name! };
+  const present = await orMissing(client.get<PersistentVolume>(resources.persistentVolumes, key));
+  const handle = present?.spec?.csi?.volumeHandle;
+  if (handle === transfer.metadata!.uid) return { phase: 'Cleaning', message: 'waiting for the claim to be bound' };
+  // These pods were placed for the old volume. Their successors wait in the scheduler.
+  for (const { metadata } of claim?.metadata?.uid === claimUid ? pods.filter(hasController) : []) {
+    const { namespace, name = '', uid } = metadata!;
+    await orMissing(client.delete(resources.pods, { namespace, name }, { preconditions: { uid } }));
+  }
+  if (present) {
+    if (handle !== source?.volumeId) throw new Error(`somebody else has replaced PersistentVolume "${key.name}"`);
+    const { uid } = present.metadata!;
+    // With Retain and without finalizers, only the object goes.
+    const released = { metadata: { uid, finalizers: null }, spec: { persistentVolumeReclaimPolicy: 'Retain' } };
+    await client.patch(resources.persistentVolumes, key, 'merge', released);
+    await orMissing(client.delete(resources.persistentVolumes, key, { preconditions: { uid } }));
+  }
+  await client.create(resources.persistentVolumes, wanted!);
+  return {};
+};
+
+const clean: Step = async (context, facts) => {
+  const { spec, status, metadata } = facts.transfer;
+  const { source, claimUid, volume } = status!;
+  const isClaimed = facts.claim?.metadata?.uid === claimUid;
+  // The scheduler shares this cache, and must not place pods by the old volume.
+  const cached = context.informers.of<PersistentVolume>(resources.persistentVolumes).get(volume!.metadata!.name!);
+  const isBound = cached?.spec?.csi?.volumeHandle === metadata!.uid && cached?.status?.phase === 'Bound';
+  if (isClaimed && !(isBound && facts.claim?.status?.phase === 'Bound')) return {};
+  await annotateClaim(context, facts, { [transferAnnotation]: null, [volumeAnnotations.selectedNode]: spec.node });
+  const done = (message: string): TransferStatus => ({ phase: 'Succeeded', message });
+  if (spec.restore) return done(`restored backup ${spec.restore.snapshot.slice(0, 8)} on node "${spec.node}"`);
+  const kept = `the old volume ${source!.volumeId} stays on node "${source!.node}"`;
+  if (!facts.node(source!.node)) return done(`moved to node "${spec.node}"; ${kept}, which has left the cluster`);
+  const hasCopy =
+    facts.node(spec.node) && (await ask(context, spec.node, { type: 'inspect', volumeId: metadata!.uid! })).exists;
+  if (!hasCopy) {
+    await ask(context, source!.node, { type: 'unseal', volumeId: source!.volumeId });
+    return { phase: 'Failed', message: `the copy on node "${spec.node}" is gone, so ${kept}` };
+  }
+  await ask(context, source!.node, { type: 'remove', volumeId: source!.volumeId });
+  return done(`moved from node "${source!.node}" to "${spec.node}"`);
+};
+
+const rollBack: Step = async (context, facts) => {
+  const { spec, status, metadata } = facts.transfer;
+  const { source, cause } = status!;
+  if (!spec.restore && facts.node(source!.node))
+    await ask(context, source!.node, { type: 'unseal', volumeId: source!.volumeId });
+  await annotateClaim(context, facts, { [transferAnnotation]: null });
+  // What an unreachable node keeps is an orphaned volume, and no reason to block the claim.
+  if (canHoldVolumes(facts.node(spec.node)))
+    await ask(context, spec.node, { type: 'remove', volumeId: metadata!.uid! });
+  return { phase: 'Failed', message: `${cause}. The claim is unchanged` };
+};
+
+export const transferSteps: Readonly<Record<string, Step>> = {
+  '': begin,
+  Stopping: stop,
+  Copying: copy,
+  Rebinding: rebind,
+  Cleaning: clean,
+  Undoing: rollBack,
+};
+
+/** For jobs that take a moment. */
+async function ask<T extends JobType>(
+  { call, signal }: VolumeBackupContext,
+  node: string,
+  job: { readonly type: T } & JobRequests[T],
+): Promise<JobResults[T]> {
+  for (const id = randomUUID(); ; ) {
+    signal.throwIfAborted();
+    const answer = await call<T>(node, id, job);
+    if (answer.state === 'done') return answer.result;
+    if (answer.state === 'failed') throw new Error(`on node "${node}": ${answer.message}`);
+  }
+}
+
+async function annotateClaim(
+  { client }: VolumeBackupContext,
+  { transfer, claim }: TransferFacts,
+  annotations: Readonly<Record<string, string | null>>,
+): Promise<void> {
+  const { namespace, name = '', uid } = claim?.metadata ?? {};
+  if (uid !== transfer.status?.claimUid) return;
+  const change = { metadata: { uid, annotations } };
+  await client.patch(resources.persistentVolumeClaims, { namespace, name }, 'merge', change).catch((error: unknown) => {
+    if (!isReason(error, 'NotFound')) throw error;
+  });
+}

@@ -1,0 +1,34 @@
+/** `trimast volume move`. */
+import { localVolumes, planMoves } from '../../backup/volumes/placement.ts';
+import { type ApiOptions, withSession } from '../api/api-session.ts';
+import { CliError } from '../cli-error.ts';
+import { printLine, runTransfers } from '../volume-backups/follow.ts';
+import { asCliError, readClusterVolumes } from '../volume-backups/read-cluster.ts';
+
+export async function volumeMove(
+  names: readonly string[],
+  options: ApiOptions & { readonly from?: string; readonly to?: string },
+): Promise<void> {
+  const { from, to } = options;
+  if (names.length > 0 === (from !== undefined))
+    throw new CliError('name either claims or a node with --from', { exitCode: 2 });
+  await withSession(options, async ({ client, namespace }) => {
+    const cluster = await readClusterVolumes(client);
+    for (const node of [from, to])
+      if (node !== undefined && !cluster.nodes.some(({ metadata }) => metadata?.name === node))
+        throw new CliError(`there is no node "${node}"`);
+    const onNode = [...localVolumes(cluster)].filter(([, { node }]) => node === from).map(([key]) => key);
+    const wanted = from === undefined ? names.map((name) => `${namespace}/${name}`) : onNode;
+    if (wanted.length === 0) printLine(`No claim has a local volume on node "${from}".`);
+    // One group at a time, so that only its pods are down.
+    for (const group of planMoves(cluster, wanted, to))
+      await runTransfers(
+        client,
+        group.claims.map(({ metadata }) => ({
+          namespace: metadata!.namespace!,
+          claim: metadata!.name!,
+          node: group.to,
+        })),
+      );
+  }).catch(asCliError);
+}

@@ -1,0 +1,64 @@
+/** `trimast volume backup` and `trimast volume move`. */
+import type { Command } from 'commander';
+import { anywhereCommand, wholeNumber } from './shared.ts';
+
+export function addVolumeBackupCommands(volume: Command): void {
+  const backup = volume
+    .command('backup')
+    .description('backups of local volumes with restic: enable, create, list, restore');
+  const setUp = () => import('../commands/volume-backup-setup.ts');
+  const load = () => import('../commands/volume-backup.ts');
+  const inNamespace = (parent: Command, nameAndArgs: string, description: string) =>
+    anywhereCommand(parent, nameAndArgs, description).option('-n, --namespace <name>', 'namespace');
+  const everywhere = ['-A, --all-namespaces', 'of every namespace'] as const;
+  anywhereCommand(backup, 'enable', 'back up all local volumes on a schedule, or change the settings')
+    .option(
+      '--to <place>',
+      "s3://bucket/prefix, or a directory that all nodes share (default: the state backups' bucket)",
+    )
+    .option('--schedule <when>', 'an interval such as 6h, or a cron schedule in UTC (default: 24h)')
+    .option('--keep <n>', 'newest backups to keep of each claim (default: 7)', wholeNumber)
+    .option('--keep-daily <n>', 'also keep the newest of each of n days', wholeNumber)
+    .option('--keep-weekly <n>', 'also keep the newest of each of n weeks', wholeNumber)
+    .option('--keep-monthly <n>', 'also keep the newest of each of n months', wholeNumber)
+    .option('--password-file <file>', 'password of an existing repository (default: generated once)')
+    .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+    .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
+    .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)')
+    .action(async (_, command: Command) => (await setUp()).volumeBackupEnable(command.optsWithGlobals()));
+  anywhereCommand(backup, 'disable', 'stop volume backups; the repository and its password stay').action(
+    async (_, command: Command) => (await setUp()).volumeBackupDisable(command.optsWithGlobals()),
+  );
+  anywhereCommand(backup, 'env', "print the repository's address, password and credentials for restic").action(
+    async (_, command: Command) => (await setUp()).volumeBackupEnv(command.optsWithGlobals()),
+  );
+  inNamespace(backup, 'create [claims...]', 'back up claims now (default: all of the namespace)')
+    .option(...everywhere)
+    .action(async (claims: string[], _, command: Command) =>
+      (await load()).volumeBackupCreate(claims, command.optsWithGlobals()),
+    );
+  inNamespace(backup, 'list [claims...]', 'list the backups in the repository')
+    .option(...everywhere)
+    .option('-o, --output <format>', 'json')
+    .action(async (claims: string[], _, command: Command) =>
+      (await load()).volumeBackupList(claims, command.optsWithGlobals()),
+    );
+  inNamespace(backup, 'restore [claims...]', 'restore claims that are deleted or have lost their data')
+    .option('--all', 'all claims of the namespace, including deleted ones')
+    .option('-A, --all-namespaces', 'all claims that exist in the cluster')
+    .option('--snapshot <id>', 'of one claim: this backup (default: the newest)')
+    .option('--as <[namespace/]name>', 'of one claim: restore into this claim')
+    .option('--size <quantity>', 'of one claim: a larger capacity')
+    .option('--node <name>', 'default: the old node, else the one with the fewest volumes')
+    .option('--dry-run', 'only print the plan')
+    .option('--yes', 'confirm that nodes that do not answer are gone for good')
+    .action(async (claims: string[], _, command: Command) =>
+      (await import('../commands/volume-backup-restore.ts')).volumeBackupRestore(claims, command.optsWithGlobals()),
+    );
+  inNamespace(volume, 'move [claims...]', 'move local volumes to another node; their pods are evicted')
+    .option('--from <node>', 'all claims of this node, in every namespace')
+    .option('--to <node>', 'default: the node with the fewest volumes')
+    .action(async (claims: string[], _, command: Command) =>
+      (await import('../commands/volume-move.ts')).volumeMove(claims, command.optsWithGlobals()),
+    );
+}

@@ -1,0 +1,37 @@
+/** The lines of `trimast status` about volume backups. */
+import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import { healthOf, type VolumeBackupHealth } from '../../backup/volumes/health.ts';
+import { HttpClient } from '../../client/http-client.ts';
+import type { ReachedCluster } from '../reach/index.ts';
+
+const timeoutMs = 3_000;
+const maxPrintedProblems = 20;
+
+/** Undefined: they are off, or the API does not say. */
+export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeBackupHealth | undefined> {
+  let client: HttpClient | undefined;
+  try {
+    client = new HttpClient(await reached.api());
+    const options = { resourceVersion: '0', signal: AbortSignal.timeout(timeoutMs) };
+    const [policy] = (await client.list<VolumeBackupPolicy>(backupResources.policies, options)).items;
+    const backups = policy ? (await client.list<VolumeBackup>(backupResources.backups, options)).items : [];
+    return healthOf({ policy, backups }, Date.now());
+  } catch {
+    // The masters' lines explain an API that does not answer, and older masters lack these kinds.
+    return undefined;
+  } finally {
+    client?.close();
+  }
+}
+
+export function renderBackupHealth(health: VolumeBackupHealth | undefined): string {
+  if (!health) return '';
+  const { to, schedule, claims, backedUp, problems } = health;
+  const more = problems.length - maxPrintedProblems;
+  return [
+    `\nvolume backups: ${backedUp} of ${claims} claims have a backup in ${to} (schedule: ${schedule})`,
+    ...problems.slice(0, maxPrintedProblems),
+    ...(more > 0 ? [`and ${more} more: see "kubectl get volumebackups -A"`] : []),
+    '',
+  ].join('\n');
+}

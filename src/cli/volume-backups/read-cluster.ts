@@ -1,0 +1,39 @@
+/** What restores and moves are planned from. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+import { resources } from '../../api/types.ts';
+import { readCatalog, type StoredVolume } from '../../backup/volumes/catalog.ts';
+import type { ClusterVolumes } from '../../backup/volumes/placement.ts';
+import { readRepository } from '../../backup/volumes/repository.ts';
+import type { HttpClient } from '../../client/http-client.ts';
+import { CliError } from '../cli-error.ts';
+
+export async function readClusterVolumes(client: HttpClient): Promise<ClusterVolumes> {
+  const [claims, volumes, nodes, pods] = await Promise.all([
+    client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims),
+    client.list<PersistentVolume>(resources.persistentVolumes),
+    client.list<Node>(resources.nodes),
+    client.list<Pod>(resources.pods),
+  ]);
+  return { claims: claims.items, volumes: volumes.items, nodes: nodes.items, pods: pods.items };
+}
+
+/** Runs restic on this machine. */
+export async function readBackups(client: HttpClient): Promise<StoredVolume[]> {
+  const repository = await readRepository(client).catch(asCliError);
+  const folder = await mkdtemp(join(tmpdir(), 'trimast-restic-'));
+  try {
+    return await readCatalog({ repository, folder });
+  } catch (error) {
+    throw new CliError(`cannot read ${repository.url} from this machine: ${(error as Error).message}`);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** For the plain errors of `src/backup/volumes`, whose messages are meant for users. */
+export function asCliError(error: unknown): never {
+  throw error instanceof Error && error.constructor === Error ? new CliError(error.message) : error;
+}

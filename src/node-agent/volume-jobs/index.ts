@@ -1,0 +1,115 @@
+/** The node's side of volume backups, restores and moves. The protocol is in `src/backup/volumes/jobs.ts`. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import { ApiError } from '../../api/status.ts';
+import type { Job } from '../../backup/volumes/jobs.ts';
+import { Semaphore } from '../../lib/async/semaphore.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import type { Transfers } from '../../storage/local/transfers.ts';
+import type { PodLookup } from '../pod-lookup.ts';
+import { ContainerdExecutor } from '../streaming/exec.ts';
+import { HookRunner } from './hook-runner.ts';
+import { type JobControl, JobTable } from './job-table.ts';
+import { pullImage, serveImage } from './move-image.ts';
+import { backUp, maintain, restore } from './restic-jobs.ts';
+
+const maxRequestBytes = 2 * 1024 * 1024;
+const maxCopiesAtOnce = 2;
+/** The copy for a snapshot cannot be aborted. The next agent cleans up after it. */
+const stopLimitMs = 10_000;
+/** The ID of a new volume becomes the name of its directory. */
+const volumeIdPattern = /^[0-9a-f-]{36}$/;
+
+export interface VolumeJobsOptions {
+  readonly disks: Transfers;
+  readonly pods: PodLookup;
+  readonly containerdSocket: string;
+  readonly certificates: Pick<ReloadingCertificates, 'current'>;
+  readonly dataDir: string;
+  readonly logger: Logger;
+}
+
+export class VolumeJobs {
+  readonly #options: VolumeJobsOptions;
+  readonly #folder: string;
+  readonly #hooks: HookRunner;
+  readonly #table = new JobTable();
+  readonly #backups = new Semaphore(1);
+  readonly #copies = new Semaphore(maxCopiesAtOnce);
+  #executor: ContainerdExecutor | undefined;
+
+  constructor(options: VolumeJobsOptions) {
+    const { containerdSocket, logger, dataDir, pods } = options;
+    this.#options = options;
+    this.#folder = join(dataDir, 'volume-backup');
+    const exec: ContainerdExecutor['exec'] = (request, streams) => {
+      this.#executor ??= new ContainerdExecutor(containerdSocket, logger);
+      return this.#executor.exec(request, streams);
+    };
+    this.#hooks = new HookRunner({ exec }, pods, join(this.#folder, 'post-hooks.json'));
+    this.#backups
+      .run(() => this.#hooks.finishInterrupted())
+      .catch(({ message }: Error) => logger.error({ reason: message }, 'hook of an interrupted volume backup failed'));
+  }
+
+  /** @throws ApiError */
+  async answerJob(id: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'volume jobs are sent with POST');
+    if (!(Number(request.headers['content-length']) <= maxRequestBytes))
+      throw new ApiError('RequestEntityTooLarge', `a volume job needs a Content-Length of at most ${maxRequestBytes}`);
+    const left = new AbortController();
+    response.once('close', () => left.abort());
+    // A parser's message would quote the credentials.
+    const job = (await json(request).catch(() => {
+      throw new ApiError('BadRequest', 'the volume job is not JSON');
+    })) as Job;
+    const answer = await this.#table.follow(id, (control) => this.#run(job, control), left.signal);
+    response.setHeader('content-type', 'application/json').end(JSON.stringify(answer));
+  }
+
+  /** @throws ApiError */
+  answerImage(id: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    return serveImage(this.#options.disks, id, request, response);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.race([this.#table.abortAll(), delay(stopLimitMs, undefined, { ref: false })]);
+    this.#executor?.close();
+  }
+
+  async #run(job: Job, control: JobControl): Promise<object> {
+    const { disks, certificates } = this.#options;
+    const context = { ...control, disks, hooks: this.#hooks, folder: this.#folder };
+    if (job.type === 'restore' || job.type === 'pull') {
+      if (!volumeIdPattern.test(job.volumeId)) throw new Error('the ID of a new volume must be a UUID');
+      // A finished copy does not wait for a turn.
+      if (await disks.has(job.volumeId)) return {};
+    }
+    switch (job.type) {
+      case 'inspect':
+        return { exists: await disks.has(job.volumeId), roomBytes: await disks.roomBytes() };
+      case 'seal':
+        return { isInUse: await disks.seal(job.volumeId, job.reader) };
+      case 'unseal':
+        await disks.unseal(job.volumeId);
+        return {};
+      case 'remove':
+        await this.#table.abort(job.volumeId);
+        await disks.remove(job.volumeId);
+        return {};
+      case 'backup':
+        return this.#backups.run(() => backUp(job, context), control.signal);
+      case 'maintain':
+        return this.#backups.run(() => maintain(job, context), control.signal);
+      case 'restore':
+        return this.#copies.run(() => restore(job, context), control.signal);
+      case 'pull':
+        return this.#copies.run(() => pullImage(job, disks, certificates, control), control.signal);
+      default:
+        throw new Error('this agent does not know that kind of volume job: upgrade it');
+    }
+  }
+}
