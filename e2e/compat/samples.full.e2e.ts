@@ -22,9 +22,12 @@ async function shell(script: string): Promise<string> {
   const python = process.env.TRIMAST_PYTHON;
   const PATH = [root, dirname(process.execPath), python ? dirname(python) : [], process.env.PATH].flat().join(':');
   const env = { ...process.env, PATH, KUBECONFIG: cluster.kubeconfig, TRIMAST_DIR: cluster.dir };
-  const { stdout } = await promisify(execFile)('bash', ['-ec', script], { cwd: work, env, timeout: timeout / 2 }).catch(
-    (error) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
-  );
+  // With a socket as its input, bash would read ~/.bashrc, which may change PATH.
+  const { stdout } = await promisify(execFile)('bash', ['--norc', '-ec', script], {
+    cwd: work,
+    env,
+    timeout: timeout / 2,
+  }).catch((error) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)));
   return stdout;
 }
 
