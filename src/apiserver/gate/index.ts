@@ -62,18 +62,22 @@ export class Gate {
     this.#clock = clock ?? systemClock;
   }
 
-  /** `connection` is closed if the user is revoked later. @throws ApiError Unauthorized if revoked or expired */
+  /** `connection` is closed if the user is revoked, now or later. @throws ApiError Unauthorized if revoked or expired */
   admit({ credential }: UserInfo, connection?: Connection): void {
     if (!credential) return;
+    if (connection) this.#connections.add(connection, credential);
     const problem = this.revocations?.problem(credential);
-    if (problem !== undefined) throw new RevokedError(problem);
+    if (problem !== undefined) {
+      // A client shows a new certificate only on a new connection.
+      if (connection) this.closeRevokedConnections();
+      throw new RevokedError(problem);
+    }
     const { holder, expiresMs } = credential;
     if (expiresMs !== undefined && expiresMs < this.#clock.nowMs())
       throw new ApiError(
         'Unauthorized',
         `the certificate of "${holder}" expired at ${new Date(expiresMs).toISOString()}`,
       );
-    if (connection) this.#connections.add(connection, credential);
   }
 
   /** To be called when revocations or the masters have changed. */

@@ -1,4 +1,5 @@
 /** Revocation, rules, limits and audit, at each entrance of a master. */
+
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -19,8 +20,10 @@ import { EncryptionService } from '../../gen/trimast/encryption/v1/encryption_pb
 import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
 import { ResourceService } from '../../gen/trimast/resource/v1/resource_pb.ts';
 import { etcdMethods } from '../../grpc-api/etcd/index.ts';
-import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
+import { checkMasterIdentity, clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
 import { issuedAtMs } from '../../lib/tls/issued-at.ts';
+import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import { reloadingClientCredentials } from '../../lib/tls/reloading-credentials.ts';
 import { agentCertificate, etcdClientCertificate, userCertificate } from '../../pki/identities.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { userKeyPurpose } from '../users/types.ts';
@@ -185,8 +188,16 @@ test("a removed node is refused, with its pods' tokens; a node that was only del
   expect((await call('DELETE', '/trimast/nodes/n1?force=true')).status).toBe(200);
   expect([await register(), await asPod(), await codeOf('admin', '/api/v1/nodes/n1')]).toEqual([401, 401, 404]);
   expect((await call('POST', '/trimast/leave', { as: 'node1', body: { node: 'n1' } })).body.done).toBe(true);
+  const certificates = new ReloadingCertificates(pki.files('node1'));
+  const agent = new GrpcClient(Health, e.grpcAddress, reloadingClientCredentials(certificates, checkMasterIdentity));
+  onTestFinished(() => agent.close());
+  await expect(agent.unary(Health.method.check, {})).rejects.toThrow('were revoked');
+
   await pki.ensure('node1', agentCertificate('n1', ['127.0.0.1']), { force: true });
   expect(await register()).toBe(201);
+  // An agent that kept running uses the new certificate, because its refused connection does not last.
+  certificates.refresh();
+  await expect.poll(() => agent.unary(Health.method.check, {}), patience).toBeDefined();
 });
 
 test('a removed master can only ask who the members are, until it is one again', async () => {
