@@ -1,0 +1,69 @@
+/** Failed and stale backups appear on the overview. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { volumeBackupDefinitions } from '../../src/api/volume-backups/definitions.ts';
+import { type BackupStatus, backupApiVersion } from '../../src/api/volume-backups/types.ts';
+import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';
+import { Cluster } from '../support/cluster.ts';
+
+const cluster = new Cluster();
+let browser: Awaited<ReturnType<typeof openBrowser>>;
+
+const apply = (...items: readonly object[]) =>
+  cluster.kubectl(
+    'apply --server-side --force-conflicts -f -',
+    JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
+  );
+const hoursFromNow = (hours: number) => new Date(Date.now() + hours * 3_600_000).toISOString();
+
+async function setStatus(name: string, status: { [Field in keyof BackupStatus]: BackupStatus[Field] | null }) {
+  await cluster.kubectl(
+    `patch volumebackup/${name} --subresource=status --type=merge -p ${JSON.stringify({ status })}`,
+  );
+}
+
+beforeAll(async () => {
+  await cluster.up('--masters', '1', '--workers', '0', '--backup-schedule', '5s');
+  await apply(...volumeBackupDefinitions);
+  await cluster.kubectl('wait --for=condition=Established crd --all');
+  browser = await openBrowser();
+});
+afterAll(async () => {
+  await browser?.close();
+  await cluster.destroy();
+});
+
+test('the overview and the claim follow the status of volume backups', async () => {
+  const page = await signIn(browser, cluster);
+  await page.getByRole('heading', { name: 'No problems' }).waitFor();
+  // No node runs backups here, so the test writes the statuses. The finalizer keeps the controller from removing them.
+  const backupOf = (name: string) => {
+    return { apiVersion: backupApiVersion, kind: 'VolumeBackup', metadata: { name, finalizers: ['example.com/keep'] } };
+  };
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'uploads' }, spec };
+  await apply(claim, ...['database', 'uploads', 'cache'].map(backupOf));
+  await setStatus('database', { problem: 'AccessDenied', staleAt: hoursFromNow(1) });
+  await setStatus('uploads', { lastSuccessAt: hoursFromNow(-12.5), staleAt: hoursFromNow(-1) });
+  await setStatus('cache', { lastSuccessAt: hoursFromNow(-1), staleAt: hoursFromNow(1) });
+  const rows = () => page.getByRole('listitem').filter({ hasText: 'Volume backup' }).allTextContents();
+  const stale = expect.stringMatching(/uploads.*Backup is stale.*12h ago/);
+  await expect.poll(rows).toEqual([expect.stringMatching(/database.*Backup failed: AccessDenied/), stale]);
+  expect(await barriersEverywhere(page, 'backups')).toEqual([]);
+  await setStatus('database', { problem: null });
+  await expect.poll(rows).toEqual([stale]);
+  await page.goto(new URL('object/persistentvolumeclaims/default/uploads', page.url()).href);
+  await page.getByText('Backup is stale').waitFor();
+});
+
+test('a state backup that cannot be written appears on the overview', async () => {
+  const page = await signIn(browser, cluster);
+  const directory = join(cluster.dir, 'backups');
+  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  writeFileSync(directory, '');
+  const row = page.getByRole('listitem').filter({ hasText: 'Cluster state' });
+  await row.getByText('Backup failed:').waitFor({ timeout: 90_000 });
+  await row.getByRole('link').click();
+  await page.getByRole('heading', { name: 'Backups of the cluster state' }).waitFor();
+});
