@@ -38,7 +38,7 @@ try {
     if (member.pid === undefined) continue;
     console.log(`memory of ${member.name}: ${describeMemory(processMemory(member.pid))}`);
   }
-  await cluster.must('down');
+  await cluster.must('down', '--grace-period', '0');
   await cluster.up();
   say('up, with data, to all nodes Ready', cluster.upMs);
 } finally {

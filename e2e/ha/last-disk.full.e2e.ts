@@ -82,7 +82,7 @@ test('an old disk that turns up is refused; the next loss of two is mended as we
   await cluster.up();
   await waitFor('three masters to vote', allVote, backMs);
   expect(await names()).toContain('configmap/after\n');
-  await cluster.must('down');
+  await cluster.must('down', '--grace-period', '0');
   await cluster.up();
   expect(await names()).toContain('configmap/after\n');
 });

@@ -68,7 +68,7 @@ test('down of one leaves the other as it is', async () => {
   const before = (await first.json<{ items: Pod[] }>('get pods')).items.map(
     (pod) => pod.status?.containerStatuses?.[0]?.containerID,
   );
-  await second.must('down');
+  await second.must('down', '--grace-period', '0');
   await waitFor('the first cluster to answer', async () => (await first.tryKubectl(['get', 'nodes'])).code === 0);
   const after = (await first.json<{ items: Pod[] }>('get pods')).items.map(
     (pod) => pod.status?.containerStatuses?.[0]?.containerID,

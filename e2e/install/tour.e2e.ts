@@ -131,7 +131,7 @@ test('down leaves no process, namespace, mount, folder of mounts, bridge, nftabl
   expect(traces().links.length).toBeGreaterThan(0);
   expect(traces().cgroups.length).toBeGreaterThan(0);
   expect(traces().folders.length).toBeGreaterThan(0);
-  await cluster.must('down');
+  await cluster.must('down', '--grace-period', '0');
   for (const [what, left] of Object.entries(traces())) expect(left, what).toEqual([]);
 });
 

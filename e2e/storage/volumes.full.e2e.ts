@@ -126,7 +126,7 @@ test('each pod of a StatefulSet finds its data again, after a deletion and after
   await ready();
   for (const name of ['db-0', 'db-1']) expect(await logOf(name)).toBe(`${name} started\n`.repeat(2));
 
-  await cluster.must('down');
+  await cluster.must('down', '--grace-period', '0');
   await cluster.up();
   const again = async () => (await logOf('db-0')).startsWith('db-0 started\n'.repeat(3));
   await waitFor('db-0 has started once more, on its data', again, 120_000);

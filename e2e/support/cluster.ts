@@ -72,7 +72,7 @@ export class Cluster {
   async destroy(): Promise<void> {
     if (hasFailed()) {
       console.error(`the cluster of the failed test is kept: logs are in ${join(this.dir, 'logs')}`);
-      await this.must('down');
+      await this.must('down', '--grace-period', '0');
       return;
     }
     await this.must('down', '--purge');

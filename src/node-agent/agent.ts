@@ -33,6 +33,7 @@ import { createImageMounts } from './runtime/cri/image-mounts.ts';
 import { Delays } from './runtime/hollow/delays.ts';
 import { createHollowRuntime } from './runtime/hollow/hollow-runtime.ts';
 import { MasterList } from './session/master-list.ts';
+import { stopPodsOnHostShutdown } from './shutdown/host-shutdown.ts';
 import { clientRenewalErrors, serverRenewalErrors } from './stats/agent-metrics.ts';
 import { RegistryForwarder } from './streaming/forward-registry.ts';
 import { type StreamingServer, startStreamingServer } from './streaming/index.ts';
@@ -313,6 +314,8 @@ async function startReal(
       images.stop();
       registry?.stop();
       await started.stop();
+      const onShutdown = () => networking.withdrawRoutes();
+      await stopPodsOnHostShutdown({ socket, podsRoot: paths.pods, nodeAddress: config.address, onShutdown, logger });
       await logReceiver?.close();
       await logs.stop();
       // Last: names are answered as long as possible.

@@ -1,6 +1,7 @@
 /** `trimast down`: ends everything of a cluster and leaves nothing on the machine but its folder; `--purge` removes its data too. */
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { dataPaths } from '../../node-agent/data-paths.ts';
 import { describeError } from '../cli-error.ts';
 import { findCgroups, removeCgroups } from '../host/cgroups.ts';
 import { findLeftovers, removeLeftovers } from '../host/leftovers.ts';
@@ -19,7 +20,13 @@ const graceMs = 8_000;
 /** What a cluster may have in its folder; backups stay. The folder may be one that a user had before: nothing else in it is touched. */
 const purged = ['cluster.json', 'kubeconfig', 'pki', 'config', 'run', 'logs', 'data', 'images', 'manifests'];
 
-export async function down(options: DirOption & { purge?: boolean | undefined }): Promise<void> {
+export interface DownOptions extends DirOption {
+  readonly purge?: boolean | undefined;
+  /** The longest wait for pods, in seconds. */
+  readonly gracePeriod?: number | undefined;
+}
+
+export async function down(options: DownOptions): Promise<void> {
   const progress = new Progress();
   const paths = clusterPaths(options);
   if (!clusterExists(paths)) {
@@ -29,7 +36,7 @@ export async function down(options: DirOption & { purge?: boolean | undefined })
   await withLock(paths.lockFile, async () => {
     const cluster = loadCluster(paths);
     requireRights(cluster);
-    await endMembers(cluster, paths, progress);
+    await endMembers(cluster, paths, options, progress);
     for (const { name } of cluster.members) removePidFile(paths.runDir, name);
     if (cluster.runtime === 'containerd') {
       await removeTraces(cluster, paths);
@@ -44,31 +51,47 @@ export async function down(options: DirOption & { purge?: boolean | undefined })
   progress.line(options.purge ? 'Down, and gone.' : 'Down. "trimast up" brings the same cluster back.');
 }
 
-async function endMembers(cluster: Cluster, paths: ClusterPaths, progress: Progress): Promise<void> {
+async function endMembers(cluster: Cluster, paths: ClusterPaths, options: DownOptions, progress: Progress) {
   const end = (members: readonly Member[]) => Promise.all(members.map((member) => endMember(member, paths, graceMs)));
   // Agents first: they would start again what is being removed.
   await end(membersOfKind(cluster, 'agent'));
   progress.done('agents ended');
-  const workers = membersOfKind(cluster, 'containerd');
-  await Promise.all([
-    end([...membersOfKind(cluster, 'lb'), ...membersOfKind(cluster, 'master')]),
-    ...workers.map((containerd) => endWorker(containerd, paths, progress)),
-  ]);
+  const workers = Promise.all(
+    membersOfKind(cluster, 'containerd').map((containerd) => endWorker(cluster, containerd, paths, options, progress)),
+  );
+  // Pods may need the API while they exit, for example to release a Lease.
+  if (maxGraceMsOf(options) !== 0) await workers;
+  await Promise.all([end([...membersOfKind(cluster, 'lb'), ...membersOfKind(cluster, 'master')]), workers]);
   progress.done('masters and load balancer ended');
 }
 
-async function endWorker(containerd: Member, paths: ClusterPaths, progress: Progress): Promise<void> {
+/** Undefined: each pod gets its own grace period. */
+function maxGraceMsOf({ gracePeriod, purge }: DownOptions): number | undefined {
+  if (gracePeriod !== undefined) return gracePeriod * 1000;
+  return purge ? 0 : undefined;
+}
+
+async function endWorker(
+  cluster: Cluster,
+  containerd: Member,
+  paths: ClusterPaths,
+  options: DownOptions,
+  progress: Progress,
+): Promise<void> {
   const pods = await import('../host/remove-pods.ts');
   const worker = containerd.worker!;
   const leftovers = findLeftovers(paths, worker);
   if (runningProcess(paths.runDir, containerd.name)?.state === 'running') {
     try {
-      const count = await pods.removeSandboxes(paths.containerdSocket(worker));
-      progress.done(`${worker}: ${count} ${count === 1 ? 'pod' : 'pods'} removed`);
+      const count = await (options.purge ? pods.removeSandboxes : pods.stopSandboxes)(paths.containerdSocket(worker), {
+        podsRoot: dataPaths(paths.memberData(worker)).pods,
+        nodeAddress: cluster.members.find(({ name }) => name === worker)?.address,
+        maxGraceMs: maxGraceMsOf(options),
+        note: (line) => progress.done(`${worker}: ${line}`),
+      });
+      progress.done(`${worker}: ${count} ${count === 1 ? 'pod' : 'pods'} ${options.purge ? 'removed' : 'stopped'}`);
     } catch (error) {
-      progress.done(
-        `${worker}: containerd could not remove its pods (${describeError(error)}); removing them by force`,
-      );
+      progress.done(`${worker}: containerd could not stop its pods (${describeError(error)}); removing them by force`);
     }
   }
   await endMember(containerd, paths, graceMs);

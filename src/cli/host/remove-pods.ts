@@ -1,30 +1,69 @@
-/** Removes every pod of a worker: politely through its containerd when that runs, by force otherwise. */
+/** Ends every pod of a worker: gracefully through its containerd when that runs, by force otherwise. */
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
+import { systemClock } from '../../lib/clock.ts';
+import { silentLogger } from '../../lib/logger.ts';
 import { containerdClient } from '../../node-agent/runtime/containerd-client.ts';
+import { createCriRuntime } from '../../node-agent/runtime/cri/cri-runtime.ts';
+import { type StopPodsOptions, stopPods } from '../../node-agent/shutdown/stop-pods.ts';
 import { findProcesses, signalProcess, waitForExit } from './processes.ts';
 
 /** One sandbox takes about 0.1 s; many at once share two cores. */
 const callTimeoutMs = 20_000;
 const concurrentRemovals = 16;
 const killTimeoutMs = 10_000;
+const namedPods = 3;
 
-/** Stops and removes every sandbox through CRI. Returns how many; rejects when containerd does not answer. */
-export async function removeSandboxes(socket: string): Promise<number> {
+export interface EndPodsOptions extends Pick<StopPodsOptions, 'podsRoot' | 'nodeAddress' | 'maxGraceMs'> {
+  /** Progress and problems. Default: standard output. */
+  readonly note?: (line: string) => void;
+}
+
+/** Gives pods their grace period and removes them. Returns how many; rejects when containerd does not answer. */
+export function removeSandboxes(socket: string, options: EndPodsOptions = {}): Promise<number> {
+  return endSandboxes(socket, options, true);
+}
+
+/** The same, but containerd keeps their records, as after a reboot: restart counts and exit codes stay. */
+export function stopSandboxes(socket: string, options: EndPodsOptions): Promise<number> {
+  return endSandboxes(socket, options, false);
+}
+
+async function endSandboxes(socket: string, options: EndPodsOptions, removes: boolean): Promise<number> {
+  if (!removes || options.maxGraceMs !== 0) await stopGracefully(socket, options);
   const client = containerdClient(RuntimeService, socket);
-  const options = () => ({ deadline: Date.now() + callTimeoutMs });
+  const call = () => ({ deadline: Date.now() + callTimeoutMs });
   try {
-    const { items } = await client.unary(RuntimeService.method.listPodSandbox, {}, options());
+    const { items } = await client.unary(RuntimeService.method.listPodSandbox, {}, call());
     const waiting = items.map((item) => item.id);
-    const removeNext = async (): Promise<void> => {
+    const endNext = async (): Promise<void> => {
       for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
-        await client.unary(RuntimeService.method.stopPodSandbox, { podSandboxId: id }, options());
-        await client.unary(RuntimeService.method.removePodSandbox, { podSandboxId: id }, options());
+        await client.unary(RuntimeService.method.stopPodSandbox, { podSandboxId: id }, call());
+        if (removes) await client.unary(RuntimeService.method.removePodSandbox, { podSandboxId: id }, call());
       }
     };
-    await Promise.all(Array.from({ length: concurrentRemovals }, removeNext));
-    return items.length;
+    await Promise.all(Array.from({ length: concurrentRemovals }, endNext));
+    return new Set(items.map(({ metadata }) => metadata?.uid)).size;
   } finally {
     client.close();
+  }
+}
+
+async function stopGracefully(socket: string, options: EndPodsOptions): Promise<void> {
+  const { note = (line) => void process.stdout.write(`${line}\n`), ...terms } = options;
+  const runtime = createCriRuntime(socket, silentLogger);
+  try {
+    await stopPods({
+      ...terms,
+      runtime,
+      clock: systemClock,
+      onWaiting(pods, leftMs) {
+        const more = pods.length > namedPods ? ` and ${pods.length - namedPods} more` : '';
+        note(`waiting up to ${Math.ceil(leftMs / 1000)} s for ${pods.slice(0, namedPods).join(', ')}${more} to exit`);
+      },
+      onProblem: (pod, message) => note(`pod ${pod}, ${message}`),
+    });
+  } finally {
+    runtime.close();
   }
 }
 

@@ -72,6 +72,8 @@ function linesOf(service: ServiceName, paths: MachinePaths, { trimast, container
     case 'agent':
       return [
         `ExecStart=${trimast} agent --config ${paths.agentConfig}`,
+        '# When the host shuts down, the agent gives pods their grace period. Otherwise they keep running.',
+        'TimeoutStopSec=360',
         'KillMode=process',
         'OOMScoreAdjust=-900',
         'LimitNOFILE=1048576',

@@ -1,6 +1,7 @@
 /** Orphaned volumes: finding them, and the objects that adopt or delete one. Pure. */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { defaultStorageClassOf } from '../../api/meta/default-class.ts';
+import { transferAnnotation } from '../../api/volume-backups/types.ts';
 import { volumeAnnotations } from '../../api/volume-binding/facts.ts';
 import {
   localDriver,
@@ -26,7 +27,9 @@ export interface ClaimName {
 
 /** The leader's report may lag, so volumes that have got a PersistentVolume or a claim since are left out. */
 export function findOrphans({ csiNodes, volumes, claims }: VolumeFacts): Orphan[] {
-  const provisioning = new Set(claims.map(provisioningName));
+  // While a volume is moved or restored, one of its two copies has no PersistentVolume.
+  const moving = claims.filter(({ metadata }) => metadata?.annotations?.[transferAnnotation] !== undefined);
+  const provisioning = new Set([...claims.map(provisioningName), ...moving.map(({ spec }) => spec?.volumeName)]);
   return csiNodes
     .flatMap((csiNode) => orphansOf(csiNode).map((orphan) => ({ ...orphan, node: csiNode.metadata!.name! })))
     .filter(({ node, handle, name }) => !provisioning.has(name) && !volumes.some((one) => refersTo(one, node, handle)));

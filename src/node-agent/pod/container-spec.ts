@@ -10,6 +10,7 @@ import {
   runtimeLabels,
   type SeccompProfile,
 } from '../runtime/runtime.ts';
+import { stopTermsFor } from '../shutdown/stop-terms.ts';
 import { expandReferences } from './env.ts';
 import type { ContainerKind } from './plan.ts';
 import { containerResources } from './qos.ts';
@@ -76,6 +77,7 @@ export function containerSpec(pod: WantedPod, container: Container, context: Con
       [annotationKeys.terminationMessagePath]: terminationMessagePath(container),
       [annotationKeys.backOffStreak]: String(context.streak),
       [annotationKeys.kind]: isSidecar(container) ? 'sidecar' : context.kind,
+      [annotationKeys.stopTerms]: JSON.stringify(stopTermsFor(pod, container)),
     },
     ...(context.targetId !== undefined && { targetId: context.targetId }),
     logPath: containerLogPath(container.name, context.attempt),

@@ -24,6 +24,8 @@ export const NOTHING_OBSERVED: RuntimeObservation = {
 
 /** Exit code after SIGKILL. */
 const KILLED = 137;
+/** Exit code after SIGTERM. */
+const TERMINATED = 143;
 const MAX_ASKED_AGAIN = 3;
 
 export class PodObserver {
@@ -64,7 +66,7 @@ export class PodObserver {
     for (const summary of listing.containers) {
       const known = this.#containers.get(summary.id);
       const isKnown = known?.state === summary.state && !this.#mayLearnMore(known);
-      const container = isKnown ? known : await this.#details(summary.id);
+      const container = isKnown ? known : await this.#unlessInterrupted(pod, await this.#details(summary.id));
       if (!container) continue;
       containers.set(summary.id, container);
       if (container.state !== 'exited') continue;
@@ -78,6 +80,20 @@ export class PodObserver {
       containers: [...containers.values()],
       ips: await this.#sandboxIps(sandboxes[0]),
       terminationMessages: messages,
+    };
+  }
+
+  /** A program that exits with 0 because its node shuts down has not done its work. */
+  async #unlessInterrupted(pod: WantedPod, container: RuntimeContainer | undefined) {
+    if (container?.state !== 'exited' || container.exitCode !== 0) return container;
+    const spec = allContainers(pod).find(({ name }) => name === container.name);
+    const restarts = (spec?.restartPolicy ?? pod.spec.restartPolicy ?? 'Always') === 'Always';
+    if (restarts || !(await this.#storage.wasInterrupted?.(container))) return container;
+    return {
+      ...container,
+      exitCode: TERMINATED,
+      reason: 'NodeShutdown',
+      message: 'Stopped because the node shut down',
     };
   }
 

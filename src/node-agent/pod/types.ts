@@ -101,6 +101,8 @@ export const annotationKeys = {
   /** How many restarts in a row without a long run: what the next back-off is computed from. */
   backOffStreak: 'dev.trimast.container.backOffStreak',
   kind: 'dev.trimast.container.kind',
+  /** How to stop it without its pod's spec: see `shutdown/stop-terms.ts`. */
+  stopTerms: 'dev.trimast.container.stopTerms',
 } as const;
 
 /** An init container that keeps running beside the regular ones. */

@@ -16,6 +16,7 @@ import { isRecursivelyReadOnly } from '../pod/read-only-mounts.ts';
 import { podFqdn, podHostname } from '../pod/sandbox-spec.ts';
 import type { WantedPod } from '../pod/types.ts';
 import type { Device, Mount, PodRef } from '../runtime/runtime.ts';
+import { type Run, wasInterrupted } from '../shutdown/interrupted.ts';
 import { expectAnswer } from './answering.ts';
 import { makeFolder } from './make-folder.ts';
 import { MemoryFolder } from './memory-folder.ts';
@@ -64,6 +65,8 @@ export interface PodStorage {
   devices(pod: WantedPod, container: Container): Promise<Device[]>;
   /** At most 4 KiB; empty when there is none. */
   terminationMessage(podUid: string, container: string, attempt: number): Promise<string>;
+  /** A shutdown of the node stopped this run of a container. */
+  wasInterrupted?(run: Run): Promise<boolean>;
   /** The folder of a volume whose content counts as the pod's own use of the node's disk; undefined for others. */
   localVolume(pod: WantedPod, volume: Volume): string | undefined;
   /** The pod's PersistentVolumeClaims, and where their volumes are shown. */
@@ -219,6 +222,10 @@ class DiskStorage implements PodStorage {
     } finally {
       await file.close();
     }
+  }
+
+  wasInterrupted(run: Run): Promise<boolean> {
+    return wasInterrupted(this.#options.root, run);
   }
 
   localVolume(pod: WantedPod, volume: Volume): string | undefined {

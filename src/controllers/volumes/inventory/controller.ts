@@ -6,6 +6,7 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
+import { transferAnnotation } from '../../../api/volume-backups/types.ts';
 import {
   type DataProblem,
   dataProblemAnnotation,
@@ -51,7 +52,11 @@ export function volumeInventoryController(context: ControllerContext, call: Call
     one.spec?.csi?.driver === localDriver ? [localNodeOf(one) ?? anyNode] : [],
   );
   const claims = loop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims);
-  claims.addIndexer('provisioningName', (claim) => [provisioningName(claim) ?? []].flat());
+  claims.addIndexer('provisioningName', (claim) => {
+    // While a volume is moved or restored, one of its two copies has no PersistentVolume.
+    const isMoving = claim.metadata?.annotations?.[transferAnnotation] !== undefined;
+    return [provisioningName(claim) ?? (isMoving ? claim.spec?.volumeName : undefined) ?? []].flat();
+  });
   const errands = new Errands(loop);
 
   return loop.runs(

@@ -1,0 +1,54 @@
+/** A machine with systemd that is master and worker: its shutdown stops pods gracefully, a restart of its services does not. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Pod } from '../../src/api/generated/types/core-v1.ts';
+import { waitFor } from '../support/cluster.ts';
+import type { Machine } from '../support/machines/machine.ts';
+import { MachineSet } from '../support/machines/machine-set.ts';
+import { buildProgram, makeWorkerRoot, trimastCommand } from '../support/machines/masters.ts';
+import { logAfterRestart, savingPods } from '../support/saving-pods.ts';
+
+const repository = resolve(import.meta.dirname, '../..');
+const folder = mkdtempSync(join(tmpdir(), 'trimast-shutdown-'));
+let machines: MachineSet;
+let machine: Machine;
+
+beforeAll(async () => {
+  await buildProgram();
+  const root = join(folder, 'root');
+  await makeWorkerRoot(root, ['systemd', 'systemd-sysv']);
+  const options = { names: ['m1'], root, init: '/sbin/init', hostFolders: [repository] };
+  machines = await MachineSet.create(join(folder, 'set'), options);
+  machine = machines.get('m1');
+  await waitFor('systemd', async () => (await machine.run('systemctl', 'is-active', 'basic.target')).code === 0);
+});
+afterAll(async () => {
+  await machines?.remove();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const trimast = (...args: string[]) => machine.must(...trimastCommand, ...args);
+const statusOf = async (name: string) => (JSON.parse(await trimast('get', 'pod', name, '-o', 'json')) as Pod).status;
+const log = () => machine.must('sh', '-c', 'cat /var/lib/trimast/agent/kubelet/pods/*/volumes/*/*/mount/log');
+
+test('pods get their grace period when the machine shuts down, and outlive a restart of its services', async () => {
+  await trimast('init', '--worker');
+  await machine.writeFile('/root/pods.json', savingPods());
+  await trimast('apply', '-f', '/root/pods.json');
+  await waitFor('the store to start', async () => (await log()) === 'started\n', 120_000);
+  await waitFor('the job to start', async () => (await statusOf('job'))?.phase === 'Running');
+  await machine.must('systemctl', 'restart', 'trimast-containerd', 'trimast-agent');
+  expect(await log()).toBe('started\n');
+  const starts = () => machine.must('journalctl', '-u', 'trimast-agent', '--grep', 'agent runs', '-o', 'cat');
+  await waitFor('the agent to run again', async () => (await starts()).trim().split('\n').length === 2);
+
+  await machine.must('systemctl', 'poweroff');
+  await waitFor('the machine to be off', async () => !machine.isOn, 120_000);
+  await machine.powerOff();
+  await machine.powerOn();
+  await waitFor('the store to start again', async () => (await log()).match(/started/g)?.length === 2, 120_000);
+  expect(await log()).toBe(logAfterRestart);
+  await waitFor('the job to fail', async () => (await statusOf('job'))?.phase === 'Failed');
+}, 480_000);

@@ -1,0 +1,86 @@
+/**
+ * Stops all containers of a node as the deletion of their pods would: preStop hook, SIGTERM, grace period, SIGKILL.
+ * The pods stay, and restart by their policy with the node. No pod worker may be running meanwhile.
+ */
+import type { Clock } from '../../lib/clock.ts';
+import { stopContainer } from '../pod/stop-container.ts';
+import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
+import { markInterrupted } from './interrupted.ts';
+import { stopOrder, stopTermsOf } from './stop-terms.ts';
+
+const progressMs = 5_000;
+/** However long the other pods took, critical ones get up to this much. */
+const criticalGraceMs = 30_000;
+
+export interface StopPodsOptions {
+  readonly runtime: Runtime;
+  readonly clock: Clock;
+  /** The agent's directory of pods. Absent: the pods will not start here again. */
+  readonly podsRoot?: string | undefined;
+  /** For the hooks of pods in the host's network. */
+  readonly nodeAddress?: string | undefined;
+  /** Shortens longer grace periods. */
+  readonly maxGraceMs?: number | undefined;
+  /** Every few seconds: the pods that still run, as `namespace/name`, and when the last of them is killed. */
+  readonly onWaiting?: ((pods: readonly string[], leftMs: number) => void) | undefined;
+  readonly onProblem: (pod: string, message: string) => void;
+}
+
+/** Resolves to the number of pods that were running. @throws RuntimeError when they cannot be listed */
+export async function stopPods(options: StopPodsOptions): Promise<number> {
+  const { runtime, clock, maxGraceMs = Number.POSITIVE_INFINITY } = options;
+  const pods = await runningPods(runtime);
+  const deadlines = new Map<string, number>();
+  const report = () => {
+    options.onWaiting?.([...deadlines.keys()], Math.max(0, ...[...deadlines.values()].map(leftUntil)));
+    cancel = clock.setTimer(progressMs, report);
+  };
+  const leftUntil = (deadlineMs: number) => Math.max(0, deadlineMs - clock.monotonicMs());
+  let cancel = clock.setTimer(progressMs / 5, report);
+  const endMs = clock.monotonicMs() + maxGraceMs;
+  for (const areCritical of [false, true]) {
+    const limitMs = Math.max(leftUntil(endMs), Math.min(maxGraceMs, criticalGraceMs));
+    const stop = async (pod: RunningPod) => {
+      const deadlineMs = clock.monotonicMs() + Math.min(limitMs, stopTermsOf(pod.containers[0]!).graceSeconds * 1000);
+      deadlines.set(pod.name, deadlineMs);
+      for (const group of stopOrder(pod.containers))
+        await Promise.all(group.map((container) => stopOne(options, pod, container, leftUntil(deadlineMs))));
+      deadlines.delete(pod.name);
+    };
+    await Promise.all(
+      pods.filter(({ containers }) => stopTermsOf(containers[0]!).isCritical === areCritical).map(stop),
+    );
+  }
+  cancel();
+  return pods.length;
+}
+
+interface RunningPod {
+  readonly name: string;
+  readonly containers: readonly RuntimeContainer[];
+}
+
+async function runningPods(runtime: Runtime): Promise<RunningPod[]> {
+  const { sandboxes, containers } = await runtime.list();
+  const running = await Promise.all(
+    containers.filter(({ state }) => state === 'running').map(({ id }) => runtime.containerStatus(id)),
+  );
+  return [...Map.groupBy(running, ({ podUid }) => podUid)].map(([uid, containers]) => {
+    const pod = sandboxes.find((sandbox) => sandbox.pod.uid === uid)?.pod;
+    return { name: pod ? `${pod.namespace}/${pod.name}` : uid, containers };
+  });
+}
+
+/** Never rejects: one container must not cost the others their grace period. */
+async function stopOne(options: StopPodsOptions, pod: RunningPod, running: RuntimeContainer, graceMs: number) {
+  const { runtime, clock, podsRoot } = options;
+  const problem = (message: string) => options.onProblem(pod.name, `container ${running.name}: ${message}`);
+  const failed = ({ message }: Error) => problem(message);
+  if (podsRoot !== undefined) await markInterrupted(podsRoot, running).catch(failed);
+  const { container } = stopTermsOf(running);
+  const ips = container ? await runtime.sandboxIps(running.sandboxId).catch(() => []) : [];
+  // The runtime knows no address of a pod in the host's network.
+  const target = { runtime, containerId: running.id, container, podIp: ips[0] ?? options.nodeAddress ?? '' };
+  const onHookFailure = (reason: string) => problem(`preStop hook failed: ${reason}`);
+  await stopContainer({ target, graceMs, clock, onHookFailure }).catch(failed);
+}
