@@ -6,7 +6,7 @@ import { errorCode, messagePrefixBytes } from './frames.ts';
 import type { Header } from './hpack.ts';
 import { type LeanLimits, streamHighWaterBytes } from './limits.ts';
 import type { Message } from './pieces.ts';
-import { ServerStream } from './server-stream.ts';
+import { keepPart, ServerStream } from './server-stream.ts';
 import { GrpcError, type GrpcStatus, grpcStatus, percentEncode } from './status.ts';
 
 /** What the certificate of the other side says. */
@@ -247,8 +247,7 @@ export class Call extends ServerStream {
     // A message may be larger than the window: what is put together here is room again as long as the handler takes what is complete.
     this.#uncredited += windowBytes;
     this.#partial ??= [];
-    // A copy: a few bytes must not keep a whole network buffer alive.
-    this.#partial.push(Buffer.from(bytes));
+    keepPart(this.#partial, bytes);
     this.#partialBytes += bytes.length;
     if (!this.#transport.account(bytes.length)) {
       this.fail(grpcStatus.resourceExhausted, 'too much is being received; try again later');

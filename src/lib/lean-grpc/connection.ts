@@ -6,6 +6,7 @@
  * once, and the owner calls {@link flush} at the end of the turn; or as soon as what runs now is done, when every call has its answer.
  */
 import { Call, type CallTransport, type Method, type PeerIdentity, type RequestHead } from './call.ts';
+import { frameViolation, priorityBytes, settingBytes, settingViolation } from './frame-rules.ts';
 import {
   defaultWindowBytes,
   errorCode,
@@ -19,7 +20,7 @@ import {
   preface,
   setting,
 } from './frames.ts';
-import { type Header, HpackDecoder, HpackError, ResponseHeaders } from './hpack.ts';
+import { HpackDecoder, HpackError, ResponseHeaders } from './hpack.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import { HttpStream, type HttpTransport } from './http-stream.ts';
 import {
@@ -32,8 +33,10 @@ import {
   streamHighWaterBytes,
 } from './limits.ts';
 import type { Message } from './pieces.ts';
+import { type HeaderBlock, interpretHeaders } from './request-head.ts';
 import type { Ending, ServerStream } from './server-stream.ts';
-import { type GrpcStatus, grpcStatus, parseTimeoutMs } from './status.ts';
+import { type GrpcStatus, grpcStatus } from './status.ts';
+import { StreamIds } from './stream-ids.ts';
 
 export interface ConnectionOwner {
   /** False: the network has enough for now; {@link ServerConnection.drained} follows. */
@@ -64,7 +67,8 @@ export class ServerConnection implements CallTransport, HttpTransport {
   readonly peer: PeerIdentity;
   readonly #owner: ConnectionOwner;
   readonly #out = new FrameWriter();
-  readonly #decoder = new HpackDecoder(interpretHead);
+  readonly #decoder = new HpackDecoder(interpretHeaders);
+  readonly #ids = new StreamIds();
   readonly #responseHeaders = new ResponseHeaders();
   readonly #streams = new Map<number, ServerStream>();
   /** With answers that wait for the network, or the connection's window; not those that wait for their own window. */
@@ -79,11 +83,12 @@ export class ServerConnection implements CallTransport, HttpTransport {
   #draining = false;
   #flushWanted = false;
   #networkFull = false;
+  /** The highest stream that was accepted, for GOAWAY. */
   #lastStream = 0;
   #window = defaultWindowBytes;
   #initialWindow = defaultWindowBytes;
   #unacknowledged = 0;
-  #headerBlock: { stream: number; flags: number; parts: Buffer[]; bytes: number } | undefined;
+  #headerBlock: { stream: number; flags: number; isSelfDependent: boolean; parts: Buffer[]; bytes: number } | undefined;
   #controlFrames = 0;
   #resets = 0;
   /** Something came since the owner looked last. */
@@ -275,8 +280,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   }
 
   resetStream(call: ServerStream, code: number): void {
-    this.#out.reset(call.id, code);
-    this.#wantFlush();
+    this.#sendReset(call.id, code);
     this.#forget(call, true);
   }
 
@@ -301,6 +305,11 @@ export class ServerConnection implements CallTransport, HttpTransport {
       this.#goAway(errorCode.protocol, 'a header block that is not finished');
       return;
     }
+    const violation = frameViolation(type, flags, stream, end - start);
+    if (violation) {
+      this.#goAway(...violation);
+      return;
+    }
     switch (type) {
       case frameType.data:
         this.#data(flags, stream, buffer, start, end);
@@ -312,27 +321,26 @@ export class ServerConnection implements CallTransport, HttpTransport {
         this.#continuation(flags, buffer.subarray(start, end));
         break;
       case frameType.windowUpdate:
-        this.#windowUpdate(stream, buffer, start, end);
+        this.#windowUpdate(stream, buffer.readUInt32BE(start) & maxWindowBytes);
         break;
       case frameType.reset:
         this.#reset(stream);
         break;
       case frameType.settings:
-        this.#settings(flags, stream, buffer, start, end);
+        if (!(flags & flag.ack)) this.#settings(buffer, start, end);
         break;
       case frameType.ping:
-        if (end - start !== 8) this.#goAway(errorCode.frameSize, 'a ping of the wrong size');
-        else if (!(flags & flag.ack) && this.#mayAsk()) {
+        if (!(flags & flag.ack) && this.#mayAsk()) {
           // Clients ask with nearly every call, to measure bandwidth; the answer goes along with that of the call.
           this.#out.ping(buffer.subarray(start, end), true);
           if (!this.#flushWanted) this.#owner.wantsFlushLater(this);
         }
         break;
-      case frameType.pushPromise:
-        this.#goAway(errorCode.protocol, 'clients do not push');
+      case frameType.priority:
+        if (dependency(buffer, start) === stream) this.#goAway(errorCode.protocol, 'a stream depends on itself');
         break;
       default:
-        // Priorities, the client's GOAWAY and what future versions may bring change nothing here.
+        // The client's GOAWAY and unknown frame types change nothing here.
         break;
     }
   }
@@ -347,8 +355,8 @@ export class ServerConnection implements CallTransport, HttpTransport {
     }
     const call = this.#streams.get(stream);
     if (!call) {
-      // One that this side has ended; the client does not know yet.
-      if (stream === 0 || stream > this.#lastStream) this.#goAway(errorCode.protocol, `data on stream ${stream}`);
+      if (!this.#refuseIdle(stream) && !this.#ids.mayBeResetHere(stream))
+        this.#sendReset(stream, errorCode.streamClosed);
       return;
     }
     if (flags & flag.padded) {
@@ -364,21 +372,42 @@ export class ServerConnection implements CallTransport, HttpTransport {
       this.resetStream(call, errorCode.streamClosed);
       return;
     }
+    if (call.expectedBytes !== undefined) {
+      call.expectedBytes -= end - start;
+      if (call.expectedBytes < 0) {
+        this.resetStream(call, errorCode.protocol);
+        return;
+      }
+    }
     if (end > start) call.receive(buffer.subarray(start, end), windowBytes);
-    if (flags & flag.endStream) call.halfClosed();
+    if (flags & flag.endStream) this.#requestEnded(call);
+  }
+
+  #requestEnded(stream: ServerStream): void {
+    if (stream.ended) return;
+    if (stream.expectedBytes) this.resetStream(stream, errorCode.protocol);
+    else stream.halfClosed();
+  }
+
+  /** Only HEADERS and PRIORITY may arrive on an idle stream. Returns whether the connection was closed for that. */
+  #refuseIdle(stream: number): boolean {
+    if (!this.#ids.isIdle(stream)) return false;
+    this.#goAway(errorCode.protocol, `stream ${stream} was never opened`);
+    return true;
   }
 
   #headers(flags: number, stream: number, buffer: Buffer, start: number, end: number): void {
     let padding = 0;
-    if (flags & flag.padded) padding = buffer[start++] ?? 0;
-    if (flags & flag.priority) start += 5;
+    if (flags & flag.padded) padding = buffer[start++]!;
+    const isSelfDependent = (flags & flag.priority) !== 0 && dependency(buffer, start) === stream;
+    if (flags & flag.priority) start += priorityBytes;
     if (start + padding > end) {
       this.#goAway(errorCode.protocol, 'a malformed header frame');
       return;
     }
     const block = buffer.subarray(start, end - padding);
-    if (flags & flag.endHeaders) this.#open(stream, flags, block);
-    else this.#headerBlock = { stream, flags, parts: [Buffer.from(block)], bytes: block.length };
+    if (flags & flag.endHeaders) this.#open(stream, flags, isSelfDependent, block);
+    else this.#headerBlock = { stream, flags, isSelfDependent, parts: [Buffer.from(block)], bytes: block.length };
   }
 
   #continuation(flags: number, part: Buffer): void {
@@ -395,11 +424,11 @@ export class ServerConnection implements CallTransport, HttpTransport {
     }
     if (!(flags & flag.endHeaders)) return;
     this.#headerBlock = undefined;
-    this.#open(block.stream, block.flags, Buffer.concat(block.parts));
+    this.#open(block.stream, block.flags, block.isSelfDependent, Buffer.concat(block.parts));
   }
 
-  #open(stream: number, flags: number, block: Buffer): void {
-    let head: RequestHead;
+  #open(stream: number, flags: number, isSelfDependent: boolean, block: Buffer): void {
+    let head: HeaderBlock;
     try {
       head = this.#decoder.decode(block);
     } catch (error) {
@@ -407,27 +436,30 @@ export class ServerConnection implements CallTransport, HttpTransport {
       this.#goAway(errorCode.compression, error.message);
       return;
     }
-    const known = this.#streams.get(stream);
-    if (known) {
-      // The client's trailers, of which gRPC knows none.
-      if (flags & flag.endStream) known.halfClosed();
-      else this.resetStream(known, errorCode.protocol);
+    if (!this.#ids.isIdle(stream)) {
+      this.#trailers(stream, head.validAs === 'trailers' && (flags & flag.endStream) !== 0);
       return;
     }
-    if (stream <= this.#lastStream) return;
-    if (stream % 2 === 0) {
-      this.#goAway(errorCode.protocol, `a client's stream has the number ${stream}`);
-      return;
+    this.#ids.opened(stream);
+    if (head.validAs !== 'request' || isSelfDependent) this.#sendReset(stream, errorCode.protocol);
+    else if (this.#draining || this.#streams.size >= this.limits.maxStreamsPerConnection)
+      this.#sendReset(stream, errorCode.refusedStream);
+    else {
+      this.#lastStream = stream;
+      const opened = head.isGrpc ? this.#openCall(stream, head) : this.#openHttp(stream, head);
+      opened.expectedBytes = head.contentLength;
+      if (flags & flag.endStream) this.#requestEnded(opened);
     }
-    if (this.#draining || this.#streams.size >= this.limits.maxStreamsPerConnection) {
-      if (!this.#draining) this.#lastStream = stream;
-      this.#out.reset(stream, errorCode.refusedStream);
-      this.#wantFlush();
-      return;
-    }
-    this.#lastStream = stream;
-    const opened = head.isGrpc ? this.#openCall(stream, head) : this.#openHttp(stream, head);
-    if (flags & flag.endStream && !opened.ended) opened.halfClosed();
+  }
+
+  /** No handler reads a request's trailers. */
+  #trailers(id: number, isValid: boolean): void {
+    const stream = this.#streams.get(id);
+    if (!stream) {
+      if (!this.#ids.mayBeResetHere(id)) this.#goAway(errorCode.streamClosed, `HEADERS on the closed stream ${id}`);
+    } else if (stream.remoteEnded) this.resetStream(stream, errorCode.streamClosed);
+    else if (isValid) this.#requestEnded(stream);
+    else this.resetStream(stream, errorCode.protocol);
   }
 
   #openCall(id: number, head: RequestHead): ServerStream {
@@ -458,7 +490,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
 
   #reset(id: number): void {
     const stream = this.#streams.get(id);
-    if (!stream) return;
+    if (this.#refuseIdle(id) || !stream) return;
     if (!stream.headSent && ++this.#resets > maxResets) {
       this.#goAway(errorCode.calm, 'too many streams were opened and reset');
       return;
@@ -466,22 +498,18 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#forget(stream, true);
   }
 
-  #settings(flags: number, stream: number, buffer: Buffer, start: number, end: number): void {
-    if (flags & flag.ack) return;
-    if (stream !== 0 || (end - start) % 6 !== 0) {
-      this.#goAway(errorCode.frameSize, 'malformed settings');
-      return;
-    }
+  #settings(buffer: Buffer, start: number, end: number): void {
     if (!this.#mayAsk()) return;
-    for (let position = start; position < end; position += 6) {
+    for (let position = start; position < end; position += settingBytes) {
       const id = buffer.readUInt16BE(position);
       const value = buffer.readUInt32BE(position + 2);
-      if (id === setting.headerTableSize && value < 4_096) this.#responseHeaders.disableTable();
-      if (id !== setting.initialWindowSize) continue;
-      if (value > maxWindowBytes) {
-        this.#goAway(errorCode.flowControl, `an initial window of ${value} bytes`);
+      const violation = settingViolation(id, value);
+      if (violation) {
+        this.#goAway(...violation);
         return;
       }
+      if (id === setting.headerTableSize && value < 4_096) this.#responseHeaders.disableTable();
+      if (id !== setting.initialWindowSize) continue;
       for (const stream of this.#streams.values()) {
         stream.window += value - this.#initialWindow;
         if (stream.queuedBytes > 0) this.#ready.add(stream);
@@ -493,23 +521,18 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#pumpAll();
   }
 
-  #windowUpdate(stream: number, buffer: Buffer, start: number, end: number): void {
-    if (end - start !== 4) {
-      this.#goAway(errorCode.frameSize, 'a window update of the wrong size');
-      return;
-    }
-    const increment = buffer.readUInt32BE(start) & maxWindowBytes;
+  #windowUpdate(stream: number, increment: number): void {
+    const code = increment === 0 ? errorCode.protocol : errorCode.flowControl;
     if (stream === 0) {
       this.#window += increment;
-      if (increment === 0 || this.#window > maxWindowBytes)
-        this.#goAway(errorCode.flowControl, 'a window out of bounds');
+      if (increment === 0 || this.#window > maxWindowBytes) this.#goAway(code, 'a window out of bounds');
       else this.#pumpAll();
       return;
     }
     const call = this.#streams.get(stream);
-    if (!call) return;
+    if (this.#refuseIdle(stream) || !call) return;
     call.window += increment;
-    if (increment === 0 || call.window > maxWindowBytes) this.resetStream(call, errorCode.flowControl);
+    if (increment === 0 || call.window > maxWindowBytes) this.resetStream(call, code);
     else if (call.queuedBytes > 0) {
       this.#ready.add(call);
       this.#pumpAll();
@@ -517,6 +540,12 @@ export class ServerConnection implements CallTransport, HttpTransport {
   }
 
   // --- frames out ---
+
+  #sendReset(id: number, code: number): void {
+    this.#ids.resetHere(id);
+    this.#out.reset(id, code);
+    this.#wantFlush();
+  }
 
   #sendHead(call: ServerStream): void {
     this.#controlFrames = 0;
@@ -541,7 +570,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
       const accepted = status === grpcStatus.unimplemented ? acceptedEncodings : undefined;
       this.#out.headers(stream.id, Buffer.concat([...head, headers.trailersError(status, message, accepted)]), true);
     }
-    if (!stream.remoteEnded) this.#out.reset(stream.id, errorCode.none);
+    if (!stream.remoteEnded) this.#sendReset(stream.id, errorCode.none);
     this.#wantFlush();
     this.#forget(stream, false);
     // Nobody is left for whose answer it would be worth to wait.
@@ -645,16 +674,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   }
 }
 
-function interpretHead(headers: readonly Header[]): RequestHead {
-  let path = '';
-  let method = '';
-  let contentType = '';
-  let timeoutMs: number | undefined;
-  for (const [name, value] of headers) {
-    if (name === ':path') path = value;
-    else if (name === ':method') method = value;
-    else if (name === 'content-type') contentType = value;
-    else if (name === 'grpc-timeout') timeoutMs = parseTimeoutMs(value);
-  }
-  return { method, path, timeoutMs, isGrpc: /^application\/grpc(?:$|[;+])/.test(contentType), headers };
+/** The stream that the priority fields at `start` name. */
+function dependency(buffer: Buffer, start: number): number {
+  return buffer.readUInt32BE(start) & maxWindowBytes;
 }

@@ -67,6 +67,7 @@ export class HpackDecoder<T> {
         header = this.#literal(block, 6);
         this.#insert(header);
       } else if (first & 0x20) {
+        if (headers.length > 0) throw new HpackError('a table size update after a header');
         this.#resize(this.#integer(block, 5));
         continue;
       } else header = this.#literal(block, 4);

@@ -2,7 +2,7 @@
 import type { PeerIdentity, RequestHead } from './call.ts';
 import { BodyTooLarge, type HttpExchange } from './http-exchange.ts';
 import { maxHttpBodyBytes, streamHighWaterBytes } from './limits.ts';
-import { ServerStream } from './server-stream.ts';
+import { keepPart, ServerStream } from './server-stream.ts';
 
 /** What it asks of its connection. */
 export interface HttpTransport {
@@ -11,6 +11,8 @@ export interface HttpTransport {
   sendBytes(stream: HttpStream, bytes: Uint8Array): void;
   finish(stream: HttpStream): void;
   credit(stream: HttpStream, bytes: number): void;
+  /** Incomplete bodies, for the limit over all connections. False: too much. */
+  account(bytes: number): boolean;
 }
 
 export class HttpStream extends ServerStream implements HttpExchange {
@@ -23,6 +25,7 @@ export class HttpStream extends ServerStream implements HttpExchange {
   readonly #transport: HttpTransport;
   readonly #parts: Buffer[] = [];
   #bytes = 0;
+  #isTooLarge = false;
   readonly #body = Promise.withResolvers<Buffer>();
 
   constructor(transport: HttpTransport, id: number, { method, path }: RequestHead, refusal: string | undefined) {
@@ -58,12 +61,14 @@ export class HttpStream extends ServerStream implements HttpExchange {
   }
 
   receive(bytes: Buffer, windowBytes: number): void {
+    if (this.#isTooLarge) return;
     this.#bytes += bytes.length;
-    if (this.#bytes > maxHttpBodyBytes) {
-      this.#parts.length = 0;
+    this.#isTooLarge = !this.#transport.account(bytes.length) || this.#bytes > maxHttpBodyBytes;
+    if (this.#isTooLarge) {
+      this.#release();
       this.#body.reject(new BodyTooLarge());
     } else {
-      this.#parts.push(Buffer.from(bytes));
+      keepPart(this.#parts, bytes);
       this.#transport.credit(this, windowBytes);
     }
   }
@@ -71,6 +76,13 @@ export class HttpStream extends ServerStream implements HttpExchange {
   halfClosed(): void {
     this.remoteEnded = true;
     this.#body.resolve(Buffer.concat(this.#parts));
+    this.#release();
+  }
+
+  #release(): void {
+    this.#transport.account(-this.#bytes);
+    this.#bytes = 0;
+    this.#parts.length = 0;
   }
 
   drained(): void {
@@ -79,6 +91,7 @@ export class HttpStream extends ServerStream implements HttpExchange {
 
   close(cancelled: boolean): void {
     this.ended = true;
+    this.#release();
     this.#body.reject(new Error('the client is gone'));
     if (cancelled) this.onCancel?.();
   }

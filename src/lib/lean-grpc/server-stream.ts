@@ -9,6 +9,20 @@ export interface Ending {
   readonly message: string;
 }
 
+/** A part costs about 100 bytes beyond its content, so smaller ones are joined. */
+const minPartBytes = 1_024;
+
+/** Appends a copy of some of a request's bytes: a few bytes must not keep a whole network buffer alive. */
+export function keepPart(parts: Buffer[], bytes: Buffer): void {
+  const last = parts.at(-1);
+  const joins = last !== undefined && last.length < minPartBytes;
+  if (joins) parts.pop();
+  // Not from Node's pool, where one part would keep the whole slab alive.
+  const part = Buffer.allocUnsafeSlow((joins ? last.length : 0) + bytes.length);
+  bytes.copy(part, joins ? last.copy(part) : 0);
+  parts.push(part);
+}
+
 export abstract class ServerStream {
   abstract readonly isGrpc: boolean;
   readonly id: number;
@@ -18,6 +32,8 @@ export abstract class ServerStream {
   headSent = false;
   /** How it ends when nothing waits to be sent any more. */
   ending: Ending | undefined;
+  /** What is still to come of the request's `content-length`, if it has one. */
+  expectedBytes: number | undefined;
   remoteEnded = false;
   ended = false;
 
