@@ -20,6 +20,14 @@ test('a folder may import its own stricter part, but the part not the folder', (
   expect(check('src/raft/core/raft.ts', `import { x } from '../node.ts';`)).toEqual(['src/raft/node.ts']);
 });
 
+test('the installer and the local cluster share only the host directory', () => {
+  const crossings = (file: string, target: string) =>
+    checkImports(new Map([[file, `import { x } from '${target}';`]]), { 'src/cli': [] }).length;
+  expect(crossings('src/cli/install/a.ts', '../local-cluster/x.ts')).toBe(1);
+  expect(crossings('src/cli/host/a.ts', '../install/x.ts')).toBe(1);
+  expect(crossings('src/cli/install/a.ts', '../host/x.ts')).toBe(0);
+});
+
 test('a forwarding module is not for our own code', () => {
   const files = new Map([
     ['src/lib/old.ts', '/** @deprecated A released import path. */'],

@@ -95,7 +95,8 @@ describe.skipIf(!existsSync(root) && !existsSync('/usr/sbin/debootstrap'))('host
       expect(stdout.match(/web@/g)).toHaveLength(50);
     }
     expect(await trimast('ufw', 'doctor')).toContain('pod traffic is accepted by firewalld, iptables, ufw');
-    expect(await trimast('docker', 'doctor')).toMatch(/only this worker[\s\S]*accepted by iptables/);
+    // A worker's doctor reads the pod ranges from the agent's cache, which is written 15 s after a change.
+    await expect.poll(() => trimast('docker', 'doctor'), slowly).toMatch(/only this worker[\s\S]*accepted by iptables/);
   });
 
   test('the rules return after a reload and a flush', async () => {
