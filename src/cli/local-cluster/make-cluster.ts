@@ -13,6 +13,7 @@ import {
   storedS3Options,
 } from '../recovery/backup-schedule.ts';
 import { clusterExists, loadCluster, saveCluster } from './cluster-file.ts';
+import { ignoredOptionsWarning } from './ignored-options.ts';
 import type { ClusterPaths } from './paths.ts';
 import { readAgentSettings, readPart } from './read-part.ts';
 import { type Cluster, type IpFamilies, ipFamilies, membersOfKind, planCluster, portBlocks } from './topology.ts';
@@ -47,6 +48,7 @@ export async function makeCluster(paths: ClusterPaths, request: ClusterRequest):
   if (clusterExists(paths)) {
     const cluster = loadCluster(paths);
     refuseChanges(cluster, paths, request);
+    process.stderr.write(ignoredOptionsWarning(request));
     return { cluster, isNew: false, reason };
   }
   const nodeLifecycle = {
