@@ -1,6 +1,6 @@
 /** The same two methods on three gRPC stacks, with mutual TLS. Messages are raw bytes, so no codec is measured. */
 import { once } from 'node:events';
-import { createSecureServer } from 'node:http2';
+import { createSecureServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import { LeanServer, type Method, type TlsPems } from '../../src/lib/lean-grpc/index.ts';
@@ -22,7 +22,7 @@ export const servers: Readonly<Record<Stack, (tls: TlsPems) => Promise<number>>>
 
   async 'node:http2'(tls) {
     const server = createSecureServer({ ...tls, requestCert: true });
-    server.on('stream', (stream) => {
+    server.on('stream', (stream: ServerHttp2Stream) => {
       stream.on('error', () => stream.destroy());
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
       stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));

@@ -116,7 +116,8 @@ export class StandardServices {
   async #watch(call: Call): Promise<void> {
     const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.body));
     await this.#options.authorize(call, '/readyz');
-    if (this.#watches >= maxWatches) throw new ApiError('TooManyRequests', `at most ${maxWatches} health watches are allowed`);
+    if (this.#watches >= maxWatches)
+      throw new ApiError('TooManyRequests', `at most ${maxWatches} health watches are allowed`);
     const known = this.#names.has(service);
     this.#watches++;
     try {
