@@ -54,6 +54,8 @@ async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[
     input,
     platform: 'node',
     external: [leftOut, /^rolldown$/, /^\.\/[\w-]+\.mjs$/],
+    // All files of the package lie side by side, whichever directory the importing module is in.
+    makeAbsoluteExternalsRelative: false,
     plugins: [
       {
         name: 'places',
