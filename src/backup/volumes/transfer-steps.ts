@@ -144,10 +144,19 @@ const rollBack: Step = async (context, facts) => {
   if (!spec.restore && facts.node(source!.node))
     await ask(context, source!.node, { type: 'unseal', volumeId: source!.volumeId });
   await annotateClaim(context, facts, { [transferAnnotation]: null });
+  const failed: TransferStatus = { phase: 'Failed', message: `${cause}. The claim is unchanged` };
   // What an unreachable node keeps is an orphaned volume, and no reason to block the claim.
-  if (canHoldVolumes(facts.node(spec.node)))
-    await ask(context, spec.node, { type: 'remove', volumeId: metadata!.uid! });
-  return { phase: 'Failed', message: `${cause}. The claim is unchanged` };
+  if (!canHoldVolumes(facts.node(spec.node))) return failed;
+  const exists = async (node: string, volumeId: string): Promise<boolean> =>
+    facts.node(node) !== undefined && (await ask(context, node, { type: 'inspect', volumeId })).exists;
+  // A restored cluster state can revive a transfer that had finished. Its volume may then be the only copy.
+  const hasSource = !spec.restore && (await exists(source!.node, source!.volumeId));
+  if (!hasSource && (await exists(spec.node, metadata!.uid!))) {
+    const kept = `The finished copy stays on node "${spec.node}": see "trimast volume list" and "trimast volume adopt"`;
+    return { ...failed, message: `${failed.message}. ${kept}` };
+  }
+  await ask(context, spec.node, { type: 'remove', volumeId: metadata!.uid! });
+  return failed;
 };
 
 export const transferSteps: Readonly<Record<string, Step>> = {

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { node } from './testing/objects.ts';
+import { transferSteps } from './transfer-steps.ts';
+
+/** Undoes a transfer from `old` on n1 to `new` on n2. */
+async function undo(onDisks: string[], restore?: object) {
+  const left = new Set(onDisks);
+  const call = async (_node: string, _id: string, { type, volumeId }: { type: string; volumeId: string }) => {
+    if (type === 'remove') left.delete(volumeId);
+    return { state: 'done', result: { exists: left.has(volumeId) } };
+  };
+  const transfer = {
+    metadata: { uid: 'new' },
+    spec: { namespace: 'shop', claim: 'a', node: 'n2', restore },
+    status: { phase: 'Undoing', cause: 'canceled', claimUid: 'uid-a', source: { node: 'n1', volumeId: 'old' } },
+  };
+  const context = { call, signal: new AbortController().signal };
+  const { message } = await transferSteps.Undoing!(context as never, { transfer, node } as never);
+  return { left: [...left], message };
+}
+
+test('undoing a move deletes the copy while the source exists', async () => {
+  expect((await undo(['old', 'new'])).left).toEqual(['old']);
+});
+
+// A state backup from the middle of a transfer brings the transfer back after it has long finished.
+test.each([
+  ['move', undefined],
+  ['restore', { snapshot: 'abc' }],
+])('undoing a %s keeps a finished volume that may be the only copy', async (_, restore) => {
+  expect(await undo(['new'], restore)).toEqual({
+    left: ['new'],
+    message: expect.stringContaining('trimast volume adopt'),
+  });
+});
