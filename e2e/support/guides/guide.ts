@@ -1,0 +1,62 @@
+/** The commands of a page of the manual, so that a test can run them as printed and tell which ones it has not run. */
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+const docs = resolve(import.meta.dirname, '../../../docs');
+const fence = /^( *)```(\w*)\n([\s\S]*?)^\1```$/gm;
+/** Other languages hold no commands. */
+const otherLanguages = ['json', 'yaml', 'text'];
+const programs = /^(\.\/)?(trimast|kubectl|systemctl|apt|npm|tar) [a-z-]/;
+
+interface Block {
+  readonly heading: string;
+  readonly text: string;
+}
+
+export class Guide {
+  readonly page: string;
+  /** Commands that the prose mentions. */
+  readonly mentions: readonly string[];
+  readonly #blocks: Block[] = [];
+  readonly #taken = new Set<Block>();
+
+  /** `page` is relative to `docs/`. */
+  constructor(page: string) {
+    this.page = page;
+    const markdown = readFileSync(join(docs, page), 'utf8');
+    for (const { 2: language, 3: text, index } of markdown.matchAll(fence)) {
+      if (otherLanguages.includes(language!)) continue;
+      const headings = markdown
+        .slice(0, index)
+        .replace(fence, '')
+        .match(/^#+ .*$/gm)!;
+      this.#blocks.push({ heading: headings.at(-1)!.replace(/^#+ /, ''), text: text! });
+    }
+    const spans = [...markdown.replace(fence, '').matchAll(/`([^`]+)`/g)].map(([, span]) => span!);
+    this.mentions = [...new Set(spans.filter((span) => programs.test(span)))];
+  }
+
+  /** The code block number `index` under a heading, as a shell script. Each placeholder must occur in it. */
+  script(heading: string, index = 0, placeholders: Readonly<Record<string, string>> = {}): string {
+    const block = this.#blocks.filter((one) => one.heading === heading)[index];
+    if (!block) throw new Error(`${this.page} has no code block ${index} under "${heading}"`);
+    this.#taken.add(block);
+    return Object.entries(placeholders).reduce((text, [placeholder, value]) => {
+      if (!text.includes(placeholder)) throw new Error(`${this.page}, "${heading}": no ${placeholder} in\n${text}`);
+      return text.replaceAll(placeholder, value);
+    }, block.text);
+  }
+
+  /** Commands in blocks that `script` has returned, and in the others. */
+  commands(): { readonly taken: string[]; readonly left: string[] } {
+    const { taken = [], left = [] } = Object.groupBy(this.#blocks, (block) =>
+      this.#taken.has(block) ? 'taken' : 'left',
+    );
+    return { taken: taken.flatMap(commandsIn), left: left.flatMap(commandsIn) };
+  }
+}
+
+function commandsIn({ text }: Block): string[] {
+  const lines = text.replaceAll(/\\\n/g, ' ').split('\n');
+  return lines.map((line) => line.replace(/\s#.*/, '').replaceAll(/\s+/g, ' ').trim()).filter(Boolean);
+}
