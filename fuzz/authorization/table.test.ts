@@ -65,9 +65,12 @@ async function aggregate(): Promise<void> {
   }
 }
 
-/** Roles also speak of kinds that only Trimast has. */
+/** Roles also speak of kinds that Trimast has built in and Kubernetes has not. */
 function isOfOwnKinds({ apiGroups = [] }: PolicyRule): boolean {
-  return apiGroups.length > 0 && apiGroups.every((group) => group.endsWith('.trimast.io'));
+  return (
+    apiGroups.length > 0 &&
+    apiGroups.every((group) => group.endsWith('.trimast.io') || group === 'snapshot.storage.k8s.io')
+  );
 }
 
 it(`the roles and bindings are those of ${table.version}`, async () => {

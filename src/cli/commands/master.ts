@@ -23,6 +23,7 @@ export async function master(options: { config: string; disable?: readonly strin
     await import('../../lib/tls/explain-connection.ts');
     await import('../../pki/certificate-request.ts');
     await import('../../pki/cross-sign.ts');
+    await import('../../node-agent/streaming/routes.ts');
     await import('../../pki/service-account-key.ts');
     (await import('../../api/codec/protobuf/messages.ts')).findMessage('');
   });

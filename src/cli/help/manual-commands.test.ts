@@ -8,7 +8,10 @@ import { createProgram } from '../program.ts';
 const root = join(import.meta.dirname, '../../..');
 
 function commandsIn(page: string): string[] {
-  const blocks = readFileSync(join(root, page), 'utf8').match(/^```.*?^```/gms) ?? [];
+  const blocks =
+    readFileSync(join(root, page), 'utf8')
+      .replaceAll('\\\n', ' ')
+      .match(/^```.*?^```/gms) ?? [];
   return blocks.flatMap((block) => block.match(/(?<=(?:^|^[$#] |&& )(?:\.\/)?trimast ).*?(?= [#|&>]|$)/gm) ?? []);
 }
 
