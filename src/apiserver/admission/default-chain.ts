@@ -3,6 +3,7 @@ import type { OptionalKinds } from '../../api/registry.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ObjectStore } from '../../store/types.ts';
 import type { HeldObjects } from '../held-objects.ts';
+import { addonEscalation } from './addon-escalation.ts';
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
 import { claimResize } from './claim-resize.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
@@ -54,6 +55,7 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     defaultIngressClass(store),
     topologyLabels(store, options.held),
     paramAccess(options),
+    addonEscalation(authorizer),
     ...others,
     ...(options.mutatingAdmissionPolicies ? [mutatingPolicies(options)] : []),
     mutatingWebhooks(options),

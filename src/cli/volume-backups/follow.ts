@@ -13,15 +13,16 @@ const watchMs = 30_000;
 
 export const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** Calls `isDone` with all objects of the resource, and again after each change. */
+/** Calls `isDone` with all objects of the resource, and again after each change, until `stop` aborts. */
 export async function watchUntil<T extends TypedObject>(
   client: HttpClient,
   resource: GroupVersionResource,
   isDone: (objects: readonly T[]) => boolean,
+  stop: AbortSignal = new AbortController().signal,
 ): Promise<void> {
-  for (let failures = 0; ; await delay(reconnectMs)) {
+  for (let failures = 0; !stop.aborted; await delay(reconnectMs)) {
     const end = new AbortController();
-    const signal = AbortSignal.any([end.signal, AbortSignal.timeout(watchMs)]);
+    const signal = AbortSignal.any([stop, end.signal, AbortSignal.timeout(watchMs)]);
     try {
       const { items, resourceVersion } = await client.list<T>(resource, { signal });
       failures = 0;

@@ -21,6 +21,7 @@ import type { Certificates } from '../certificates.ts';
 import type { GrpcPort } from '../grpc.ts';
 import type { Https } from '../https.ts';
 import type { MasterContext } from '../part.ts';
+import { addons } from './addons.ts';
 import { volumeBackups } from './volume-backups.ts';
 
 export function workloads(
@@ -114,6 +115,7 @@ export function workloads(
     ...(isOn('scheduler') ? [scheduler] : []),
     // Single controllers may be off, too; they see to that themselves.
     controllers,
+    addons(config.apiServer, informersOf, logger.child({ part: 'addons' })),
     volumeBackups({ agents, findNode }, informersOf, logger.child({ part: 'volume-backups' })),
     ...(isOn('controllers') && (cloud || network.loadBalancerPools) ? [clouds] : []),
   ];

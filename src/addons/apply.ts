@@ -1,0 +1,62 @@
+/** Applies one object of an add-on server-side, unless neither the manifest nor the object has changed. */
+import { ApiError } from '../api/status.ts';
+import type { TypedObject } from '../api/types.ts';
+import { sha256 } from './bundle.ts';
+import { type ClusterObjects, resourceOf, type ServedKind } from './cluster-objects.ts';
+import { failure, type Problem, waiting } from './health.ts';
+import { claim, configurationOf, ownerOf, stageOf } from './plan.ts';
+import type { Addon, Manifest, ObjectReference } from './types.ts';
+
+export const fieldManager = 'trimast-addons';
+
+export interface Wanted {
+  readonly manifest: Manifest;
+  readonly kind: ServedKind;
+  readonly reference: ObjectReference;
+}
+
+export interface Applied {
+  readonly live?: TypedObject;
+  /** For the inventory. */
+  readonly applied?: string;
+  readonly isShared?: boolean;
+  readonly problem?: Problem;
+}
+
+/** Manifests are cached between passes, and some are large. */
+const digests = new WeakMap<Manifest, string>();
+
+function fingerprint(manifest: Manifest, { metadata }: TypedObject): string {
+  if (!digests.has(manifest)) digests.set(manifest, sha256(JSON.stringify(manifest)));
+  // The generation ignores status updates, but also changes of labels and annotations.
+  const { uid, generation, resourceVersion, labels, annotations } = metadata!;
+  const version = generation ? [generation, labels, annotations] : resourceVersion;
+  return sha256(JSON.stringify([digests.get(manifest), uid, version])).slice(0, 16);
+}
+
+export async function applyObject(
+  cluster: ClusterObjects,
+  addon: Addon,
+  { manifest, kind, reference }: Wanted,
+  before: string | undefined,
+): Promise<Applied> {
+  const name = addon.metadata!.name!;
+  try {
+    const found = await cluster.get(reference);
+    const verdict = claim(name, addon.spec.adopt === true, stageOf(kind.kind, kind.isCustom), found);
+    if (verdict === 'share') return { isShared: true };
+    if (verdict !== 'apply') return { problem: failure(verdict.refused) };
+    if (found && ownerOf(found) === name && before === fingerprint(manifest, found))
+      return { live: found, applied: before };
+    const resource = { ...resourceOf(kind), version: manifest.apiVersion.split('/').at(-1)! };
+    const configuration = configurationOf(name, manifest, reference);
+    const options = { fieldManager, force: true };
+    const live = await cluster.client.patch(resource, reference, 'apply', configuration, undefined, options);
+    return { live, applied: fingerprint(manifest, live) };
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    // For example, a webhook of the same add-on is not serving yet, or a namespace is still being deleted.
+    const isPassing = error.code >= 429 || error.code === 409 || /being terminated/.test(error.message);
+    return { problem: (isPassing ? waiting : failure)(error.message) };
+  }
+}

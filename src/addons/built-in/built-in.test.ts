@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { resolveOptions } from '../options.ts';
+import { imagesOf } from '../plan.ts';
+import { saveAddon } from '../store.ts';
+import { addonCluster, patience } from '../testing/cluster.ts';
+import { ingress } from './ingress.ts';
+import { traefikArguments } from './ingress-settings.ts';
+
+it('the API accepts every object of ingress, and refuses a route that Traefik could not decode', async () => {
+  const { client, until } = await addonCluster();
+  await saveAddon(client, 'ingress', { options: { nodes: 'edge=true' } });
+  const applied = async () =>
+    (await until('ingress', /Service|DaemonSet/)).inventory?.filter((one) => one.applied).length;
+  await expect.poll(applied, patience).toBe(ingress.render(resolveOptions(ingress)).length);
+  const route = {
+    apiVersion: 'traefik.io/v1alpha1',
+    kind: 'IngressRoute',
+    metadata: { namespace: 'default', name: 'a' },
+  };
+  const routes = { group: 'traefik.io', version: 'v1alpha1', resource: 'ingressroutes' };
+  await expect(client.create(routes, { ...route, spec: { routes: [{ priority: 'high' }] } })).rejects.toThrow(
+    /priority/,
+  );
+}, 60_000);
+
+it('options are checked and defaulted', () => {
+  expect(imagesOf(ingress.render(resolveOptions(ingress, { image: '' })))).toEqual([
+    'docker.io/library/traefik:v3.7.1',
+  ]);
+  expect(() => resolveOptions(ingress, { imgae: 'x' })).toThrow(/no option "imgae"; it has: image, /);
+  expect(() => resolveOptions(ingress, { args: 'debug' })).toThrow(/option args: expected flags/);
+});
+
+it("a user's flag replaces the add-on's, in any case", () => {
+  const flags = traefikArguments({ namespace: 'a', name: 'b' }, '/c', ['--METRICS.prometheus=false']);
+  expect(flags.filter((flag) => /metrics/i.test(flag))).toEqual(['--METRICS.prometheus=false']);
+});

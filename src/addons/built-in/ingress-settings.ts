@@ -1,0 +1,62 @@
+/** Traefik's configuration, chosen so that no request fails in a rollout and few fail when a node is lost. */
+
+/** By entry point. `traefik` serves the probes and Prometheus metrics, and is not published. */
+export const ports = { web: 80, websecure: 443, traefik: 8080 } as const;
+
+/**
+ * A stopping Traefik closes idle connections, which fails a request that a client is just sending. So it serves on for
+ * longer than a connection may be reused, and every busy connection has ended with `Connection: close` by then.
+ */
+const keepAliveSeconds = 10;
+const acceptGraceSeconds = 15;
+const finishGraceSeconds = 30;
+export const terminationGraceSeconds = acceptGraceSeconds + finishGraceSeconds + 5;
+
+/**
+ * The pods of a node that lost power stay in their Services for about ten seconds. Meanwhile a connection to one times
+ * out quickly and the request goes to another. Traefik retries only requests of which it has sent nothing.
+ */
+const dialTimeout = '500ms';
+const idleBackendTimeout = '2s';
+export const dynamicConfiguration = { http: { middlewares: { retry: { retry: { attempts: 10 } } } } };
+
+/** A flag in `extra` replaces the one with the same name. */
+export function traefikArguments(
+  service: { readonly namespace: string; readonly name: string },
+  configDirectory: string,
+  extra: readonly string[],
+): string[] {
+  const published = (entryPoint: 'web' | 'websecure') =>
+    [
+      `address=:${ports[entryPoint]}`,
+      'asDefault=true',
+      'http.middlewares=retry@file',
+      `transport.keepAliveMaxTime=${keepAliveSeconds}s`,
+      `transport.lifeCycle.requestAcceptGraceTimeout=${acceptGraceSeconds}s`,
+      `transport.lifeCycle.graceTimeOut=${finishGraceSeconds}s`,
+    ].map((setting) => `--entryPoints.${entryPoint}.${setting}`);
+  const own = [
+    '--global.checkNewVersion=false',
+    '--global.sendAnonymousUsage=false',
+    ...published('web'),
+    ...published('websecure'),
+    '--entryPoints.websecure.http.tls=true',
+    `--entryPoints.traefik.address=:${ports.traefik}`,
+    '--ping=true',
+    '--metrics.prometheus=true',
+    `--serversTransport.forwardingTimeouts.dialTimeout=${dialTimeout}`,
+    `--serversTransport.forwardingTimeouts.idleConnTimeout=${idleBackendTimeout}`,
+    '--providers.providersThrottleDuration=300ms',
+    `--providers.file.directory=${configDirectory}`,
+    // Without endpoints, a route answers 503 instead of falling through to another route.
+    '--providers.kubernetesCRD.allowEmptyServices=true',
+    '--providers.kubernetesIngress.allowEmptyServices=true',
+    '--providers.kubernetesIngress.strictPrefixMatching=true',
+    `--providers.kubernetesIngress.ingressEndpoint.publishedService=${service.namespace}/${service.name}`,
+    `--providers.kubernetesGateway.statusAddress.service.namespace=${service.namespace}`,
+    `--providers.kubernetesGateway.statusAddress.service.name=${service.name}`,
+  ];
+  const nameOf = (flag: string) => flag.split('=')[0]!.toLowerCase();
+  const replaced = new Set(extra.map(nameOf));
+  return [...own.filter((flag) => !replaced.has(nameOf(flag))), ...extra];
+}

@@ -1,0 +1,187 @@
+/**
+ * The `ingress` add-on: Traefik, for Ingress, Gateway API and its own kinds. One pod runs on every node, so that a
+ * request is served on the node that receives it and keeps the client's address.
+ */
+import { readFileSync } from 'node:fs';
+import type { BuiltInAddon, Manifest, OptionValues } from '../types.ts';
+import { traefikRules } from './ingress-rules.ts';
+import { dynamicConfiguration, ports, terminationGraceSeconds, traefikArguments } from './ingress-settings.ts';
+
+const namespace = 'trimast-ingress';
+const name = 'traefik';
+const labels = { 'app.kubernetes.io/name': name };
+const metadata = { namespace, name, labels };
+const rbac = 'rbac.authorization.k8s.io';
+const gatewayApi = 'gateway.networking.k8s.io/v1';
+const configDirectory = '/etc/traefik/dynamic';
+const nobody = 65_532;
+
+export const ingress: BuiltInAddon = {
+  name: 'ingress',
+  description: 'Traefik on ports 80 and 443, for Ingress and Gateway API',
+  revision: 1,
+  options: {
+    image: {
+      description: "Traefik's image",
+      default: 'docker.io/library/traefik:v3.7.1',
+      pattern: /^[\w][\w.:/@-]*$/,
+      expected: 'an image reference',
+    },
+    'default-class': {
+      description: 'whether "traefik" is the default IngressClass',
+      default: 'true',
+      pattern: /^(true|false)$/,
+      expected: 'true or false',
+    },
+    nodes: {
+      description: 'run only on nodes with these labels',
+      pattern: /^[\w./-]+=[\w.-]*(,[\w./-]+=[\w.-]*)*$/,
+      expected: 'LABEL=VALUE, separated by commas',
+    },
+    args: {
+      description: 'more flags for Traefik; they override those of the add-on',
+      pattern: /^\s*--\S+(\s+--\S+)*\s*$/,
+      expected: 'flags such as --log.level=DEBUG, separated by spaces',
+    },
+  },
+  render: (options) => [
+    ...definitionsIn(readFileSync(new URL('../../api/generated/gateway-api-crds.json', import.meta.url), 'utf8')),
+    ...definitionsIn(readFileSync(new URL('../../api/generated/traefik-crds.json', import.meta.url), 'utf8')),
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
+    ...access,
+    { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 'trimast.yaml': JSON.stringify(dynamicConfiguration) } },
+    service,
+    daemonSet(options),
+    ingressClass(options),
+    ...gateway,
+    readinessRoute,
+  ],
+};
+
+const definitionsIn = (json: string) => (JSON.parse(json) as { definitions: Manifest[] }).definitions;
+
+const access: readonly Manifest[] = [
+  { apiVersion: 'v1', kind: 'ServiceAccount', metadata },
+  { apiVersion: `${rbac}/v1`, kind: 'ClusterRole', metadata: { name: namespace }, rules: traefikRules },
+  {
+    apiVersion: `${rbac}/v1`,
+    kind: 'ClusterRoleBinding',
+    metadata: { name: namespace },
+    roleRef: { apiGroup: rbac, kind: 'ClusterRole', name: namespace },
+    subjects: [{ kind: 'ServiceAccount', namespace, name }],
+  },
+];
+
+const service: Manifest = {
+  apiVersion: 'v1',
+  kind: 'Service',
+  metadata,
+  spec: {
+    type: 'LoadBalancer',
+    externalTrafficPolicy: 'Local',
+    ipFamilyPolicy: 'PreferDualStack',
+    selector: labels,
+    ports: (['web', 'websecure'] as const).map((port) => ({ name: port, port: ports[port], targetPort: port })),
+  },
+};
+
+const ingressClass = (options: OptionValues): Manifest => ({
+  apiVersion: 'networking.k8s.io/v1',
+  kind: 'IngressClass',
+  metadata: { name, annotations: { 'ingressclass.kubernetes.io/is-default-class': options['default-class']! } },
+  spec: { controller: 'traefik.io/ingress-controller' },
+});
+
+const gateway: readonly Manifest[] = [
+  {
+    apiVersion: gatewayApi,
+    kind: 'GatewayClass',
+    metadata: { name },
+    spec: { controllerName: 'traefik.io/gateway-controller' },
+  },
+  {
+    apiVersion: gatewayApi,
+    kind: 'Gateway',
+    metadata: { namespace, name: 'default' },
+    spec: {
+      gatewayClassName: name,
+      listeners: [{ name: 'http', protocol: 'HTTP', port: ports.web, allowedRoutes: { namespaces: { from: 'All' } } }],
+    },
+  },
+];
+
+/** Traefik's own `/ping` succeeds before it has any route. This one succeeds only after it has read from the API. */
+const readinessRoute: Manifest = {
+  apiVersion: 'traefik.io/v1alpha1',
+  kind: 'IngressRoute',
+  metadata: { namespace, name: 'readiness' },
+  spec: {
+    entryPoints: ['traefik'],
+    routes: [
+      {
+        kind: 'Rule',
+        match: 'Path(`/ready`)',
+        services: [{ kind: 'TraefikService', name: 'ping@internal' }],
+      },
+    ],
+  },
+};
+
+function daemonSet({ image, nodes, args = '' }: OptionValues): Manifest {
+  const container = {
+    name,
+    image,
+    command: ['traefik'],
+    args: traefikArguments({ namespace, name }, configDirectory, args.split(/\s+/).filter(Boolean)),
+    ports: Object.entries(ports).map(([port, containerPort]) => ({ name: port, containerPort })),
+    // The providers for Ingress and Gateway API start together with the one that is probed; they get time to finish.
+    readinessProbe: {
+      httpGet: { path: '/ready', port: 'traefik' },
+      periodSeconds: 2,
+      successThreshold: 2,
+      timeoutSeconds: 5,
+      failureThreshold: 5,
+    },
+    livenessProbe: {
+      httpGet: { path: '/ping', port: 'traefik' },
+      initialDelaySeconds: 30,
+      timeoutSeconds: 5,
+      failureThreshold: 9,
+    },
+    resources: { requests: { cpu: '50m', memory: '64Mi' } },
+    securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts: [
+      { name: 'config', mountPath: configDirectory, readOnly: true },
+      { name: 'tmp', mountPath: '/tmp' },
+    ],
+  };
+  const pod = {
+    serviceAccountName: name,
+    priorityClassName: 'system-cluster-critical',
+    terminationGracePeriodSeconds: terminationGraceSeconds,
+    enableServiceLinks: false,
+    ...(nodes && { nodeSelector: Object.fromEntries(nodes.split(',').map((pair) => pair.split('='))) }),
+    tolerations: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'Exists', effect: 'NoSchedule' }],
+    securityContext: {
+      ...{ runAsNonRoot: true, runAsUser: nobody, runAsGroup: nobody, seccompProfile: { type: 'RuntimeDefault' } },
+      // Traefik matches a Gateway's listeners to its entry points by port, so it must listen on 80 and 443 itself.
+      sysctls: [{ name: 'net.ipv4.ip_unprivileged_port_start', value: '0' }],
+    },
+    containers: [container],
+    volumes: [
+      { name: 'config', configMap: { name } },
+      { name: 'tmp', emptyDir: {} },
+    ],
+  };
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'DaemonSet',
+    metadata,
+    spec: {
+      selector: { matchLabels: labels },
+      updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' } },
+      template: { metadata: { labels }, spec: pod },
+    },
+  };
+}

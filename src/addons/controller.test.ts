@@ -1,0 +1,198 @@
+import { describe, expect, it } from 'vitest';
+import type { ConfigMap, Pod } from '../api/generated/types/core-v1.ts';
+import { type GroupVersionResource, resources } from '../api/types.ts';
+import { customResourceDefinitions } from '../controllers/shared/custom-resources.ts';
+import { findAddon, saveAddon } from './store.ts';
+import { addonCluster, patience } from './testing/cluster.ts';
+import { addonResource, type BuiltInAddon, type Manifest, ownerLabel } from './types.ts';
+
+const things = { group: 'example.com', version: 'v1', resource: 'things' };
+const object = (apiVersion: string, kind: string, key: string, content: object = {}): Manifest => {
+  const [name = '', namespace] = key.split('/').reverse();
+  return { apiVersion, kind, metadata: { name, ...(namespace && { namespace }) }, ...content };
+};
+const config = (key: string, value = '1') => object('v1', 'ConfigMap', key, { data: { value } });
+const thing = (key: string) => object('example.com/v1', 'Thing', key);
+const claim = (key: string) =>
+  object('v1', 'PersistentVolumeClaim', key, {
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  });
+const definition = object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', 'things.example.com', {
+  spec: {
+    group: 'example.com',
+    scope: 'Namespaced',
+    names: { kind: 'Thing', plural: 'things' },
+    versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
+  },
+});
+const labels = { app: 'web' };
+const template = { metadata: { labels }, spec: { containers: [{ name: 'web', image: 'web:1' }] } };
+
+async function setUp(builtIns: BuiltInAddon[] = []) {
+  const cluster = await addonCluster({ builtIns });
+  const { client } = cluster;
+  const names = async (resource: GroupVersionResource, namespace?: string) =>
+    (await client.list(resource, { namespace })).items.flatMap(({ metadata }) =>
+      metadata?.deletionTimestamp ? [] : [metadata?.name],
+    );
+  const enable = async (manifests: Manifest[], state = /^Ready/, adopt = false) => {
+    await saveAddon(client, 'mine', { adopt }, manifests);
+    return cluster.until('mine', state);
+  };
+  const value = (name: string) =>
+    client.get<ConfigMap>(resources.configMaps, { namespace: 'default', name }).then(
+      ({ data }) => data?.value,
+      () => undefined,
+    );
+  return { ...cluster, names, enable, value };
+}
+
+describe('add-ons', { timeout: 60_000 }, () => {
+  it('applies in dependency order, repairs drift, and prunes what was removed', async () => {
+    const { client, enable, names, value } = await setUp();
+    await enable([thing('shop/a'), config('a'), config('b'), definition, object('v1', 'Namespace', 'shop')]);
+    expect(await names(things)).toEqual(['a']);
+    await client.patch(resources.configMaps, { namespace: 'default', name: 'a' }, 'merge', { data: { value: 'x' } });
+    await client.delete(resources.configMaps, { namespace: 'default', name: 'b' });
+    await expect.poll(() => Promise.all([value('a'), value('b')]), patience).toEqual(['1', '1']);
+
+    // No controller finishes the deletion of a namespace here.
+    await enable([config('a', '2')], /Namespace shop: waiting for its deletion/);
+    expect([await value('a'), await value('b')]).toEqual(['2', undefined]);
+    expect(await names(customResourceDefinitions)).not.toContain('things.example.com');
+    expect(await names(resources.secrets, 'kube-system')).toHaveLength(1);
+  });
+
+  it('never prunes volumes, their owners, namespaces with content, or definitions with objects', async () => {
+    const { client, enable, names } = await setUp();
+    const set = object('apps/v1', 'StatefulSet', 'set', {
+      spec: {
+        replicas: 0,
+        selector: { matchLabels: labels },
+        template,
+        persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' },
+      },
+    });
+    const spaces = ['data', 'used'].map((name) => object('v1', 'Namespace', name));
+    await enable([...spaces, claim('data/db'), definition, thing('owner'), thing('other'), set], /StatefulSet/);
+    await client.create(resources.configMaps, config('used/theirs'));
+    const { uid } = (await client.get(things, { namespace: 'default', name: 'owner' })).metadata!;
+    const owned = (manifest: Manifest, owner: object) => ({
+      ...manifest,
+      metadata: { ...manifest.metadata, ownerReferences: [owner as never] },
+    });
+    const between = await client.create<ConfigMap>(
+      resources.configMaps,
+      owned(config('default/between'), { apiVersion: 'example.com/v1', kind: 'Thing', name: 'owner', uid }),
+    );
+    const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'between', uid: between.metadata?.uid };
+    await client.create(resources.persistentVolumeClaims, owned(claim('default/made'), owner));
+
+    expect((await enable([config('a')])).notes).toEqual([
+      'kept Thing default/owner: PersistentVolumeClaim default/made would be deleted with it',
+      'kept StatefulSet default/set: its claims would be deleted with it',
+      'kept PersistentVolumeClaim data/db: it is a volume or a snapshot of one',
+      'kept CustomResourceDefinition things.example.com: it still has objects',
+      'kept Namespace data: it holds PersistentVolumeClaim db',
+      'kept Namespace used: it holds ConfigMap theirs',
+    ]);
+    expect(await names(things)).toEqual(['owner']);
+    expect(await names(resources.persistentVolumeClaims)).toEqual(['db', 'made']);
+    expect(await names(resources.namespaces)).toEqual(expect.arrayContaining(['data', 'used']));
+  });
+
+  it('takes over an existing object only when told to, and prunes only what it owns', async () => {
+    const { client, enable, value } = await setUp();
+    for (const name of ['a', 'b']) await client.create(resources.configMaps, config(`default/${name}`, 'theirs'));
+    await enable([config('a')], /^Failed: ConfigMap default\/a: it exists already; pass --adopt/);
+    await enable([config('b'), config('c')], /^Ready/, true);
+    expect([await value('a'), await value('b')]).toEqual(['theirs', '1']);
+    await saveAddon(client, 'other', { adopt: true }, [config('b', '2')]);
+    await expect
+      .poll(async () => (await findAddon(client, 'other'))?.status?.message, patience)
+      .toMatch(/belongs to the add-on mine/);
+    for (const name of ['other', 'mine']) await client.delete(addonResource, { name });
+    await expect.poll(async () => (await client.list(addonResource)).items, patience).toEqual([]);
+    expect([await value('a'), await value('b'), await value('c')]).toEqual(['theirs', undefined, undefined]);
+  });
+
+  it('prunes nothing while a manifest is rejected, unknown or tampered with', async () => {
+    const { client, enable, value, lead, until } = await setUp();
+    await enable([config('a')]);
+    await enable([config('Bad_Name')], /^Failed: ConfigMap default\/Bad_Name: .*invalid/);
+    await enable([thing('a')], /^Failed: Thing a: the cluster has no such kind in example.com\/v1$/);
+    await enable([config('b'), config('default/b')], /^Failed: ConfigMap default\/b is listed twice/);
+    const key = { namespace: 'kube-system', name: (await findAddon(client, 'mine'))!.spec.manifests!.secret };
+    await client.delete(resources.secrets, key);
+    await client.create(resources.secrets, object('v1', 'Secret', `${key.namespace}/${key.name}`));
+    await lead();
+    await until('mine', /^Failed: Secret .* does not match its digest/);
+    expect(await value('a')).toBe('1');
+  });
+
+  it('says that an image cannot be pulled', async () => {
+    const { client, enable, until } = await setUp();
+    await enable(
+      [object('apps/v1', 'Deployment', 'web', { spec: { selector: { matchLabels: labels }, template } })],
+      /rollout/,
+    );
+    const metadata = { namespace: 'default', name: 'web-1', labels };
+    const pod = await client.create<Pod>(resources.pods, {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata,
+      spec: { ...template.spec, nodeName: 'n1' },
+    });
+    const state = { waiting: { reason: 'ErrImagePull', message: 'no such\nhost' } };
+    const containerStatuses = [{ name: 'web', image: 'web:1', imageID: '', ready: false, restartCount: 0, state }];
+    await client.update(resources.pods, { ...pod, status: { containerStatuses } }, 'status');
+    await until('mine', /^Failed: Deployment default\/web: node n1 cannot pull web:1 .*: no such host$/);
+  });
+
+  it('follows the revision of a built-in add-on upwards only', async () => {
+    const at = (revision: number): BuiltInAddon[] => [
+      { name: 'own', description: '', revision, options: {}, render: () => [config('a', String(revision))] },
+    ];
+    const { client, lead, until, value } = await setUp(at(1));
+    await saveAddon(client, 'own', {});
+    await until('own', /^Ready/);
+    await lead({ builtIns: at(2) });
+    await expect.poll(async () => (await findAddon(client, 'own'))?.status?.revision, patience).toBe(2);
+    await lead({ builtIns: at(1) });
+    await until('own', /a newer version/);
+    expect(await value('a')).toBe('2');
+    const stored = await client.get(resources.configMaps, { namespace: 'default', name: 'a' });
+    expect(stored.metadata?.labels).toEqual({ [ownerLabel]: 'own' });
+  });
+
+  it('lets only a cluster administrator write an Addon', async () => {
+    const { client, clientFor, enable } = await setUp();
+    await enable([config('a')]);
+    const rbac = (resource: string) => ({ group: 'rbac.authorization.k8s.io', version: 'v1', resource });
+    const bind = (name: string, role: string) =>
+      client.create(
+        rbac('clusterrolebindings'),
+        object('rbac.authorization.k8s.io/v1', 'ClusterRoleBinding', name, {
+          roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role },
+          subjects: [{ kind: 'User', name }],
+        }),
+      );
+    const rules = [{ apiGroups: [addonResource.group], resources: ['*'], verbs: ['*'] }];
+    await client.create(
+      rbac('clusterroles'),
+      object('rbac.authorization.k8s.io/v1', 'ClusterRole', 'addons', { rules }),
+    );
+    await Promise.all([bind('tenant', 'addons'), bind('boss', 'cluster-admin')]);
+    const change = (name: string, subresource?: string) =>
+      clientFor({ name, groups: [] }).patch(
+        addonResource,
+        { name: 'mine' },
+        'merge',
+        { spec: { adopt: true }, status: { inventory: [] } },
+        subresource,
+      );
+    await expect(change('tenant')).rejects.toThrow(/needs cluster-admin/);
+    await expect(change('tenant', 'status')).rejects.toThrow(/needs cluster-admin/);
+    await change('boss');
+  });
+});

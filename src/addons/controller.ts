@@ -1,0 +1,199 @@
+/** Keeps the objects of every Addon applied, reports why they are not ready, and prunes those that were removed. */
+import type { Deployment } from '../api/generated/types/apps-v1.ts';
+import type { Pod } from '../api/generated/types/core-v1.ts';
+import { resources, type TypedObject } from '../api/types.ts';
+import type { Informer } from '../client/informer.ts';
+import type { ReconcileResult } from '../client/work-queue.ts';
+import type { ControllerContext } from '../controllers/runtime/context.ts';
+import { ControlLoop, type Runnable } from '../controllers/runtime/control-loop.ts';
+import { customResourceDefinitions } from '../controllers/shared/custom-resources.ts';
+import { applyObject, type Wanted } from './apply.ts';
+import { type ClusterObjects, resourceOf } from './cluster-objects.ts';
+import { failure, objectProblem, type Problem, podProblem, waiting } from './health.ts';
+import { describe, extendInventory, groupOf, identityOf, ownerOf, referenceTo, stageOf, stages } from './plan.ts';
+import { prune } from './prune.ts';
+import { type Rendered, render } from './render.ts';
+import {
+  type Addon,
+  AddonError,
+  type AddonStatus,
+  addonResource,
+  type BuiltInAddon,
+  type InventoryEntry,
+  type Manifest,
+  pruneFinalizer,
+} from './types.ts';
+
+const workers = 2;
+/** Bounds the work when another controller keeps changing a field of an add-on's object. */
+const restMs = 300;
+/** No event says that a refused write would succeed now. */
+const retryMs = 3_000;
+const failedRetryMs = 30_000;
+const maxNotes = 100;
+
+export class AddonController implements Runnable {
+  readonly #loop: ControlLoop<Addon>;
+  readonly #cluster: ClusterObjects;
+  readonly #builtIns: readonly BuiltInAddon[];
+  readonly #pods: Informer<Pod>;
+  readonly #watched = new WeakSet<object>();
+  /** By add-on, for one UID and generation. */
+  readonly #rendered = new Map<string, { readonly version: string; readonly rendered: Rendered }>();
+
+  constructor(context: ControllerContext, cluster: ClusterObjects, builtIns: readonly BuiltInAddon[]) {
+    this.#cluster = cluster;
+    this.#builtIns = builtIns;
+    this.#loop = new ControlLoop<Addon>(context, { resource: addonResource, kind: 'Addon' });
+    const unready = () => this.#loop.objects.list().filter(({ status }) => status?.phase !== 'Ready');
+    this.#loop.watches(customResourceDefinitions, unready);
+    this.#pods = this.#loop.watches<Pod>(resources.pods, ({ object }) => {
+      const addons = unready();
+      if (addons.length === 0 || !podProblem(object)) return [];
+      return addons.filter(({ status }) =>
+        status?.inventory?.some((one) => one.namespace === object.metadata?.namespace),
+      );
+    });
+  }
+
+  run(): Promise<void> {
+    const bury = async (name: string) => void this.#rendered.delete(name);
+    return this.#loop.runs(workers, (addon) => this.#reconcile(addon), { bury, restMs: () => restMs }).run();
+  }
+
+  async #reconcile(addon: Addon): Promise<ReconcileResult | undefined> {
+    const { finalizers = [], deletionTimestamp, resourceVersion } = addon.metadata!;
+    if (deletionTimestamp) return finalizers.includes(pruneFinalizer) ? this.#remove(addon) : undefined;
+    if (!finalizers.includes(pruneFinalizer)) {
+      await this.#loop.patch(addon, { metadata: { resourceVersion, finalizers: [...finalizers, pruneFinalizer] } });
+      return undefined;
+    }
+    try {
+      return await this.#install(addon);
+    } catch (error) {
+      if (!(error instanceof AddonError)) throw error;
+      await this.#report(addon, { phase: 'Failed', message: error.message });
+      return { requeueAfterMs: failedRetryMs };
+    }
+  }
+
+  async #install(addon: Addon): Promise<ReconcileResult | undefined> {
+    const { manifests, revision } = await this.#render(addon);
+    const { wanted, unknown } = this.#locate(manifests);
+    const old = addon.status?.inventory ?? [];
+    const references = wanted.map(({ reference }) => reference);
+    const extended = extendInventory(old, references);
+    if (extended.length > old.length) {
+      // If the leader changes half way, its successor still knows what to prune. The write wakes the next pass.
+      await this.#report(addon, { phase: 'Progressing', message: 'applying', inventory: extended });
+      return undefined;
+    }
+    const entries = new Map(old.map((entry) => [identityOf(entry), entry]));
+    const inventory: InventoryEntry[] = [];
+    const notes: string[] = [];
+    const refused = [...unknown];
+    const unready: Problem[] = [];
+    for (const one of wanted) {
+      const { reference, kind } = one;
+      const about = (problem: Problem) => ({ ...problem, message: `${describe(reference)}: ${problem.message}` });
+      this.#watch(one);
+      const before = entries.get(identityOf(reference))?.applied;
+      const { live, applied, isShared, problem } = await applyObject(this.#cluster, addon, one, before);
+      entries.delete(identityOf(reference));
+      inventory.push({ ...reference, ...(applied && { applied }) });
+      if (isShared && kind.kind !== 'Namespace')
+        notes.push(`${describe(reference)} exists already and is used as it is`);
+      if (problem) refused.push(about(problem));
+      const state = live && objectProblem(kind.kind, kind.isCustom, live, () => this.#podsOf(live));
+      if (state) unready.push(about(state));
+    }
+    // A rejected object may be the replacement of a removed one, so nothing is pruned until all are accepted.
+    const removed = [...entries.values()];
+    const pruned = refused.length === 0 ? await prune(this.#cluster, addon.metadata!.name!, removed) : undefined;
+    const problems = [...unready, ...refused, ...(pruned?.problem ? [pruned.problem] : [])];
+    const problem = problems.find((one) => one.isFailure) ?? problems[0];
+    await this.#report(addon, {
+      revision,
+      phase: problem ? (problem.isFailure ? 'Failed' : 'Progressing') : 'Ready',
+      message: problem?.message,
+      notes: [...notes, ...(pruned?.notes ?? [])],
+      inventory: [...inventory, ...(pruned?.remaining ?? removed)],
+    });
+    if (refused.length === 0 && !pruned?.problem) return undefined;
+    return { requeueAfterMs: refused.some((one) => one.isFailure) ? failedRetryMs : retryMs };
+  }
+
+  async #remove(addon: Addon): Promise<ReconcileResult | undefined> {
+    const { name = '', finalizers = [], resourceVersion } = addon.metadata!;
+    const inventory = addon.status?.inventory ?? [];
+    if (inventory.length === 0) {
+      const others = finalizers.filter((one) => one !== pruneFinalizer);
+      await this.#loop.patch(addon, { metadata: { resourceVersion, finalizers: others } });
+      return undefined;
+    }
+    for (const reference of inventory) this.#watch({ reference });
+    const { remaining, problem, notes } = await prune(this.#cluster, name, inventory);
+    await this.#report(addon, { phase: 'Removing', message: problem?.message, notes, inventory: remaining });
+    return problem && { requeueAfterMs: retryMs };
+  }
+
+  async #render(addon: Addon): Promise<Rendered> {
+    const { name = '', uid, generation } = addon.metadata!;
+    const version = `${uid}/${generation}`;
+    const cached = this.#rendered.get(name);
+    if (cached?.version === version) return cached.rendered;
+    const rendered = await render(this.#cluster.client, this.#builtIns, addon);
+    this.#rendered.set(name, { version, rendered });
+    return rendered;
+  }
+
+  /** Sorts the manifests into the order of applying, apart from those whose kind is not served. */
+  #locate(manifests: readonly Manifest[]): { wanted: Wanted[]; unknown: Problem[] } {
+    const wanted: Wanted[] = [];
+    const unknown: Problem[] = [];
+    for (const manifest of manifests) {
+      const kind = this.#cluster.kindOf(manifest);
+      if (kind) wanted.push({ manifest, kind, reference: referenceTo(manifest, kind.namespaced) });
+      else {
+        // A definition among the manifests, or a chart, may still provide the kind.
+        const isComing = manifests.some((one) => one.kind === 'HelmChart' || defines(one, manifest));
+        const text = `${manifest.kind} ${manifest.metadata.name}: the cluster has no such kind in ${manifest.apiVersion}`;
+        unknown.push(isComing ? waiting(`${text} yet`) : failure(text));
+      }
+    }
+    const stage = ({ kind }: Wanted) => stageOf(kind.kind, kind.isCustom);
+    return { wanted: wanted.sort((a, b) => stage(a) - stage(b)), unknown };
+  }
+
+  /** A change of an object wakes its add-on. The garbage collector has an informer for every kind already. */
+  #watch({ reference }: Pick<Wanted, 'reference'>): void {
+    const kind = this.#cluster.kindOf(reference);
+    const informer = kind && this.#loop.context.informers.of(resourceOf(kind));
+    if (!informer || this.#watched.has(informer)) return;
+    this.#watched.add(informer);
+    const wake = (...objects: TypedObject[]) => this.#loop.wake(objects.map(ownerOf));
+    informer.addHandler({ add: wake, update: wake, delete: wake });
+  }
+
+  #podsOf(workload: TypedObject): Pod[] {
+    const selector = Object.entries((workload as Deployment).spec?.selector.matchLabels ?? {});
+    if (selector.length === 0) return [];
+    const pods = this.#pods.byNamespace(workload.metadata?.namespace ?? '');
+    return pods.filter(({ metadata }) => selector.every(([key, value]) => metadata?.labels?.[key] === value));
+  }
+
+  /** Notes add up within one generation. */
+  #report({ status: old, ...addon }: Addon, change: AddonStatus): Promise<void> {
+    const observedGeneration = addon.metadata?.generation;
+    const earlier = old?.observedGeneration === observedGeneration ? (old?.notes ?? []) : [];
+    const notes = [...new Set([...earlier, ...(change.notes ?? [])])].slice(0, maxNotes);
+    const status = JSON.parse(JSON.stringify({ ...old, ...change, observedGeneration, notes })) as AddonStatus;
+    return this.#loop.writeStatus({ ...addon, status: old }, status);
+  }
+}
+
+function defines(definition: Manifest, { apiVersion, kind }: Manifest): boolean {
+  if (stageOf(definition.kind, false) !== stages.definitions) return false;
+  const spec = definition.spec as { group?: string; names?: { kind?: string } } | undefined;
+  return spec?.group === groupOf(apiVersion) && spec.names?.kind === kind;
+}

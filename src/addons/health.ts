@@ -1,0 +1,108 @@
+/** Why an object of an add-on is not ready. Pure. */
+import type { DaemonSet, Deployment } from '../api/generated/types/apps-v1.ts';
+import type { Pod, Service } from '../api/generated/types/core-v1.ts';
+import type { TypedObject } from '../api/types.ts';
+
+export interface Problem {
+  readonly message: string;
+  /** Waiting alone is unlikely to resolve it. */
+  readonly isFailure: boolean;
+}
+
+interface Condition {
+  readonly type: string;
+  readonly status: string;
+  readonly reason?: string | undefined;
+  readonly message?: string | undefined;
+}
+
+const maxMessageLength = 1_000;
+const pullReasons = new Set(['ErrImagePull', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName']);
+const startingReasons = new Set(['ContainerCreating', 'PodInitializing']);
+
+export const waiting = (message: string): Problem => ({ message: oneLine(message), isFailure: false });
+export const failure = (message: string): Problem => ({ message: oneLine(message), isFailure: true });
+
+/** Messages come from containers and other controllers, and end up in a terminal. */
+export function oneLine(text: string): string {
+  return text
+    .slice(0, maxMessageLength)
+    .replace(/[\s\p{Cc}]+/gu, ' ')
+    .trim();
+}
+
+export function findCondition(object: TypedObject, type: string, status: string): Condition | undefined {
+  const conditions = (object as { status?: { conditions?: unknown } }).status?.conditions;
+  if (!Array.isArray(conditions)) return undefined;
+  return conditions.find((one: Condition | null) => one?.type === type && one.status === status);
+}
+
+const textOf = ({ message, reason, type }: Condition) => String(message || reason || type);
+
+export function podProblem(pod: Pod): Problem | undefined {
+  if (pod.metadata?.deletionTimestamp) return undefined;
+  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  for (const { name, image, state, lastState } of [...initContainerStatuses, ...containerStatuses]) {
+    const { reason, message = '' } = state?.waiting ?? {};
+    if (reason === undefined || startingReasons.has(reason)) continue;
+    if (pullReasons.has(reason))
+      return failure(
+        `node ${pod.spec?.nodeName} cannot pull ${image} (without a registry, use "trimast image load"): ${message}`,
+      );
+    return waiting(`container ${name}: ${reason}: ${lastState?.terminated?.message ?? message}`);
+  }
+  const unscheduled = findCondition(pod, 'PodScheduled', 'False');
+  return unscheduled && waiting(textOf(unscheduled));
+}
+
+/** `podsOf` gives the pods that a workload selects. */
+export function objectProblem(
+  kind: string,
+  isCustom: boolean,
+  object: TypedObject,
+  podsOf: () => readonly Pod[],
+): Problem | undefined {
+  if (object.metadata?.deletionTimestamp) return waiting('it is being deleted');
+  const failed = findCondition(object, 'Failed', 'True');
+  if (failed) return failure(textOf(failed));
+  if (isCustom) {
+    const notReady = findCondition(object, 'Ready', 'False');
+    if (notReady) return waiting(textOf(notReady));
+    const isUnseen = kind === 'HelmChart' && !isObserved(object);
+    return isUnseen ? waiting('Helm has not run yet') : undefined;
+  }
+  if (kind === 'Service') return serviceProblem(object as Service);
+  if (kind === 'CustomResourceDefinition')
+    return findCondition(object, 'Established', 'True') ? undefined : waiting('it is not served yet');
+  const progress = rolloutProgress(kind, object);
+  if (progress === undefined) return undefined;
+  const refused = findCondition(object, 'ReplicaFailure', 'True');
+  const problems = podsOf().flatMap((pod) => podProblem(pod) ?? []);
+  return problems.find((one) => one.isFailure) ?? problems[0] ?? waiting(refused ? textOf(refused) : progress);
+}
+
+function isObserved(object: TypedObject): boolean {
+  const { status } = object as { status?: { observedGeneration?: number } };
+  return (status?.observedGeneration ?? 0) >= (object.metadata?.generation ?? 0);
+}
+
+function serviceProblem({ spec, status }: Service): Problem | undefined {
+  if (spec?.type !== 'LoadBalancer' || status?.loadBalancer?.ingress?.length) return undefined;
+  return waiting('it has no external address yet; "kubectl describe service" shows its events');
+}
+
+function rolloutProgress(kind: string, object: TypedObject): string | undefined {
+  if (!['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind)) return undefined;
+  if (!isObserved(object)) return 'its rollout has not started';
+  const daemons = (object as DaemonSet).status;
+  const { spec, status } = object as Deployment;
+  const [wanted = 1, updated = 0, ready = 0] =
+    kind === 'DaemonSet'
+      ? [daemons?.desiredNumberScheduled, daemons?.updatedNumberScheduled, daemons?.numberAvailable]
+      : [spec?.replicas, status?.updatedReplicas, status?.availableReplicas];
+  if (kind === 'DaemonSet' && wanted === 0) return 'no node can run it yet';
+  const done = Math.min(updated, ready);
+  const hasOldPods = kind === 'Deployment' && (status?.replicas ?? 0) > updated;
+  if (done < wanted) return `${done} of ${wanted} pods are updated and ready`;
+  return hasOldPods ? 'old pods are still running' : undefined;
+}

@@ -1,0 +1,22 @@
+/** Checks the options of a built-in add-on and fills in its defaults. */
+import { AddonError, type BuiltInAddon, type OptionValues } from './types.ts';
+
+/** @throws AddonError for an unknown, missing or malformed option */
+export function resolveOptions(addon: BuiltInAddon, given: OptionValues = {}): OptionValues {
+  const names = Object.keys(addon.options);
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw new AddonError(`${addon.name} has no option "${unknown}"; it has: ${names.join(', ') || 'none'}`);
+  return Object.fromEntries(
+    Object.entries(addon.options).map(([name, option]) => {
+      const value = given[name] || option.default || '';
+      if (value === '' && option.required)
+        throw new AddonError(`${addon.name} needs --set ${name}=VALUE: ${option.description}`);
+      if (value !== '' && option.pattern && !option.pattern.test(value)) {
+        const expected = option.expected ?? `a match of ${option.pattern}`;
+        throw new AddonError(`option ${name}: expected ${expected}, got ${JSON.stringify(value.slice(0, 100))}`);
+      }
+      return [name, value];
+    }),
+  );
+}

@@ -1,0 +1,95 @@
+/** The order in which an add-on's objects are applied and pruned, and who may change an object. Pure. */
+import type { TypedObject } from '../api/types.ts';
+import { AddonError, type InventoryEntry, type Manifest, type ObjectReference, ownerLabel } from './types.ts';
+
+export const groupOf = (apiVersion: string): string => apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
+
+/** The same in every API version, so that a change of version prunes nothing. */
+export const identityOf = ({ apiVersion, kind, namespace = '', name }: ObjectReference): string =>
+  [groupOf(apiVersion), kind, namespace, name].join('/');
+
+export const describe = ({ kind, namespace, name }: ObjectReference): string =>
+  `${kind} ${namespace ? `${namespace}/` : ''}${name}`;
+
+export function referenceTo({ apiVersion, kind, metadata }: Manifest, namespaced: boolean, fallback = 'default') {
+  const namespace = namespaced ? { namespace: metadata.namespace || fallback } : {};
+  return { apiVersion, kind, ...namespace, name: metadata.name } satisfies ObjectReference;
+}
+
+export const stages = {
+  namespaces: 0,
+  policies: 1,
+  definitions: 2,
+  configuration: 3,
+  workloads: 4,
+  webhooks: 5,
+  customResources: 6,
+} as const;
+
+const stageByKind = new Map<string, number>([
+  ['Namespace', stages.namespaces],
+  ['ValidatingAdmissionPolicy', stages.policies],
+  ['ValidatingAdmissionPolicyBinding', stages.policies],
+  ['CustomResourceDefinition', stages.definitions],
+  ...['Pod', 'Deployment', 'DaemonSet', 'StatefulSet', 'ReplicaSet', 'Job', 'CronJob'].map(
+    (kind) => [kind, stages.workloads] as const,
+  ),
+  ...['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration', 'APIService'].map(
+    (kind) => [kind, stages.webhooks] as const,
+  ),
+]);
+
+/** Objects are applied by rising stage and pruned by falling stage. */
+export function stageOf(kind: string, isCustom: boolean): number {
+  return isCustom ? stages.customResources : (stageByKind.get(kind) ?? stages.configuration);
+}
+
+/** The old entries stay until their objects are pruned. @throws AddonError if an object is listed twice */
+export function extendInventory(old: readonly InventoryEntry[], wanted: readonly ObjectReference[]): InventoryEntry[] {
+  const known = new Set(old.map(identityOf));
+  const seen = new Set<string>();
+  for (const reference of wanted) {
+    if (seen.has(identityOf(reference))) throw new AddonError(`${describe(reference)} is listed twice`);
+    seen.add(identityOf(reference));
+  }
+  return [...old, ...wanted.filter((reference) => !known.has(identityOf(reference)))];
+}
+
+export const ownerOf = (object: TypedObject): string | undefined => object.metadata?.labels?.[ownerLabel];
+
+export type Claim = 'apply' | 'share' | { readonly refused: string };
+
+/** `share`: others depend on the object too, so it is used as it is and never pruned. */
+export function claim(addon: string, adopt: boolean, stage: number, live: TypedObject | undefined): Claim {
+  const owner = live && ownerOf(live);
+  if (!live || owner === addon || (adopt && owner === undefined)) return 'apply';
+  if (stage === stages.namespaces || stage === stages.definitions) return 'share';
+  if (owner === undefined) return { refused: 'it exists already; pass --adopt to take it over' };
+  return { refused: `it belongs to the add-on ${owner}; remove its label ${ownerLabel} and pass --adopt to move it` };
+}
+
+/** The manifest as it is sent: labelled, and without the fields that an export from a cluster carries. */
+export function configurationOf(addon: string, manifest: Manifest, { namespace }: ObjectReference): Manifest {
+  const { status: _status, metadata, ...content } = manifest;
+  const { name, labels, annotations } = metadata;
+  const { finalizers } = metadata as { finalizers?: string[] };
+  return {
+    ...content,
+    metadata: {
+      name,
+      ...(namespace && { namespace }),
+      labels: { ...labels, [ownerLabel]: addon },
+      ...(annotations && { annotations }),
+      ...(finalizers && { finalizers }),
+    },
+  };
+}
+
+/** The images of all containers, for an air gap. */
+export function imagesOf(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  const images = Object.entries(value).flatMap(([field, inner]) =>
+    /^(initC|c)ontainers$/.test(field) && Array.isArray(inner) ? inner.map((one) => one?.image) : imagesOf(inner),
+  );
+  return [...new Set(images.filter((image) => typeof image === 'string'))];
+}

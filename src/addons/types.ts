@@ -1,0 +1,88 @@
+/** The `Addon` kind, and what a built-in add-on provides. */
+import type { TypedObject } from '../api/types.ts';
+
+export const addonGroup = 'addons.trimast.io';
+export const addonApiVersion = `${addonGroup}/v1`;
+export const addonResource = { group: addonGroup, version: 'v1', resource: 'addons' } as const;
+
+/** Names the add-on that an object belongs to. Only objects with this label are ever pruned. */
+export const ownerLabel = `${addonGroup}/name`;
+/** An object on which this is "true" is never pruned. */
+export const keepAnnotation = `${addonGroup}/keep`;
+export const pruneFinalizer = `${addonGroup}/prune`;
+/** Holds the Secrets with users' manifests, and Helm's Jobs. */
+export const systemNamespace = 'kube-system';
+
+export interface Manifest {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly metadata: {
+    readonly name: string;
+    readonly namespace?: string | undefined;
+    readonly labels?: Readonly<Record<string, string>> | undefined;
+    readonly annotations?: Readonly<Record<string, string>> | undefined;
+  };
+  readonly [field: string]: unknown;
+}
+
+export type OptionValues = Readonly<Record<string, string>>;
+
+export interface AddonOption {
+  readonly description: string;
+  readonly default?: string;
+  readonly required?: boolean;
+  /** A value that is not empty must match. `expected` puts the pattern into words: "an e-mail address". */
+  readonly pattern?: RegExp;
+  readonly expected?: string;
+}
+
+export interface BuiltInAddon {
+  readonly name: string;
+  readonly description: string;
+  /** Raise it when `render` changes. During an upgrade, a leader leaves alone what a higher revision has applied. */
+  readonly revision: number;
+  readonly options: Readonly<Record<string, AddonOption>>;
+  /** Pure; the order does not matter. Every option is present, as an empty string if it has no value. */
+  render(options: OptionValues): readonly Manifest[];
+}
+
+export interface AddonSpec {
+  /** Absent: the add-on is the built-in one with this object's name. */
+  readonly manifests?: { readonly secret: string; readonly sha256: string } | undefined;
+  readonly options?: OptionValues | undefined;
+  /** Takes over objects that exist already. */
+  readonly adopt?: boolean | undefined;
+}
+
+export interface ObjectReference {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly namespace?: string | undefined;
+  readonly name: string;
+}
+
+export interface InventoryEntry extends ObjectReference {
+  /** A digest of the manifest and of the object's version after the last apply. Absent: not applied yet. */
+  readonly applied?: string | undefined;
+}
+
+export type AddonPhase = 'Progressing' | 'Ready' | 'Failed' | 'Removing';
+
+export interface AddonStatus {
+  readonly observedGeneration?: number | undefined;
+  readonly revision?: number | undefined;
+  readonly phase?: AddonPhase | undefined;
+  readonly message?: string | undefined;
+  /** Objects that were left alone instead of being pruned or taken over, and why. */
+  readonly notes?: readonly string[] | undefined;
+  /** Everything that may have been created. An entry is written before its object. */
+  readonly inventory?: readonly InventoryEntry[] | undefined;
+}
+
+export interface Addon extends TypedObject {
+  readonly spec: AddonSpec;
+  readonly status?: AddonStatus | undefined;
+}
+
+/** A problem that only a change by the user can resolve. */
+export class AddonError extends Error {}

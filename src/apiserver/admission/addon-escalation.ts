@@ -1,0 +1,21 @@
+/**
+ * The cluster applies an Addon's objects with full rights, so only a user who has full rights may write one. That
+ * includes its status, whose inventory says what is pruned.
+ */
+import { forbidden } from '../errors.ts';
+import type { Authorizer } from '../types.ts';
+import type { AdmissionPlugin } from './types.ts';
+
+const everything = { group: '*', version: '*', resource: '*' };
+
+export function addonEscalation(authorizer: Authorizer): AdmissionPlugin {
+  return {
+    name: 'trimast:AddonEscalation',
+    handles: ({ definition, operation }) =>
+      definition.group === 'addons.trimast.io' && (operation === 'CREATE' || operation === 'UPDATE'),
+    async validate({ user, definition, name }) {
+      if ((await authorizer.authorize({ user, verb: '*', resource: everything, path: '' })).allowed) return;
+      throw forbidden(definition, name, 'add-ons are applied with full rights, so writing one needs cluster-admin');
+    },
+  };
+}

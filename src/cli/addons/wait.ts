@@ -1,0 +1,36 @@
+/** Follows an add-on until it is ready or removed. The cluster goes on working if the command ends first. */
+import { type Addon, addonResource } from '../../addons/types.ts';
+import type { HttpClient } from '../../client/http-client.ts';
+import { CliError } from '../cli-error.ts';
+import { changePrinter, printLine, watchUntil } from '../volume-backups/follow.ts';
+
+const noController = 'no master has picked it up; all masters must run a version with add-ons';
+
+/** @throws CliError when it fails or the time is up */
+export async function waitForAddon(
+  client: HttpClient,
+  { metadata }: Addon,
+  goal: 'ready' | 'removed',
+  timeoutMs: number,
+): Promise<void> {
+  const { name = '', uid, generation = 0 } = metadata!;
+  const print = changePrinter();
+  let last: Addon['status'];
+  const isDone = (addons: readonly Addon[]) => {
+    const addon = addons.find((one) => one.metadata?.uid === uid);
+    if (!addon && goal === 'ready') throw new CliError(`${name} was disabled meanwhile`);
+    if (!addon) return true;
+    const { observedGeneration = 0, phase, message } = addon.status ?? {};
+    if (observedGeneration < generation || (goal === 'removed' && phase !== 'Removing')) return false;
+    last = addon.status;
+    if (phase === 'Failed')
+      throw new CliError(`${name}: ${message}\nThe add-on stays enabled; "trimast addon list" shows its state.`);
+    if (message) print(name, message);
+    return phase === 'Ready';
+  };
+  const deadline = AbortSignal.timeout(timeoutMs);
+  await watchUntil<Addon>(client, addonResource, isDone, deadline);
+  if (deadline.aborted)
+    throw new CliError(`${name} is not ${goal} after ${timeoutMs / 1000} s: ${last ? last.message : noController}`);
+  for (const note of last?.notes ?? []) printLine(`${name}: ${note}`);
+}

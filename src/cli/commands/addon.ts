@@ -1,0 +1,158 @@
+/** `trimast addon list|show|enable|disable|images`. */
+import { readFileSync } from 'node:fs';
+import { builtInAddons } from '../../addons/built-in/index.ts';
+import { resolveOptions } from '../../addons/options.ts';
+import { describe, extendInventory, imagesOf, referenceTo } from '../../addons/plan.ts';
+import { findAddon, listAddons, saveAddon } from '../../addons/store.ts';
+import { type Addon, AddonError, addonResource, type BuiltInAddon, type Manifest } from '../../addons/types.ts';
+import type { HttpClient } from '../../client/http-client.ts';
+import { parseDurationMs } from '../../lib/duration.ts';
+import { waitForAddon } from '../addons/wait.ts';
+import { type ApiOptions, withSession } from '../api/api-session.ts';
+import { readManifests } from '../api/read-manifests.ts';
+import { CliError } from '../cli-error.ts';
+import { renderTable } from '../render-table.ts';
+import { usageError } from '../usage-error.ts';
+import { printLine } from '../volume-backups/follow.ts';
+
+interface WaitOptions extends ApiOptions {
+  readonly wait: boolean;
+  readonly timeout: string;
+}
+
+interface EnableOptions extends WaitOptions {
+  readonly set?: readonly string[];
+  readonly setFile?: readonly string[];
+  readonly filename?: readonly string[];
+  readonly adopt?: boolean;
+}
+
+const namePattern = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
+const builtInNames = builtInAddons.map(({ name }) => name).join(', ');
+const findBuiltIn = (name: string) => builtInAddons.find((one) => one.name === name);
+
+function withClient<T>(options: ApiOptions, action: (client: HttpClient) => Promise<T>): Promise<T> {
+  return withSession(options, ({ client }) => action(client)).catch((error: unknown) => {
+    throw error instanceof AddonError ? new CliError(error.message) : error;
+  });
+}
+
+function rowOf(name: string, addon: Addon | undefined) {
+  const { observedGeneration = 0, phase = 'Pending', message = '' } = addon?.status ?? {};
+  const isSeen = observedGeneration >= (addon?.metadata?.generation ?? 0);
+  const source = addon?.spec.manifests ? 'manifests' : 'built-in';
+  if (!addon) return { name, source, status: 'Disabled', message: findBuiltIn(name)?.description ?? '' };
+  return { name, source, status: isSeen ? phase : 'Pending', message: isSeen ? message : '' };
+}
+
+export async function addonList(options: ApiOptions & { readonly output?: string }): Promise<void> {
+  const addons = new Map((await withClient(options, listAddons)).map((one) => [one.metadata!.name!, one]));
+  const names = new Set([...builtInAddons.map(({ name }) => name), ...addons.keys()]);
+  const rows = [...names].map((name) => rowOf(name, addons.get(name)));
+  if (options.output) return printLine(JSON.stringify(rows, undefined, 2));
+  process.stdout.write(renderTable([['NAME', 'SOURCE', 'STATUS', 'MESSAGE'], ...rows.map(Object.values)]));
+}
+
+export async function addonShow(name: string, options: ApiOptions): Promise<void> {
+  checkName(name);
+  const addon = await withClient(options, (client) => findAddon(client, name));
+  const builtIn = addon?.spec.manifests ? undefined : findBuiltIn(name);
+  if (!addon && !builtIn) throw new CliError(`there is no add-on "${name}"; "trimast addon list" shows all`);
+  const { status, message } = rowOf(name, addon);
+  printLine(`${name}: ${status}${message && `: ${message}`}`);
+  const values = Object.entries(builtIn?.options ?? {}).map(([key, option]) => {
+    const value = addon?.spec.options?.[key] ?? option.default ?? '';
+    return [key, value.includes('\n') ? `(${value.length} characters)` : value, option.description];
+  });
+  if (values.length > 0) process.stdout.write(`\n${renderTable([['OPTION', 'VALUE', 'DESCRIPTION'], ...values])}`);
+  const lines = [...(addon?.status?.inventory ?? []).map(describe), ...(addon?.status?.notes ?? [])];
+  if (lines.length > 0) printLine(`\n${lines.join('\n')}`);
+}
+
+/** Options that are not given stay as they are. */
+export async function addonEnable(name: string, options: EnableOptions): Promise<void> {
+  checkName(name);
+  const timeoutMs = timeoutOf(options);
+  const builtIn = findBuiltIn(name);
+  const given = readSettings(options);
+  if (!builtIn && !options.filename)
+    throw usageError(`there is no built-in add-on "${name}" (only ${builtInNames}); give your own manifests with -f`);
+  if (!builtIn && given.length > 0) throw usageError('--set is for built-in add-ons');
+  const manifests = options.filename && (readManifests(options.filename, true) as Manifest[]);
+  await withClient(options, async (client) => {
+    const old = await findAddon(client, name);
+    // A user's add-on may be older than a built-in one with its name.
+    if (manifests && builtIn && !old?.spec.manifests)
+      throw usageError(`"${name}" is a built-in add-on; choose another name for your manifests`);
+    if (!manifests && old?.spec.manifests) throw usageError(`"${name}" has your own manifests; give them with -f`);
+    const merged = { ...old?.spec.options, ...Object.fromEntries(given) };
+    if (builtIn && !manifests) resolveOptions(builtIn, merged);
+    const references = (manifests ?? []).map((one) => referenceTo(one, true));
+    extendInventory([], references);
+    const values = Object.entries(merged).filter(([, value]) => value !== '');
+    const spec = {
+      ...(values.length > 0 && { options: Object.fromEntries(values) }),
+      ...(options.adopt && { adopt: true }),
+    };
+    const addon = await saveAddon(client, name, spec, manifests);
+    if (options.wait) await waitForAddon(client, addon, 'ready', timeoutMs);
+    printLine(`${name} is ${options.wait ? 'ready' : 'enabled; "trimast addon list" shows its state'}.`);
+  });
+}
+
+export async function addonDisable(name: string, options: WaitOptions): Promise<void> {
+  checkName(name);
+  const timeoutMs = timeoutOf(options);
+  await withClient(options, async (client) => {
+    const addon = await findAddon(client, name);
+    if (!addon && !findBuiltIn(name))
+      throw new CliError(`there is no add-on "${name}"; "trimast addon list" shows all`);
+    if (!addon) return printLine(`${name} is not enabled.`);
+    await client.delete(addonResource, { name }, { preconditions: { uid: addon.metadata?.uid } });
+    if (options.wait) await waitForAddon(client, addon, 'removed', timeoutMs);
+    printLine(`${name} is ${options.wait ? 'disabled' : 'being removed'}.`);
+  });
+}
+
+export function addonImages(names: readonly string[]): void {
+  const unknown = names.find((name) => !findBuiltIn(name));
+  if (unknown !== undefined) throw usageError(`there is no built-in add-on "${unknown}" (only ${builtInNames})`);
+  const chosen = builtInAddons.filter(({ name }) => names.length === 0 || names.includes(name));
+  for (const image of new Set(chosen.flatMap(defaultImages))) printLine(image);
+}
+
+function defaultImages(addon: BuiltInAddon): string[] {
+  const defaults = Object.fromEntries(Object.entries(addon.options).map(([key, one]) => [key, one.default ?? '']));
+  // An image that is started later, by a controller, is named only by an option.
+  const named = Object.entries(defaults).flatMap(([key, value]) => (/(^|-)image$/.test(key) && value ? [value] : []));
+  return [...imagesOf(addon.render(defaults)), ...named];
+}
+
+function checkName(name: string): void {
+  if (!namePattern.test(name))
+    throw usageError(`"${name}" is not a name for an add-on: use up to 63 lower-case letters, digits and hyphens`);
+}
+
+function timeoutOf({ timeout }: WaitOptions): number {
+  const ms = parseDurationMs(timeout);
+  if (ms === undefined || !(ms > 0 && ms < 2 ** 31))
+    throw usageError(`--timeout: expected a duration such as 90s or 5m`);
+  return Math.ceil(ms);
+}
+
+function readSettings({ set = [], setFile = [] }: EnableOptions): [string, string][] {
+  const split = (flag: string, text: string): [string, string] => {
+    const at = text.indexOf('=');
+    if (at < 1) throw usageError(`${flag}: expected OPTION=VALUE, got "${text}"`);
+    return [text.slice(0, at), text.slice(at + 1)];
+  };
+  const fromFile = (text: string): [string, string] => {
+    const [key, file] = split('--set-file', text);
+    try {
+      return [key, readFileSync(file, 'utf8')];
+    } catch (error) {
+      throw usageError(`--set-file ${text}: ${(error as Error).message}`);
+    }
+  };
+  return [...set.map((text) => split('--set', text)), ...setFile.map(fromFile)];
+}
