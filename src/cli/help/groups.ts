@@ -5,7 +5,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Run a local cluster': ['up', 'down', 'start', 'stop', 'restart', 'kill', 'pause', 'resume'],
   'Install and maintain hosts': ['init', 'join', 'token', 'member', 'node', 'upgrade', 'set-address', 'leave', 'reset'],
   'Inspect and troubleshoot': ['status', 'doctor', 'ui', 'logs', 'explain', 'net', 'chaos', 'version'],
-  'Run applications': ['kubectl', 'apply', 'get', 'delete', 'scale', 'image', 'volume'],
+  'Run applications': ['kubectl', 'apply', 'get', 'delete', 'scale', 'image', 'volume', 'addon'],
   'Back up and recover': ['backup', 'recover', 'downgrade-log'],
   'Manage certificates and keys': ['user', 'certs', 'pki', 'encryption'],
   'Run single components': ['master', 'agent', 'lb', 'run', 'controllers', 'scheduler'],
