@@ -1,6 +1,6 @@
 /**
- * Sends events to a syslog server. Syslog confirms nothing: a batch counts as sent when the system has taken it, and what is on its way when a connection
- * breaks is lost.
+ * Sends events to a syslog server. Syslog confirms nothing: a batch counts as sent when the kernel has taken it. When a
+ * connection ends, what may have been in transit is sent again on the next one.
  */
 import { createSocket, type Socket, type SocketType } from 'node:dgram';
 import { isIPv6 } from 'node:net';
@@ -14,17 +14,29 @@ import type { LogOutput } from '../output.ts';
 import { unreachable } from '../unreachable.ts';
 import { defaultMaxMessageBytes, type SyslogConfig } from './config.ts';
 import { MessageEncoder } from './encode-message.ts';
+import { type Chunk, ResendWindow } from './resend-window.ts';
 
 const userFacility = 1;
 /** The most that fits into a datagram, with room for its headers. */
 const datagramBytes = 65_000;
+/** While no new batch comes along, what is in doubt is tried by itself. */
+const resendPauseMs = { first: 1_000, later: 10_000 };
+const resendTimeoutMs = 30_000;
+
+interface Connection {
+  readonly stream: Duplex;
+  readonly window: ResendWindow;
+  ended?: { readonly atMs: number; readonly isOrderly: boolean };
+}
 
 export class SyslogOutput implements LogOutput {
   readonly #config: SyslogConfig;
   readonly #context: OutputContext;
   readonly #encoder: MessageEncoder;
   readonly #closing = new AbortController();
-  #stream: Duplex | undefined;
+  #connection: Connection | undefined;
+  #inDoubt: Chunk[] = [];
+  #resendTimer: NodeJS.Timeout | undefined;
   readonly #datagrams = new Map<SocketType, Socket>();
   #last: Promise<unknown> = Promise.resolve();
 
@@ -51,7 +63,8 @@ export class SyslogOutput implements LogOutput {
 
   async close(): Promise<void> {
     this.#closing.abort(new Error('the output was closed'));
-    this.#stream?.destroy();
+    clearTimeout(this.#resendTimer);
+    this.#connection?.stream.destroy();
     await this.#last;
     for (const socket of this.#datagrams.values()) socket.close();
     this.#datagrams.clear();
@@ -69,17 +82,42 @@ export class SyslogOutput implements LogOutput {
     for (const record of records) {
       for (const message of this.#messagesOf(record)) all += `${Buffer.byteLength(message)} ${message}`;
     }
-    const stream = await this.#connect(signal);
+    const { stream, window } = await this.#connect(signal);
+    // New messages go first, in case an old one made the server hang up.
+    const chunks = [...(all === '' ? [] : [{ frames: Buffer.from(all), resends: 0 }]), ...this.#inDoubt];
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const abort = () => stream.destroy(signal.reason);
     signal.addEventListener('abort', abort, { once: true });
-    stream.write(all, (error) => (error ? reject(error) : resolve()));
+    stream.write(Buffer.concat(chunks.map(({ frames }) => frames)), (error) => (error ? reject(error) : resolve()));
     await promise.finally(() => signal.removeEventListener('abort', abort));
+    this.#inDoubt = [];
+    for (const chunk of chunks) window.add(chunk, performance.now());
   }
 
-  async #connect(signal: AbortSignal): Promise<Duplex> {
-    // Servers say nothing, so an end is all that can be heard.
-    if (this.#stream && !this.#stream.destroyed && !this.#stream.readableEnded) return this.#stream;
+  /** The open connection, if any. What one that has ended leaves in doubt is put aside for the next. */
+  #current(): Connection | undefined {
+    if (!this.#connection?.stream.destroyed) return this.#connection;
+    const { window, ended = { atMs: performance.now(), isOrderly: false } } = this.#connection;
+    this.#inDoubt = this.#inDoubt.concat(window.inDoubt(ended.atMs, ended.isOrderly));
+    this.#connection = undefined;
+    return undefined;
+  }
+
+  #resendAfter(pauseMs: number): void {
+    clearTimeout(this.#resendTimer);
+    if (this.#closing.signal.aborted) return;
+    const resend = async () => {
+      this.#current();
+      if (this.#inDoubt.length > 0) await this.#write([], AbortSignal.timeout(resendTimeoutMs));
+    };
+    this.#resendTimer = setTimeout(() => {
+      this.#last = this.#last.then(resend).catch(() => this.#resendAfter(resendPauseMs.later));
+    }, pauseMs).unref();
+  }
+
+  async #connect(signal: AbortSignal): Promise<Connection> {
+    const current = this.#current();
+    if (current) return current;
     const { server, transport, tls } = this.#config;
     const to = {
       ...this.#context.reach,
@@ -87,11 +125,18 @@ export class SyslogOutput implements LogOutput {
       tls: transport === 'tls' ? trustOf(tls) : undefined,
     };
     const stream = await connectStream(to, AbortSignal.any([signal, this.#closing.signal]));
-    stream.on('error', () => undefined);
-    stream.on('end', () => stream.destroy());
+    const connection: Connection = { stream, window: new ResendWindow() };
+    const end = (isOrderly: boolean) => {
+      connection.ended ??= { atMs: performance.now(), isOrderly };
+      stream.destroy();
+      this.#resendAfter(resendPauseMs.first);
+    };
+    // Servers say nothing, so an end is all that can be heard.
+    stream.on('error', () => end(false));
+    stream.on('end', () => end(true));
     stream.resume();
-    this.#stream = stream;
-    return stream;
+    this.#connection = connection;
+    return connection;
   }
 
   async #sendDatagrams(records: readonly LogRecord[]): Promise<void> {

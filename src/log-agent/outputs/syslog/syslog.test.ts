@@ -67,7 +67,7 @@ test.each(['tcp', 'tls'] as const)(
     expect(text.toString()).toBe(framed);
     text = Buffer.alloc(0);
     got = Promise.withResolvers();
-    // The end of the connection may still be on its way; syslog would lose the batch without a word.
+    // The end of the connection may still be on its way.
     const sendAgain = async () => {
       await one.send(records, 'b', signal);
       return text.toString();
@@ -124,4 +124,18 @@ test('a long event is split at maxMessageBytes, over UDP too, and keeps its seve
 
 test('an empty line stays empty', () => {
   expect(new MessageEncoder(1).encode(sampleRecord(0, { text: '' }))).toMatch(/\] $/);
+});
+
+test.each(['resetAndDestroy', 'end'] as const)('what a server drops before %s is sent again unasked', async (cut) => {
+  let connections = 0;
+  let text = '';
+  const server = createServer((socket) => {
+    socket.on('error', () => undefined);
+    if (++connections === 1) socket.once('data', () => socket[cut]());
+    else socket.on('data', (piece) => (text += piece));
+  });
+  await once(server.listen(0, ownHost), 'listening');
+  ends.push(() => server.close());
+  await output((server.address() as AddressInfo).port, {}).send([records[1]!], 'a', signal);
+  await expect.poll(() => text, { timeout: 30_000 }).toBe(`${Buffer.byteLength(expected[1]!)} ${expected[1]}`);
 });
