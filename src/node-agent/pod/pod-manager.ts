@@ -4,14 +4,14 @@
  */
 
 import { NO_PRESSURE, type Pressure } from '../eviction/thresholds.ts';
-import { type PodRef, type RuntimeEvent, runtimeLabels } from '../runtime/runtime.ts';
+import { type Listing, type PodRef, type RuntimeEvent, runtimeLabels } from '../runtime/runtime.ts';
 import type { WantedChange } from '../session/wanted-set.ts';
 import { asFromApi, configAnnotations, isMirror, isStatic } from '../static-pods/annotations.ts';
 import { relistIntervals, relists } from '../stats/agent-metrics.ts';
 import { admit, type NodeCapacity } from './admission.ts';
 import { judgeResize } from './allocation.ts';
 import type { WorkerContext } from './context.ts';
-import { hasPredecessor } from './predecessors.ts';
+import { hasPredecessor, mayMeetStranger } from './predecessors.ts';
 import type { WantedPod } from './types.ts';
 import { UserIds } from './user-ids.ts';
 import { PodWorker } from './worker.ts';
@@ -19,6 +19,7 @@ import { PodWorker } from './worker.ts';
 const RELIST_MS = 10_000;
 /** An event of something unknown is usually of a container that a worker is just making. */
 const RELIST_SOON_MS = 100;
+const RETRY_STRANGERS_MS = 1_000;
 /** The runtime does not answer, and static pods are to start. */
 const RETRY_STATICS_MS = 1_000;
 const EXIT_CHECKS_MS = [50, 150, 400, 1_000];
@@ -40,6 +41,10 @@ export class PodManager {
   readonly #deferred = new Set<string>();
   /** By name: new pods that have no worker yet, because a removed pod may still write to their volumes. */
   readonly #successors = new Map<string, WantedPod>();
+  /** See {@link mayMeetStranger}. They are found when the agent's record of its pods is missing or outdated. */
+  #strangers: Map<string, string> | undefined;
+  /** Pods with a container that ran when this agent started. */
+  #foundRunning: ReadonlySet<string> = new Set();
   #pressure: Pressure = NO_PRESSURE;
   readonly #abort = new AbortController();
   readonly #listeners = new Map<string, Set<() => void>>();
@@ -85,7 +90,29 @@ export class PodManager {
 
   start(): void {
     this.#context.runtime.watch((event) => this.#onEvent(event), this.#abort.signal);
-    if (this.#context.runtime.kind !== 'hollow') this.#relistIn(RELIST_MS);
+    if (this.#context.runtime.kind === 'hollow') this.#strangers = new Map();
+    else {
+      this.#relistIn(RELIST_MS);
+      void this.#findStrangers();
+    }
+  }
+
+  async #findStrangers(): Promise<void> {
+    const { runtime, clock } = this.#context;
+    const listing = await runtime.list().catch(() => undefined);
+    if (this.#abort.signal.aborted) return;
+    if (!listing) return void clock.setTimer(RETRY_STRANGERS_MS, () => void this.#findStrangers());
+    this.#foundRunning = runningPods(listing);
+    const waiting = this.#successorUids();
+    const isKnown = (uid: string) => waiting.has(uid) || this.workers.get(uid)?.removed === false;
+    const found = listing.sandboxes.filter((sandbox) => !isStatic({ metadata: sandbox })).map(({ pod }) => pod);
+    const unknown = found.filter(({ uid }) => this.#foundRunning.has(uid) && !isKnown(uid));
+    this.#strangers = new Map(unknown.map(({ uid, namespace }) => [uid, namespace]));
+    this.#startSuccessors();
+  }
+
+  #successorUids(): Set<string> {
+    return new Set(this.#successors.values().map(({ metadata }) => metadata.uid));
   }
 
   /** Leaves every pod as it is. */
@@ -186,6 +213,7 @@ export class PodManager {
       if (metadata.namespace === namespace && metadata.name === name && metadata.uid !== uid) worker.remove();
     }
     if (!pod || uid === undefined) return;
+    this.#strangers?.delete(uid);
     const worker = this.workers.get(uid);
     if (worker) worker.update(pod);
     else this.#successors.set(`${namespace}/${name}`, pod);
@@ -195,7 +223,8 @@ export class PodManager {
     if (this.#successors.size === 0 || this.#abort.signal.aborted) return;
     const removed = [...this.workers.values()].filter((worker) => worker.removed).map(({ pod }) => pod);
     for (const [name, pod] of this.#successors) {
-      if (hasPredecessor(pod, removed)) continue;
+      const isRunning = this.#foundRunning.has(pod.metadata.uid);
+      if (!isRunning && (hasPredecessor(pod, removed) || mayMeetStranger(pod, this.#strangers))) continue;
       this.#successors.delete(name);
       this.#add(pod);
     }
@@ -208,6 +237,7 @@ export class PodManager {
     void worker.done.then(() => {
       if (this.workers.get(uid) === worker) this.workers.delete(uid);
       this.#deferred.delete(uid);
+      this.#strangers?.delete(uid);
       this.changed(uid);
       this.#startSuccessors();
       if (!isStatic(worker.pod)) return;
@@ -277,6 +307,9 @@ export class PodManager {
       for (const { pod, id, ready } of listing.sandboxes) note(pod.uid, `${id} ${ready}`);
       for (const { podUid, id, state } of listing.containers) note(podUid, `${id} ${state}`);
       this.#foundFirst ??= new Set(now.keys());
+      const running = runningPods(listing);
+      for (const uid of this.#strangers?.keys() ?? []) if (!running.has(uid)) this.#strangers?.delete(uid);
+      this.#startSuccessors();
       if (this.#isConfirmed && [...now.keys()].some((uid) => !this.workers.has(uid))) void this.#removeOrphans();
       for (const [uid, worker] of this.workers) {
         const { sandboxes, containers } = worker.seen;
@@ -314,8 +347,9 @@ export class PodManager {
         if (!orphans.has(pod.uid) || pod.name === '') orphans.set(pod.uid, orphans.get(pod.uid) ?? pod);
       for (const uid of [...((await cgroups?.list()) ?? []), ...(volumeLeases?.pods ?? [])])
         if (!orphans.has(uid)) orphans.set(uid, { uid, namespace: '', name: '' });
+      const waiting = this.#successorUids();
       for (const { uid, namespace, name } of orphans.values()) {
-        if (this.workers.has(uid) || statics.has(uid)) continue;
+        if (this.workers.has(uid) || waiting.has(uid) || statics.has(uid)) continue;
         logger.info({ pod: `${namespace}/${name}`, uid }, 'pod is not wanted here: removing what is left of it');
         this.#removeOrphan({ uid, namespace, name });
       }
@@ -348,6 +382,10 @@ export class PodManager {
     this.#hasStaticsLeft = false;
     this.#startStatics();
   }
+}
+
+function runningPods({ containers }: Listing): Set<string> {
+  return new Set(containers.filter(({ state }) => state === 'running').map(({ podUid }) => podUid));
 }
 
 function nameOf({ metadata }: WantedPod): string {

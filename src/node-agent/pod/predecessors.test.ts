@@ -15,23 +15,30 @@ const podOf = (name: string, uid: string, claimName: string) =>
     { name, uid },
   );
 
-test.each(['db', 'renamed'])('pod %s starts only when the removed pod on its claim has stopped', async (name) => {
+test.each([
+  ['db', 'runs'],
+  ['renamed', 'runs'],
+  ['db', 'restarts without its record'],
+  ['renamed', 'restarts without its record'],
+])('pod %s starts only when the removed pod on its claim has stopped, while the agent %s', async (name, course) => {
   const master = new FakeDispatcher();
   await master.start();
   master.set({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'node-1' } });
   const runtime = new FakeRuntime(Date.now);
   runtime.stubborn.add('old');
   const hostDns = { servers: [], searches: [], options: [] };
-  const agent = await startNodeAgent({
-    identity: { name: 'node-1', address: '192.0.2.1', port: 10250, labels: {}, machine: hollowMachine('node-1') },
-    masters: [master.address],
-    credentials: grpc.credentials.createInsecure(),
-    runtime,
-    storage: { ...createNoStorage(), prepare: async () => undefined },
-    facts: { seccompDir: '', clusterDns: [], clusterDomain: 'cluster.local', hostDns },
-    clock: systemClock,
-    logger: silentLogger,
-  });
+  const start = () =>
+    startNodeAgent({
+      identity: { name: 'node-1', address: '192.0.2.1', port: 10250, labels: {}, machine: hollowMachine('node-1') },
+      masters: [master.address],
+      credentials: grpc.credentials.createInsecure(),
+      runtime,
+      storage: { ...createNoStorage(), prepare: async () => undefined },
+      facts: { seccompDir: '', clusterDns: [], clusterDomain: 'cluster.local', hostDns },
+      clock: systemClock,
+      logger: silentLogger,
+    });
+  let agent = await start();
   onTestFinished(async () => {
     runtime.kill('old');
     await agent.stop();
@@ -41,9 +48,13 @@ test.each(['db', 'renamed'])('pod %s starts only when the removed pod on its cla
   const old = podOf('db', 'old', 'data');
   master.set(old);
   await expect.poll(running).toEqual(['old']);
+  if (course !== 'runs') await agent.stop();
   if (name !== 'db') master.remove(old);
   master.set(podOf(name, 'new', 'data'));
-  master.set(podOf('unrelated', 'unrelated', 'other'));
+  // A pod whose specification is lost may use any claim of its namespace.
+  const unrelated = podOf('unrelated', 'unrelated', 'other');
+  master.set(course === 'runs' ? unrelated : { ...unrelated, metadata: { ...unrelated.metadata, namespace: 'b' } });
+  if (course !== 'runs') agent = await start();
   await expect.poll(running).toContain('unrelated');
   expect(running()).toEqual(['old', 'unrelated']);
   await expect.poll(() => runtime.calls.join()).toContain('stop old');

@@ -5,6 +5,15 @@
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import type { WantedPod } from './types.ts';
 
+/**
+ * `strangers`: the namespaces, by UID, of pods that were found running but whose specification is unknown, so that they
+ * may use any claim there. Undefined while the runtime has not been asked.
+ */
+export function mayMeetStranger(pod: WantedPod, strangers: ReadonlyMap<string, string> | undefined): boolean {
+  if (claimNames(pod).length === 0) return false;
+  return strangers === undefined || strangers.values().some((namespace) => namespace === pod.metadata.namespace);
+}
+
 /** `removed`: pods that are being stopped. Of one that an earlier agent left, only the name is known. */
 export function hasPredecessor(pod: WantedPod, removed: Iterable<WantedPod>): boolean {
   const claims = claimNames(pod);
