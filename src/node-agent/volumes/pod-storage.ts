@@ -4,6 +4,7 @@
  * What is written is remembered nowhere else: a restarted agent finds it by the same paths.
  */
 
+import { readlinkSync } from 'node:fs';
 import { chmod, mkdir, open, readdir, readFile, readlink, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Container, Volume, VolumeMount } from '../../api/generated/types/core-v1.ts';
@@ -230,7 +231,14 @@ class DiskStorage implements PodStorage {
 
   localVolume(pod: WantedPod, volume: Volume): string | undefined {
     const source = this.#sources.find((one) => one.handles(volume));
-    return source?.usesPodDisk(volume) ? this.#placeOf(pod.metadata.uid, volume.name) : undefined;
+    if (!source?.usesPodDisk(volume)) return undefined;
+    const place = this.#placeOf(pod.metadata.uid, volume.name);
+    try {
+      return volume.emptyDir ? readlinkSync(place) : place;
+    } catch {
+      // It is no link.
+      return place;
+    }
   }
 
   claims({ metadata, spec }: WantedPod): PodClaim[] {

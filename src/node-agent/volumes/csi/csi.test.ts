@@ -200,6 +200,21 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(drivers()).toEqual([]));
   });
 
+  it('keeps an emptyDir where backup agents look, counts it there, and removes it with the pod', async () => {
+    const storage = await startAgent();
+    const scratch = { name: 'data', emptyDir: {} };
+    const pod = podOf('uid-1');
+    const plain = { ...pod, spec: { ...pod.spec, volumes: [scratch] } };
+    await prepare(storage, plain);
+    await writeFile(join(await shownTo(storage, plain), 'file'), 'kept');
+    await prepare(await startAgent(), plain);
+    const directory = join(folder, 'kubelet/pods/uid-1/volumes/kubernetes.io~empty-dir/data');
+    expect(await readFile(join(directory, 'file'), 'utf8')).toBe('kept');
+    expect(storage.localVolume(plain, scratch)).toBe(directory);
+    await storage.remove(plain.metadata);
+    expect(await readdir(join(folder, 'kubelet/pods'))).toEqual([]);
+  });
+
   it('stages a volume once, publishes it to each pod, and gets it back in reverse, also from the next agent', async () => {
     const storage = await startAgent();
     const driver = await startDriver();

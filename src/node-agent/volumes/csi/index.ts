@@ -126,6 +126,10 @@ export class CsiVolumes {
     return this.#published.addPod(podUid);
   }
 
+  emptyDirsOf(podUid: string): string {
+    return this.#published.emptyDirsOf(podUid);
+  }
+
   /** What the node needs of drivers' volumes, as in its status. */
   volumesInUse(): Promise<readonly string[]> {
     return this.#published.inUse();

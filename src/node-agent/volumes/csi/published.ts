@@ -81,6 +81,11 @@ export class PublishedVolumes {
     await mkdir(join(this.#folder.pods, podUid, 'volumes'), { recursive: true, mode: 0o750 });
   }
 
+  /** Where kubelet keeps the emptyDir volumes of a pod. */
+  emptyDirsOf(podUid: string): string {
+    return join(this.#folder.pods, podUid, 'volumes', 'kubernetes.io~empty-dir');
+  }
+
   /** Once its volumes are removed. What others have put there stays. */
   async removePod(podUid: string): Promise<void> {
     const folder = join(this.#folder.pods, podUid);
@@ -97,7 +102,7 @@ export class PublishedVolumes {
   async remove(one: Published): Promise<void> {
     await removeTree(this.#placeOf(one));
     const others = await this.ofPod(one.podUid);
-    if (others.length < 2) await removeTree(join(this.#folder.pods, one.podUid));
+    if (others.length < 2) await this.removePod(one.podUid);
     (await this.#all()).delete(keyOf(one));
   }
 

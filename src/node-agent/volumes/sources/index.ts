@@ -35,6 +35,8 @@ export interface DriverVolumes {
   readonly inline: VolumeSource;
   /** For every pod, with or without such volumes. */
   addPod?(podUid: string): Promise<void>;
+  /** Where backup agents look for the pod's emptyDir volumes. */
+  emptyDirsOf?(podUid: string): string;
   /** Of a volume as the pod calls it. Undefined: no driver says anything of it. @throws Error that of the driver */
   state(podUid: string, volume: string): Promise<VolumeState | undefined>;
 }
@@ -57,7 +59,7 @@ export function volumeSources({
     iscsi.persistent,
   ];
   return [
-    emptyDirSource(mounter),
+    emptyDirSource(mounter, drivers?.emptyDirsOf?.bind(drivers)),
     filesSource(memory),
     hostPathSource(onNode),
     imageSource(mounter, mountImage),
