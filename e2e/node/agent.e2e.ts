@@ -2,6 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { Exec, KubeConfig } from '@kubernetes/client-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
@@ -53,6 +55,18 @@ test('a pod is resized in place: same container, other limits in the kernel', as
   });
   expect(quota()).toBe('20000');
   expect((await get('sized')).status!.containerStatuses![0]).toMatchObject({ containerID: container, restartCount: 0 });
+});
+
+test('an exec may ask for standard error alone', async () => {
+  const config = new KubeConfig();
+  config.loadFromFile(cluster.kubeconfig);
+  const stderr = new PassThrough();
+  const command = ['sh', '-c', 'head -c 300000 /dev/zero; echo warned >&2'];
+  const status = await new Promise((resolve, reject) =>
+    new Exec(config).exec('default', 'sized', 'main', command, null, stderr, null, false, resolve).catch(reject),
+  );
+  expect(status).toMatchObject({ status: 'Success' });
+  expect(String(stderr.read())).toBe('warned\n');
 });
 
 test('a Secret that a pod uses stands in no file of masters and workers, and nobody else can list their folders', async () => {

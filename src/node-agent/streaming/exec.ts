@@ -52,7 +52,8 @@ export class ContainerdExecutor implements CommandExecutor {
     const spec = await this.#processSpec(request);
     const fifos = await createFifos({
       stdin: streams.stdin !== undefined,
-      stdout: streams.stdout !== undefined,
+      // The shim connects no output at all unless it is given this one.
+      stdout: true,
       stderr: streams.stderr !== undefined && !request.tty,
     });
     const ids = { containerId, execId: `exec-${randomUUID()}` };
@@ -87,6 +88,7 @@ export class ContainerdExecutor implements CommandExecutor {
       { from: fifos.stderr, to: streams.stderr },
     ].filter((output): output is Output => output.from !== undefined && output.to !== undefined);
     for (const { from, to } of outputs) from.pipe(to, { end: false });
+    if (!streams.stdout) fifos.stdout?.resume();
     const outputsEnded = Promise.all(outputs.map(({ from }) => closed(from)));
 
     await this.#tasks.unary(Tasks.method.start, ids, timeLimit());
