@@ -7,6 +7,7 @@ import {
   type Image,
   type ImageBlob,
   registryResources,
+  unrecordedLayersAnnotation,
 } from '../api/image-registry/types.ts';
 import { isReason } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
@@ -69,6 +70,10 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   const blobs = (await list<TypedObject & ImageBlob>(registryResources.blobs)).filter((blob) => !isCached(blob));
   const byKeeper = Map.groupBy(blobs, ({ spec }) => spec.nodes.toSorted((a, b) => rankOf(a) - rankOf(b))[0]);
   for (const [node, layers] of byKeeper) add(node, describeLayers(layers.length));
+  for (const { metadata } of nodes) {
+    const layers = Number(metadata?.annotations?.[unrecordedLayersAnnotation]);
+    if (layers > 0) add(metadata?.name, `unrecorded ${describeLayers(layers)}`);
+  }
   return data;
 }
 

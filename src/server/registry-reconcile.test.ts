@@ -1,9 +1,11 @@
 /** The registry's disks against its records, and pruning. A real restore is in e2e/node/registry-recovery.full.e2e.ts. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Node } from '../api/generated/types/core-v1.ts';
 import type { RegistryReport } from '../api/image-registry/reports.ts';
 import { registryResources } from '../api/image-registry/types.ts';
 import { resources, type TypedObject } from '../api/types.ts';
+import { readNodeData } from '../client/node-data.ts';
 import { systemClock } from '../lib/clock.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { RegistryError, Upkeep } from '../registry/index.ts';
@@ -105,6 +107,10 @@ describe('after a restore', () => {
     expect((await check()).unrecordedLayers).toEqual([
       { digest, sizeBytes: 5, nodes: ['node-1', 'node-2'], hasImage: false },
     ]);
+    const { items } = await cluster.client.list<Node>(resources.nodes);
+    expect((await readNodeData(cluster.client, items)).get('node-2')).toContain(
+      "unrecorded image layers of the cluster's registry (1)",
+    );
     await maintain('adopt?layers=found/layers:1');
     expect(JSON.parse((await must('GET', '/v2/found/layers/manifests/1')).text).layers).toMatchObject([{ digest }]);
     expect((await must('GET', `/v2/found/layers/blobs/${digest}`)).text).toBe('loose');

@@ -112,3 +112,6 @@ export interface ImageBlobHold {
 /** Images of the pull-through cache are in this namespace, in repositories with this prefix. */
 export const cacheNamespace = 'kube-system';
 export const cachePrefix = 'cache/';
+
+/** On a Node: how many layers on its disk have no record. A node group keeps such a machine. */
+export const unrecordedLayersAnnotation = 'trimast.io/unrecorded-layers';

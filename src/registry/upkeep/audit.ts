@@ -12,6 +12,8 @@ export interface AuditOptions extends SurveyOptions {
   readonly sync: EpochSync;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** For each node whose disk was read. */
+  readonly onUnrecorded?: (node: string, layers: number) => Promise<void>;
 }
 
 /** False: some of it has to be tried again. */
@@ -34,6 +36,8 @@ export async function auditDisks(options: AuditOptions, wantedCopies: number): P
       logger.info({ node: node.name, digest }, 'a blob that no image needs was removed');
     else isComplete = false;
   }
+  for (const { node, blobs } of survey.disks)
+    await options.onUnrecorded?.(node.name, plan.unrecorded.intersection(blobs).size);
   if (plan.unrecorded.size > 0)
     logger.warn({ count: plan.unrecorded.size }, 'layers without a record are kept: see "trimast image check"');
   return isComplete;

@@ -5,7 +5,7 @@
  */
 
 import type { Node } from '../../api/generated/types/core-v1.ts';
-import { registryResources } from '../../api/image-registry/types.ts';
+import { registryResources, unrecordedLayersAnnotation } from '../../api/image-registry/types.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
 import { EventRecorder } from '../../client/events.ts';
@@ -57,6 +57,8 @@ export class Upkeep {
   readonly #events: EventRecorder;
   /** Images whose missing layers have been reported. */
   #incomplete = new Set<string>();
+  /** What each Node's {@link unrecordedLayersAnnotation} says. */
+  readonly #unrecorded = new Map<string, string | undefined>();
   #isAuditDue = false;
   #cancelTimer: (() => void) | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
@@ -86,6 +88,8 @@ export class Upkeep {
     void this.#follow(registryResources.registries, look);
     void this.#follow(resources.nodes, (node: Node, isGone) => {
       const name = node.metadata?.name ?? '';
+      if (isGone) this.#unrecorded.delete(name);
+      else this.#unrecorded.set(name, node.metadata?.annotations?.[unrecordedLayersAnnotation]);
       const isReady = !isGone && factsOf(node).isReady;
       if (readiness.get(name) === isReady) return;
       readiness.set(name, isReady);
@@ -140,7 +144,18 @@ export class Upkeep {
   /** Reconciles records with disks (`audit-plan.ts`). False: some of it has to be tried again. */
   async audit(): Promise<boolean> {
     const { copies } = await readSettings(this.#options.client);
-    return auditDisks({ ...this.#options, catalog: this.#catalog, sync: this.#sync }, copies);
+    const onUnrecorded = (node: string, layers: number) => this.#reportUnrecorded(node, layers);
+    return auditDisks({ ...this.#options, catalog: this.#catalog, sync: this.#sync, onUnrecorded }, copies);
+  }
+
+  async #reportUnrecorded(name: string, layers: number): Promise<void> {
+    const value = layers > 0 ? String(layers) : undefined;
+    if (this.#unrecorded.get(name) === value) return;
+    const patch = { metadata: { annotations: { [unrecordedLayersAnnotation]: value ?? null } } };
+    await this.#options.client.patch(resources.nodes, { name }, 'merge', patch).then(
+      () => this.#unrecorded.set(name, value),
+      (error: unknown) => (isReason(error, 'NotFound') ? undefined : Promise.reject(error)),
+    );
   }
 
   /** Records an event when an image is first seen to have a layer that is on no existing node. */
