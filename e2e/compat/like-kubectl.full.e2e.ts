@@ -60,7 +60,10 @@ async function objectsIn(namespace: string): Promise<unknown> {
 }
 
 function stdoutOf({ stdout }: Output): string {
-  const text = stdout.replace(/side-[kt]/g, 'NAMESPACE').replace(/(?<= )\d+[sm](\d+s)?( +|$)/gm, 'AGE ');
+  const text = stdout
+    .replace(/^( {8}"resourceVersion": )"\d+"(?=\n {4}}\n}\n$)/m, '$1""')
+    .replace(/side-[kt]/g, 'NAMESPACE')
+    .replace(/(?<= )\d+[sm](\d+s)?( +|$)/gm, 'AGE ');
   return kubectlMinor < 34 ? text.replace(/ from \S+ namespace/g, '') : text;
 }
 
@@ -276,6 +279,11 @@ describe('reading', () => {
     const [mine, real] = await Promise.all([trimast(line, shared), kubectl(line, shared)]);
     expectSame(mine, real, code);
     if (code === 0) expect(mine.stderr).toBe(real.stderr);
+  });
+
+  test('a list of one type has the version to watch from, which kubectl leaves out', async () => {
+    const { stdout } = await trimast('get cm -o json', shared);
+    expect(JSON.parse(stdout).metadata.resourceVersion).toMatch(/^\d+$/);
   });
 
   test('get -o yaml gives the same values', async () => {

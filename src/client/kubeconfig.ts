@@ -34,11 +34,16 @@ interface Section {
   readonly directory: string;
 }
 
-/** With the advice that the error gives. */
-const unsupported: Readonly<Record<string, string>> = {
+/** Refused unless the user also has credentials that are supported. With the advice that the error gives. */
+const unsupportedCredentials: Readonly<Record<string, string>> = {
   'auth-provider': 'use an exec credential plugin',
   username: 'use a token or a client certificate',
   password: 'use a token or a client certificate',
+};
+const supportedCredentials = ['token', 'tokenFile', 'client-certificate', 'client-certificate-data', 'exec'];
+
+/** Ignoring these would act as somebody else, or by another route, than the file says. */
+const unsupported: Readonly<Record<string, string>> = {
   as: "use that user's own credentials",
   'as-uid': "use that user's own credentials",
   'as-groups': "use that user's own credentials",
@@ -147,7 +152,8 @@ function findSection(files: readonly Section[], kind: 'context' | 'cluster' | 'u
     const entry = ((file[`${kind}s`] ?? []) as readonly Fields[]).find((one) => String(one.name) === name);
     if (!entry) continue;
     const fields = (entry[kind] ?? {}) as Fields;
-    for (const [field, advice] of Object.entries(unsupported)) {
+    const hasCredentials = supportedCredentials.some((field) => fields[field]);
+    for (const [field, advice] of Object.entries({ ...(!hasCredentials && unsupportedCredentials), ...unsupported })) {
       if (Object.keys(fields[field] ?? '').length > 0)
         throw new Error(`kubeconfig: ${kind} "${name}": ${field} is not supported: ${advice}`);
     }

@@ -85,13 +85,20 @@ export async function locateObjects(
 }
 
 export async function listObjects(
+  session: ApiSession,
+  query: Query,
+  options: SelectionOptions,
+): Promise<TypedObject[]> {
+  return (await listWithVersion(session, query, options)).items;
+}
+
+export async function listWithVersion(
   { client }: ApiSession,
   { resource, namespace }: Query,
   { selector: labelSelector, fieldSelector }: SelectionOptions,
-): Promise<TypedObject[]> {
+): Promise<{ readonly items: TypedObject[]; readonly resourceVersion: string }> {
   const items: TypedObject[] = [];
-  let next: string | undefined;
-  do {
+  for (let next: string | undefined; ; ) {
     const page = await client.list(resource, {
       namespace,
       labelSelector,
@@ -101,6 +108,6 @@ export async function listObjects(
     });
     items.push(...page.items);
     next = page.continue;
-  } while (next);
-  return items;
+    if (!next) return { items, resourceVersion: page.resourceVersion };
+  }
 }

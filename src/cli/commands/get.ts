@@ -7,7 +7,7 @@ import { writeYaml } from '../../lib/yaml/index.ts';
 import { type ApiSession, withSession } from '../api/api-session.ts';
 import { printTables, type ResourceTable, type Table, type TableOptions } from '../api/print-table.ts';
 import { Failures, typeName } from '../api/results.ts';
-import { listObjects, pageSize, type Query, resolveQueries, type SelectionOptions } from '../api/selection.ts';
+import { listWithVersion, pageSize, type Query, resolveQueries, type SelectionOptions } from '../api/selection.ts';
 import { usageError } from '../usage-error.ts';
 
 const tableAccept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
@@ -44,16 +44,19 @@ export async function get(
       else if (failures.count === 0 && !ignoreNotFound) process.stderr.write(nothingFound(queries));
     } else if (output === 'name') {
       const lines = await fetchAll(async (query) =>
-        (await fetchObjects(session, query, options)).map(
+        (await fetchObjects(session, query, options)).items.map(
           (one) => `${typeName(query.resource)}/${one.metadata?.name}\n`,
         ),
       );
       process.stdout.write(lines.join(''));
     } else {
-      const objects = await fetchAll((query) => fetchObjects(session, query, options));
+      const lists = await fetchAll(async (query) => [await fetchObjects(session, query, options)]);
+      const objects = lists.flatMap(({ items }) => items);
+      // kubectl leaves this empty, but scripts start a watch from it.
+      const resourceVersion = (queries.length === 1 && lists[0]?.resourceVersion) || '';
       const isSingle = queries.length === 1 && queries[0]!.name !== undefined;
       if (objects.length > 0 || !(isSingle || ignoreNotFound))
-        process.stdout.write(serialize(objects, isSingle, options));
+        process.stdout.write(serialize(objects, isSingle, resourceVersion, options));
     }
     failures.throwIfAny();
   });
@@ -64,10 +67,14 @@ function nothingFound(queries: readonly Query[]): string {
   return `No resources found${isNamespaced ? ` in ${queries[0]!.namespace} namespace.` : ''}\n`;
 }
 
-async function fetchObjects(session: ApiSession, query: Query, options: GetOptions): Promise<TypedObject[]> {
+async function fetchObjects(
+  session: ApiSession,
+  query: Query,
+  options: GetOptions,
+): Promise<{ readonly items: TypedObject[]; readonly resourceVersion?: string }> {
   const { resource, namespace, name } = query;
-  if (name === undefined) return listObjects(session, query, options);
-  return [await session.request('GET', resourcePath(resource, namespace, name))];
+  if (name === undefined) return listWithVersion(session, query, options);
+  return { items: [await session.request('GET', resourcePath(resource, namespace, name))] };
 }
 
 /** One for each page. */
@@ -88,12 +95,17 @@ async function fetchTables(session: ApiSession, query: Query, options: GetOption
   return tables;
 }
 
-function serialize(objects: readonly TypedObject[], isSingle: boolean, options: GetOptions): string {
+function serialize(
+  objects: readonly TypedObject[],
+  isSingle: boolean,
+  resourceVersion: string,
+  options: GetOptions,
+): string {
   const items = objects.map((object) => {
     const { managedFields: _, ...metadata } = object.metadata ?? {};
     return options.showManagedFields ? object : { ...object, metadata };
   });
-  const list = { apiVersion: 'v1', kind: 'List', items, metadata: { resourceVersion: '' } };
+  const list = { apiVersion: 'v1', kind: 'List', items, metadata: { resourceVersion } };
   const value = withSortedKeys(isSingle ? items[0] : list);
   return options.output === 'yaml' ? writeYaml(value) : `${JSON.stringify(value, undefined, 4)}\n`;
 }

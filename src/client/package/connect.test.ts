@@ -193,6 +193,11 @@ describe('kubeconfigs', () => {
   ])('%j %j is refused', (user, clusterFields, message) => {
     expect(() => loadKubeconfig(kubeconfigOf(user, clusterFields))).toThrow(message);
   });
+
+  it('leftovers of older sign-in methods do not stand in the way of a token', () => {
+    const user = { token: 't', username: 'a', password: 'b', 'auth-provider': { name: 'oidc' } };
+    expect(loadKubeconfig(kubeconfigOf(user, {})).token).toBe('t');
+  });
 });
 
 describe('calls', () => {
