@@ -87,7 +87,11 @@ test('the Debian package brings a master and is upgraded below it; removal keeps
   const volume = '/var/lib/trimast/agent/disk/volumes/a';
   await machine.must('mkdir', '-p', volume);
   await machine.writeFile(`${volume}/image`, 'data');
+  await machine.must('trimast', 'backup', 'create');
+  const keys = await machine.must('trimast', 'backup', 'keys', '-');
   expect(await apt('purge', 'trimast')).toContain('volumes and registry layers in /var/lib/trimast stay');
+  expect(await machine.must('sh', '-c', 'cat /var/lib/trimast/backups/keys-*/cluster.keys')).toBe(keys);
+  await machine.must('rm', '-r', '/var/lib/trimast/backups');
   expect((await machine.must('find', '/var/lib/trimast', '-type', 'f')).trim()).toBe(`${volume}/image`);
   await machine.must('rm', '-r', '/var/lib/trimast');
   expect(await machine.must('ls', '/etc', '/var/lib', '/var/log', '/var/cache')).not.toContain('trimast');
