@@ -48,6 +48,10 @@ test('a volume of a machine that is master and worker outlives leave and reset, 
     machines.get('m2').must('sh', '-c', `for image in /var/lib/trimast/agent/disk/volumes/*/image; do ${script}; done`);
   const contents = () => forImages('head -c 4 "$image" || true');
   await forImages('printf data 1<>"$image"');
+  const atTerminal = `(until grep -qs yes/no /root/seen; do sleep 0.2; done; echo no) | script -qfec '${trimastCommand.join(' ')} leave' /root/seen`;
+  const declined = await machines.get('m2').run('sh', '-c', atTerminal);
+  expect(declined.stdout).toMatch(/Leave without moving.*nothing was changed. Run "trimast volume move --from m2"/s);
+  expect(await run('m1', 'get', 'node', 'm2')).not.toContain('SchedulingDisabled');
   expect(await run('m2', 'leave')).toContain('volume pvc-');
   expect(await run('m2', 'reset')).toMatch(/Kept:.*volume pvc-/s);
   await joinAs('--master', '--worker');

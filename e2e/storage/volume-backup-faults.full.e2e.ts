@@ -1,5 +1,5 @@
 /** The leader or the agents are killed at each step of a backup, a restore and a move. */
-import { globSync, mkdirSync, readdirSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -23,7 +23,17 @@ const checksum = (of: VolumeApp) => of.sh('sha256sum </data/file');
 let original: string;
 let client: HttpClient;
 
+/** The agents find this `cp` first. It holds the copy of a snapshot, during which the volume is frozen. */
+const shims = join(cluster.dir, 'shims');
+const holdingCp = `#!/bin/sh
+if [ -e ${shims}/hold ]; then echo $PPID $$ >${shims}/pids; rm ${shims}/hold; exec sleep 600; fi
+exec /bin/cp "$@"
+`;
+
 beforeAll(async () => {
+  mkdirSync(shims, { recursive: true });
+  writeFileSync(join(shims, 'cp'), holdingCp, { mode: 0o755 });
+  process.env.PATH = `${shims}:${process.env.PATH}`;
   await cluster.up('--masters', '3', '--workers', '2');
   client = new HttpClient(loadKubeconfig(cluster.kubeconfig));
   mkdirSync(place);
@@ -61,6 +71,23 @@ async function inPhase(phase: string, start: () => void): Promise<void> {
 }
 
 const images = () => globSync('data/*/disk/*/*/image', { cwd: cluster.dir });
+
+test('a volume thaws, and the backup resumes, when the agent and its copy are killed during the snapshot', async () => {
+  rmSync(join(shims, 'pids'), { force: true });
+  writeFileSync(join(shims, 'hold'), '');
+  const command = cluster.must('volume', 'backup', 'create');
+  await killWhen('agents', async () => {
+    await waitFor('the copy', async () => !existsSync(join(shims, 'hold')), 120_000);
+    // The shell that would thaw is stopped first, so that it dies without doing so.
+    const pids = readFileSync(join(shims, 'pids'), 'utf8').trim().split(' ').map(Number);
+    process.kill(pids[0]!, 'SIGSTOP');
+    setImmediate(() => pids.map((pid) => process.kill(pid, 'SIGKILL')));
+  });
+  expect(await command).toMatch(/: backup [0-9a-f]{8}/);
+  await app.sh('test ! -e /tmp/locked; touch /data/written; sync');
+  expect(await checksum(app)).toBe(original);
+  expect(images()).toHaveLength(1);
+}, 300_000);
 
 describe.each(['leader', 'agents'] as const)('%s killed', (victims) => {
   test.each(['pre', 'post', 'upload'])(

@@ -70,6 +70,15 @@ test('volumes move without any backup settings, and the source is deleted', asyn
   expect(String(left)).toBe('');
 }, 400_000);
 
+test('--from empties a node', async () => {
+  const { node } = await files.volume();
+  await cluster.must('volume', 'move', '--from', node);
+  expect([await files.running(), await device.running()]).toEqual([node, node].map(otherThan));
+  expect(await inVolume(files, describeFiles)).toBe(original);
+  expect(await readDevice()).toBe('raw\n');
+  expect(await cluster.must('volume', 'move', '--from', node)).toContain('No claim has a local volume');
+}, 400_000);
+
 test('a move waits for a disruption budget, and canceling it leaves the claim usable', async () => {
   const before = await files.volume();
   await cluster.kubectl('create pdb files -n shop --selector app=files --min-available 1');
@@ -111,6 +120,27 @@ test('old backups expire, and an unmounted directory is not written to', async (
   expect(existsSync(place)).toBe(false);
   renameSync(`${place}.away`, place);
 }, 300_000);
+
+test('a day later, the data of expired backups is pruned, and the rest is sound', async () => {
+  const restic = async (args: string) =>
+    String(execFileSync('sh', ['-ec', `${await backup('env')}\nrestic --no-cache --no-lock ${args}`]));
+  const blobs = async () => (await restic('list blobs')).trim().split('\n').length;
+  await files.sh('dd if=/dev/urandom of=/data/passing bs=1M count=20');
+  await inVolume(files, 'sync');
+  await backup('create', '-n', 'shop');
+  await files.sh('rm /data/passing');
+  for (const _ of [1, 2]) await backup('create', '-n', 'shop');
+  const before = await blobs();
+  const longAgo = '2001-01-01T00:00:00.000Z';
+  await cluster.kubectl(
+    `patch volumebackuppolicy default --subresource status --type merge -p {"status":{"prunedAt":"${longAgo}"}}`,
+  );
+  await backup('create', '-n', 'shop');
+  const prunedAt = () => cluster.kubectl('get volumebackuppolicy default -o jsonpath={.status.prunedAt}');
+  await waitFor('the prune', async () => (await prunedAt()) !== longAgo, 120_000);
+  expect(await blobs()).toBeLessThan(before);
+  expect(await restic('check --read-data')).toContain('no errors were found');
+}, 400_000);
 
 test('a restore never overwrites, and brings back a deleted namespace and a block volume', async () => {
   expect(await refusal('backup', 'restore', files.claim, '-n', 'shop')).toContain('never overwritten');
@@ -157,3 +187,11 @@ test('a tenant sees the state of its own backups and nothing else; the password 
   );
   expect([objects, ...logs].join()).not.toContain(password);
 });
+
+test('down leaves no loop device of a block volume attached', async () => {
+  const { id } = await device.volume();
+  const attached = () => String(execFileSync('losetup', ['--list']));
+  expect(attached()).toContain(id);
+  await cluster.must('down', '--grace-period', '0');
+  await waitFor('the device to be detached', async () => !attached().includes(id));
+}, 200_000);

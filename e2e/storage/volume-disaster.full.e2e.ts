@@ -1,4 +1,4 @@
-/** All machines are destroyed. A bucket on a real S3 server and the keys file bring back the cluster and PostgreSQL. */
+/** All machines are destroyed. A bucket on a real S3 server (TLS, private CA) and the keys file bring back the cluster and PostgreSQL. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -97,7 +97,8 @@ afterAll(async () => {
 test('two commands switch on both kinds of backup, and a database is backed up while it commits', async () => {
   const first = machines.get('m1');
   const credentials = Object.entries(s3Keys).map(([name, value]) => `${name}=${value}\n`);
-  await first.writeFile('/root/s3', credentials.join(''));
+  await first.writeFile('/root/s3-ca.crt', readFileSync(join(folder, 's3/ca.crt'), 'utf8'));
+  await first.writeFile('/root/s3', `${credentials.join('')}AWS_CA_BUNDLE=/root/s3-ca.crt\n`);
   await trimast(
     'm1',
     'init',
@@ -136,9 +137,10 @@ test('stock restic alone checks the bucket and restores the files', async () => 
   for (const [index, restic] of ['restic', process.env.TRIMAST_NEW_RESTIC].filter(Boolean).entries()) {
     const target = join(folder, `files-${index}`);
     // The machines may have died with a lock.
-    const script = `${resticEnv}\n"$1" --no-cache unlock --remove-all; "$1" --no-cache check --read-data
-      "$1" --no-cache restore latest --host default/data-db-0 --target "$2"`;
-    const { code, stdout, stderr } = await machines.client('sh', '-ec', script, 'sh', restic!, target);
+    const script = `${resticEnv}\n$1 unlock --remove-all; $1 check --read-data
+      $1 restore latest --host default/data-db-0 --target "$2"`;
+    const command = `${restic} --no-cache --cacert ${folder}/s3/ca.crt`;
+    const { code, stdout, stderr } = await machines.client('sh', '-ec', script, 'sh', command, target);
     expect(code, stderr).toBe(0);
     expect(stdout).toContain('no errors were found');
     expect(readFileSync(join(target, 'volume/db/begun'), 'utf8')).toBe('yes\n');

@@ -5,6 +5,7 @@ import { dataPaths } from '../../node-agent/data-paths.ts';
 import { describeError } from '../cli-error.ts';
 import { findCgroups, removeCgroups } from '../host/cgroups.ts';
 import { findLeftovers, removeLeftovers } from '../host/leftovers.ts';
+import { detachVolumes } from '../host/loop-devices.ts';
 import { removeMounts } from '../host/mounts.ts';
 import { removePidFile, runningProcess } from '../host/pid-file.ts';
 import { clusterExists, loadCluster } from '../local-cluster/cluster-file.ts';
@@ -102,6 +103,7 @@ async function endWorker(
 async function removeTraces(cluster: Cluster, paths: ClusterPaths): Promise<void> {
   await removeCgroups(findCgroups(`trimast-${cluster.id}-`));
   await removeMounts([paths.dir, paths.runtimeDir]);
+  for (const { name } of membersOfKind(cluster, 'agent')) await detachVolumes(paths.memberData(name));
   const sockets = membersOfKind(cluster, 'containerd').map((member) => paths.containerdSocket(member.worker!));
   for (const folder of [paths.runtimeDir, ...sockets.map(dirname)]) rmSync(folder, { recursive: true, force: true });
   await removeNetwork(cluster);

@@ -10,6 +10,7 @@ import type { AgentConfig } from '../../node-agent/config.ts';
 import { findCgroups, removeCgroups } from '../host/cgroups.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 import { findLeftovers, removeLeftovers } from '../host/leftovers.ts';
+import { detachVolumes } from '../host/loop-devices.ts';
 import { removeMounts } from '../host/mounts.ts';
 import { removeTree } from '../host/remove-tree.ts';
 import { run, tryRun } from '../host/run.ts';
@@ -66,6 +67,7 @@ export async function removeMachine(
     paths.runDir,
     ...[paths.agentData, paths.containerdData].flatMap(subfolders).filter(holdsNoData),
   ]);
+  await detachVolumes(paths.agentData);
   // Others may write there, too: `NAMESPACE_NAME_UID`.
   for (const folder of subfolders(paths.podLogsDir))
     if (podIds.includes(folder.slice(folder.lastIndexOf('_') + 1))) removeTree(folder);

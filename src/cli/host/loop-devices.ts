@@ -1,0 +1,16 @@
+/** A block volume's loop device outlives its pod's mounts, and would keep the space of a deleted image. */
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+import { detachLoop, loopDevicesOf } from '../../storage/local/loop-devices.ts';
+import { readUsedDisks } from '../../storage/local/used-disks.ts';
+
+/** For an agent that has ended, together with its pods. Its next start attaches what it needs. */
+export async function detachVolumes(agentData: string): Promise<void> {
+  for (const disk of new Set([join(agentData, 'disk'), ...readUsedDisks(agentData)]))
+    for (const image of globSync('volumes/*/image', { cwd: disk }))
+      for (const device of await loopDevicesOf(join(disk, image)))
+        await detachLoop(device).catch(async (error: unknown) => {
+          // A device that was mounted detaches itself.
+          if ((await loopDevicesOf(join(disk, image))).length > 0) throw error;
+        });
+}
