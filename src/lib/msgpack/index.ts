@@ -1,4 +1,10 @@
 export { MsgpackError } from './msgpack-error.ts';
 export { MsgpackFrames } from './msgpack-frames.ts';
-export { type MsgpackExtension, type MsgpackMap, MsgpackReader, type MsgpackValue } from './msgpack-reader.ts';
+export {
+  type MsgpackExtension,
+  type MsgpackMap,
+  MsgpackReader,
+  type MsgpackValue,
+  scalarText,
+} from './msgpack-reader.ts';
 export { MsgpackWriter } from './msgpack-writer.ts';

@@ -23,11 +23,16 @@ export type MsgpackValue =
   | MsgpackMap;
 
 const maxDepth = 64;
+/** Of one outermost value. A byte on the wire can become an object, so the size of the input is no bound. */
+const maxMemoryBytes = 128 * 2 ** 20;
+/** Estimates, without the content of texts. */
+const memoryBytes = { value: 32, view: 120, map: 200 } as const;
 
 export class MsgpackReader {
   readonly #bytes: Buffer;
   readonly #texts: 'strings' | 'bytes';
   #at = 0;
+  #memoryBytes = 0;
 
   /** `bytes`: for programs that send what is no text as one; names of a map are strings in any case. */
   constructor(bytes: Buffer, texts: 'strings' | 'bytes' = 'strings') {
@@ -39,9 +44,24 @@ export class MsgpackReader {
     return this.#at === this.#bytes.length;
   }
 
+  /** Whether the next value is a text or binary. */
+  get isAtBytes(): boolean {
+    const type = this.#bytes[this.#at] ?? 0;
+    return (type >= 0xa0 && type <= 0xbf) || (type >= 0xc4 && type <= 0xc6) || (type >= 0xd9 && type <= 0xdb);
+  }
+
+  /** Reads only the head of an array, and returns its size. Undefined: the value is no array. @throws MsgpackError */
+  enterArray(): number | undefined {
+    const type = this.#unsigned(1);
+    if (type >= 0x90 && type <= 0x9f) return type & 0x0f;
+    return type === 0xdc || type === 0xdd ? this.#unsigned(type === 0xdc ? 2 : 4) : undefined;
+  }
+
   /** Binary values are views of the bytes. @throws MsgpackError */
   read(depth = 0): MsgpackValue {
     if (depth > maxDepth) throw new MsgpackError(`more than ${maxDepth} values within each other`);
+    if (depth === 0) this.#memoryBytes = 0;
+    this.#charge(memoryBytes.value);
     const type = this.#unsigned(1);
     if (type <= 0x7f) return type;
     if (type <= 0x8f) return this.#map(type & 0x0f, depth);
@@ -58,7 +78,7 @@ export class MsgpackReader {
       case 0xc4:
       case 0xc5:
       case 0xc6:
-        return this.#take(this.#unsigned(1 << (type - 0xc4)));
+        return this.#view(this.#unsigned(1 << (type - 0xc4)));
       case 0xc7:
       case 0xc8:
       case 0xc9:
@@ -103,8 +123,18 @@ export class MsgpackReader {
   }
 
   #text(size: number): string | Buffer {
-    const bytes = this.#take(size);
-    return this.#texts === 'bytes' ? bytes : bytes.toString('utf8');
+    return this.#texts === 'bytes' ? this.#view(size) : this.#take(size).toString('utf8');
+  }
+
+  #view(size: number): Buffer {
+    this.#charge(memoryBytes.view);
+    return this.#take(size);
+  }
+
+  #charge(bytes: number): void {
+    this.#memoryBytes += bytes;
+    if (this.#memoryBytes > maxMemoryBytes)
+      throw new MsgpackError(`a value would take more than ${maxMemoryBytes} bytes of memory: send smaller chunks`);
   }
 
   #array(size: number, depth: number): MsgpackValue[] {
@@ -114,18 +144,19 @@ export class MsgpackReader {
   }
 
   #map(size: number, depth: number): MsgpackMap {
+    this.#charge(memoryBytes.map);
     // Without a prototype, `__proto__` is a name like any other.
     const map: Record<string, MsgpackValue> = Object.create(null);
     for (let index = 0; index < size; index++) {
-      const name = this.read(depth + 1);
-      map[typeof name === 'string' ? name : String(name)] = this.read(depth + 1);
+      const name = scalarText(this.read(depth + 1), 'the key of a map');
+      map[name] = this.read(depth + 1);
     }
     return map;
   }
 
   #extension(size: number): MsgpackExtension {
     const [extension = 0] = this.#take(1);
-    return { extension, bytes: this.#take(size) };
+    return { extension, bytes: this.#view(size) };
   }
 
   #unsigned(size: number): number {
@@ -139,6 +170,13 @@ export class MsgpackReader {
     this.#at = end;
     return taken;
   }
+}
+
+/** @throws MsgpackError for an array, map or extension */
+export function scalarText(value: MsgpackValue, what: string): string {
+  if (typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
+    throw new MsgpackError(`${what} is no text or number`);
+  return String(value);
 }
 
 function shortest(value: bigint): number | bigint {

@@ -16,6 +16,8 @@ import { SpdyStream, type StreamPort } from './stream.ts';
 export const defaultWindowBytes = 64 * 1024;
 export const maxStreamBufferBytes = 1024 * 1024;
 export const maxStreamsPerSession = 1000;
+/** Control frames cannot wait for the connection as data does, so a peer that provokes them and never reads is cut off. */
+const maxUnsentControlFrames = 20_000;
 
 export interface SpdySessionOptions {
   /** Clients open odd stream ids, servers even ones. */
@@ -41,6 +43,7 @@ export class SpdySession {
   #dropped = false;
   #peerInitialWindowBytes = defaultWindowBytes;
   #drainWaiters: (() => void)[] = [];
+  #unsentControlFrames = 0;
 
   constructor(connection: Duplex, options: SpdySessionOptions) {
     this.#connection = connection;
@@ -120,7 +123,7 @@ export class SpdySession {
         return undefined;
       case 'ping':
         // Ids of our own parity are answers to our pings (section 2.6.5).
-        if (frame.id % 2 !== this.#nextStreamId % 2) this.#connection.write(this.#writer.ping(frame.id));
+        if (frame.id % 2 !== this.#nextStreamId % 2) this.#sendControl(this.#writer.ping(frame.id));
         return undefined;
       case 'window-update':
         this.#peerKeepsWindows = true;
@@ -144,13 +147,13 @@ export class SpdySession {
     }
     this.#lastPeerStreamId = streamId;
     if (!this.#options.onStream || this.#streams.size >= maxStreamsPerSession) {
-      this.#connection.write(this.#writer.rstStream(streamId, resetStatus.refusedStream));
+      this.#sendControl(this.#writer.rstStream(streamId, resetStatus.refusedStream));
       return;
     }
     const stream = this.#addStream(streamId, frame.headers);
     this.#options.onStream(stream);
     if (stream.destroyed) return;
-    this.#connection.write(this.#writer.synReply(streamId, {}));
+    this.#sendControl(this.#writer.synReply(streamId, {}));
     if (frame.unidirectional) stream.end();
     if (frame.fin) stream.receiveEnd();
   }
@@ -190,19 +193,22 @@ export class SpdySession {
         else if (this.#connection.write(this.#writer.data(id, data, fin))) done();
         else this.#drainWaiters.push(done);
       },
-      sendReset: (status) => {
-        if (this.#connection.writable) this.#connection.write(this.#writer.rstStream(id, status));
-      },
-      sendCredit: (bytes) => {
-        if (this.#connection.writable) this.#connection.write(this.#writer.windowUpdate(id, bytes));
-      },
+      sendReset: (status) => this.#sendControl(this.#writer.rstStream(id, status)),
+      sendCredit: (bytes) => this.#sendControl(this.#writer.windowUpdate(id, bytes)),
       remove: () => {
         this.#streams.delete(id);
       },
     };
   }
 
+  #sendControl(frame: Buffer): void {
+    if (!this.#connection.writable || this.#connection.write(frame)) return;
+    if (++this.#unsentControlFrames > maxUnsentControlFrames)
+      this.#connection.destroy(new Error(`SPDY peer does not read: ${maxUnsentControlFrames} control frames wait`));
+  }
+
   #releaseDrainWaiters(): void {
+    this.#unsentControlFrames = 0;
     const waiters = this.#drainWaiters;
     this.#drainWaiters = [];
     for (const waiter of waiters) waiter();

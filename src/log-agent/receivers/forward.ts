@@ -103,7 +103,8 @@ export class ForwardReceiver {
         for (const message of frames.push(piece)) {
           if (isTrusted) {
             const answer = await this.#take(message, `${connectionId}-${messages++}`);
-            if (answer) socket.write(answer);
+            // A sender that does not read its confirmations is not read either.
+            if (answer && !socket.write(answer)) await new Promise((resolve) => socket.write('', resolve));
             continue;
           }
           const pong = writePong(message, hello!, `trimast.${node}`, sharedKey!, users);

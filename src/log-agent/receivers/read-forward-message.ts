@@ -10,9 +10,16 @@
  */
 import { promisify } from 'node:util';
 import { gunzip, zstdDecompress } from 'node:zlib';
-import { MsgpackError, type MsgpackMap, MsgpackReader, type MsgpackValue } from '../../lib/msgpack/index.ts';
+import {
+  MsgpackError,
+  type MsgpackMap,
+  MsgpackReader,
+  type MsgpackValue,
+  scalarText,
+} from '../../lib/msgpack/index.ts';
 
 const unpackers = { gzip: promisify(gunzip), zstd: promisify(zstdDecompress) } as const;
+const nil = 0xc0;
 /** The protocol's limit. A larger time has another unit, and the time of receipt replaces it. */
 const maxSeconds = 2 ** 32 - 1;
 const nsPerSecond = 1_000_000_000;
@@ -33,20 +40,20 @@ export interface ForwardMessage {
 
 /** Undefined: a heartbeat. @throws MsgpackError, Error of zlib */
 export async function readForwardMessage(bytes: Buffer, maxUnpackedBytes: number): Promise<ForwardMessage | undefined> {
+  if (bytes[0] === nil) return undefined;
   // Old senders have packed entries as a text, which they are not.
-  const raw = new MsgpackReader(bytes, 'bytes').read();
-  if (raw === null) return undefined;
-  if (!Array.isArray(raw) || !Buffer.isBuffer(raw[0]))
-    throw new MsgpackError('a message is no list that begins with a tag');
-  const packed = raw[1];
-  const tag = raw[0].toString();
-  if (Buffer.isBuffer(packed)) {
-    const options = optionsOf(raw[2]);
-    const algorithm = String(options.compressed ?? 'text');
+  const head = new MsgpackReader(bytes, 'bytes');
+  const size = head.enterArray();
+  if (!size || !head.isAtBytes) throw new MsgpackError('a message is no list that begins with a tag');
+  const tag = String(head.read());
+  if (head.isAtBytes) {
+    const packed = head.read() as Buffer;
+    const options = size > 2 ? optionsOf(head.read()) : {};
+    const algorithm = scalarText(options.compressed ?? 'text', 'the option "compressed"');
     if (algorithm === 'text') return messageOf(tag, readAll(packed), options);
-    const unpack = unpackers[algorithm as keyof typeof unpackers];
-    if (!unpack) throw new MsgpackError(`entries are compressed by ${algorithm}; gzip and zstd are known`);
-    return messageOf(tag, readAll(await unpack(packed, { maxOutputLength: maxUnpackedBytes })), options);
+    if (algorithm !== 'gzip' && algorithm !== 'zstd')
+      throw new MsgpackError(`entries are compressed by ${algorithm}; gzip and zstd are known`);
+    return messageOf(tag, readAll(await unpackers[algorithm](packed, { maxOutputLength: maxUnpackedBytes })), options);
   }
   const message = new MsgpackReader(bytes).read() as readonly MsgpackValue[];
   const [, second, third, fourth] = message;
@@ -61,7 +68,8 @@ function* readAll(packed: Buffer): Generator<MsgpackValue> {
 }
 
 function messageOf(tag: string, values: Iterable<MsgpackValue>, options: MsgpackMap): ForwardMessage {
-  return { tag, entries: entriesOf(values), chunk: options.chunk === undefined ? undefined : String(options.chunk) };
+  const chunk = options.chunk === undefined ? undefined : scalarText(options.chunk, 'the option "chunk"');
+  return { tag, entries: entriesOf(values), chunk };
 }
 
 function* entriesOf(values: Iterable<MsgpackValue>): Generator<ForwardEntry | undefined> {

@@ -85,7 +85,13 @@ export class EntryRecords {
 }
 
 function textsOf(map: MsgpackValue | undefined): Record<string, string> {
-  return isMap(map) ? Object.fromEntries(Object.entries(map).map(([name, value]) => [name, String(value)])) : {};
+  return isMap(map)
+    ? Object.fromEntries(Object.entries(map).map(([name, value]) => [name, textOf(fieldOf(value))]))
+    : {};
+}
+
+function textOf(field: FieldValue): string {
+  return typeof field === 'object' ? JSON.stringify(field) : String(field);
 }
 
 function fieldsOf(map: MsgpackMap): Record<string, FieldValue> {

@@ -30,6 +30,8 @@ const restartSeconds = 120;
 const broken = 'the router has closed the connection';
 /** Some also do so for a while after an error. */
 const unwanted = 'the router closes connections of this node at once: it must know the node as a peer';
+/** A router that asks for the routes again while this much waits for it does not read. */
+const maxUnsentBytes = 2 ** 20;
 const holdExpired = 4;
 const ceased = { code: 6, deconfigured: 3 } as const;
 
@@ -138,10 +140,17 @@ export class BgpSession {
     } else if (!this.#router) throw new BgpError(5, 0, 'the router does not begin with an OPEN');
     this.#hold();
     if (message.type === 'keepalive' && !this.#isUp) this.#begin();
-    if (message.type === 'refresh') {
-      this.#told.clear();
-      this.#update();
+    if (message.type === 'refresh') this.#refresh();
+  }
+
+  #refresh(): void {
+    if (this.#socket && this.#socket.writableLength > maxUnsentBytes) {
+      this.#socket.destroy();
+      this.#fail('the router keeps asking for routes and does not read them');
+      return;
     }
+    this.#told.clear();
+    this.#update();
   }
 
   #checked(open: Open): Open {
