@@ -73,6 +73,8 @@ export interface DispatcherOptions {
   readonly isBusy?: (() => boolean) | undefined;
   /** Told to every agent: `network.bgp` of the configuration as JSON; default none. */
   readonly bgp?: string | undefined;
+  /** Told to every agent, if `network.encryption` is set. */
+  readonly encryption?: { readonly mode: string; readonly clusterRanges: string[] } | undefined;
   readonly logger: Logger;
   readonly clock?: Clock | undefined;
 }
@@ -202,8 +204,18 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
         throw new DispatchError(status.RESOURCE_EXHAUSTED, `this master has ${maxSessions} network streams already`);
       const onClose = (stream: NetworkStream) => networkStreams.delete(stream);
       const suspects = () => suspicions.suspects;
-      const { bgp = '' } = options;
-      const streamOptions = { nodeName, source: network, bgp, suspects, client: systemClient, clock, logger, onClose };
+      const { bgp = '', encryption } = options;
+      const streamOptions = {
+        nodeName,
+        source: network,
+        bgp,
+        encryption,
+        suspects,
+        client: systemClient,
+        clock,
+        logger,
+        onClose,
+      };
       networkStreams.add(new NetworkStream(call, streamOptions));
     } catch (error) {
       call.emit('error', toServiceError(error));

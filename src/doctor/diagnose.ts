@@ -3,6 +3,7 @@ import { checkBackups } from './checks/backups.ts';
 import { checkCertificates } from './checks/certificates.ts';
 import { checkClocks } from './checks/clocks.ts';
 import { checkDisks } from './checks/disk.ts';
+import { checkEncryption } from './checks/encryption.ts';
 import { checkFirewalls } from './checks/firewall.ts';
 import { checkMtu } from './checks/mtu.ts';
 import { checkPorts } from './checks/ports.ts';
@@ -11,7 +12,16 @@ import type { Finding, HostReport, TimedReport } from './types.ts';
 
 /** A check that has no measurements says nothing. */
 export function diagnose(reports: readonly TimedReport[]): Finding[] {
-  const checks = [checkDisks, checkPorts, checkMtu, checkClocks, checkFirewalls, checkCertificates, checkBackups];
+  const checks = [
+    checkDisks,
+    checkPorts,
+    checkMtu,
+    checkClocks,
+    checkFirewalls,
+    checkEncryption,
+    checkCertificates,
+    checkBackups,
+  ];
   return [...checks.flatMap((check) => check(reports)), ...reports.flatMap(failedMeasurements)];
 }
 

@@ -3,6 +3,7 @@ import type { Node } from '../api/generated/types/core-v1.ts';
 import { inspectFirewalls } from '../network/firewall/detect.ts';
 import type { FirewallStatus } from '../network/firewall/types.ts';
 import { neighbourOf } from '../network/neighbours.ts';
+import type { EncryptionStatus } from '../network/wireguard/status.ts';
 import { readCertificates } from './checks/certificates.ts';
 import { measureDisk } from './checks/disk.ts';
 import { readLink } from './checks/mtu.ts';
@@ -18,6 +19,7 @@ export interface Host extends Member {
   readonly certificateFiles?: readonly string[];
   readonly targets?: () => Promise<readonly Target[]>;
   readonly firewall?: () => Promise<FirewallStatus>;
+  readonly encryption?: () => EncryptionStatus;
   readonly backups?: () => Promise<BackupFacts>;
 }
 
@@ -58,8 +60,23 @@ export function createInspector(host: Host): () => Promise<HostReport> {
       measure('ports', async () => Promise.all(distinct((await host.targets?.()) ?? []).map((it) => probePath(it)))),
       measure('mtu', () => readLink(address)),
     ]);
+    const encryption = host.encryption?.();
     const answeredAtMs = Date.now();
-    return { role, name, address, disk, firewall, certificates, backups, paths, link, errors, askedAtMs, answeredAtMs };
+    return {
+      role,
+      name,
+      address,
+      disk,
+      firewall,
+      encryption,
+      certificates,
+      backups,
+      paths,
+      link,
+      errors,
+      askedAtMs,
+      answeredAtMs,
+    };
   };
 }
 

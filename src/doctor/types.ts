@@ -1,8 +1,18 @@
 /** Each master and agent measures its own host and its paths to the others; the command judges all reports together. */
 import type { FirewallStatus } from '../network/firewall/types.ts';
+import type { EncryptionStatus } from '../network/wireguard/status.ts';
 
 export interface Finding {
-  readonly check: 'members' | 'disk' | 'ports' | 'mtu' | 'clocks' | 'firewall' | 'certificates' | 'backups';
+  readonly check:
+    | 'members'
+    | 'disk'
+    | 'ports'
+    | 'mtu'
+    | 'clocks'
+    | 'firewall'
+    | 'encryption'
+    | 'certificates'
+    | 'backups';
   readonly severity: 'ok' | 'warning' | 'failure';
   readonly message: string;
   /** Present unless the severity is `ok`. */
@@ -20,8 +30,10 @@ export interface Member {
 export interface Target {
   readonly host: string;
   readonly port: number;
-  /** The far end of the VXLAN tunnel to `host`. If present, the tunnel is probed instead of the port. */
+  /** The far end of the VXLAN or WireGuard tunnel to `host`. If present, the tunnel is probed instead of the port. */
   readonly tunnelAddress?: string;
+  /** The tunnel's UDP port, unless it is VXLAN's. */
+  readonly tunnelPort?: number;
 }
 
 export interface PathProbe extends Target {
@@ -58,6 +70,7 @@ export interface BackupFacts {
 export interface HostReport extends Member {
   readonly disk?: DiskFacts | undefined;
   readonly firewall?: FirewallStatus | undefined;
+  readonly encryption?: EncryptionStatus | undefined;
   readonly certificates?: readonly CertificateFacts[] | undefined;
   readonly backups?: BackupFacts | undefined;
   readonly paths?: readonly PathProbe[] | undefined;

@@ -8,6 +8,7 @@ import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
 import type { NetworkPolicy } from '../api/generated/types/networking-v1.ts';
 import type { TypedObject } from '../api/types.ts';
 import type { BgpConfig } from './bgp/config.ts';
+import type { EncryptionSettings } from './wireguard/names.ts';
 
 export interface NetworkObjects {
   readonly services: Service;
@@ -44,6 +45,7 @@ export interface ToldObject {
 export interface NetworkState {
   readonly revision: string;
   readonly bgp?: BgpConfig | undefined;
+  readonly encryption?: EncryptionSettings | undefined;
   readonly objects: { readonly [R in NetworkResource]: readonly NetworkObjects[R][] };
 }
 
@@ -104,6 +106,9 @@ export class NetworkView {
   /** Routers that know the way to addresses of load balancers; undefined: there are none. */
   bgp: BgpConfig | undefined;
 
+  /** As the last master that had the setting sent it. */
+  encryption: EncryptionSettings | undefined;
+
   /** Nodes that new connections should avoid: a hint, never kept. */
   get suspects(): ReadonlySet<string> {
     return this.#suspects;
@@ -145,7 +150,12 @@ export class NetworkView {
 
   state(): NetworkState {
     const objects = perResource((resource) => [...this.#maps[resource].values()]);
-    return { revision: String(this.#revision), bgp: this.bgp, objects: objects as unknown as NetworkState['objects'] };
+    return {
+      revision: String(this.#revision),
+      bgp: this.bgp,
+      encryption: this.encryption,
+      objects: objects as unknown as NetworkState['objects'],
+    };
   }
 
   #set(resource: NetworkResource, key: string, object: TypedObject | undefined, changes: NetworkChange[]): void {

@@ -2,6 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { resources } from '../api/types.ts';
 import { createInspector } from '../doctor/inspect-host.ts';
 import { systemClock } from '../lib/clock.ts';
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
@@ -22,6 +23,7 @@ import { startRegistryBlobs } from './images/registry-blobs.ts';
 import { startLogReceiver } from './logs/log-receiver.ts';
 import { NodeLogs } from './logs/node-logs.ts';
 import { serviceLookup } from './logs/service-lookup.ts';
+import { cniPathOnNode, standardCni } from './network/cni-paths.ts';
 import { type Networking, startNetworking } from './network/networking.ts';
 import { hollowMachine, MAX_PODS, readMachine } from './node/machine.ts';
 import { reservedOf } from './node/reserved.ts';
@@ -95,6 +97,7 @@ async function startReal(
 ): Promise<Running> {
   if (config.runtime.kind !== 'containerd') throw new Error('not a node with containerd');
   const { socket, cniConfDir, podLogsDir, cgroupParent, registriesDir } = config.runtime;
+  const cni = { confDir: cniConfDir, binDir: config.runtime.cniBinDir ?? standardCni.binDir };
   const { dataDir, nodeName, clusterDomain, podPidsLimit = DEFAULT_POD_PIDS } = config;
   const paths = dataPaths(dataDir);
   const clock = systemClock;
@@ -122,6 +125,11 @@ async function startReal(
     cniConfDir,
     ipamDir: paths.ipam,
     overlay: config.overlay ?? 'auto',
+    podNetwork: config.podNetwork ?? true,
+    serviceProxy: config.serviceProxy ?? true,
+    networkPolicy: config.networkPolicy ?? true,
+    annotate: async (annotations) =>
+      (await begun.promise).api.merge(resources.nodes, { name: nodeName }, { metadata: { annotations } }),
     hostFirewall: config.hostFirewall ?? 'auto',
     port: config.port,
     onEvent: (type, reason, message) => void begun.promise.then((agent) => agent.recordEvent(type, reason, message)),
@@ -218,7 +226,7 @@ async function startReal(
       clusterDomain,
       mounter,
       mountImage: createImageMounts(socket),
-      onNode: (path) => kubelet.onNode(path),
+      onNode: (path) => kubelet.onNode(config.podNetwork === false ? cniPathOnNode(path, cni) : path),
       drivers,
       mayMount: (podUid) => volumeLeases.check(podUid),
       volumeSecret: async (name) => readVolumeSecret((await begun.promise).api, name),
@@ -347,14 +355,15 @@ function reloading(files: TlsFiles, logger: Logger): ReloadingCertificates {
   return new ReloadingCertificates(files, (problem) => logger.error({ problem }, 'certificates'));
 }
 
-function policiesOf({ policies }: Networking, nodeName: string): NonNullable<NodeAgentOptions['policies']> {
+function policiesOf({ policies, guarded }: Networking, nodeName: string): NonNullable<NodeAgentOptions['policies']> {
   return {
     protect: async (pod, ips) => {
       if (pod.spec.hostNetwork) return;
       const status = { ...pod.status, podIPs: ips.map((ip) => ({ ip })) };
-      await policies.protect({ ...policyPod({ ...pod, status }), node: nodeName });
+      await policies?.protect({ ...policyPod({ ...pod, status }), node: nodeName });
+      await guarded;
     },
-    release: (podUid) => policies.release(podUid),
+    release: (podUid) => policies?.release(podUid),
   };
 }
 

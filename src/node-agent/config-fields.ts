@@ -146,6 +146,17 @@ export const agentSettingFields = {
     meaning:
       'When pod traffic uses VXLAN: only to nodes on other links (`auto`), `always` (for networks that drop unknown source addresses), or `never`.',
   },
+  podNetwork: {
+    type: 'boolean',
+    default: 'true',
+    meaning: '`false` leaves the pod network to [another CNI plugin](../integrate/node-software.md).',
+  },
+  serviceProxy: {
+    type: 'boolean',
+    default: 'true',
+    meaning: '`false` leaves Services to kube-proxy or a replacement.',
+  },
+  networkPolicy: { type: 'boolean', default: 'true', meaning: '`false` leaves NetworkPolicies to other software.' },
   hostFirewall: {
     type: 'text',
     values: ['auto', 'never'],
@@ -181,6 +192,12 @@ const runtime = {
     required: true,
     only: containerd,
     meaning: 'Where containerd reads its CNI configuration. The agent writes the pod network there.',
+  },
+  cniBinDir: {
+    type: 'path',
+    only: containerd,
+    default: '/opt/cni/bin',
+    meaning: "containerd's `bin_dir`. With `podNetwork: false`, a `hostPath` of `/opt/cni/bin` leads there.",
   },
   podLogsDir: {
     type: 'path',

@@ -56,6 +56,12 @@ export interface AgentSettings extends ReservationSettings {
    * (`always`, for networks that drop addresses which they do not know), or never.
    */
   readonly overlay?: 'auto' | 'always' | 'never';
+  /** False leaves pod addresses, routes and masquerading to another CNI plugin. Default true. */
+  readonly podNetwork?: boolean;
+  /** False leaves Services to kube-proxy or a replacement. Default true. */
+  readonly serviceProxy?: boolean;
+  /** False leaves NetworkPolicies to other software. Default true. */
+  readonly networkPolicy?: boolean;
   /** Whether the agent adds rules for pods to iptables, ufw and firewalld where they drop by default. Default `auto`. */
   readonly hostFirewall?: 'auto' | 'never';
   /** `external`: the machine is of a cloud, whose provider says what it is before any pod comes to it. */
@@ -88,6 +94,8 @@ export interface AgentConfig extends AgentSettings {
         readonly socket: string;
         /** Where containerd reads its CNI configuration; the agent writes the pod network there once it knows the node's range. */
         readonly cniConfDir: string;
+        /** containerd's `bin_dir`, for `podNetwork: false`. Default /opt/cni/bin. */
+        readonly cniBinDir?: string;
         /** Root of pod logs: `<dir>/<namespace>_<name>_<uid>/<container>/<n>.log`. Default /var/log/pods. */
         readonly podLogsDir: string;
         /** Parent cgroup of all pods, e.g. `/trimast-1a2b3c-worker-1`. */

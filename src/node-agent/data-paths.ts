@@ -10,6 +10,8 @@ export function dataPaths(dataDir: string) {
     ipam: join(dataDir, 'ipam'),
     wanted: join(dataDir, 'wanted.json'),
     network: join(dataDir, 'network.json'),
+    /** The node's private keys, while pod traffic is encrypted. */
+    wireguard: join(dataDir, 'wireguard'),
     /** What pods know as /var/lib/kubelet. */
     kubelet: join(dataDir, 'kubelet'),
     images: join(dataDir, 'images.json'),

@@ -26,6 +26,7 @@ export function addClusterCommands(program: Command): void {
       'virtual IP held by the leader and used in the kubeconfig, or auto (new clusters)',
     )
     .option('--ip-family <family>', 'ipv4, ipv6 or dual, for hosts, pods and Services (default ipv4; new clusters)')
+    .option('--encrypt-pod-traffic', 'encrypt pod traffic between nodes with WireGuard (new clusters)')
     .option('--disable <parts>', `${disableHelp} (new clusters)`, commaSeparated);
   addBackupOptions(up, 'backups in the cluster directory').action(async (_, command: Command) =>
     (await import('../commands/up.ts')).up(command.optsWithGlobals()),

@@ -10,6 +10,7 @@ export interface NetworkOptions {
   readonly serviceCidr?: string | undefined;
   readonly clusterDomain?: string | undefined;
   readonly virtualAddress?: string | undefined;
+  readonly encryptPodTraffic?: boolean | undefined;
 }
 
 export interface HostNetwork {
@@ -37,6 +38,7 @@ export function planNetwork(options: NetworkOptions, host: HostNetwork, old: Par
     nodeCidrMaskSize: old.nodeCidrMaskSize ?? nodeMaskSize.ipv4,
     clusterDomain: options.clusterDomain ?? old.clusterDomain ?? 'cluster.local',
     ...(virtualAddress !== undefined && { virtualAddress }),
+    ...(options.encryptPodTraffic && { encryption: 'wireguard' }),
   };
   if (!problem) return { network };
   return { network, note: `the virtual address ${oldAddress} is left out: ${problem}. --virtual-address sets another` };

@@ -28,6 +28,7 @@ export function addMachineCommands(program: Command): void {
     .option('--service-cidr <range>', 'addresses of Services (default 10.96.0.0/16, or a free range)')
     .option('--cluster-domain <domain>', 'DNS domain of the cluster (default cluster.local)')
     .option('--virtual-address <ip>', "virtual IP held by the leader: a free address in the masters' subnet")
+    .option('--encrypt-pod-traffic', 'encrypt pod traffic between nodes with WireGuard')
     .option('--san <name>', 'another name or address of the API, for its certificates; once for each', collect)
     .option(recoverAfterFlag, recoverAfterHelp, parseRecoverAfter)
     .option(

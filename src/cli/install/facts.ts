@@ -5,6 +5,7 @@ import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { at, machinePorts } from '../../server/join/machine-ports.ts';
 import { listeningAt } from '../../server/listening.ts';
+import { stockCniDirectory } from '../host/cni-plugins.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 import { occupiedRanges } from '../host/namespaces.ts';
 import { type OwnAddress, ownAddresses } from './addresses.ts';
@@ -37,9 +38,8 @@ const workerPrograms = {
   conntrack: 'conntrack',
   catatonit: 'catatonit',
 } as const;
-const cniFolders = ['/usr/lib/cni', '/opt/cni/bin'];
 
-export const cniBinDir = (): string => cniFolders.find((folder) => existsSync(`${folder}/ptp`)) ?? cniFolders[0]!;
+export const cniBinDir = (): string => stockCniDirectory();
 
 export async function readFacts(paths: MachinePaths): Promise<MachineFacts> {
   const isRoot = process.getuid?.() === 0;

@@ -4,6 +4,11 @@ import { checkNewFirewall } from '../../doctor/checks/firewall.ts';
 import { diagnose } from '../../doctor/diagnose.ts';
 import { createInspector } from '../../doctor/inspect-host.ts';
 import type { Target } from '../../doctor/types.ts';
+import { openPortsCommand } from '../../network/firewall/advice.ts';
+import { inspectFirewalls } from '../../network/firewall/detect.ts';
+import { wireguardPort } from '../../network/wireguard/names.ts';
+import type { AgentSettings } from '../../node-agent/config.ts';
+import { checkEncryption } from '../host/check-encryption.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 import type { Progress } from '../progress.ts';
 import { type Roles, volumeToolsWarning } from './preflight-rules.ts';
@@ -21,10 +26,7 @@ export async function preflight(
   if (tools !== undefined) progress.line(`  Warning: ${tools}`);
   const role = roles.master ? 'master' : 'node';
   const report = await createInspector({ ...place, role, dataDir, targets: async () => (master ? [master] : []) })();
-  const own = Object.values(networkInterfaces())
-    .flat()
-    .find((it) => it?.address === place.address);
-  const machine = { network: own?.cidr ?? place.address, ports: portsOf(roles), runsPods: roles.worker };
+  const machine = { network: networkOf(place), ports: portsOf(roles), runsPods: roles.worker };
   const findings = [
     ...diagnose([{ ...report, sentAtMs: report.askedAtMs, receivedAtMs: report.answeredAtMs }]),
     ...checkNewFirewall(report.firewall?.firewalls ?? [], machine),
@@ -35,4 +37,23 @@ export async function preflight(
     if (severity === 'failure') refuse(`${message}. ${remedy}`);
     progress.line(`  Warning: ${message}. ${remedy}`);
   }
+}
+
+/** For a worker of a cluster that encrypts pod traffic. @throws CliError if this host cannot */
+export async function preflightEncryption(
+  place: Place,
+  settings: AgentSettings | undefined,
+  progress: Progress,
+): Promise<void> {
+  await checkEncryption(settings);
+  // `preflight` has reported a firewall that cannot be read.
+  const firewalls = await inspectFirewalls().catch(() => []);
+  const command = openPortsCommand(firewalls, networkOf(place), [wireguardPort], 'udp');
+  if (command !== undefined)
+    progress.line(`  Warning: WireGuard needs UDP ${wireguardPort}. Unless the port is open already: ${command}`);
+}
+
+function networkOf({ address }: Place): string {
+  const interfaces = Object.values(networkInterfaces()).flat();
+  return interfaces.find((it) => it?.address === address)?.cidr ?? address;
 }

@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { removeFirewallRules } from '../../network/firewall/detect.ts';
 import { routeProtocol, tunnelName } from '../../network/pods/plan.ts';
+import { removeDevices } from '../../network/wireguard/device.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { findCgroups, removeCgroups } from '../host/cgroups.ts';
 import { findProgram } from '../host/detect-runtime.ts';
@@ -16,6 +17,7 @@ import { removeTree } from '../host/remove-tree.ts';
 import { run, tryRun } from '../host/run.ts';
 import { acceptsConnections } from '../host/unix-socket.ts';
 import { restoreHostSettings } from './host-settings.ts';
+import { unlinkKubeletDirectory } from './kubelet-link.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { removeState } from './remove-state.ts';
 import type { Services } from './services.ts';
@@ -58,6 +60,7 @@ export async function removeMachine(
   await removeCgroups(findCgroups(cgroup).filter((path) => basename(path) === cgroup));
   await removeNetwork(lentAddresses);
   restoreHostSettings(paths);
+  unlinkKubeletDirectory(paths);
   for (const problem of await removeFirewallRules()) note(`firewall rules for pods may be left: ${problem}`);
   note('programs, pods and networks removed');
   // What is mounted there is the pods' and containerd's. Disks of the administrator's are mounted at or above these folders.
@@ -104,6 +107,7 @@ async function removeNetwork(loopbackAddresses: readonly string[]): Promise<void
     for (const family of ['-4', '-6'])
       await tryRun('ip', [family, 'route', 'flush', 'table', 'all', 'proto', String(routeProtocol)]);
     if (existsSync(`/sys/class/net/${tunnelName}`)) await run('ip', ['link', 'delete', tunnelName]);
+    await removeDevices();
   }
   if (!findProgram('nft')) return;
   const { stdout } = await tryRun('nft', ['list', 'tables']);

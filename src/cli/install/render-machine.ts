@@ -1,6 +1,7 @@
 /** Configuration files of a machine, from what is known of it. Pure: `examples/systemd` holds what this gives for three masters and two workers. */
 import type { AgentConfig, AgentSettings } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
+import { standardCni } from '../../node-agent/network/cni-paths.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { machinePorts, masterMember } from '../../server/join/machine-ports.ts';
 import { renderContainerdConfig } from '../host/containerd-config.ts';
@@ -85,7 +86,7 @@ export function renderWorker(paths: MachinePaths, worker: WorkerDescription): Ag
     runtime: {
       kind: 'containerd',
       socket: paths.containerdSocket,
-      cniConfDir: paths.cniConfDir,
+      cniConfDir: worker.settings?.podNetwork === false ? standardCni.confDir : paths.cniConfDir,
       podLogsDir: paths.podLogsDir,
       cgroupParent,
       registriesDir: paths.registriesDir,
@@ -96,12 +97,12 @@ export function renderWorker(paths: MachinePaths, worker: WorkerDescription): Ag
   };
 }
 
-export function renderMachineContainerd(paths: MachinePaths, cniBinDir: string): string {
+export function renderMachineContainerd(paths: MachinePaths, cniBinDir: string, cniConfDir = paths.cniConfDir): string {
   return renderContainerdConfig({
     root: paths.containerdData,
     state: paths.containerdState,
     socket: paths.containerdSocket,
-    cniConfDir: paths.cniConfDir,
+    cniConfDir,
     cniBinDir,
     sandboxImage,
     registryConfigDir: dataPaths(paths.agentData).registries,

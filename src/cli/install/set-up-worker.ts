@@ -4,11 +4,14 @@ import { join } from 'node:path';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { HttpClient } from '../../client/http-client.ts';
+import { standardCni } from '../../node-agent/network/cni-paths.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
+import { copyMissingPlugins } from '../host/cni-plugins.ts';
 import { acceptsConnections } from '../host/unix-socket.ts';
 import type { Progress } from '../progress.ts';
 import { cniBinDir } from './facts.ts';
 import { identityFrom } from './identity.ts';
+import { linkKubeletDirectory } from './kubelet-link.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import {
   nodeCertificateName,
@@ -39,7 +42,8 @@ export async function setUpWorker(
   for (const folder of [paths.agentData, paths.containerdData]) mkdirSync(folder, { recursive: true, mode: 0o700 });
   // Pods with users of their own pass through it to their files.
   mkdirSync(paths.containerdState, { recursive: true, mode: 0o711 });
-  writeAtomically(paths.containerdConfig, renderMachineContainerd(paths, cniBinDir()), 0o600);
+  writeAtomically(paths.containerdConfig, prepareCni(paths, worker), 0o600);
+  linkKubeletDirectory(paths);
   const [archives] = await Promise.all([buildImages(paths), services.start('containerd')]);
   await waitFor(
     async () => (await acceptsConnections(paths.containerdSocket)) || undefined,
@@ -51,6 +55,17 @@ export async function setUpWorker(
   progress.done('containerd runs');
   writeAtomically(paths.agentConfig, `${JSON.stringify(renderWorker(paths, worker), undefined, 2)}\n`, 0o600);
   await services.start('agent');
+}
+
+/**
+ * Returns containerd's configuration. Another pod network gets the standard directories themselves, because its
+ * configuration names them as paths of the host. Ours stays out of them, where other runtimes would pick it up.
+ */
+function prepareCni(paths: MachinePaths, { settings }: JoinedWorker): string {
+  if (settings?.podNetwork !== false) return renderMachineContainerd(paths, cniBinDir());
+  mkdirSync(standardCni.confDir, { recursive: true });
+  copyMissingPlugins(cniBinDir(), standardCni.binDir);
+  return renderMachineContainerd(paths, standardCni.binDir, standardCni.confDir);
 }
 
 /** That of every sandbox, and a small one for trying out; no registry is needed for them. */
@@ -69,6 +84,7 @@ export async function waitForNode(
 ): Promise<void> {
   const identity = identityFrom(paths, nodeCertificateName(worker.name));
   const servers = worker.apiServers.map((address) => `https://${address}`);
+  const awaitsPlugin = worker.settings?.podNetwork === false;
   let turn = 0;
   await waitFor(
     async () => {
@@ -76,7 +92,7 @@ export async function waitForNode(
       try {
         const node = await client.get<Node>(resources.nodes, { name: worker.name });
         const ready = node.status?.conditions?.find(({ type }) => type === 'Ready');
-        if (ready?.status === 'True') return true;
+        if (awaitsPlugin || ready?.status === 'True') return true;
         throw new Error(ready?.message ?? 'it has not reported yet');
       } finally {
         client.close();
@@ -86,5 +102,5 @@ export async function waitForNode(
     async (reason) =>
       `node ${worker.name} is not Ready after ${readyTimeoutMs / 1000} s: ${reason}. The agent goes on trying. ${await services.lastWords('agent')}`,
   );
-  progress.done(`node ${worker.name} is Ready`);
+  progress.done(`node ${worker.name} is Ready${awaitsPlugin ? ' once a CNI plugin runs on it' : ''}`);
 }

@@ -8,6 +8,7 @@ const flags = {
   recoverAfter: '--recover-after',
   certificateMinutes: '--certificate-minutes',
   virtualAddress: '--virtual-address',
+  encryptPodTraffic: '--encrypt-pod-traffic',
   disable: '--disable',
   apiserverConfig: '--apiserver-config',
   agentConfig: '--agent-config',

@@ -4,6 +4,7 @@ import { openTarget } from '../../backup/index.ts';
 import type { ApiServerConfig } from '../../server/config.ts';
 import { apiServerFields } from '../../server/config-fields.ts';
 import { CliError } from '../cli-error.ts';
+import { checkEncryption } from '../host/check-encryption.ts';
 import { detectRuntime } from '../host/detect-runtime.ts';
 import { occupiedRanges } from '../host/namespaces.ts';
 import {
@@ -30,6 +31,7 @@ export interface ClusterRequest extends ScheduleOptions {
   readonly certificateMinutes?: number | undefined;
   readonly ipFamily?: string | undefined;
   readonly virtualAddress?: string | undefined;
+  readonly encryptPodTraffic?: boolean | undefined;
   readonly disable?: readonly string[] | undefined;
   readonly apiserverConfig?: string | undefined;
   readonly agentConfig?: string | undefined;
@@ -55,6 +57,7 @@ export async function makeCluster(paths: ClusterPaths, request: ClusterRequest):
     ...(request.nodeGraceSeconds !== undefined && { graceMs: request.nodeGraceSeconds * 1000 }),
     ...(request.evictionSeconds !== undefined && { evictionMs: request.evictionSeconds * 1000 }),
   };
+  if (request.encryptPodTraffic && runtime === 'containerd') await checkEncryption(agentSettings(request));
   const usedPorts = runtime === 'hollow' ? await findUsedPorts() : new Set<number>();
   try {
     const cluster = planCluster({
@@ -70,6 +73,7 @@ export async function makeCluster(paths: ClusterPaths, request: ClusterRequest):
       ipFamily: ipFamilyOf(request),
       virtualAddress: request.virtualAddress,
       disable: await disabledParts(request),
+      encryptPodTraffic: request.encryptPodTraffic,
       apiServer: apiServerConfig(request),
       agent: agentSettings(request),
       cloud: request.cloudProvider === undefined ? undefined : { address: request.cloudProvider },

@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
+import { removeDevices } from '../../network/wireguard/device.ts';
 import { hostAt, lengthOf } from '../host/cidr.ts';
 import { namespaceExists, namespacePath, removeNamespace } from '../host/namespaces.ts';
 import { run, tryRun } from '../host/run.ts';
@@ -83,17 +84,15 @@ async function configureHost(cluster: Cluster, host: Member): Promise<void> {
 export async function removeNetwork(cluster: Cluster): Promise<void> {
   const { bridge } = cluster.network;
   if (!bridge) return;
-  await Promise.all([
-    ...hosts(cluster).flatMap((host) => [removeLink(host.hostInterface!), removeNamespace(host.namespace!)]),
-    removeLink(bridge),
-    disableNat(bridge),
-  ]);
+  await Promise.all([...hosts(cluster).map(removeHost), removeLink(bridge), disableNat(bridge)]);
   restoreForwarding();
 }
 
 /** Of one host that is no part of the cluster any more. */
 export async function removeHost(host: Member): Promise<void> {
   if (!host.namespace) return;
+  // A running `wireguard-go` would keep the namespace alive.
+  if (host.kind !== 'master' && namespaceExists(host.namespace)) await removeDevices(namespacePath(host.namespace));
   await Promise.all([removeLink(host.hostInterface!), removeNamespace(host.namespace)]);
 }
 

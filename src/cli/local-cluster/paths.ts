@@ -104,4 +104,8 @@ export class ClusterPaths {
   cniConfDir(worker: string): string {
     return join(this.configDir, `${worker}-cni`);
   }
+  /** Only for a worker with another pod network, which installs its plugins there. */
+  cniBinDir(worker: string): string {
+    return join(this.configDir, `${worker}-cni-bin`);
+  }
 }

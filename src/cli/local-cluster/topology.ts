@@ -64,6 +64,7 @@ export interface Cluster {
   /** As in the masters' configuration; paths are absolute. */
   readonly apiServer?: ApiServerConfig;
   readonly disable?: readonly string[];
+  readonly encryptPodTraffic?: true;
   /** As in the masters' configuration. */
   readonly cloud?: CloudConfig;
   /** As in every worker's configuration; paths are absolute. */
@@ -94,6 +95,7 @@ export interface TopologyRequest {
   readonly recoverAfterMs?: number | undefined;
   readonly certificateMinutes?: number | undefined;
   readonly disable?: Cluster['disable'] | undefined;
+  readonly encryptPodTraffic?: boolean | undefined;
   readonly apiServer?: Cluster['apiServer'] | undefined;
   readonly agent?: Cluster['agent'] | undefined;
   readonly cloud?: Cluster['cloud'] | undefined;
@@ -132,6 +134,7 @@ export function planCluster(request: TopologyRequest): Cluster {
     ...(request.backup && { backup: request.backup }),
     ...(request.apiServer && { apiServer: request.apiServer }),
     ...(request.disable && { disable: request.disable }),
+    ...(request.encryptPodTraffic && { encryptPodTraffic: true as const }),
     ...(request.agent && { agent: request.agent }),
     ...(request.cloud && { cloud: request.cloud }),
     ...(request.scrubPauseMs !== undefined && { scrubPauseMs: request.scrubPauseMs }),

@@ -22,6 +22,7 @@ export interface NetworkStreamOptions {
   readonly source: NetworkSource;
   /** `network.bgp` of the configuration as JSON, or ''. */
   readonly bgp: string;
+  readonly encryption?: Response['encryption'];
   /** Nodes to avoid, as of now. */
   suspects(): readonly string[];
   /** For one linearizable read: a master that is cut off must not tell of the past. */
@@ -111,11 +112,11 @@ export class NetworkStream {
   }
 
   /** What only the first message tells. */
-  #takeFirst(): Pick<Response, 'full' | 'suspects' | 'bgp'> {
+  #takeFirst(): Pick<Response, 'full' | 'suspects' | 'bgp' | 'encryption'> {
     if (this.#begun) return {};
     this.#begun = true;
-    const { suspects, bgp } = this.#options;
-    return { full: this.#full, suspects: { nodes: [...suspects()] }, bgp };
+    const { suspects, bgp, encryption } = this.#options;
+    return { full: this.#full, suspects: { nodes: [...suspects()] }, bgp, ...(encryption && { encryption }) };
   }
 
   #send(response: Response): Promise<void> {

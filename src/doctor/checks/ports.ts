@@ -24,8 +24,8 @@ export function checkPorts(reports: readonly HostReport[]): Finding[] {
   }
   const groups = Map.groupBy(failed, ({ host, port, tunnelAddress }) => `${host} ${tunnelAddress ? 'tunnel' : port}`);
   return [...groups.values()].map((group) => {
-    const { host, port: tcpPort, tunnelAddress, error = '', from } = group[0]!;
-    const [protocol, port] = tunnelAddress ? (['udp', tunnelPort] as const) : (['tcp', tcpPort] as const);
+    const { host, port: tcpPort, tunnelAddress, tunnelPort: udpPort = tunnelPort, error = '', from } = group[0]!;
+    const [protocol, port] = tunnelAddress ? (['udp', udpPort] as const) : (['tcp', tcpPort] as const);
     const target = reports.find(({ address }) => address === host);
     const sources = group
       .slice(0, maxNamedSources)

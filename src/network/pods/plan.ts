@@ -1,6 +1,6 @@
 /**
  * The pod network of one node: addresses for its own pods through CNI, and for each other node a way to its pods: a plain route where the other
- * is a neighbour on a shared link, a VXLAN tunnel otherwise. Pure.
+ * is a neighbour on a shared link, a VXLAN tunnel otherwise. With encryption, every route leads to the WireGuard device. Pure.
  *
  * The tunnel is one device without a peer of its own: each route says where its packets are sent (`encap`), and each node's end has the first
  * address of its range and a MAC address made of its name, so that nothing has to be learned.
@@ -9,6 +9,7 @@ import { createHash } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { isIPv6Range, rangeContains } from '../range.ts';
+import { devicePrefix, wireguardOverheadBytes } from '../wireguard/names.ts';
 import { deputyRoutes } from './deputy.ts';
 
 /** Marks our routes (`ip route ... proto 84`), so that others' are never touched. */
@@ -41,6 +42,8 @@ export interface PodNetworkInput {
   readonly overlay: Overlay;
   /** The cluster's DNS addresses. */
   readonly dns?: readonly string[];
+  /** Present while pod traffic is encrypted. */
+  readonly wireguardDevice?: string | undefined;
 }
 
 /** One line of `ip route`, as far as it is ours to say. */
@@ -50,6 +53,8 @@ export interface Route {
   readonly gateway: string;
   /** The other node, when packets go through the tunnel. */
   readonly tunnelTo?: string;
+  /** The WireGuard device. The kernel's route then has no gateway: `gateway` only names the far end. */
+  readonly device?: string;
 }
 
 export interface Neighbour {
@@ -93,6 +98,10 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
     const first = routes.length;
     const addresses = internalAddresses(node);
     for (const destination of podRanges(node)) {
+      if (input.wireguardDevice !== undefined) {
+        routes.push({ destination, gateway: firstOf(destination), device: input.wireguardDevice });
+        continue;
+      }
       const sameFamily = addresses.find((address) => isIPv6(address) === isIPv6Range(destination));
       if (sameFamily && isPlain(sameFamily, input)) {
         routes.push({ destination, gateway: sameFamily });
@@ -117,7 +126,7 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
   const base = linkMtu === 65_535 ? defaultMtu : linkMtu;
   // A link's pods keep the MTU that they were made with: with room for a tunnel from the first one on where there may be one.
   const spare = underlays.size === 0 ? 0 : Math.max(...[...underlays].map((family) => overhead[family]));
-  const mtu = Math.max(minMtu, base - spare);
+  const mtu = Math.max(minMtu, base - (input.wireguardDevice === undefined ? spare : wireguardOverheadBytes));
   const tunnel =
     underlays.size === 0
       ? undefined
@@ -164,15 +173,15 @@ export function macOf(nodeName: string): string {
 
 /** Arguments of `ip route replace`. */
 export function routeArguments(
-  { destination, gateway, tunnelTo }: Route,
+  { destination, gateway, tunnelTo, device }: Route,
   plan: Pick<PodNetworkPlan, 'ranges'>,
 ): string[] {
   if (gateway === nowhere) return [nowhere, destination, 'proto', String(routeProtocol)];
-  const common = [destination, 'via', gateway, 'proto', String(routeProtocol)];
-  if (tunnelTo === undefined) return common;
-  const encap = ['encap', isIPv6(tunnelTo) ? 'ip6' : 'ip', 'id', String(tunnelId), 'dst', tunnelTo];
   const source = plan.ranges.find((range) => isIPv6Range(range) === isIPv6Range(destination));
   const from = source === undefined ? [] : ['src', firstOf(source)];
+  if (device !== undefined) return [destination, 'dev', device, ...from, 'proto', String(routeProtocol)];
+  if (tunnelTo === undefined) return [destination, 'via', gateway, 'proto', String(routeProtocol)];
+  const encap = ['encap', isIPv6(tunnelTo) ? 'ip6' : 'ip', 'id', String(tunnelId), 'dst', tunnelTo];
   return [destination, ...encap, 'via', gateway, 'dev', tunnelName, 'onlink', ...from, 'proto', String(routeProtocol)];
 }
 
@@ -192,6 +201,7 @@ export function parseRoutes(text: string): Route[] {
         destination,
         gateway: isNowhere ? nowhere : words.includes('via') ? after('via') : '',
         ...(tunnelTo !== undefined && { tunnelTo }),
+        ...(after('dev').startsWith(devicePrefix) && { device: after('dev') }),
       };
     });
 }
@@ -200,7 +210,7 @@ export function routeChanges(
   current: readonly Route[],
   wanted: readonly Route[],
 ): { replace: Route[]; remove: Route[] } {
-  const text = ({ gateway, tunnelTo = '' }: Route) => `${gateway} ${tunnelTo}`;
+  const text = ({ gateway, tunnelTo = '', device }: Route) => device ?? `${gateway} ${tunnelTo}`;
   const present = new Map(current.map((route) => [route.destination, text(route)]));
   const destinations = new Set(wanted.map(({ destination }) => destination));
   return {

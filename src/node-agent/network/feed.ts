@@ -5,7 +5,7 @@
 import type * as grpc from '@grpc/grpc-js';
 import type { TypedObject } from '../../api/types.ts';
 import { Assignment_Action } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { NetworkService, type WatchNetworkResponse } from '../../gen/trimast/network/v1/network_pb.ts';
+import { type Encryption, NetworkService, type WatchNetworkResponse } from '../../gen/trimast/network/v1/network_pb.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -44,6 +44,8 @@ export interface NetworkFeedOptions {
   readonly onWord?: (revision: bigint) => void;
   /** The view knows other routers than before. */
   readonly onBgp?: () => void;
+  /** The view has other encryption settings. */
+  readonly onEncryption?: () => void;
 }
 
 export class NetworkFeed {
@@ -101,6 +103,7 @@ export class NetworkFeed {
     );
     this.#options.view.begin(true);
     this.#options.view.bgp = state.bgp;
+    this.#options.view.encryption = state.encryption;
     this.#options.view.apply(told, BigInt(state.revision));
   }
 
@@ -164,13 +167,22 @@ export class NetworkFeed {
     onBgp?.();
   }
 
-  #take({ changes, revision, suspects }: WatchNetworkResponse): void {
+  #setEncryption({ mode, clusterRanges }: Encryption): void {
+    const { view, onEncryption } = this.#options;
+    if (JSON.stringify({ mode, clusterRanges }) === JSON.stringify(view.encryption)) return;
+    view.encryption = { mode, clusterRanges };
+    if (view.complete) this.#cache.save(() => view.state());
+    onEncryption?.();
+  }
+
+  #take({ changes, revision, suspects, encryption }: WatchNetworkResponse): void {
     const told = changes.map(({ action, resource, namespace, name, object }): ToldObject => {
       const isSet = action === Assignment_Action.SET;
       const parsed = isSet ? (JSON.parse(Buffer.from(object).toString()) as TypedObject) : undefined;
       return { resource, key: keyOf({ namespace, name }), object: parsed };
     });
     const { view } = this.#options;
+    if (encryption) this.#setEncryption(encryption);
     if (suspects) view.setSuspects(suspects.nodes);
     view.apply(told, revision);
     if (revision === 0n) return;

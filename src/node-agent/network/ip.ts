@@ -12,6 +12,15 @@ const monitorPauseMs = 1_000;
 const maxLineBytes = 64 * 1024;
 const run = promisify(execFile);
 
+/** One entry of `ip -json address show`. */
+export interface IpLink {
+  readonly ifname: string;
+  readonly mtu: number;
+  readonly flags?: readonly string[];
+  readonly address?: string;
+  readonly addr_info?: readonly { readonly local?: string; readonly prefixlen?: number; readonly scope?: string }[];
+}
+
 /** @throws Error with what the program said */
 export async function ip(...args: string[]): Promise<string> {
   const { stdout } = await run('ip', args, { timeout: commandTimeoutMs, maxBuffer: maxOutputBytes });
@@ -45,7 +54,7 @@ export function ipBatch(lines: readonly string[], options: { force?: boolean } =
 
 /** Calls back with each line that `ip -oneline monitor` prints, as the kernel tells of it, until stopped; and once after each gap in which lines may have been missed. */
 export function monitorIp(
-  what: readonly ('link' | 'address' | 'route')[],
+  what: readonly ('link' | 'address' | 'route' | 'rule')[],
   options: { readonly clock: Clock; readonly logger: Logger },
   onLine: (line: string | undefined) => void,
 ): () => void {

@@ -13,14 +13,18 @@ import type { FirewallStatus } from '../../network/firewall/types.ts';
 import { createNftCommand, Nftables } from '../../network/nftables/index.ts';
 import type { Overlay, Route } from '../../network/pods/plan.ts';
 import { PolicyEnforcer } from '../../network/policies/index.ts';
+import { policyTableName } from '../../network/policies/planner.ts';
 import { ServiceProxy, servicesTable } from '../../network/services/index.ts';
 import { NetworkView } from '../../network/view.ts';
+import type { EncryptionStatus } from '../../network/wireguard/status.ts';
+import { dataPaths } from '../data-paths.ts';
 import type { MasterList } from '../session/master-list.ts';
 import { createAskNode } from './addresses/ask-node.ts';
 import { Announcer, isLentAddress } from './announcer.ts';
 import { isRenewal } from './dns-addresses.ts';
 import { dnsServers } from './dns-config.ts';
 import { DnsService } from './dns-service.ts';
+import { Encryption, type EncryptionOptions } from './encryption.ts';
 import { NetworkFeed } from './feed.ts';
 import { monitorIp } from './ip.ts';
 import { NeighbourWatch } from './neighbour-watch.ts';
@@ -52,6 +56,11 @@ export interface NetworkingOptions {
   readonly cniConfDir: string;
   readonly ipamDir: string;
   readonly overlay: Overlay;
+  /** False leaves that part to other software. */
+  readonly podNetwork: boolean;
+  readonly serviceProxy: boolean;
+  readonly networkPolicy: boolean;
+  readonly annotate: EncryptionOptions['annotate'];
   readonly hostFirewall: 'auto' | 'never';
   /** Of the agent's HTTPS server. */
   readonly port: number;
@@ -74,7 +83,10 @@ export interface Networking {
   readonly view: NetworkView;
   /** One per node: whoever needs a table of rules sets it here. */
   readonly nftables: Nftables;
-  readonly policies: PolicyEnforcer;
+  readonly policies: PolicyEnforcer | undefined;
+  /** Resolves when a new pod cannot send in clear what should be encrypted. */
+  readonly guarded: Promise<void>;
+  encryption(): EncryptionStatus;
   /** Another node says who answers for addresses of load balancers; returns what is known here. */
   answerClaims(claims: readonly Claim[]): Claim[];
   firewall(): Promise<FirewallStatus>;
@@ -98,11 +110,11 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     options.onEvent('Warning', 'NetworkRepaired', `changed by somebody else and put right: ${what}`);
   const metrics: NetworkMetrics = new NetworkMetrics({
     view,
-    policyCount: () => policies.policyCount,
+    policyCount: () => policies?.policyCount ?? 0,
     dnsAnswers: () => dns?.counts ?? {},
     dnsRequests: () => Object.entries(dns?.requests ?? {}),
     dnsResponses: () => dns?.responses() ?? [],
-    drops: () => policies.drops(),
+    drops: async () => policies?.drops() ?? new Map(),
     routers: () => routers.states(),
     routedAddresses: () => routers.addressCount,
   });
@@ -118,6 +130,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     ...{ nodeName, masters, credentials, view, file, clock, logger, random },
     onWord: (revision) => announcer.heardMaster(revision),
     onBgp: () => routers.check(),
+    onEncryption: () => pods.check(),
   });
   const firewall = new FirewallKeeper({
     mode: options.hostFirewall,
@@ -128,17 +141,24 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     logger,
   });
   const onRanges = (ranges: readonly string[]) => firewall.setRanges(ranges);
-  const pods = new PodNetwork({ ...options, view, nftables, onRepaired, onRanges });
-  const dns = createDns(options, view, nftables, random);
-  const proxy = new ServiceProxy({
-    nodeName,
-    view,
-    nftables,
-    ready: Promise.race([feed.live, tableMissing(nftables, clock)]),
-    ownDns: options.clusterDns,
-    onSync: (ms) => metrics.synced(ms),
-    logger: logger.child({ part: 'services' }),
+  const encryption = new Encryption({
+    ...{ ...options, view, nftables, live: feed.live },
+    keyDir: dataPaths(dataDir).wireguard,
+    onDue: () => pods.check(),
   });
+  const pods: PodNetwork = new PodNetwork({ ...options, view, nftables, encryption, onRepaired, onRanges });
+  const dns = createDns(options, view, nftables, random);
+  const proxy = !options.serviceProxy
+    ? undefined
+    : new ServiceProxy({
+        nodeName,
+        view,
+        nftables,
+        ready: Promise.race([feed.live, tableMissing(nftables, clock)]),
+        ownDns: options.clusterDns,
+        onSync: (ms) => metrics.synced(ms),
+        logger: logger.child({ part: 'services' }),
+      });
   let unreachable: readonly string[] = [];
   let isLinkDown = false;
   const tellUnreachable = () => options.onUnreachable(isLinkDown ? [...unreachable, nodeName] : unreachable);
@@ -154,16 +174,18 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     onEvent: options.onEvent,
   });
   const routers: Routers = new Routers({ nodeName, view, random, clock, logger, onEvent: options.onEvent });
-  const policies = new PolicyEnforcer({
-    nodeName,
-    view,
-    nftables,
-    dns: options.clusterDns,
-    live: feed.live,
-    onSync: (ms) => metrics.policiesSynced(ms),
-    clock,
-    logger: logger.child({ part: 'policies' }),
-  });
+  const policies = !options.networkPolicy
+    ? undefined
+    : new PolicyEnforcer({
+        nodeName,
+        view,
+        nftables,
+        dns: options.clusterDns,
+        live: feed.live,
+        onSync: (ms) => metrics.policiesSynced(ms),
+        clock,
+        logger: logger.child({ part: 'policies' }),
+      });
   const neighbours = new NeighbourWatch({
     ...{ nodeName, view, clock },
     onChange(nodes) {
@@ -172,10 +194,12 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
       announcer.neighboursChanged();
     },
   });
+  if (!proxy) for (const family of ['ip', 'ip6'] as const) await nftables.remove(family, servicesTable);
+  if (!policies) await nftables.remove('inet', policyTableName);
   await feed.start();
   await dns?.start();
   let cancelCheck: (() => void) | undefined;
-  const stopMonitor = monitorIp(['link', 'address', 'route'], options, (line) => {
+  const stopMonitor = monitorIp(['link', 'address', 'route', 'rule'], options, (line) => {
     // Pods come and go all the time; what goes of them is theirs.
     if (line !== undefined && (isOfPod(line) || isRenewal(line) || isLentAddress(line))) return;
     cancelCheck ??= clock.setTimer(settleMs, () => {
@@ -189,6 +213,8 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     view,
     nftables,
     policies,
+    guarded: encryption.guarded,
+    encryption: () => encryption.status,
     answerClaims: (claims) => announcer.answer(claims),
     metrics: () => metrics.text(),
     firewall: () => firewall.status(),
@@ -198,11 +224,12 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
       stopMonitor();
       cancelCheck?.();
       neighbours.stop();
-      proxy.stop();
+      proxy?.stop();
+      encryption.stop();
       firewall.stop();
       announcer.stop();
       routers.stop();
-      policies.stop();
+      policies?.stop();
       nftables.stop();
       await Promise.all([feed.stop(), pods.stop(), dns?.stop()]);
     },

@@ -2,6 +2,7 @@
  * Brings the node's pod network to what the plan says, in the network namespace in which the agent runs, and back to it whenever somebody takes
  * something away. Changes are applied one after the other; only the latest wish counts. containerd notices a changed CNI
  * configuration by itself. A CNI configuration of somebody else is respected: then the network is theirs, and nothing is done here.
+ * The exception is a cluster that encrypts pod traffic, which another network would carry in clear.
  */
 
 import { type FSWatcher, watch } from 'node:fs';
@@ -30,19 +31,26 @@ import {
 } from '../../network/pods/plan.ts';
 import { isIPv6Range } from '../../network/range.ts';
 import type { NetworkView } from '../../network/view.ts';
+import type { Encryption } from './encryption.ts';
 import { forwardIPv6 } from './forward-ipv6.ts';
-import { ip, ipBatch, ipJson } from './ip.ts';
+import { type IpLink, ip, ipBatch, ipJson } from './ip.ts';
 
 const configName = '10-trimast.conflist';
 /** A device that somebody deletes is still listed while its routes go. */
 const retryMs = 300;
+const maxRetryMs = 5_000;
 const settleMs = 100;
+const conflictMessage =
+  'another CNI plugin is configured, but encrypted pod traffic needs the built-in pod network, which stays. Remove the plugin, or set network.encryption to "none"';
 
 export interface PodNetworkOptions {
   readonly nodeName: string;
   readonly cniConfDir: string;
   readonly ipamDir: string;
   readonly overlay: Overlay;
+  /** False: another CNI plugin provides the pod network. */
+  readonly podNetwork: boolean;
+  readonly encryption: Encryption;
   readonly clusterDns: readonly string[];
   readonly view: NetworkView;
   readonly nftables: Nftables;
@@ -50,16 +58,9 @@ export interface PodNetworkOptions {
   readonly logger: Logger;
   /** Something that was there is gone, and has been put back. */
   onRepaired(what: string): void;
+  onEvent(type: 'Warning', reason: string, message: string): void;
   /** The pod ranges of all nodes; none while another CNI plugin runs the pod network. */
   onRanges(ranges: readonly string[]): void;
-}
-
-interface IpLink {
-  readonly ifname: string;
-  readonly mtu: number;
-  readonly flags?: readonly string[];
-  readonly address?: string;
-  readonly addr_info?: readonly { readonly local?: string; readonly prefixlen?: number; readonly scope?: string }[];
 }
 
 export class PodNetwork {
@@ -72,6 +73,8 @@ export class PodNetwork {
   #stopped = false;
   #cancelTimer: (() => void) | undefined;
   #saidForeign = false;
+  #hasLeft = false;
+  #failures = 0;
   #configs: FSWatcher | undefined;
 
   constructor(options: PodNetworkOptions) {
@@ -107,7 +110,7 @@ export class PodNetwork {
       this.#cancelTimer = undefined;
       this.#running ??= this.#run().finally(() => {
         this.#running = undefined;
-        if (this.#dirty) this.#later(retryMs);
+        if (this.#dirty) this.#later(Math.min(maxRetryMs, retryMs * Math.max(1, this.#failures)));
       });
     });
   }
@@ -117,9 +120,11 @@ export class PodNetwork {
       this.#dirty = false;
       try {
         await this.#apply();
+        this.#failures = 0;
       } catch (error) {
         this.#options.logger.error({ err: error }, 'pod network not applied, will be tried again');
         this.#dirty = true;
+        this.#failures++;
         return;
       }
     }
@@ -134,12 +139,27 @@ export class PodNetwork {
   }
 
   async #apply(): Promise<void> {
-    const { view, nodeName, overlay, clusterDns: dns, nftables, logger } = this.#options;
+    const { view, nodeName, overlay, clusterDns: dns, nftables, encryption, logger } = this.#options;
     await mkdir(this.#options.cniConfDir, { recursive: true });
     this.#followConfigs();
-    if (await this.#isForeign()) return this.#leave();
+    const isEncrypted = encryption.isOn;
+    if (!isEncrypted) await encryption.remove();
+    if (!this.#options.podNetwork || (await this.#isForeign())) {
+      if (!isEncrypted) return this.#leave();
+      if (this.#first('conflict')) this.#options.onEvent('Warning', 'PodNetworkConflict', conflictMessage);
+    }
+    this.#hasLeft = false;
     const links = await readLinks();
-    const plan = planPodNetwork({ nodeName, nodes: view.nodes.values(), links: links.map(toLink), overlay, dns });
+    const wireguardDevice = isEncrypted ? encryption.device : undefined;
+    const plan = planPodNetwork({
+      nodeName,
+      nodes: view.nodes.values(),
+      links: links.map(toLink),
+      overlay,
+      dns,
+      wireguardDevice,
+    });
+    if (isEncrypted) await encryption.apply(plan, links);
     if (!plan) return;
     this.#options.onRanges([...view.nodes.values()].flatMap(podRanges));
     this.#plan = plan;
@@ -245,11 +265,12 @@ export class PodNetwork {
     this.#options.onRanges([]);
     this.#plan = undefined;
     await rm(join(cniConfDir, configName), { force: true });
-    if (this.#applied.size === 0) return;
+    if (this.#hasLeft) return;
     this.#applied.clear();
     await nftables.remove('inet', masqueradeTableName);
     for (const family of ['-4', '-6']) await ip(family, 'route', 'flush', 'proto', String(routeProtocol));
     if ((await readLinks()).some(({ ifname }) => ifname === tunnelName)) await ip('link', 'delete', tunnelName);
+    this.#hasLeft = true;
   }
 
   #first(key: string): boolean {

@@ -158,7 +158,12 @@ class Joining {
     ) as ReachAnswer['problems'];
     const { members, memberId, network } = this.#options.config;
     const ranges = { podCidr: network.podCidr, serviceCidr: network.serviceCidr };
-    return { from: splitAddress(members.find(({ id }) => id === memberId)!.apiAddress).host, problems, ranges };
+    return {
+      from: splitAddress(members.find(({ id }) => id === memberId)!.apiAddress).host,
+      problems,
+      ranges,
+      encryption: network.encryption,
+    };
   }
 
   async #worker(exchange: Exchange, request: WorkerRequest): Promise<WorkerAnswer> {

@@ -27,6 +27,8 @@ export interface ReachAnswer {
   readonly problems: Readonly<Record<string, string>>;
   /** Of the cluster. Masters of an earlier version do not send them. */
   readonly ranges?: { readonly podCidr: string; readonly serviceCidr: string };
+  /** The cluster's `network.encryption`. */
+  readonly encryption?: string | undefined;
 }
 
 export interface JoiningMachine {

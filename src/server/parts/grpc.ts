@@ -14,6 +14,7 @@ import { ResourceService } from '../../gen/trimast/resource/v1/resource_pb.ts';
 import { addHealthService, addReflectionService, addResourceService } from '../../grpc-api/index.ts';
 import { listenForGrpc } from '../../lib/grpc/listener.ts';
 import { createGrpcServer } from '../../lib/grpc/server.ts';
+import { encryptionSettings } from '../../network/wireguard/names.ts';
 import { GrpcEntrance } from '../access/grpc-entrance.ts';
 import { enterMachineRoute } from '../access/machine-routes.ts';
 import { createCertificateServer } from '../certificates/http-answers.ts';
@@ -77,6 +78,7 @@ export async function startGrpc(
     },
     isBusy: () => load.isBusy,
     bgp: config.network.bgp && JSON.stringify(config.network.bgp),
+    encryption: encryptionSettings(config.network),
     logger: logger.child({ part: 'dispatcher' }),
   });
   api.held.add('pods', (key) => dispatcher.pod(key));

@@ -1,10 +1,11 @@
 /** Brings one member up: its configuration is written, its process runs. What runs already is left alone. */
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { closeFolder } from '../../../lib/fs/private-directory.ts';
 import { dataPaths } from '../../../node-agent/data-paths.ts';
 import { PkiDirectory, writeAtomically } from '../../../pki/pki-directory.ts';
 import { CliError } from '../../cli-error.ts';
+import { copyMissingPlugins, stockCniDirectory } from '../../host/cni-plugins.ts';
 import { renderContainerdConfig } from '../../host/containerd-config.ts';
 import { findLeftovers, removeDeadSockets } from '../../host/leftovers.ts';
 import { namespaceExists } from '../../host/namespaces.ts';
@@ -60,7 +61,7 @@ export function writeConfig(cluster: Cluster, member: Member, paths: ClusterPath
   mkdirSync(paths.configDir, { recursive: true });
   closeFolder(paths.memberData(member.name));
   if (member.kind === 'containerd') {
-    writeAtomically(paths.configFile(member.name, 'toml'), containerdConfig(member, paths), 0o600);
+    writeAtomically(paths.configFile(member.name, 'toml'), containerdConfig(cluster, member, paths), 0o600);
     return;
   }
   const pki = new PkiDirectory(paths.pkiDir);
@@ -74,19 +75,21 @@ export function writeConfig(cluster: Cluster, member: Member, paths: ClusterPath
   writeAtomically(paths.configFile(member.name), `${JSON.stringify(config, undefined, 2)}\n`, 0o600);
 }
 
-function containerdConfig(member: Member, paths: ClusterPaths): string {
+function containerdConfig(cluster: Cluster, member: Member, paths: ClusterPaths): string {
   const worker = member.worker!;
   const socket = paths.containerdSocket(worker);
   for (const dir of [paths.runtimeDir, paths.containerdState(worker)]) openForPassage(dir);
   for (const dir of [dirname(socket), paths.cniConfDir(worker), paths.registriesDir]) {
     mkdirSync(dir, { recursive: true });
   }
+  const hasOwnPlugins = cluster.agent?.podNetwork === false;
+  if (hasOwnPlugins) copyMissingPlugins(stockCniDirectory(), paths.cniBinDir(worker));
   return renderContainerdConfig({
     root: paths.memberData(member.name),
     state: paths.containerdState(worker),
     socket,
     cniConfDir: paths.cniConfDir(worker),
-    cniBinDir: existsSync('/usr/lib/cni/ptp') ? '/usr/lib/cni' : '/opt/cni/bin',
+    cniBinDir: hasOwnPlugins ? paths.cniBinDir(worker) : stockCniDirectory(),
     sandboxImage,
     registryConfigDir: dataPaths(paths.memberData(worker)).registries,
   });

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file trimast/network/v1/network.proto.
  */
 export const file_trimast_network_v1_network: GenFile = /*@__PURE__*/
-  fileDesc("CiB0cmltYXN0L25ldHdvcmsvdjEvbmV0d29yay5wcm90bxISdHJpbWFzdC5uZXR3b3JrLnYxIi4KE1dhdGNoTmV0d29ya1JlcXVlc3QSFwoPcmVzdW1lX3JldmlzaW9uGAEgASgDIqcBChRXYXRjaE5ldHdvcmtSZXNwb25zZRIMCgRmdWxsGAEgASgIEjIKB2NoYW5nZXMYAiADKAsyIS50cmltYXN0LmRpc3BhdGNoZXIudjEuQXNzaWdubWVudBIQCghyZXZpc2lvbhgDIAEoAxIuCghzdXNwZWN0cxgEIAEoCzIcLnRyaW1hc3QubmV0d29yay52MS5TdXNwZWN0cxILCgNiZ3AYBSABKAkiGQoIU3VzcGVjdHMSDQoFbm9kZXMYASADKAkydQoOTmV0d29ya1NlcnZpY2USYwoMV2F0Y2hOZXR3b3JrEicudHJpbWFzdC5uZXR3b3JrLnYxLldhdGNoTmV0d29ya1JlcXVlc3QaKC50cmltYXN0Lm5ldHdvcmsudjEuV2F0Y2hOZXR3b3JrUmVzcG9uc2UwAWIGcHJvdG8z", [file_trimast_dispatcher_v1_dispatcher]);
+  fileDesc("CiB0cmltYXN0L25ldHdvcmsvdjEvbmV0d29yay5wcm90bxISdHJpbWFzdC5uZXR3b3JrLnYxIi4KE1dhdGNoTmV0d29ya1JlcXVlc3QSFwoPcmVzdW1lX3JldmlzaW9uGAEgASgDItsBChRXYXRjaE5ldHdvcmtSZXNwb25zZRIMCgRmdWxsGAEgASgIEjIKB2NoYW5nZXMYAiADKAsyIS50cmltYXN0LmRpc3BhdGNoZXIudjEuQXNzaWdubWVudBIQCghyZXZpc2lvbhgDIAEoAxIuCghzdXNwZWN0cxgEIAEoCzIcLnRyaW1hc3QubmV0d29yay52MS5TdXNwZWN0cxILCgNiZ3AYBSABKAkSMgoKZW5jcnlwdGlvbhgGIAEoCzIeLnRyaW1hc3QubmV0d29yay52MS5FbmNyeXB0aW9uIjIKCkVuY3J5cHRpb24SDAoEbW9kZRgBIAEoCRIWCg5jbHVzdGVyX3JhbmdlcxgCIAMoCSIZCghTdXNwZWN0cxINCgVub2RlcxgBIAMoCTJ1Cg5OZXR3b3JrU2VydmljZRJjCgxXYXRjaE5ldHdvcmsSJy50cmltYXN0Lm5ldHdvcmsudjEuV2F0Y2hOZXR3b3JrUmVxdWVzdBooLnRyaW1hc3QubmV0d29yay52MS5XYXRjaE5ldHdvcmtSZXNwb25zZTABYgZwcm90bzM", [file_trimast_dispatcher_v1_dispatcher]);
 
 /**
  * @generated from message trimast.network.v1.WatchNetworkRequest
@@ -71,6 +71,13 @@ export type WatchNetworkResponse = Message<"trimast.network.v1.WatchNetworkRespo
    * @generated from field: string bgp = 5;
    */
   bgp: string;
+
+  /**
+   * In the first message, if `network.encryption` is set on this master. Absent: the node keeps its last setting.
+   *
+   * @generated from field: trimast.network.v1.Encryption encryption = 6;
+   */
+  encryption?: Encryption | undefined;
 };
 
 /**
@@ -79,6 +86,32 @@ export type WatchNetworkResponse = Message<"trimast.network.v1.WatchNetworkRespo
  */
 export const WatchNetworkResponseSchema: GenMessage<WatchNetworkResponse> = /*@__PURE__*/
   messageDesc(file_trimast_network_v1_network, 1);
+
+/**
+ * @generated from message trimast.network.v1.Encryption
+ */
+export type Encryption = Message<"trimast.network.v1.Encryption"> & {
+  /**
+   * "wireguard" or "none".
+   *
+   * @generated from field: string mode = 1;
+   */
+  mode: string;
+
+  /**
+   * The cluster's pod and Service ranges. Packets to them never leave a node in clear.
+   *
+   * @generated from field: repeated string cluster_ranges = 2;
+   */
+  clusterRanges: string[];
+};
+
+/**
+ * Describes the message trimast.network.v1.Encryption.
+ * Use `create(EncryptionSchema)` to create a new message.
+ */
+export const EncryptionSchema: GenMessage<Encryption> = /*@__PURE__*/
+  messageDesc(file_trimast_network_v1_network, 2);
 
 /**
  * Nodes that neighbours and this master cannot reach just now, though they may still count as ready: new connections should go elsewhere.
@@ -98,7 +131,7 @@ export type Suspects = Message<"trimast.network.v1.Suspects"> & {
  * Use `create(SuspectsSchema)` to create a new message.
  */
 export const SuspectsSchema: GenMessage<Suspects> = /*@__PURE__*/
-  messageDesc(file_trimast_network_v1_network, 2);
+  messageDesc(file_trimast_network_v1_network, 3);
 
 /**
  * What every node has to know of the cluster's network. The caller is a node by its client certificate (system:node:NAME).

@@ -1,0 +1,25 @@
+/** The stock CNI plugins of this host. */
+import { copyFileSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** Debian's, Fedora's and RHEL's, and that of the upstream archive. */
+const directories = ['/usr/lib/cni', '/opt/cni/bin', '/usr/libexec/cni'];
+
+export function stockCniDirectory(root = '/'): string {
+  return directories.find((directory) => existsSync(join(root, directory, 'ptp'))) ?? directories[0]!;
+}
+
+/**
+ * containerd reads plugins from one directory, and other pod networks expect the stock plugins beside their own.
+ * These are copies, because a link would dangle in the pod that installs its plugin there. Existing files stay.
+ */
+export function copyMissingPlugins(from: string, to: string): void {
+  mkdirSync(to, { recursive: true });
+  for (const name of readdirSync(from)) {
+    const [source, target] = [join(from, name), join(to, name)];
+    if (lstatSync(target, { throwIfNoEntry: false }) || !statSync(source, { throwIfNoEntry: false })?.isFile())
+      continue;
+    copyFileSync(source, `${target}.tmp`);
+    renameSync(`${target}.tmp`, target);
+  }
+}

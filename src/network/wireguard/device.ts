@@ -1,0 +1,91 @@
+/** The WireGuard device: the kernel's, or else that of `wireguard-go`. `wg` configures both, and both outlive the agent. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';
+import { devicePrefix, routeTable, wireguardPort } from './names.ts';
+import { deviceCommands, parseDump, type WantedDevice } from './wg-commands.ts';
+
+const startTimeoutMs = 10_000;
+const maxMessageLength = 2_000;
+const missingWg = 'encrypted pod traffic needs the program "wg": install the package wireguard-tools';
+const missingDevice = 'encrypted pod traffic needs a kernel with WireGuard, or the package wireguard-go';
+
+/** @throws Error that names the missing package */
+export async function createDevice(name: string): Promise<'kernel' | 'wireguard-go'> {
+  await requireWg();
+  try {
+    await runTool('ip', ['link', 'add', name, 'type', 'wireguard']);
+    return 'kernel';
+  } catch (error) {
+    if (!/Unknown device type|not supported/i.test((error as Error).message)) throw error;
+  }
+  await startUserspace(name);
+  return 'wireguard-go';
+}
+
+/** @throws Error with the message of `wg` */
+export async function configureDevice(name: string, wanted: WantedDevice): Promise<void> {
+  const present = parseDump(await runTool('wg', ['show', name, 'dump']));
+  for (const settings of deviceCommands(present, wanted))
+    await runTool('wg', ['set', name, ...settings]).catch((cause: Error) => {
+      throw settings[0] === 'listen-port' ? new Error(`cannot use UDP port ${wireguardPort}: ${cause.message}`) : cause;
+    });
+}
+
+/**
+ * Removes devices and routing rules, whichever agent made them. `wireguard-go` exits when its device is deleted.
+ * `namespaceFile`: a network namespace other than this process's.
+ */
+export async function removeDevices(namespaceFile?: string): Promise<void> {
+  const ip = (...args: string[]) =>
+    namespaceFile === undefined ? runTool('ip', args) : runTool('nsenter', [`--net=${namespaceFile}`, 'ip', ...args]);
+  const links = JSON.parse(await ip('-json', 'link', 'show')) as { ifname: string }[];
+  for (const { ifname } of links) if (ifname.startsWith(devicePrefix)) await ip('link', 'delete', ifname);
+  // The rules end with a namespace.
+  if (namespaceFile !== undefined) return;
+  for (const family of ['-4', '-6']) {
+    // This fails on a kernel without policy routing or IPv6, which has no rules either.
+    const rules = await ip(family, 'rule', 'show', 'table', String(routeTable)).catch(() => '');
+    for (const _ of rules.matchAll(/^\d+:/gm)) await ip(family, 'rule', 'delete', 'table', String(routeTable));
+  }
+}
+
+/** Why this host could not encrypt pod traffic, if so. It needs root and changes nothing but loading the module. */
+export async function wireguardProblem(): Promise<string | undefined> {
+  const works = (program: string, ...args: string[]) =>
+    runTool(program, args).then(
+      () => true,
+      () => false,
+    );
+  if (!(await works('wg', '--version'))) return missingWg;
+  if (await works('wireguard-go', '--version')) return undefined;
+  const inKernel = await works('unshare', '--net', 'ip', 'link', 'add', devicePrefix, 'type', 'wireguard');
+  return inKernel ? undefined : missingDevice;
+}
+
+async function requireWg(): Promise<void> {
+  await runTool('wg', ['--version']).catch((error: unknown) => {
+    throw isMissingTool(error) ? new Error(missingWg) : error;
+  });
+}
+
+/** The program creates the device, forks and exits. In its own session, signals to the agent's group miss it. */
+async function startUserspace(name: string): Promise<void> {
+  // With LOG_LEVEL in its environment the daemon would keep the pipe.
+  const env = { PATH: process.env.PATH };
+  const child = spawn('wireguard-go', [name], {
+    env,
+    cwd: '/',
+    detached: true,
+    stdio: ['ignore', 'pipe', 'ignore'],
+    timeout: startTimeoutMs,
+  });
+  let output = '';
+  child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+    output = (output + chunk).slice(-maxMessageLength);
+  });
+  const [code] = await once(child, 'close').catch((error: NodeJS.ErrnoException) => {
+    throw error.code === 'ENOENT' ? new Error(missingDevice) : error;
+  });
+  if (code !== 0) throw new Error(`wireguard-go did not start: ${output.trim() || `exit code ${code}`}`);
+}

@@ -1,0 +1,82 @@
+/**
+ * A node's private key, which never leaves its directory.
+ *
+ * A rotation writes `next.key` and publishes its public key. The node switches when the cluster reports that key back,
+ * which is when its peers switch too. So without a master, or after a crash, it keeps the key that its peers know.
+ */
+import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+
+export const keyLifeMs = 30 * 24 * 3_600_000;
+const keyBytes = 32;
+/** What precedes a raw X25519 key in PKCS #8 (RFC 8410). */
+const pkcs8Prefix = Buffer.from('302e020100300506032b656e04220420', 'hex');
+
+export interface KeyRequest {
+  /** The public key on this node's Node object. */
+  readonly published: string | undefined;
+  readonly isRotationRequested: boolean;
+  readonly nowMs: number;
+}
+
+export interface PublicKeys {
+  /** Belongs to {@link KeyStore.file}. */
+  readonly current: string;
+  /** Differs from `current` during a rotation. */
+  readonly toPublish: string;
+}
+
+export class KeyStore {
+  /** The current private key, as `wg` reads it. */
+  readonly file: string;
+  readonly #next: string;
+  readonly #directory: string;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+    this.file = join(directory, 'private.key');
+    this.#next = join(directory, 'next.key');
+  }
+
+  get exists(): boolean {
+    return existsSync(this.#directory);
+  }
+
+  /** Creates a missing or damaged key, and begins or completes a rotation. */
+  async reconcile({ published, isRotationRequested, nowMs }: KeyRequest): Promise<PublicKeys> {
+    const next = await readPublicKey(this.#next);
+    if (next !== undefined && next === published) {
+      await rename(this.#next, this.file);
+      return { current: next, toPublish: next };
+    }
+    const current = (await readPublicKey(this.file)) ?? (await this.#create(this.file));
+    if (next !== undefined) return { current, toPublish: next };
+    const isDue = isRotationRequested || nowMs - (await stat(this.file)).mtimeMs > keyLifeMs;
+    return { current, toPublish: isDue ? await this.#create(this.#next) : current };
+  }
+
+  remove(): Promise<void> {
+    return rm(this.#directory, { recursive: true, force: true });
+  }
+
+  async #create(file: string): Promise<string> {
+    const key = randomBytes(keyBytes);
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    await writeFile(`${file}.tmp`, `${key.toString('base64')}\n`, { mode: 0o600, flush: true });
+    await rename(`${file}.tmp`, file);
+    return derivePublicKey(key);
+  }
+}
+
+async function readPublicKey(file: string): Promise<string | undefined> {
+  if (!existsSync(file)) return undefined;
+  const key = Buffer.from(await readFile(file, 'utf8'), 'base64');
+  return key.length === keyBytes ? derivePublicKey(key) : undefined;
+}
+
+function derivePublicKey(key: Buffer): string {
+  const privateKey = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, key]), format: 'der', type: 'pkcs8' });
+  return createPublicKey(privateKey).export({ format: 'der', type: 'spki' }).subarray(-keyBytes).toString('base64');
+}

@@ -1,0 +1,43 @@
+/** The settings, names and numbers of encrypted pod traffic. Pure. */
+import { createHash } from 'node:crypto';
+
+export const encryptionModes = ['wireguard', 'none'] as const;
+export type EncryptionMode = (typeof encryptionModes)[number];
+
+/** What masters tell every agent. */
+export interface EncryptionSettings {
+  /** An {@link EncryptionMode}. A value that this version does not know counts as `wireguard`. */
+  readonly mode: string;
+  /** The cluster's pod and Service ranges. */
+  readonly clusterRanges: string[];
+}
+
+/** Not WireGuard's usual port, which the host's own VPN may use. */
+export const wireguardPort = 51_884;
+/** IPv6, UDP and WireGuard headers. */
+export const wireguardOverheadBytes = 80;
+export const devicePrefix = 'trimast-wg';
+
+/** On a Node. Node restriction lets a node write only its own. */
+export const publicKeyAnnotation = 'network.trimast.io/wireguard-public-key';
+/** On a Node, with any value: asks for a new key. The node removes it. */
+export const rotateAnnotation = 'network.trimast.io/rotate-wireguard-key';
+
+/** Routes to the other nodes' own addresses. Only pod and Service traffic consults it. */
+export const routeTable = 51_884;
+/** The packet mark bit of Service traffic that goes to another node's own address. */
+export const serviceMark = '0x1000';
+
+/** `wireguard-go` names its control socket after the device, and nodes of local clusters share that directory. */
+export function deviceName(dataDir: string): string {
+  return devicePrefix + createHash('sha256').update(dataDir).digest('hex').slice(0, 5);
+}
+
+export function encryptionSettings(network: {
+  readonly encryption?: EncryptionMode;
+  readonly podCidr: string;
+  readonly serviceCidr: string;
+}): EncryptionSettings | undefined {
+  const { encryption: mode, podCidr, serviceCidr } = network;
+  return mode && { mode, clusterRanges: `${podCidr},${serviceCidr}`.split(',').map((range) => range.trim()) };
+}

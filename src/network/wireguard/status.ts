@@ -1,0 +1,8 @@
+/** What an agent reports to `trimast doctor`. It holds no secrets. */
+export interface EncryptionStatus {
+  readonly isOn: boolean;
+  /** Why this node's device does not work. */
+  readonly error?: string | undefined;
+  /** Why pod traffic to other nodes is dropped, one line per node. */
+  readonly problems: readonly string[];
+}
