@@ -160,6 +160,16 @@ async function withConnection(work: () => Promise<unknown>): Promise<ConnectionR
 beforeAll(async () => {
   await cluster.up('--masters', '1', '--workers', '2', '--ip-family', 'dual', '--encrypt-pod-traffic');
   await cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  // A host network pod reports only its node's first address.
+  const slice = {
+    apiVersion: 'discovery.k8s.io/v1',
+    kind: 'EndpointSlice',
+    metadata: { name: 'host-web-v6', labels: { 'kubernetes.io/service-name': 'host-web' } },
+    addressType: 'IPv6',
+    endpoints: [{ addresses: (await addressesOf('worker-2')).filter(isIPv6), nodeName: 'worker-2' }],
+    ports: [{ name: '', port: 8090 }],
+  };
+  await cluster.kubectl('apply -f -', JSON.stringify(slice));
   await cluster.kubectl('wait --for=condition=Ready pod --all --timeout=90s');
   namespaces.client = `/proc/${await waitFor('the client', async () => processWith(`sleep ${clientSeconds}`))}/ns/net`;
   const { members } = JSON.parse(readFileSync(join(cluster.dir, 'cluster.json'), 'utf8'));
