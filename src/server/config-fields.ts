@@ -70,6 +70,12 @@ const network = {
     meaning:
       "The pools are not on the nodes' link: nodes announce them to routers ([services.md](../use/services.md#routers-bgp)).",
   },
+  encryption: {
+    type: 'text',
+    values: ['wireguard', 'none'],
+    default: "each node's last setting, at first `none`",
+    meaning: '[Encryption of pod traffic](../security/pod-traffic.md) between nodes.',
+  },
   virtualAddress: {
     type: 'text',
     meaning: "Virtual IP held by the leader: a free address in the masters' subnet. Needs `CAP_NET_ADMIN`.",

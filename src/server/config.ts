@@ -65,6 +65,8 @@ export interface MasterConfig {
     readonly loadBalancerPools?: readonly string[];
     /** The pools are not on a link of the nodes: nodes announce them to these routers. */
     readonly bgp?: BgpConfig;
+    /** Of pod traffic between nodes. Absent: each node keeps its last setting, at first `none`. */
+    readonly encryption?: 'wireguard' | 'none';
     /** An address on the masters' link that the leading one has, with the port of its API. Needs the right to change addresses. */
     readonly virtualAddress?: string;
   };

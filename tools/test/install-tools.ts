@@ -32,6 +32,9 @@ const fullTools: readonly DebianTool[] = [
   ['mvn', 'maven'],
   ['zsh', 'zsh'],
   ['fish', 'fish'],
+  ['wg', 'wireguard-tools'],
+  ['wireguard-go', 'wireguard-go'],
+  ['tcpdump', 'tcpdump'],
 ];
 const kubernetesVersion = '1.34.3';
 const helmVersion = '3.19.0';

@@ -19,7 +19,7 @@ import { planMachineBackup, serviceDirectoryProblem } from '../install/machine-b
 import { MachinePaths } from '../install/machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from '../install/master-certificates.ts';
 import { setMasterLabel } from '../install/master-label.ts';
-import { preflight } from '../install/preflight.ts';
+import { preflight, preflightEncryption } from '../install/preflight.ts';
 import { networkProblem, presentProblem, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, refuse, sayWhereItListens } from '../install/prepare.ts';
 import { renderFounder } from '../install/render-machine.ts';
@@ -51,6 +51,7 @@ export interface InitOptions extends ScheduleOptions {
   readonly serviceCidr?: string | undefined;
   readonly clusterDomain?: string | undefined;
   readonly virtualAddress?: string | undefined;
+  readonly encryptPodTraffic?: boolean | undefined;
   readonly san?: readonly string[] | undefined;
   /** Milliseconds. */
   readonly recoverAfter?: number | undefined;
@@ -108,6 +109,7 @@ export async function init(options: InitOptions): Promise<void> {
     );
     sayWhereItListens(chosen, roles, progress);
     await preflight(paths.stateDir, place, roles, progress);
+    if (roles.worker && network.encryption === 'wireguard') await preflightEncryption(place, settings, progress);
     const config = {
       ...old,
       ...renderFounder(paths, { clusterId, ...place, network, listen }),

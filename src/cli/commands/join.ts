@@ -15,7 +15,7 @@ import { identityFrom } from '../install/identity.ts';
 import { joinAsMaster } from '../install/join-as-master.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { setMasterLabel } from '../install/master-label.ts';
-import { preflight } from '../install/preflight.ts';
+import { preflight, preflightEncryption } from '../install/preflight.ts';
 import { overlapProblem, presentProblem, type Roles, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, type Place, portsOf, refuse, sayWhereItListens } from '../install/prepare.ts';
 import { nodeCertificateName } from '../install/render-machine.ts';
@@ -61,9 +61,10 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
     if (agent) progress.line(`  Node ${agent.nodeName} keeps its pods, its volumes and ${paths.agentConfig}.`);
     sayWhereItListens(chosen, roles, progress);
     await preflight(paths.stateDir, place, roles, progress, parseTarget(master));
-    const { ranges } = await checkReachable(contact, place.address, portsOf(roles));
+    const { ranges, encryption } = await checkReachable(contact, place.address, portsOf(roles));
     // Only an agent adds routes and rules for these ranges.
     if (ranges && roles.worker) refuse(overlapProblem(ranges, facts.occupied));
+    if (roles.worker && encryption === 'wireguard') await preflightEncryption(place, settings, progress);
     progress.done('the cluster reaches this machine');
     if (asMaster)
       await joinAsMaster({ paths, services, contact, place, listen, progress, worker: roles.worker, settings });

@@ -60,6 +60,11 @@ async function start(cluster: Cluster, paths: ClusterPaths, progress: Progress):
     progress.done('nodes are Ready once somebody gives them ranges for their pods');
     return;
   }
+  if (cluster.agent?.podNetwork === false) {
+    await Promise.all([waitForNodes(cluster, paths, ensured, []), imported]);
+    progress.done('nodes are Ready once a CNI plugin runs on them');
+    return;
+  }
   const nodes = membersOfKind(cluster, 'agent').flatMap(nodeNames);
   await waitForNodes(cluster, paths, ensured, nodes);
   await imported;
