@@ -1,5 +1,7 @@
 /** The fields of `apiServer` in master.json, for checks and docs/reference/configuration.md. What can be done with them: docs/reference/api-server.md. */
+
 import { type FieldsOf, largest, type Value } from '../lib/config/fields.ts';
+import { admissionFields } from './admission/config.ts';
 import type { AuditConfig } from './audit/index.ts';
 import type { LogFileConfig } from './audit/log-file.ts';
 import type { AuditWebhookConfig } from './audit/webhook.ts';
@@ -107,6 +109,17 @@ export const apiServerFields = {
     meaning:
       'Serves MutatingAdmissionPolicy and its binding, `admissionregistration.k8s.io/v1beta1`. The same on all masters.',
   },
+  admission: {
+    type: 'object',
+    fields: admissionFields,
+    meaning: 'Optional [admission plugins](../security/hardening.md#admission). The same on all masters.',
+  },
+  extendServiceAccountTokens: {
+    type: 'boolean',
+    default: 'true',
+    meaning:
+      "A pod's default token stays valid for a year, for clients that never read it again. Otherwise for an hour.",
+  },
   audit: { type: 'object', fields: audit, meaning: 'Absent: nothing is audited.' },
   tracing: {
     type: 'object',
@@ -122,8 +135,15 @@ export const apiServerFields = {
   },
   authentication: {
     type: 'object',
-    meaning: 'Additional authenticators: OIDC issuers and a token webhook.',
+    meaning: 'Anonymous access, and additional authenticators: OIDC issuers and a token webhook.',
     fields: {
+      anonymous: {
+        type: 'text',
+        values: ['rbac', 'health'],
+        default: '`rbac`',
+        meaning:
+          'What callers without credentials get: what roles grant them, or only health checks and `trimast join`.',
+      },
       oidc: { type: 'list', of: { type: 'object', fields: oidc }, meaning: 'Issuers of ID tokens.' },
       webhook: {
         type: 'object',

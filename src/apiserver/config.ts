@@ -1,6 +1,9 @@
 /** `apiServer` of a master's configuration. Relative paths are relative to the file that it is in. */
+
 import type { OptionalKinds } from '../api/registry.ts';
+import { type AdmissionConfig, checkAdmissionConfig } from './admission/config.ts';
 import type { AuditConfig } from './audit/index.ts';
+import type { AnonymousAccess } from './authentication/anonymous.ts';
 import type { OidcConfig } from './authentication/oidc.ts';
 import type { TokenWebhookConfig } from './authentication/webhook.ts';
 import type { AuthorizationWebhookConfig } from './authorization/webhook.ts';
@@ -13,8 +16,13 @@ export interface ApiServerConfig extends OptionalKinds {
   readonly tracing?: TracingConfig | undefined;
   /** How objects are encrypted where they are stored. Absent: Secrets are, with keys of the cluster's own. */
   readonly encryption?: EncryptionConfig | undefined;
+  readonly admission?: AdmissionConfig | undefined;
+  /** Pods' default tokens stay valid for a year instead of an hour. Default true. */
+  readonly extendServiceAccountTokens?: boolean | undefined;
   /** Who tells who somebody is, besides certificates and service accounts. */
   readonly authentication?: {
+    /** Default `rbac`. */
+    readonly anonymous?: AnonymousAccess | undefined;
     readonly oidc?: readonly OidcConfig[] | undefined;
     readonly webhook?: TokenWebhookConfig | undefined;
   };
@@ -35,6 +43,7 @@ export function resolveApiServerConfig(config: ApiServerConfig, path: (value: st
   if (typeof policies !== 'boolean') {
     throw new Error(`mutatingAdmissionPolicies must be true or false, but is ${JSON.stringify(policies)}`);
   }
+  checkAdmissionConfig(config.admission ?? {});
   return resolved(config, path) as ApiServerConfig;
 }
 

@@ -17,12 +17,14 @@ import type { Occurrence } from '../client/occurrence.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { ObjectStore } from '../store/types.ts';
 import { createAdmissionChain } from './admission/chain.ts';
+import type { AdmissionConfig } from './admission/config.ts';
 import { defaultAdmission } from './admission/default-chain.ts';
 import { admissionRequest } from './admission/request.ts';
 import type { AdmissionPlugin } from './admission/types.ts';
 import { type ConnectService, WebhookClient } from './admission/webhooks/client.ts';
 import { ServiceAllocator } from './allocation/service-allocator.ts';
 import type { Allocators } from './allocation/types.ts';
+import { type AnonymousAccess, denyAnonymous } from './authentication/anonymous.ts';
 import { Authenticator, type TokenAuthenticator } from './authentication/index.ts';
 import type { Revocations } from './authentication/revocations.ts';
 import type { ServiceAccountTokens } from './authentication/service-account-tokens.ts';
@@ -67,6 +69,11 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly admission?: readonly AdmissionPlugin[];
   /** Absent: no service-account tokens are made or understood. */
   readonly tokens?: ServiceAccountTokens | undefined;
+  /** Default true. */
+  readonly extendTokens?: boolean | undefined;
+  readonly anonymous?: AnonymousAccess | undefined;
+  /** Settings of the built-in admission plugins. */
+  readonly admissionConfig?: AdmissionConfig | undefined;
   /** Absent: no token is revoked. */
   readonly revocations?: Revocations | undefined;
   /** Who else says what is allowed. */
@@ -91,6 +98,7 @@ const noServices: ConnectService = () => Promise.reject(new Error('Services cann
 export class ResourceApi {
   readonly #core: ApiCore;
   readonly #webhooks: WebhookClient;
+  readonly #extendTokens: boolean;
   /** Roles and bindings. */
   readonly policy: RbacPolicy;
   readonly authenticator: Authenticator;
@@ -108,12 +116,18 @@ export class ResourceApi {
         converter: (crd) => webhookConversion(crd, this.#webhooks, newUid),
         checks: options.customChecks,
       });
-    const { authorizer, rbac, policy } = createAuthorization(store, options.otherAuthorizers);
+    const { first = [], last = [] } = options.otherAuthorizers ?? {};
+    const { authorizer, rbac, policy } = createAuthorization(store, {
+      first: options.anonymous === 'health' ? [denyAnonymous, ...first] : first,
+      last,
+    });
+    this.#extendTokens = options.extendTokens ?? true;
     this.policy = policy;
     this.authenticator = new Authenticator({
       store,
       tokens: options.tokens,
       revocations: options.revocations,
+      anonymous: options.anonymous,
       others: options.tokenAuthenticators ?? [],
       clock: options.clock ?? systemClock,
     });
@@ -133,6 +147,7 @@ export class ResourceApi {
       authorizer: authorizing,
       client: this.#webhooks,
       clock: options.clock ?? systemClock,
+      config: options.admissionConfig,
       others: [escalationCheck(policy, rbac)],
       mutatingAdmissionPolicies: options.mutatingAdmissionPolicies,
     });
@@ -348,7 +363,7 @@ export class ResourceApi {
 
   /** @throws ApiError NotFound, Conflict (what it is bound to is another), Invalid */
   requestToken(context: RequestContext, target: NamedTarget, body: Body): Promise<TokenRequest> {
-    return requestToken(this.#core, this.authenticator.tokens, context, target, body);
+    return requestToken(this.#core, this.authenticator.tokens, context, target, body, this.#extendTokens);
   }
 
   evict(context: RequestContext, target: NamedTarget, body: Body, options?: WriteRequestOptions): Promise<void> {

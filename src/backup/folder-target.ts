@@ -23,7 +23,9 @@ export class FolderTarget implements BackupTarget {
     const path = join(this.#dir, name);
     const temporary = `${path}.${process.pid}.tmp`;
     try {
-      const file = await open(temporary, 'w', 0o600);
+      // Root also writes in the master's directory, so it must not follow a link that it finds there.
+      await rm(temporary, { force: true });
+      const file = await open(temporary, 'wx', 0o600);
       try {
         for await (const piece of content) await file.writeFile(piece);
         await file.sync();

@@ -5,6 +5,7 @@ import { describeError } from './cli-error.ts';
 const [kind, , config = ''] = process.argv.slice(2);
 applyRuntimeFlags(kind);
 try {
+  if (kind === 'master') await (await import('./master-user/enter.ts')).enterMasterUser(config);
   // What one kind of member needs is loaded by no other.
   if (kind === 'agent') await (await import('./commands/agent.ts')).agent({ config });
   else if (kind === 'master') await (await import('./commands/master.ts')).master({ config });

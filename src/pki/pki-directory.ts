@@ -2,9 +2,11 @@
  * A folder of PEM files: `ca.crt`, `ca.key`, `NAME.crt`, `NAME.key`, `service-account.key`. Keys are readable by their owner only (0600).
  * Files appear by rename, so that a reader never sees half a file; the CA and the service-account key are not replaced here.
  */
+
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { keepMasterAccess } from '../lib/fs/master-account.ts';
 import { replacePair, settlePair } from '../lib/tls/pair-files.ts';
 import type { CertificateAuthority, CertificateRequest } from './certificate-authority.ts';
 
@@ -114,6 +116,14 @@ function isGood(certFile: string, { dnsNames = [], ips = [], days = 365 }: Certi
 
 export function writeAtomically(path: string, content: string, mode: number): void {
   const temporary = `${path}.${process.pid}.tmp`;
-  writeFileSync(temporary, content, { mode });
+  // Root also writes in the master's directories, so it must not follow a link that it finds there.
+  rmSync(temporary, { force: true });
+  const file = openSync(temporary, 'wx', mode);
+  try {
+    writeFileSync(file, content);
+    keepMasterAccess(file, path);
+  } finally {
+    closeSync(file);
+  }
   renameSync(temporary, path);
 }

@@ -9,6 +9,7 @@
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
 import { createLogger, type Logger, lastWords } from '../lib/logger.ts';
 import { beginAnew } from '../lib/process/program.ts';
+import { useTlsPolicy } from '../lib/tls/server-policy.ts';
 import { watchValidity } from './certificates/validity-watch.ts';
 import { CopyError } from './cluster/copy-verdicts.ts';
 import { readEpoch, writeEpoch } from './cluster/epoch-file.ts';
@@ -17,6 +18,7 @@ import type { MasterConfig } from './config.ts';
 import { listeningAt } from './listening.ts';
 import { type Master, startMaster } from './master.ts';
 import { beginNextEpoch, decideNextEpoch } from './offline/next-epoch.ts';
+import { requireOwnFiles } from './own-files.ts';
 import { watchOwnAddress } from './repair/address-watch.ts';
 import {
   discardContent,
@@ -58,6 +60,7 @@ interface Aside {
  */
 export async function runMaster(config: MasterConfig, checkNextStart: () => void): Promise<void> {
   const logger = createLogger(config.name);
+  useTlsPolicy(config.tlsPolicy);
   const stop = new AbortController();
   const die = (error: unknown) => {
     if (isCorrupt(error) && canBeRebuilt(config)) restartToRebuild(config, describe(error), logger);
@@ -74,6 +77,7 @@ export async function runMaster(config: MasterConfig, checkNextStart: () => void
   let master: Master | undefined;
   try {
     watchOwnAddress(config, logger);
+    requireOwnFiles(config);
     closeData(config, logger);
     await watchValidity(config, logger, stop.signal);
     master = await start(config, checkNextStart, logger, stop.signal);

@@ -17,6 +17,7 @@ const depends = [
   'iproute2',
   'e2fsprogs',
   'mount',
+  'passwd',
   'restic',
 ];
 /** Of workers, and of `trimast up`; masters do without. The launcher's find_missing looks for the same. */

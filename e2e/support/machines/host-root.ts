@@ -20,10 +20,10 @@ const madeLater = [
 /** It may have been left out when this machine was made, and nobody misses it. */
 const documentation = /^\/usr\/share\/(doc|doc-base|info|locale|man|zoneinfo)\//;
 
-/** Essential packages, `packages`, and all that these need. @throws Error when one of them is not installed here */
+/** Essential packages, useradd, `packages`, and all that these need. @throws Error when one of them is not installed here */
 export async function makeHostRoot(folder: string, packages: readonly string[]): Promise<void> {
   const installed = parseStatus(readFileSync(join(dpkg, 'status'), 'utf8'));
-  const chosen = withDependencies(installed, packages);
+  const chosen = withDependencies(installed, ['passwd', ...packages]);
   for (const path of ['proc', 'sys', 'dev', 'run', 'tmp', 'root', 'usr/bin', 'usr/sbin', 'usr/lib', 'usr/lib64']) {
     mkdirSync(join(folder, path), { recursive: true });
   }

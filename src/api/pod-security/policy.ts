@@ -2,7 +2,7 @@
 import type { FieldError } from '../definition.ts';
 import { fieldInvalid } from '../meta/field-error.ts';
 
-const levels = ['privileged', 'baseline', 'restricted'] as const;
+export const levels = ['privileged', 'baseline', 'restricted'] as const;
 export type Level = (typeof levels)[number];
 
 export interface LevelVersion {

@@ -18,6 +18,7 @@ import {
 import { type KubernetesObject, resources } from '../../api/types.ts';
 import type { Store } from '../../store/types.ts';
 import { forbidden } from '../errors.ts';
+import { defaultLabels, type PodSecurityConfig, type PodSecurityExemptions } from './config.ts';
 import { namespaceOf } from './matching/selectors.ts';
 import { isAbout } from './scope.ts';
 import { objectsOf } from './stored-objects.ts';
@@ -29,6 +30,7 @@ const maxExistingPods = 3_000;
 const ignoredSubresources = new Set(['exec', 'attach', 'binding', 'eviction', 'log', 'portforward', 'proxy', 'status']);
 const namespaces = resources.namespaces;
 
+type Labels = Readonly<Record<string, string>> | undefined;
 type Template = { readonly metadata?: ObjectMeta | undefined; readonly spec?: PodSpec | undefined };
 
 /** Where each kind keeps what its pods are made of. */
@@ -49,14 +51,19 @@ function inSpec(object: KubernetesObject): Template | undefined {
   return (object.spec as { template?: PodTemplateSpec } | undefined)?.template;
 }
 
-export function podSecurity(store: Pick<Store, 'get' | 'range'>): AdmissionPlugin {
+export function podSecurity(store: Pick<Store, 'get' | 'range'>, config?: PodSecurityConfig): AdmissionPlugin {
+  const defaults = config && defaultLabels(config);
+  const withDefaults = (labels: Labels): Labels => (defaults ? { ...defaults, ...labels } : labels);
+  const exemptions = config?.exemptions ?? {};
   return {
     name: 'PodSecurity',
     treatsAlike: () => true,
     handles: isConcerned,
     validate(request) {
-      if (isAbout(request, namespaces)) return judgeNamespace(store, request);
-      const { labels } = namespaceOf(store, request.namespace ?? '').metadata ?? {};
+      if (isAbout(request, namespaces)) return judgeNamespace(store, request, withDefaults, exemptions);
+      const exemption = exemptionOf(request, exemptions);
+      if (exemption !== undefined) return request.annotate?.(`${annotationDomain}/exempt`, exemption);
+      const labels = withDefaults(namespaceOf(store, request.namespace ?? '').metadata?.labels);
       if (!labels) return;
       const { policy, errors } = policyOf(labels);
       if (errors.length === 0 && isFullyPrivileged(policy)) return;
@@ -80,9 +87,21 @@ function isConcerned(scope: AdmissionScope): boolean {
   return isAbout(scope, namespaces) || Object.hasOwn(templates, `${definition.group}/${definition.resource}`);
 }
 
+function exemptionOf(request: AdmissionRequest, exemptions: PodSecurityExemptions): string | undefined {
+  if (exemptions.namespaces?.includes(request.namespace ?? '')) return 'namespace';
+  if (exemptions.usernames?.includes(request.user.name)) return 'user';
+  if (!exemptions.runtimeClasses) return undefined;
+  const template = isAbout(request, resources.pods) ? (request.object as Pod) : templateOf(request);
+  const name = template?.spec?.runtimeClassName;
+  return name && exemptions.runtimeClasses.includes(name) ? 'runtimeClass' : undefined;
+}
+
+function templateOf({ definition, object }: AdmissionRequest): Template | undefined {
+  return object && templates[`${definition.group}/${definition.resource}`]?.(object);
+}
+
 function judgeWorkload(request: AdmissionRequest, policy: PodSecurityPolicy): void {
-  const { definition, object } = request;
-  const template = object && templates[`${definition.group}/${definition.resource}`]?.(object);
+  const template = templateOf(request);
   if (template?.spec) judge(request, policy, template, false);
 }
 
@@ -128,12 +147,22 @@ function isSignificant({ spec }: Pod, { spec: old }: Pod): boolean {
 }
 
 /** Labels must be readable; who makes a namespace stricter hears which of its pods would not be let in any more. */
-function judgeNamespace(store: Pick<Store, 'range'>, request: AdmissionRequest): void {
+function judgeNamespace(
+  store: Pick<Store, 'range'>,
+  request: AdmissionRequest,
+  withDefaults: (labels: Labels) => Labels,
+  exemptions: PodSecurityExemptions,
+): void {
   const { object, oldObject, name } = request;
-  const { policy, errors } = policyOf(object?.metadata?.labels);
-  const before = policyOf(oldObject?.metadata?.labels);
+  const { policy, errors } = policyOf(withDefaults(object?.metadata?.labels));
+  const before = policyOf(withDefaults(oldObject?.metadata?.labels));
   const isNew = !oldObject || JSON.stringify(errors) !== JSON.stringify(before.errors);
   if (errors.length > 0 && isNew) throw invalid({ group: '', kind: 'Namespace' }, name, [...errors]);
+  if (exemptions.namespaces?.includes(name)) {
+    if (!isFullyPrivileged(policyOf(object?.metadata?.labels).policy))
+      request.warn?.(`namespace "${name}" is exempt from Pod Security, so its labels are ignored`);
+    return;
+  }
   if (!oldObject) return;
   const [now, then] = [policy.enforce, before.policy.enforce];
   if (now.level === 'privileged') return;

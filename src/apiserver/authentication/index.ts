@@ -7,11 +7,12 @@ import { ApiError } from '../../api/status.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Store } from '../../store/types.ts';
 import { identities, type UserInfo } from '../types.ts';
+import { type AnonymousAccess, anonymousName, isOpenToAnonymous } from './anonymous.ts';
 import { bootstrapTokenUser } from './bootstrap-tokens.ts';
 import type { Revocations } from './revocations.ts';
 import { type ServiceAccountTokens, TokenError, type VerifiedToken } from './service-account-tokens.ts';
 
-export const anonymousUser: UserInfo = { name: 'system:anonymous', groups: [identities.unauthenticatedGroup] };
+export const anonymousUser: UserInfo = { name: anonymousName, groups: [identities.unauthenticatedGroup] };
 
 /** Tells who sent a token that is not of this cluster (OIDC, webhook); undefined: not one of its own. @throws TokenError */
 export type TokenAuthenticator = (
@@ -24,6 +25,7 @@ export interface AuthenticatorOptions {
   readonly tokens?: ServiceAccountTokens | undefined;
   readonly others?: readonly TokenAuthenticator[];
   readonly clock?: Clock;
+  readonly anonymous?: AnonymousAccess | undefined;
   readonly revocations?: Pick<Revocations, 'problem'> | undefined;
 }
 
@@ -50,6 +52,12 @@ export class Authenticator {
       if (error instanceof TokenError) throw new ApiError('Unauthorized', 'Unauthorized', undefined, { cause: error });
       throw error;
     }
+  }
+
+  /** @throws ApiError Unauthorized if `user` is anonymous and `path` needs credentials */
+  requireCredentials(user: UserInfo, path: () => string): void {
+    if (this.#options.anonymous === 'health' && user.name === anonymousName && !isOpenToAnonymous(path()))
+      throw new ApiError('Unauthorized', 'Unauthorized');
   }
 
   /** @throws TokenError */

@@ -256,7 +256,9 @@ export class RequestHandler {
   }
 
   async #authenticate(request: HttpRequest): Promise<UserInfo> {
-    return (await this.#identify(request)).user;
+    const { user } = await this.#identify(request);
+    this.#options.api.authenticator.requireCredentials(user, () => urlOf(request)?.pathname ?? '');
+    return user;
   }
 
   /** Who has signed in to the dashboard is that, whatever certificate the browser shows besides. */

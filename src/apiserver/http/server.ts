@@ -2,6 +2,7 @@
  * The HTTPS server: HTTP/2 and HTTP/1.1 on one port, its connections and how they end. Every request ends in an answer or in a closed stream; whatever
  * a client does, it frees what it held when it goes.
  */
+
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import {
@@ -19,6 +20,7 @@ import type { TlsFiles } from '../../lib/grpc/service.ts';
 import { http2SessionLimits } from '../../lib/http/http2-limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { clientProblem, RefusalLog } from '../../lib/tls/admit-client.ts';
+import { serverTls } from '../../lib/tls/server-policy.ts';
 import type { Aggregator } from '../aggregation/aggregator.ts';
 import type { Auditor } from '../audit/index.ts';
 import { noteProblem } from '../authentication/client-certificate.ts';
@@ -180,7 +182,7 @@ class HttpsApiServer implements ApiServer {
       ca: this.#ca,
       cert: readFileSync(tls.certFile),
       key: readFileSync(tls.keyFile),
-      minVersion: 'TLSv1.2',
+      ...serverTls(),
       handshakeTimeout: options.handshakeTimeoutMs ?? defaultHandshakeTimeoutMs,
       headersTimeout: headersTimeoutMs,
       requestTimeout: requestTimeoutMs,
@@ -253,7 +255,7 @@ class HttpsApiServer implements ApiServer {
 
   useCertificate(cert: Buffer, key: Buffer): void {
     this.#ca = readFileSync(this.#options.tls.caFile);
-    this.#server.setSecureContext({ ca: this.#ca, cert, key, minVersion: 'TLSv1.2' });
+    this.#server.setSecureContext({ ca: this.#ca, cert, key, ...serverTls() });
   }
 
   async close(): Promise<void> {

@@ -41,6 +41,7 @@ export async function requestToken(
   context: RequestContext,
   target: NamedTarget,
   body: Body,
+  mayExtend = true,
 ): Promise<TokenRequest> {
   const definition = resolve(core, target, 'create');
   await authorize(core, context, target, 'create');
@@ -91,7 +92,11 @@ export async function requestToken(
   }
   const audience = audiences.length > 0 ? audiences : [tokens.issuer];
   const extended =
-    expirationSeconds === podTokenSeconds && audience.length === 1 && audience[0] === tokens.issuer && bound.pod;
+    mayExtend &&
+    expirationSeconds === podTokenSeconds &&
+    audience.length === 1 &&
+    audience[0] === tokens.issuer &&
+    bound.pod;
   const issued = await tokens.issue({
     namespace: target.namespace!,
     account: { name: target.name, uid: account.metadata!.uid! },

@@ -1,8 +1,10 @@
 /** `trimast agent --config F`: the agent of a node, until SIGTERM. Pods go on without it. */
+
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { createLogger, flushLog } from '../../lib/logger.ts';
 import { beginAnew } from '../../lib/process/program.ts';
 import { quietCollector } from '../../lib/runtime-tuning/idle-gc.ts';
+import { useTlsPolicy } from '../../lib/tls/server-policy.ts';
 import { startAgent } from '../../node-agent/agent.ts';
 import { tidyUpAfterStart } from '../after-start.ts';
 import { readAgentConfig } from '../config-file.ts';
@@ -18,6 +20,7 @@ export async function agent(options: { config: string }): Promise<void> {
   const logger = createLogger('agent');
   if (await catchUp(options.config, read(), logger)) logger.info('this node now gets images from other nodes');
   const config = read();
+  useTlsPolicy(config.tlsPolicy);
   tidyUpAfterStart(quietCollector());
   loadLateParts(async () => {
     await import('../../lib/tls/explain-connection.ts');

@@ -4,7 +4,12 @@ import { downgradeLog } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
 
 export async function downgradeLogCommand(dataDir: string): Promise<void> {
-  const owner = statSync(dataDir, { throwIfNoEntry: false })?.uid;
+  const { uid: owner, gid: group = 0 } = statSync(dataDir, { throwIfNoEntry: false }) ?? {};
+  if (owner && process.getuid?.() === 0) {
+    process.setgroups!([group]);
+    process.setgid!(group);
+    process.setuid!(owner);
+  }
   if (owner !== undefined && owner !== process.getuid?.())
     throw new CliError(
       `"${dataDir}" belongs to user ${owner}: run this as that user, so that the master can read the new files`,

@@ -1,4 +1,5 @@
 /** `trimast reset`: removes what `init` and `join` made on this machine, except backups and users' data. */
+
 import { existsSync, readdirSync } from 'node:fs';
 import { parseBackupName } from '../../backup/index.ts';
 import type { MasterConfig } from '../../server/config.ts';
@@ -13,6 +14,7 @@ import { keepKeys, masterFiles, removeFiles } from '../install/remove-master.ts'
 import { machineServices } from '../install/services.ts';
 import { describeUserData, findUserData } from '../install/user-data.ts';
 import { withLock } from '../local-cluster/lock.ts';
+import { returnFilesToRoot } from '../master-user/ownership.ts';
 import { Progress } from '../progress.ts';
 
 export interface ResetOptions {
@@ -40,6 +42,7 @@ export async function reset(options: ResetOptions): Promise<void> {
     if (paths.isMaster && options.force) keepKeysOfBackups(paths, progress);
     return removeMachine(paths, machineServices(paths), { deleteData, note: (step) => progress.done(step) });
   });
+  await returnFilesToRoot(paths);
   for (const point of kept) progress.line(`  ${point} is a file system of its own and was left alone.`);
   if (!deleteData && data.length > 0) {
     progress.line(`Kept:\n${describeUserData(data)}`);
@@ -74,6 +77,7 @@ async function resetMaster(paths: MachinePaths, options: ResetOptions, progress:
     if (aside) progress.done(`moved the master's data to ${aside}`);
     await services.remove('master');
     removeFiles(files);
+    await returnFilesToRoot(paths, config.dataDir);
     progress.done(`master ${config.name} removed${paths.isWorker ? '; its node, pods and volumes go on' : ''}`);
     progress.line('This machine can join as a master again.');
   });

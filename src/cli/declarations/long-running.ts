@@ -7,9 +7,10 @@ export function addLongRunningCommands(program: Command): void {
     program.command(name).description(description).requiredOption('--config <file>', 'its configuration, as JSON');
   longRunning('master', 'run one replica of the control plane')
     .option('--disable <parts>', disableHelp, commaSeparated)
-    .action(async (options: { config: string; disable?: string[] }) =>
-      (await import('../commands/master.ts')).master(options),
-    );
+    .action(async (options: { config: string; disable?: string[] }) => {
+      await (await import('../master-user/enter.ts')).enterMasterUser(options.config);
+      await (await import('../commands/master.ts')).master(options);
+    });
   longRunning('agent', 'run a node agent').action(async (options: { config: string }) =>
     (await import('../commands/agent.ts')).agent(options),
   );

@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto';
 import {
   accessSync,
+  chmodSync,
   constants,
   existsSync,
   mkdirSync,
@@ -142,6 +143,9 @@ function writeFolder(folder: string, files: ReadonlyMap<string, string>): void {
   const building = mkdtempSync(join(dirname(folder), `building-${prefix}`));
   try {
     for (const [name, code] of files) writeFileSync(join(building, name), code);
+    // A master reads it as its own user.
+    for (const name of files.keys()) chmodSync(join(building, name), 0o644);
+    chmodSync(building, 0o755);
     renameSync(building, folder);
   } catch (error) {
     rmSync(building, { recursive: true, force: true });

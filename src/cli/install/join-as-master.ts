@@ -1,4 +1,5 @@
 /** One master more: it gets what all masters have, is taken in as a learner, and votes when it has caught up. */
+
 import { mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
@@ -8,11 +9,13 @@ import type { MasterConfig } from '../../server/config.ts';
 import { dnsService } from '../../server/dns-service.ts';
 import type { MasterAnswer } from '../../server/join/types.ts';
 import { CliError } from '../cli-error.ts';
+import { chooseUser } from '../master-user/choose-user.ts';
 import type { Progress } from '../progress.ts';
 import { backupAdvice } from '../recovery/backup-schedule.ts';
 import { listMembers } from './call-masters.ts';
 import type { Contact } from './contact.ts';
 import { readMachineId } from './facts.ts';
+import { closeUnitFiles, inheritedSettings } from './hardened.ts';
 import { noteHostSettings } from './host-settings.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from './master-certificates.ts';
@@ -52,11 +55,13 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
     config = configOf(paths, answer, listen);
     const { clusterId, network, apiNames = [] } = config;
     await issueMasterCertificates(paths, { clusterId, name, address, network, apiNames });
+    config = { ...config, user: await chooseUser(paths, config, progress) };
     writeAtomically(paths.masterConfig, `${JSON.stringify(config, undefined, 2)}\n`, 0o600);
     progress.done('certificates and configuration');
   };
   await (paths.isWorker ? undoMasterOnFailure(paths, configure) : undoOnFailure(paths, services, configure));
   await services.start('master');
+  if (config!.hardened) closeUnitFiles();
   const voters = await waitForVote(config!, services);
   progress.done(`${name} has caught up and votes`);
   if (voters % 2 === 0)
@@ -72,9 +77,10 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
     apiServers: members.map(({ apiAddress }) => apiAddress),
     clusterDomain: network.clusterDomain,
     clusterDns: dnsService(network.serviceCidr).spec!.clusterIPs!,
-    settings,
+    settings: inheritedSettings(config!, settings),
   };
   await undoWorkerOnFailure(services, () => setUpWorker(paths, node, services, progress));
+  if (config!.hardened) closeUnitFiles();
   await waitForNode(paths, node, services, progress);
 }
 

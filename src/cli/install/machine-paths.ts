@@ -14,7 +14,7 @@ export class MachinePaths {
     this.root = root;
   }
 
-  /** 0700, as every folder below that holds keys or data. */
+  /** 0700, as every folder below that holds keys or data; on a master also open to its group (`../master-user/`). */
   get configDir(): string {
     return join(this.root, 'etc/trimast');
   }
@@ -97,6 +97,11 @@ export class MachinePaths {
   /** Of programs that no systemd runs. */
   get logsDir(): string {
     return join(this.root, 'var/log/trimast');
+  }
+
+  /** Compiled code of a master that runs as its own user. Root never loads it. */
+  get masterCompileCache(): string {
+    return join(this.root, 'var/cache/trimast/compiled/master');
   }
 
   /** Gone with a reboot. */

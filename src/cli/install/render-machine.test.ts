@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { defaultTlsPolicy } from '../../lib/tls/server-policy.ts';
 import { masterMember } from '../../server/join/machine-ports.ts';
 import { resolveMasterConfig } from '../../server/load-config.ts';
 import { MachinePaths } from './machine-paths.ts';
@@ -28,7 +29,7 @@ test('examples are what init and join write', async () => {
   expect(resolveMasterConfig(founder, paths.configDir, 'master.json')).toMatchObject({ found: true });
   const { found: _, ...formed } = founder;
   const members = [1, 2, 3].map((id) => masterMember(id, `master-${id}`, `10.0.0.1${id}`));
-  const master = { ...formed, join: true, members };
+  const master = { ...formed, join: true, members, tlsPolicy: defaultTlsPolicy, user: 'trimast' as const };
   expect(resolveMasterConfig(master, paths.configDir, 'master.json')).toEqual(master);
   const worker = renderWorker(paths, {
     name: 'worker-1',
@@ -37,12 +38,18 @@ test('examples are what init and join write', async () => {
     masters: members.map(({ grpcAddress }) => grpcAddress),
     clusterDomain: network.clusterDomain,
     clusterDns: ['10.96.0.10'],
+    settings: { tlsPolicy: defaultTlsPolicy },
   });
   await expect(json(master)).toMatchFileSnapshot(`${examples}/master.json`);
   await expect(json(worker)).toMatchFileSnapshot(`${examples}/agent.json`);
   await expect(renderMachineContainerd(paths, '/usr/lib/cni')).toMatchFileSnapshot(`${examples}/containerd.toml`);
   for (const service of serviceNames) {
-    const unit = renderUnit(service, paths, { trimast: '/opt/trimast/trimast', containerd: '/usr/bin/containerd' });
+    const unit = renderUnit(
+      service,
+      paths,
+      { trimast: '/opt/trimast/trimast', containerd: '/usr/bin/containerd' },
+      { capabilities: [] },
+    );
     await expect(unit).toMatchFileSnapshot(`${examples}/${unitName(service)}`);
   }
 });

@@ -1,7 +1,8 @@
 /** A machine's programs as services: systemd's where it runs, else those of `trimast run`, which is started in the background. */
+
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { masterAccountName } from '../../lib/fs/master-account.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import { CliError } from '../cli-error.ts';
 import { findProgram } from '../host/detect-runtime.ts';
@@ -10,11 +11,13 @@ import { runningProcess, writePidFile } from '../host/pid-file.ts';
 import { inspectProcess } from '../host/processes.ts';
 import { launcher, mainScript } from '../host/program-paths.ts';
 import { run, tryRun } from '../host/run.ts';
+import { needsOf, readUnchecked } from '../master-user/needs.ts';
 import { endProgram, hasSystemd, supervisorName } from './end-program.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { launcherProblem } from './preflight-rules.ts';
 import { configOf, logOf, pauseFileOf, supervise } from './supervisor.ts';
 import { renderUnit, type ServiceName, serviceNames, unitName } from './systemd-units.ts';
+import { unitFile, writeUnit } from './unit-files.ts';
 
 const shownLines = 12;
 
@@ -47,31 +50,32 @@ export function machineServices(
 }
 
 function systemdServices(paths: MachinePaths): Services {
-  const file = (service: ServiceName) => join('/etc/systemd/system', unitName(service));
   return {
     problem: launcherProblem(launcher),
     hint: undefined,
     async start(service) {
       const containerd = findProgram('containerd') ?? '/usr/bin/containerd';
-      writeAtomically(file(service), renderUnit(service, paths, { trimast: launcher, containerd }), 0o644);
+      const config = service === 'master' ? readUnchecked(paths.masterConfig) : undefined;
+      const unprivileged = config?.user === masterAccountName ? needsOf(config, paths.masterConfig) : undefined;
+      writeUnit(service, renderUnit(service, paths, { trimast: launcher, containerd }, unprivileged));
       await run('systemctl', ['daemon-reload']);
       await run('systemctl', ['enable', '--quiet', unitName(service)]);
       await run('systemctl', ['restart', unitName(service)]);
     },
     async stop() {
       for (const service of serviceNames.toReversed()) {
-        if (!existsSync(file(service))) continue;
+        if (!existsSync(unitFile(service))) continue;
         await tryRun('systemctl', ['disable', '--now', '--quiet', unitName(service)]);
-        rmSync(file(service), { force: true });
+        rmSync(unitFile(service), { force: true });
       }
       await run('systemctl', ['daemon-reload']);
     },
     async end(service) {
-      if (existsSync(file(service))) await run('systemctl', ['stop', unitName(service)]);
+      if (existsSync(unitFile(service))) await run('systemctl', ['stop', unitName(service)]);
     },
     async remove(service) {
-      if (existsSync(file(service))) await run('systemctl', ['disable', '--now', '--quiet', unitName(service)]);
-      for (const path of [file(service), configOf(paths, service)]) rmSync(path, { force: true });
+      if (existsSync(unitFile(service))) await run('systemctl', ['disable', '--now', '--quiet', unitName(service)]);
+      for (const path of [unitFile(service), configOf(paths, service)]) rmSync(path, { force: true });
     },
     hold: async () => undefined,
     async isRunning(service) {

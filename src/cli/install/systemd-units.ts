@@ -5,7 +5,9 @@
  *   so the limit is off.
  * - Pods are children of containerd's shims: neither the agent's end nor containerd's ends them (KillMode=process).
  * - No RuntimeDirectory: systemd would remove /run/trimast, where the pods' mounts are, with the service that ends.
+ * - No StateDirectory: at each start systemd would close /var/lib/trimast to the master, or give all of it to the master.
  */
+import { masterAccountName } from '../../lib/fs/master-account.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
 export const serviceNames = ['containerd', 'master', 'agent'] as const;
@@ -20,9 +22,22 @@ interface UnitPlaces {
 }
 
 const restart = ['Restart=always', 'RestartSec=2'];
-const data = ['StateDirectory=trimast', 'StateDirectoryMode=0700'];
 
-export function renderUnit(service: ServiceName, paths: MachinePaths, places: UnitPlaces): string {
+/** Has the launcher use the cache that root has prepared. */
+export const sharedCacheVariable = 'XDG_CACHE_HOME=/var/cache';
+
+/** Of a master that runs as its own account. */
+export interface Unprivileged {
+  /** In lower case, without `CAP_`. */
+  readonly capabilities: readonly string[];
+}
+
+export function renderUnit(
+  service: ServiceName,
+  paths: MachinePaths,
+  places: UnitPlaces,
+  unprivileged?: Unprivileged,
+): string {
   const description = {
     containerd: 'containers of the Trimast node',
     master: 'Trimast control plane',
@@ -36,8 +51,13 @@ export function renderUnit(service: ServiceName, paths: MachinePaths, places: Un
       `After=${['network-online.target', 'time-sync.target', ...after[service]].join(' ')}`,
       `Wants=${['network-online.target', ...(service === 'agent' ? [unitName('containerd')] : [])].join(' ')}`,
       'StartLimitIntervalSec=0',
+      `RequiresMountsFor=${paths.stateDir}`,
     ],
-    Service: [...linesOf(service, paths, places), ...restart, ...data],
+    Service: [
+      ...linesOf(service, paths, places),
+      ...restart,
+      ...(service === 'master' && unprivileged ? sandbox(paths, places, unprivileged) : []),
+    ],
     Install: ['WantedBy=multi-user.target'],
   });
 }
@@ -79,6 +99,44 @@ function linesOf(service: ServiceName, paths: MachinePaths, { trimast, container
         'LimitNOFILE=1048576',
       ];
   }
+}
+
+/** File permissions decide where it writes, so that any directory can take backups or the audit log. */
+function sandbox(paths: MachinePaths, { trimast }: UnitPlaces, { capabilities }: Unprivileged): string[] {
+  return [
+    `User=${masterAccountName}`,
+    `Environment=${sharedCacheVariable} NODE_COMPILE_CACHE=${paths.masterCompileCache}`,
+    "# As root: gives the master's files to its user. An earlier version lacks the command, so it may fail.",
+    `ExecStartPre=-+/bin/sh -c 'umask 022; unset NODE_COMPILE_CACHE; exec "$$0" prepare-master' ${trimast}`,
+    capabilityLine(capabilities),
+    capabilityLine(capabilities).replace('AmbientCapabilities', 'CapabilityBoundingSet'),
+    '# The Raft thread raises its priority.',
+    'LimitNICE=-10',
+    // The holder of the virtual address turns on arp_notify.
+    ...(capabilities.includes('net_admin') ? [] : ['ProtectKernelTunables=yes']),
+    ...['KernelModules', 'KernelLogs', 'ControlGroups', 'Clock', 'Hostname'].map((what) => `Protect${what}=yes`),
+    'ProtectProc=invisible',
+    'PrivateDevices=yes',
+    'RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK',
+    ...['Namespaces', 'Realtime', 'SUIDSGID'].map((what) => `Restrict${what}=yes`),
+    'LockPersonality=yes',
+    'RemoveIPC=yes',
+    'SystemCallArchitectures=native',
+    'SystemCallFilter=@system-service',
+    'SystemCallErrorNumber=EPERM',
+  ];
+}
+
+export function capabilityLine(capabilities: readonly string[]): string {
+  return `AmbientCapabilities=${capabilities.map((name) => `CAP_${name.toUpperCase()}`).join(' ')}`;
+}
+
+/** A unit of an earlier version, which would lock a running master out of its data whenever that service starts. */
+export function withoutStateDirectory(unit: string, paths: MachinePaths): string {
+  if (!/^StateDirectory=trimast$/m.test(unit)) return unit;
+  return unit
+    .replace(/^StateDirectory(=trimast|Mode=\d+)\n/gm, '')
+    .replace('[Unit]\n', `[Unit]\nRequiresMountsFor=${paths.stateDir}\n`);
 }
 
 function section(sections: Readonly<Record<string, readonly string[]>>): string {

@@ -1,6 +1,8 @@
 /** A set-up that fails leaves the machine as it was, so that the same command can be typed again once the cause is mended. */
+
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { returnFilesToRoot } from '../master-user/ownership.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { removeMachine } from './remove-machine.ts';
 import type { Services } from './services.ts';
@@ -27,11 +29,13 @@ export async function undoOnFailure(
   try {
     await action();
   } catch (error) {
-    await removeMachine(paths, services, { spared }).catch((cause: Error) => {
-      process.stderr.write(
-        `trimast: not everything could be removed again ("trimast reset" tries once more): ${cause.message}\n`,
-      );
-    });
+    await removeMachine(paths, services, { spared })
+      .then(() => returnFilesToRoot(paths))
+      .catch((cause: Error) => {
+        process.stderr.write(
+          `trimast: not everything could be removed again ("trimast reset" tries once more): ${cause.message}\n`,
+        );
+      });
     throw error;
   }
 }

@@ -2,6 +2,7 @@
  * The listening side of a grpc-js server, with TLS of its own in front: a client whose certificate is not accepted is refused as before, and both sides learn
  * why (admit-client.ts). grpc-js would end the connection without a word. New connections use changed certificates.
  */
+
 import type { Server } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
@@ -10,9 +11,9 @@ import type { Logger } from '../logger.ts';
 import { admission, admitClient, RefusalLog } from '../tls/admit-client.ts';
 import { notesProtocol } from '../tls/handshake-notes.ts';
 import type { ReloadingCertificates } from '../tls/reloading-certificates.ts';
+import { serverTls } from '../tls/server-policy.ts';
 
 const handshakeTimeoutMs = 10_000;
-const minVersion = 'TLSv1.2';
 
 export interface GrpcListenerOptions {
   readonly host: string;
@@ -43,7 +44,7 @@ export async function listenForGrpc(server: grpc.Server, options: GrpcListenerOp
     {
       ...certificates.current,
       ...admission,
-      minVersion,
+      ...serverTls(),
       ALPNProtocols: [notesProtocol, 'h2', ...(http ? ['http/1.1'] : [])],
       handshakeTimeout: handshakeTimeoutMs,
       noDelay: true,
@@ -62,7 +63,7 @@ export async function listenForGrpc(server: grpc.Server, options: GrpcListenerOp
     refusals.failed(socket.remoteAddress, error);
     socket.destroy();
   });
-  const forget = certificates.onChange((pems) => listener.setSecureContext({ ...pems, minVersion }));
+  const forget = certificates.onChange((pems) => listener.setSecureContext({ ...pems, ...serverTls() }));
   await new Promise<void>((resolve, reject) => {
     listener.once('error', reject);
     listener.listen({ host, port, backlog: 1_024 }, () => {

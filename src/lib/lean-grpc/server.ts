@@ -2,6 +2,7 @@
  * A gRPC server over HTTP/2 with mutual TLS (or, for tests, without), for services where the cost of a call matters: one object per call,
  * no streams of Node.js but the socket's, one write per connection and turn of the event loop.
  */
+
 import { readFileSync } from 'node:fs';
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
@@ -9,6 +10,7 @@ import { createServer as createTlsServer, type TLSSocket, type Server as TlsServ
 import { createServer as createHttpServer } from '../http/node-http.ts';
 import { admission, admitClient, RefusalLog } from '../tls/admit-client.ts';
 import { notesProtocol } from '../tls/handshake-notes.ts';
+import { serverTls } from '../tls/server-policy.ts';
 import type { Method, PeerIdentity } from './call.ts';
 import { ServerConnection } from './connection.ts';
 import { type HttpExchange, type HttpHandler, http1Exchange, respond } from './http-exchange.ts';
@@ -95,7 +97,7 @@ export class LeanServer {
         {
           ...pems,
           ...admission,
-          minVersion: minTlsVersion,
+          ...serverTls(),
           ALPNProtocols: [notesProtocol, 'h2', ...(options.http ? ['http/1.1'] : [])],
           handshakeTimeout: this.#limits.handshakeTimeoutMs,
           noDelay: true,
@@ -113,7 +115,7 @@ export class LeanServer {
   /** New connections use these. Only of a server with TLS. */
   setCertificates(pems: TlsPems): void {
     this.#ca = pems.ca;
-    (this.#server as TlsServer).setSecureContext({ ...pems, minVersion: minTlsVersion });
+    (this.#server as TlsServer).setSecureContext({ ...pems, ...serverTls() });
   }
 
   /** Connections that speak HTTP/2 (or may still begin to). */
@@ -325,8 +327,6 @@ export class LeanServer {
     for (const { connection } of this.#peers) connection.forgiveStrikes();
   }
 }
-
-const minTlsVersion = 'TLSv1.2';
 
 /** So that no client takes a 200 for an answer (gRPC's PROTOCOL-HTTP2). */
 function refuseHttp(exchange: HttpExchange): void {

@@ -3,6 +3,7 @@
  * to the two files; whoever finds a pair that does not fit completes it from there. So a crash, or a look at the wrong moment, never finds half a pair.
  * Processes that share the files take turns.
  */
+
 import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
 import {
   closeSync,
@@ -15,6 +16,7 @@ import {
   statSync,
   writeSync,
 } from 'node:fs';
+import { keepMasterAccess } from '../fs/master-account.ts';
 
 export interface PairFiles {
   readonly certFile: string;
@@ -38,6 +40,7 @@ export function writeDurably(path: string, content: string, mode: number): void 
   const file = openSync(temporary, 'w', mode);
   try {
     writeSync(file, content);
+    keepMasterAccess(file, path);
     fsyncSync(file);
   } finally {
     closeSync(file);

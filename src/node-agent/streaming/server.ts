@@ -15,6 +15,7 @@
  *   GET, upgraded: /connect/NAMESPACE/POD/PORT (a raw TCP connection; no kubelet has it)
  *   GET or POST, upgraded: /exec/NAMESPACE/POD/CONTAINER, /attach/NAMESPACE/POD/CONTAINER, /portForward/NAMESPACE/POD
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
@@ -23,6 +24,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import { serverTls } from '../../lib/tls/server-policy.ts';
 import type { RemovedPod } from '../../log-agent/index.ts';
 import type { Claim } from '../../network/addresses/claims.ts';
 import type { NodeServer } from '../../registry/index.ts';
@@ -31,6 +33,7 @@ import type { PodLookup } from '../pod-lookup.ts';
 import type { VolumeJobs } from '../volume-jobs/index.ts';
 import type { Driver } from '../volumes/csi/driver.ts';
 import { authenticate } from './authenticate.ts';
+import { closeWhenIdle } from './close-idle.ts';
 import { CriStreaming } from './cri-streaming.ts';
 import { ContainerdExecutor } from './exec.ts';
 import { isForMasters, type RegistryForwarder } from './forward-registry.ts';
@@ -53,7 +56,6 @@ const maxExchanges = 500;
 const keepAliveMs = 30_000;
 /** Layers of images have many GiB. */
 const requestTimeoutMs = 24 * 3_600_000;
-const tlsVersion = 'TLSv1.2';
 /** How long closing waits for what was cut off to end. */
 const endLimitMs = 3_000;
 const endPollMs = 20;
@@ -64,6 +66,8 @@ export interface StreamingServerOptions {
   readonly port: number;
   readonly certificates: ReloadingCertificates;
   readonly pods: PodLookup;
+  /** For exec, attach and port-forward. Absent: no limit. */
+  readonly idleTimeoutMs?: number | undefined;
   /** Absent: only `/healthz` is answered. */
   readonly nodePages?: NodePages | undefined;
   /** Absent on a hollow node. */
@@ -115,11 +119,11 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
     // A caller without a certificate gets a 401 rather than a broken handshake.
     requestCert: true,
     rejectUnauthorized: false,
-    minVersion: tlsVersion,
+    ...serverTls(),
     requestTimeout: requestTimeoutMs,
   });
   const forgetCertificates = options.certificates.onChange((pems) =>
-    server.setSecureContext({ ...pems, minVersion: tlsVersion }),
+    server.setSecureContext({ ...pems, ...serverTls() }),
   );
 
   server.on('secureConnection', (socket: Duplex) => {
@@ -192,6 +196,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     socket.on('error', (error) => logger.debug({ err: error }, 'streaming connection failed'));
     (socket as Socket).setKeepAlive(true, keepAliveMs);
+    if (options.idleTimeoutMs !== undefined) closeWhenIdle(socket as Socket, options.idleTimeoutMs);
     admit(request, (route) => handleUpgrade(pods, backend, route, { request, socket, head }, logger)).catch(
       (error: unknown) => {
         refuseUpgrade(socket, asApiError(error, logger));

@@ -1,5 +1,5 @@
 /** A kubeconfig with a renewed certificate embedded, otherwise as it was: people change theirs. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { writeDurably } from '../../lib/tls/pair-files.ts';
 import type { CertificateFiles } from '../pki-directory.ts';
 
@@ -21,6 +21,14 @@ export function refreshKubeconfig(path: string, files: CertificateFiles): boolea
     text = text.replace(pattern, (_, start: string) => start + value);
   }
   if (text === before) return false;
-  writeDurably(path, text, 0o600);
+  try {
+    writeDurably(path, text, 0o600);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
+    // A master with an account of its own has the file but not its directory. The padding keeps it valid throughout.
+    const padding = '\n'.repeat(Math.max(0, Buffer.byteLength(before) - Buffer.byteLength(text)));
+    writeFileSync(path, text + padding, { flag: 'r+', flush: true });
+    truncateSync(path, Buffer.byteLength(text));
+  }
   return true;
 }

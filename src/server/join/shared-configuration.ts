@@ -8,7 +8,7 @@ import type { MasterConfig } from '../config.ts';
 import type { MasterAnswer, SharedFile } from './types.ts';
 
 const ownFields: ReadonlySet<string> = new Set<keyof MasterConfig>([
-  ...(['name', 'memberId', 'found', 'join', 'identityKeyFile', 'dataDir', 'listen', 'members', 'tls'] as const),
+  ...(['name', 'memberId', 'found', 'join', 'identityKeyFile', 'dataDir', 'listen', 'members', 'tls', 'user'] as const),
 ]);
 
 /** The folder of a configuration: that above its certificates. */
@@ -24,7 +24,8 @@ export function sharedConfiguration(config: MasterConfig): Pick<MasterAnswer, 'c
   const take = (path: string): string => {
     const inside = path.startsWith(`${folder}/`) ? relative(folder, path) : undefined;
     const place = usual.get(path) ?? inside;
-    if (isFile(path)) {
+    // Each master writes an audit log of its own.
+    if (path !== config.apiServer?.audit?.log?.path && isFile(path)) {
       if (place === undefined) elsewhere.add(path);
       else files.set(path, { path: place, content: readFileSync(path).toString('base64') });
     }

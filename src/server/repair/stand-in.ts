@@ -1,7 +1,9 @@
 /** Answers on a master's API address while it has no state: 503 with the reason, so that nobody is served and everybody can see why. */
+
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { TlsFiles } from '../../lib/grpc/service.ts';
+import { serverTls } from '../../lib/tls/server-policy.ts';
 
 export interface StandIn {
   close(): Promise<void>;
@@ -21,7 +23,7 @@ export async function startStandIn(
       key: readFileSync(tls.keyFile),
       requestCert: true,
       rejectUnauthorized: false,
-      minVersion: 'TLSv1.2',
+      ...serverTls(),
     },
     (request, response) => {
       const { reason, status } = describe();

@@ -1,0 +1,45 @@
+/** Machines with systemd on which the release archive is unpacked, and what tests ask of their masters. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { waitFor } from '../cluster.ts';
+import { copyPackages } from '../packages.ts';
+import type { Machine } from './machine.ts';
+import { MachineSet } from './machine-set.ts';
+import { makeWorkerRoot } from './masters.ts';
+import { must } from './run.ts';
+
+export async function makeInstalledMachines(folder: string, names: readonly string[]): Promise<MachineSet> {
+  const [root, out] = [join(folder, 'root'), join(folder, 'out')];
+  await Promise.all([makeWorkerRoot(root, ['systemd', 'systemd-sysv']), copyPackages(out)]);
+  const archive = join(out, readdirSync(out).find((name) => name.endsWith('.tar.gz'))!);
+  const unpack = `mkdir -p "$1/opt/trimast" && tar -C "$1/opt/trimast" --strip-components=1 -xzf "$2"
+    ln -s /opt/trimast/trimast "$1/usr/bin/trimast"`;
+  await must('sh', ['-ec', unpack, 'sh', root, archive]);
+  const machines = await MachineSet.create(join(folder, 'set'), { names, root, init: '/sbin/init' });
+  for (const machine of machines.machines)
+    await waitFor(
+      'systemd',
+      async () => (await machine.run('systemctl', 'is-active', 'basic.target')).code === 0,
+      120_000,
+    );
+  return machines;
+}
+
+/** The user of the running master, and its capabilities as a hexadecimal mask. */
+export async function masterProcess(machine: Machine): Promise<{ user: string; capabilities: string }> {
+  const script = `pid=$(systemctl show --value -p MainPID trimast-master)
+    stat -c %U /proc/$pid; sed -n 's/^CapBnd:\\s*0*\\(.\\)/\\1/p' /proc/$pid/status`;
+  const [user, capabilities] = (await machine.must('sh', '-ec', script)).trim().split('\n');
+  return { user: user!, capabilities: capabilities! };
+}
+
+/** The overall exposure that `systemd-analyze security` gives the master's unit. */
+export async function exposureOf(machine: Machine): Promise<number> {
+  const report = await machine.must(
+    'systemd-analyze',
+    'security',
+    '--offline=true',
+    '/etc/systemd/system/trimast-master.service',
+  );
+  return Number(/Overall exposure level for \S+ ([\d.]+)/.exec(report)![1]);
+}

@@ -1,0 +1,97 @@
+/** `apiServer.admission` in master.json: the optional plugins, and the Pod Security levels of namespaces without labels. */
+import { type Level, levels, policyOf } from '../../api/pod-security/policy.ts';
+import { type FieldsOf, largest, type Value } from '../../lib/config/fields.ts';
+
+export interface AdmissionConfig {
+  readonly alwaysPullImages?: boolean | undefined;
+  readonly denyServiceExternalIPs?: boolean | undefined;
+  readonly eventRateLimits?: readonly EventRateLimit[] | undefined;
+  readonly podSecurity?: PodSecurityConfig | undefined;
+}
+
+const limitTypes = ['Server', 'Namespace', 'User', 'SourceAndObject'] as const;
+
+export interface EventRateLimit {
+  readonly type: (typeof limitTypes)[number];
+  readonly qps: number;
+  readonly burst: number;
+  readonly cacheSize?: number | undefined;
+}
+
+export interface PodSecurityConfig {
+  readonly enforce?: Level | undefined;
+  readonly audit?: Level | undefined;
+  readonly warn?: Level | undefined;
+  /** `latest` or `v1.MINOR`. */
+  readonly version?: string | undefined;
+  readonly exemptions?: PodSecurityExemptions | undefined;
+}
+
+export interface PodSecurityExemptions {
+  readonly namespaces?: readonly string[] | undefined;
+  readonly usernames?: readonly string[] | undefined;
+  readonly runtimeClasses?: readonly string[] | undefined;
+}
+
+const texts: Value = { type: 'list', of: { type: 'text' } };
+const positive = { type: 'number', min: 1, max: largest } as const;
+const level = { type: 'text', values: levels, default: '`privileged`' } as const;
+
+export const admissionFields = {
+  alwaysPullImages: {
+    type: 'boolean',
+    default: 'false',
+    meaning: 'Sets `imagePullPolicy: Always` in every pod, except for images below `trimast.local/`.',
+  },
+  denyServiceExternalIPs: { type: 'boolean', default: 'false', meaning: 'Refuses new `externalIPs` in Services.' },
+  eventRateLimits: {
+    type: 'list',
+    meaning: 'Writes of Events beyond any of these limits get 429. Each master counts by itself.',
+    of: {
+      type: 'object',
+      fields: {
+        type: { type: 'text', values: limitTypes, required: true, meaning: 'What has a budget of its own.' },
+        qps: { ...positive, required: true, meaning: 'Events per second.' },
+        burst: { ...positive, required: true, meaning: 'Events at once.' },
+        cacheSize: { ...positive, max: 1_000_000, default: '4096', meaning: 'Budgets that are remembered.' },
+      } satisfies FieldsOf<EventRateLimit>,
+    },
+  },
+  podSecurity: {
+    type: 'object',
+    meaning: "Default Pod Security levels. A namespace's labels override them.",
+    fields: {
+      enforce: { ...level, meaning: 'Pods that violate it are refused.' },
+      audit: { ...level, meaning: 'Violations are noted in the audit log.' },
+      warn: { ...level, default: 'as `enforce`', meaning: 'Violations are reported to the client.' },
+      version: { type: 'text', default: '`latest`', meaning: 'Version of the standards, such as `v1.34`.' },
+      exemptions: {
+        type: 'object',
+        meaning: 'Never checked, whatever the labels say.',
+        fields: {
+          namespaces: { ...texts, meaning: 'Names of namespaces.' },
+          usernames: { ...texts, meaning: 'Users who write the pod themselves, not through a controller.' },
+          runtimeClasses: { ...texts, meaning: 'Values of `runtimeClassName`.' },
+        } satisfies FieldsOf<PodSecurityExemptions>,
+      },
+    } satisfies FieldsOf<PodSecurityConfig>,
+  },
+} satisfies FieldsOf<AdmissionConfig>;
+
+/** The defaults as the labels that a namespace would need for them. */
+export function defaultLabels(config: PodSecurityConfig): Readonly<Record<string, string>> {
+  const labels: Record<string, string> = {};
+  for (const mode of ['enforce', 'audit', 'warn'] as const) {
+    const label = `pod-security.kubernetes.io/${mode}`;
+    if (config[mode] !== undefined) labels[label] = config[mode];
+    if (config.version !== undefined) labels[`${label}-version`] = config.version;
+  }
+  return labels;
+}
+
+/** @throws Error for what the types of the fields cannot express */
+export function checkAdmissionConfig({ podSecurity = {} }: AdmissionConfig): void {
+  const [error] = policyOf(defaultLabels({ version: podSecurity.version })).errors;
+  if (error)
+    throw new Error(`admission.podSecurity.version must be "latest" or "v1.x", but is "${podSecurity.version}"`);
+}

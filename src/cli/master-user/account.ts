@@ -1,0 +1,38 @@
+/** Creates the masters' system account, and runs programs as it. */
+import { type Account, findMasterAccount, masterAccountName as name } from '../../lib/fs/master-account.ts';
+import { findProgram } from '../host/detect-runtime.ts';
+import { run, tryRun } from '../host/run.ts';
+
+const noLogin = /\/(nologin|false)$/;
+
+/** The account is never deleted: backups that outlive the installation belong to it. @throws Error */
+export async function ensureAccount(): Promise<Account> {
+  if (!findMasterAccount()) await createAccount();
+  const account = findMasterAccount();
+  if (!account?.gid) throw new Error(`the user "${name}" needs a user ID and a group ID other than 0`);
+  const shell = findProgram('getent') && (await tryRun('getent', ['passwd', name])).stdout.trim().split(':')[6];
+  if (shell && !noLogin.test(shell))
+    throw new Error(`the user "${name}" can log in (with ${shell}), so it does not get the cluster's keys`);
+  return account;
+}
+
+async function createAccount(): Promise<void> {
+  const useradd = findProgram('useradd');
+  if (useradd) {
+    const home = ['--no-create-home', '--home-dir', '/nonexistent'];
+    await run(useradd, ['--system', '--user-group', ...home, '--shell', '/usr/sbin/nologin', name]);
+  } else if (findProgram('systemd-sysusers')) await run('systemd-sysusers', ['--inline', `u ${name} - - /nonexistent`]);
+  else throw new Error(`there is no useradd to create the system user "${name}" with`);
+}
+
+/** The start of a command line that runs the rest as the account, with only these capabilities. @throws Error */
+export function asAccount({ uid, gid }: Account, capabilities: readonly string[]): [string, ...string[]] {
+  const setpriv = findProgram('setpriv');
+  if (!setpriv) throw new Error('there is no setpriv (of util-linux) to change the user with');
+  const only = ['-all', ...capabilities.map((one) => `+${one}`)].join(',');
+  return [
+    setpriv,
+    ...[`--reuid=${uid}`, `--regid=${gid}`, '--init-groups', '--no-new-privs'],
+    ...[`--inh-caps=${only}`, `--ambient-caps=${only}`, `--bounding-set=${only}`, '--'],
+  ];
+}

@@ -1,0 +1,72 @@
+/**
+ * The first step of `trimast master`, before its code is loaded. A master with `"user": "trimast"` that is started as
+ * root, by `trimast run` or by hand, prepares its files and replaces itself with a process of that account.
+ */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { masterAccountName } from '../../lib/fs/master-account.ts';
+import { CliError, describeError } from '../cli-error.ts';
+import { hasSources, sourceHash } from '../dashboard/page-sources.ts';
+import { run } from '../host/run.ts';
+import { hasSystemd } from '../install/end-program.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
+import { asAccount } from './account.ts';
+import { type MasterNeeds, needsOf, readUnchecked } from './needs.ts';
+import { prepareFiles } from './prepare.ts';
+
+/** What root has prepared for. It survives a restart in place, but not one by the supervisor. */
+const preparedVariable = 'TRIMAST_PREPARED_FOR';
+/** `EX_TEMPFAIL`. */
+const restartExitCode = 75;
+const sysNiceBit = 1n << 23n;
+
+const say = (text: string) => process.stderr.write(`trimast: ${text}\n`);
+
+export async function enterMasterUser(configFile: string): Promise<void> {
+  const needs = needsOfAccount(resolve(configFile));
+  if (!needs) return;
+  if (process.getuid?.() !== 0) return restartIfUnprepared(needs);
+  const paths = new MachinePaths();
+  if (needs.configFile !== paths.masterConfig)
+    throw new CliError(`${configFile}: "user" works only in ${paths.masterConfig}; start this master as its user`);
+  let command: [string, ...string[]];
+  try {
+    const { account, warning } = await prepareFiles(paths, needs);
+    if (warning !== undefined) say(warning);
+    command = asAccount(account, [...needs.capabilities, ...(mayRaisePriority() ? ['sys_nice'] : [])]);
+    await run(command[0], [...command.slice(1), 'true']);
+  } catch (error) {
+    // Such as in a new container on the old volumes. Root can use all files, and the cluster needs this master.
+    say(`this master runs as root, not as "${masterAccountName}": ${describeError(error)}`);
+    return;
+  }
+  const self = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const environment = { ...process.env, NODE_COMPILE_CACHE: paths.masterCompileCache };
+  process.execve!(command[0], [...command, ...self], environment as Record<string, string>);
+}
+
+function needsOfAccount(configFile: string): MasterNeeds | undefined {
+  try {
+    const config = readUnchecked(configFile);
+    return config.user === masterAccountName ? needsOf(config, configFile) : undefined;
+  } catch {
+    // The master's own check says what is wrong with the file.
+    return undefined;
+  }
+}
+
+/** A restart in place has no root to grant another directory or capability, or to build a checkout's dashboard. */
+function restartIfUnprepared({ dataDir, backupDirectory, auditLog, capabilities }: MasterNeeds): void {
+  const dashboard = hasSystemd() && hasSources() ? sourceHash() : undefined;
+  const wanted = JSON.stringify([dataDir, backupDirectory, auditLog, capabilities, dashboard]);
+  process.env[preparedVariable] ??= wanted;
+  if (process.env[preparedVariable] === wanted) return;
+  say('this master needs root to prepare for its new configuration or version: it ends, so that it is started again');
+  process.exit(restartExitCode);
+}
+
+/** For the Raft thread. Containers usually lack the capability. */
+function mayRaisePriority(): boolean {
+  const [, mask = '0'] = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'latin1')) ?? [];
+  return (BigInt(`0x${mask}`) & sysNiceBit) !== 0n;
+}

@@ -1,0 +1,37 @@
+/** The system account that masters run as, and how root writes files without taking them away from it. */
+import { spawnSync } from 'node:child_process';
+import { fchmodSync, fchownSync, fstatSync, lstatSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+
+export const masterAccountName = 'trimast';
+
+export interface Account {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** Undefined: this host has none. */
+export function findMasterAccount(): Account | undefined {
+  const id = (option: string) =>
+    Number.parseInt(spawnSync('id', [option, masterAccountName], { encoding: 'utf8' }).stdout, 10);
+  const uid = id('-u');
+  return uid > 0 ? { uid, gid: id('-g') } : undefined;
+}
+
+/**
+ * Root is about to rename the open file `descriptor` to `path`. A running master keeps the access that it has to what
+ * is there now, and owns what is new in one of its directories. Files elsewhere stay root's.
+ */
+export function keepMasterAccess(descriptor: number, path: string): void {
+  if (process.getuid?.() !== 0) return;
+  const present = lstatSync(path, { throwIfNoEntry: false });
+  const owners = [present?.uid ?? 0, statSync(dirname(path)).uid];
+  if (!present?.gid && owners.every((uid) => uid === 0)) return;
+  const account = findMasterAccount();
+  if (!account) return;
+  if (owners.includes(account.uid)) fchownSync(descriptor, account.uid, account.gid);
+  else if (present?.gid === account.gid) {
+    fchownSync(descriptor, 0, account.gid);
+    fchmodSync(descriptor, (fstatSync(descriptor).mode & 0o777) | 0o040);
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * The TLS versions and cipher suites that the listeners of this process accept. The policy is set once, at the start.
+ * Threads that start later inherit it. Outgoing connections are not affected.
+ */
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import type { Field, FieldsOf } from '../config/fields.ts';
+
+export interface TlsPolicy {
+  /** Default `1.2`. */
+  readonly minVersion?: '1.2' | '1.3' | undefined;
+  /** IANA names of TLS 1.2 suites. Default: those with forward secrecy and authenticated encryption. */
+  readonly cipherSuites?: readonly string[] | undefined;
+}
+
+/** For `tls.createServer`, and for `setSecureContext`, which resets whatever it is not given. */
+export interface ServerTlsOptions {
+  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
+  readonly ciphers?: string;
+}
+
+/** What new clusters get. */
+export const defaultTlsPolicy: TlsPolicy = { minVersion: '1.2' };
+
+/** OpenSSL's names by IANA's, which Kubernetes' flags use. */
+const strongSuites: Readonly<Record<string, string>> = {
+  TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
+  TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: 'ECDHE-RSA-AES128-GCM-SHA256',
+  TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: 'ECDHE-ECDSA-AES256-GCM-SHA384',
+  TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384: 'ECDHE-RSA-AES256-GCM-SHA384',
+  TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-ECDSA-CHACHA20-POLY1305',
+  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-RSA-CHACHA20-POLY1305',
+};
+const suites: Readonly<Record<string, string>> = {
+  ...strongSuites,
+  TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA: 'ECDHE-ECDSA-AES128-SHA',
+  TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA: 'ECDHE-RSA-AES128-SHA',
+  TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA: 'ECDHE-ECDSA-AES256-SHA',
+  TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA: 'ECDHE-RSA-AES256-SHA',
+};
+/** Always on, so that no policy can keep the members of a cluster from reaching each other. */
+const tls13Suites = ['TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256', 'TLS_AES_128_GCM_SHA256'];
+const environmentKey = 'trimast.serverTls';
+
+export const tlsPolicyField = {
+  type: 'object',
+  default: 'TLS 1.2 and later with the ciphers of Node.js, CBC included; `init`, `join` and `up` set it',
+  meaning: 'What every TLS port of this process [accepts](../security/hardening.md#tls).',
+  fields: {
+    minVersion: { type: 'text', values: ['1.2', '1.3'], default: '`1.2`', meaning: 'The oldest TLS version.' },
+    cipherSuites: {
+      type: 'list',
+      of: { type: 'text', values: Object.keys(suites) },
+      notEmpty: true,
+      default: 'ECDHE with AES-GCM or ChaCha20-Poly1305',
+      meaning: 'Cipher suites for TLS 1.2. Those of TLS 1.3 are always on.',
+    },
+  } satisfies FieldsOf<TlsPolicy>,
+} satisfies Field;
+
+/** Call it before the first listener or thread starts. `policy` has passed the checks of {@link tlsPolicyField}. */
+export function useTlsPolicy(policy: TlsPolicy | undefined): void {
+  const names = policy?.cipherSuites ?? Object.keys(strongSuites);
+  const options: ServerTlsOptions = {
+    minVersion: `TLSv${policy?.minVersion ?? '1.2'}`,
+    ...(policy && { ciphers: [...tls13Suites, ...names.map((name) => suites[name])].join(':') }),
+  };
+  setEnvironmentData(environmentKey, options);
+}
+
+export function serverTls(): ServerTlsOptions {
+  return (getEnvironmentData(environmentKey) as ServerTlsOptions | undefined) ?? { minVersion: 'TLSv1.2' };
+}

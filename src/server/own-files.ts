@@ -1,0 +1,34 @@
+/**
+ * A master that runs as its own account starts only if it can use all of its files. Otherwise a log that it may not
+ * read would look like a lost disk, and an unreadable epoch file like the first epoch.
+ */
+import { accessSync, constants, readdirSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { MasterConfig } from './config.ts';
+
+/** Deeper than any directory of a master; it also ends a loop of links. */
+const maxDepth = 6;
+
+/** @throws Error that names the first file that is out of reach */
+export function requireOwnFiles({ user, name, dataDir, tls }: MasterConfig): void {
+  if (user === undefined || user === 'root') return;
+  const keyDirectory = dirname(tls.certFile);
+  requireAccess(dataDir, maxDepth);
+  requireAccess(keyDirectory, 0);
+  for (const file of readdirSync(keyDirectory))
+    if (file.startsWith(`${name}.`)) requireAccess(join(keyDirectory, file), 0);
+}
+
+function requireAccess(path: string, depth: number): void {
+  try {
+    accessSync(path, constants.R_OK | constants.W_OK);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== 'EACCES') return;
+    throw new Error(
+      `this master may not use ${path}, and has changed nothing: give it to the master's user, or run "trimast master-user root"`,
+      { cause },
+    );
+  }
+  if (depth === 0 || !statSync(path, { throwIfNoEntry: false })?.isDirectory()) return;
+  for (const name of readdirSync(path)) if (name !== 'lost+found') requireAccess(join(path, name), depth - 1);
+}
