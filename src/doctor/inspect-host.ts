@@ -98,5 +98,10 @@ function distinct(targets: readonly Target[]): Target[] {
 }
 
 async function firewallWithoutPods(): Promise<FirewallStatus> {
-  return { firewalls: await inspectFirewalls(), ranges: [] };
+  // A master that runs as its own user may not read the rules. They only refine the advice for a closed port.
+  const firewalls = await inspectFirewalls().catch((error: unknown) => {
+    if (process.getuid?.() === 0) throw error;
+    return [];
+  });
+  return { firewalls, ranges: [] };
 }

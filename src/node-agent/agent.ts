@@ -282,6 +282,7 @@ async function startReal(
     port: config.port,
     certificates,
     pods: started.lookup,
+    idleTimeoutMs: config.streamIdleTimeoutMs,
     nodePages: started.pages,
     hostPages: { doctor: createInspector(nodeHost(config, masters, networking)), firewall: networking.firewall },
     driver: (name) => drivers.driver(name),

@@ -1,6 +1,8 @@
 /** The fields of agent.json, for checks and docs/reference/configuration.md. */
+
 import { clientTlsFields } from '../lib/config/common-fields.ts';
 import { type FieldsOf, largest, type Value } from '../lib/config/fields.ts';
+import { tlsPolicyField } from '../lib/tls/server-policy.ts';
 import type { AgentConfig, AgentSettings, ImageSettings, LogReceiverSettings, RegistrySettings } from './config.ts';
 import type { HousekeepingSettings } from './housekeeping/housekeeping.ts';
 
@@ -126,6 +128,14 @@ export const agentSettingFields = {
     max: largest,
     default: '4096',
     meaning: 'Processes and threads of one pod; 0: no limit.',
+  },
+  tlsPolicy: tlsPolicyField,
+  streamIdleTimeoutMs: {
+    type: 'number',
+    min: 1_000,
+    max: 2 ** 31 - 1,
+    default: 'never',
+    meaning: 'Exec, attach and port-forward connections end after one to two times this long without traffic.',
   },
   housekeeping: { type: 'object', fields: housekeeping, meaning: 'Evictions, logs, images.' },
   registry: {

@@ -1,4 +1,5 @@
 /** `trimast agent --config F`: the file, as JSON. Relative paths are relative to the file. */
+import type { TlsPolicy } from '../lib/tls/server-policy.ts';
 import type { HousekeepingSettings } from './housekeeping/housekeeping.ts';
 import type { VerificationPolicy } from './images/image-access.ts';
 import type { ReservationSettings } from './node/reserved.ts';
@@ -39,6 +40,9 @@ export interface LogReceiverSettings {
 
 /** What of a node's configuration is not about where things are: the same for every worker. */
 export interface AgentSettings extends ReservationSettings {
+  readonly tlsPolicy?: TlsPolicy;
+  /** Exec, attach and port-forward connections without traffic end after this time. Default never. */
+  readonly streamIdleTimeoutMs?: number;
   /** Default 110. */
   readonly maxPods?: number;
   /** Sysctls that pods may set beyond those that are safe; `kernel.msg*` stands for all that begin so. */

@@ -1,8 +1,10 @@
 /** The fields of master.json, for checks and docs/reference/configuration.md. */
+
 import { apiServerFields } from '../apiserver/config-fields.ts';
 import type { S3Options } from '../backup/index.ts';
 import { clientTlsFields } from '../lib/config/common-fields.ts';
 import { type FieldsOf, largest, type Value } from '../lib/config/fields.ts';
+import { tlsPolicyField } from '../lib/tls/server-policy.ts';
 import type { BgpConfig, BgpPeer } from '../network/bgp/config.ts';
 import type { BackupConfig, CloudConfig, MasterConfig, MasterMember } from './config.ts';
 
@@ -202,6 +204,18 @@ export const masterFields = {
     required: true,
     meaning: "This master's identity, on all ports and as a client.",
     fields: clientTlsFields,
+  },
+  tlsPolicy: tlsPolicyField,
+  user: {
+    type: 'text',
+    values: ['trimast', 'root'],
+    default: 'whoever starts it; `init` and `join` set `trimast`',
+    meaning: 'The [account](../security/master-user.md) of this master. Change it with `trimast master-user`.',
+  },
+  hardened: {
+    type: 'boolean',
+    default: 'false',
+    meaning: 'Hosts that join are [hardened](../security/cis.md) too. It changes no setting of this master.',
   },
   serviceAccountKeyFile: {
     type: 'path',

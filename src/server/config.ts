@@ -2,6 +2,7 @@
 
 import type { ApiServerConfig } from '../apiserver/config.ts';
 import type { Compression, S3Options } from '../backup/index.ts';
+import type { TlsPolicy } from '../lib/tls/server-policy.ts';
 import type { BgpConfig } from '../network/bgp/config.ts';
 
 export interface MasterMember {
@@ -51,6 +52,11 @@ export interface MasterConfig {
     readonly certFile: string;
     readonly keyFile: string;
   };
+  readonly tlsPolicy?: TlsPolicy;
+  /** The account that this master runs as on a host of `init` or `join`. Default: whoever starts it. */
+  readonly user?: 'trimast' | 'root';
+  /** Hosts that join get the settings of `init --hardened`. */
+  readonly hardened?: boolean;
   /** Names and addresses beyond the masters' own by which clients reach the API, such as that of a load balancer: in every master's certificate. */
   readonly apiNames?: readonly string[];
   /** Signs service-account tokens. */

@@ -1,13 +1,18 @@
 /** The admission plugins that are on, in upstream's order. Each says itself whether it completes, judges, or both. */
+
 import type { OptionalKinds } from '../../api/registry.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ObjectStore } from '../../store/types.ts';
 import type { HeldObjects } from '../held-objects.ts';
 import { addonEscalation } from './addon-escalation.ts';
+import { alwaysPullChangedImages, alwaysPullImages } from './always-pull-images.ts';
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
 import { claimResize } from './claim-resize.ts';
+import type { AdmissionConfig } from './config.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
 import { defaultTolerations } from './default-tolerations.ts';
+import { denyServiceExternalIps } from './deny-external-ips.ts';
+import { eventRateLimit } from './event-rate-limit.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeRestriction } from './node-restriction.ts';
@@ -30,21 +35,24 @@ export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
   readonly store: ObjectStore;
   readonly held?: HeldObjects | undefined;
   readonly clock: Clock;
+  readonly config?: AdmissionConfig | undefined;
   /** Judge after all built-in ones. */
   readonly others: readonly AdmissionPlugin[];
 }
 
 export function defaultAdmission(options: DefaultAdmissionOptions): readonly AdmissionPlugin[] {
-  const { store, others, clock, authorizer } = options;
+  const { store, others, clock, authorizer, config = {} } = options;
   return [
     namespaceLifecycle,
     limitRanger(store),
     serviceAccount(store),
     nodeRestriction(store, authorizer),
     nodeTaint,
-    podSecurity(store),
+    ...(config.alwaysPullImages ? [alwaysPullImages, alwaysPullChangedImages] : []),
+    podSecurity(store, config.podSecurity),
     priority(store),
     defaultTolerations,
+    ...(config.eventRateLimits?.length ? [eventRateLimit(config.eventRateLimits, clock)] : []),
     defaultStorageClass(store),
     storageProtection,
     claimResize(store),
@@ -53,6 +61,7 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     certificateSigning(authorizer),
     certificateSubjectRestriction,
     defaultIngressClass(store),
+    ...(config.denyServiceExternalIPs ? [denyServiceExternalIps] : []),
     topologyLabels(store, options.held),
     paramAccess(options),
     addonEscalation(authorizer),

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
+import { defaultTlsPolicy } from '../../lib/tls/server-policy.ts';
 import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
 import type { CloudConfig, MasterConfig } from '../../server/config.ts';
 import { cloudFields } from '../../server/config-fields.ts';
@@ -13,6 +14,7 @@ import { ownSubnets } from '../install/addresses.ts';
 import { planNetwork } from '../install/cluster-network.ts';
 import { hasSystemd } from '../install/end-program.ts';
 import { readFacts } from '../install/facts.ts';
+import { closeUnitFiles, hardenedMaster, inheritedSettings, writeAuditPolicy } from '../install/hardened.ts';
 import { noteHostSettings } from '../install/host-settings.ts';
 import { identityFrom } from '../install/identity.ts';
 import { planMachineBackup, serviceDirectoryProblem } from '../install/machine-backup.ts';
@@ -31,6 +33,7 @@ import { undoOnFailure, undoWorkerOnFailure } from '../install/undo.ts';
 import { waitFor } from '../install/wait.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { readAgentSettings, readPart } from '../local-cluster/read-part.ts';
+import { chooseUser } from '../master-user/choose-user.ts';
 import { Progress } from '../progress.ts';
 import { backupAdvice, type ScheduleOptions } from '../recovery/backup-schedule.ts';
 import { afterRestoreAdvice } from '../recovery/find-backup.ts';
@@ -56,6 +59,7 @@ export interface InitOptions extends ScheduleOptions {
   /** Milliseconds. */
   readonly recoverAfter?: number | undefined;
   readonly worker?: boolean | undefined;
+  readonly hardened?: boolean | undefined;
   /** Files. */
   readonly agentConfig?: string | undefined;
   readonly cloudConfig?: string | undefined;
@@ -110,8 +114,11 @@ export async function init(options: InitOptions): Promise<void> {
     sayWhereItListens(chosen, roles, progress);
     await preflight(paths.stateDir, place, roles, progress);
     if (roles.worker && network.encryption === 'wireguard') await preflightEncryption(place, settings, progress);
-    const config = {
+    let config: MasterConfig = {
+      // A restored cluster keeps accepting the clients that it did.
+      ...(!backup?.keys && { tlsPolicy: defaultTlsPolicy }),
       ...old,
+      ...(options.hardened && hardenedMaster(paths, old)),
       ...renderFounder(paths, { clusterId, ...place, network, listen }),
       ...(apiNames.length > 0 && { apiNames }),
       ...(options.recoverAfter !== undefined && { recoverAfterMs: options.recoverAfter }),
@@ -127,6 +134,8 @@ export async function init(options: InitOptions): Promise<void> {
       await issueMasterCertificates(paths, { clusterId, ...place, network, apiNames });
       progress.done('authority and certificates');
       schedule.writeFiles();
+      writeAuditPolicy(paths, config);
+      config = { ...config, user: await chooseUser(paths, config, progress) };
       writeConfig(paths, config);
       epoch = await backup?.begin(paths, progress);
       await services.start('master');
@@ -142,11 +151,19 @@ export async function init(options: InitOptions): Promise<void> {
       const grpc = at(place.address, machinePorts.grpc);
       const clusterDns = dnsService(network.serviceCidr).spec!.clusterIPs!;
       const apiServers = [at(place.address, machinePorts.api)];
-      const node = { ...place, masters: [grpc], apiServers, clusterDomain, clusterDns, settings };
+      const node = {
+        ...place,
+        masters: [grpc],
+        apiServers,
+        clusterDomain,
+        clusterDns,
+        settings: inheritedSettings(config, settings),
+      };
       await undoWorkerOnFailure(services, () => setUpWorker(paths, node, services, progress));
       await waitForNode(paths, node, services, progress);
       await setMasterLabel(paths, true, progress);
     }
+    if (config.hardened) closeUnitFiles();
     if (backup) progress.line(`\n${afterRestoreAdvice}`);
     progress.line(`\n${backupAdvice(schedule.config)}`);
     progress.line(await nextSteps(paths, place.address, virtualAddress, services));

@@ -10,6 +10,7 @@ import { type Contact, contactMaster, parseTarget } from '../install/contact.ts'
 import { otherClusterProblem } from '../install/existing-worker.ts';
 import { readFacts, readMachineId } from '../install/facts.ts';
 import { checkReachable } from '../install/greeting.ts';
+import { closeUnitFiles, inheritedSettings } from '../install/hardened.ts';
 import { noteHostSettings } from '../install/host-settings.ts';
 import { identityFrom } from '../install/identity.ts';
 import { joinAsMaster } from '../install/join-as-master.ts';
@@ -71,10 +72,12 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
     else {
       let node: JoinedWorker | undefined;
       const becomeWorker = async () => {
-        node = { ...place, ...(await enrol(paths, contact, place)), settings };
+        const answer = await enrol(paths, contact, place);
+        node = { ...place, ...answer, settings: inheritedSettings(answer, settings) };
         progress.done('certificate');
         noteHostSettings(paths);
         await setUpWorker(paths, node, services, progress);
+        if (answer.hardened) closeUnitFiles();
       };
       if (paths.isMaster) await undoWorkerOnFailure(services, becomeWorker);
       else await undoOnFailure(paths, services, becomeWorker);

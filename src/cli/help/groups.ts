@@ -3,12 +3,23 @@ import type { Command } from 'commander';
 
 export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Run a local cluster': ['up', 'down', 'start', 'stop', 'restart', 'kill', 'pause', 'resume'],
-  'Install and maintain hosts': ['init', 'join', 'token', 'member', 'node', 'upgrade', 'set-address', 'leave', 'reset'],
+  'Install and maintain hosts': [
+    'init',
+    'join',
+    'token',
+    'member',
+    'node',
+    'upgrade',
+    'set-address',
+    'master-user',
+    'leave',
+    'reset',
+  ],
   'Inspect and troubleshoot': ['status', 'doctor', 'ui', 'logs', 'explain', 'net', 'chaos', 'version'],
   'Run applications': ['kubectl', 'apply', 'get', 'delete', 'scale', 'image', 'volume', 'addon'],
   'Back up and recover': ['backup', 'recover', 'downgrade-log'],
   'Manage certificates and keys': ['user', 'certs', 'pki', 'encryption'],
-  'Run single components': ['master', 'agent', 'lb', 'run', 'controllers', 'scheduler'],
+  'Run single components': ['master', 'prepare-master', 'agent', 'lb', 'run', 'controllers', 'scheduler'],
   'Set up your shell': ['completion'],
   'Develop Trimast': ['test', 'bench', 'sim', 'package'],
 };

@@ -1,5 +1,5 @@
 /** Commands for clusters on machines of their own, as `../declarations/` has the others. */
-import { type Command, Option } from 'commander';
+import { Argument, type Command, Option } from 'commander';
 import { addBackupOptions } from '../recovery/backup-options.ts';
 import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recovery/recover-after.ts';
 
@@ -22,6 +22,10 @@ export function addMachineCommands(program: Command): void {
     .option(...nameHelp)
     .option(...addressHelp)
     .option('--worker', 'run pods here, too')
+    .option(
+      '--hardened',
+      'apply the settings of the CIS Kubernetes Benchmark, also to hosts that join (docs/security/cis.md)',
+    )
     .option(...agentConfigHelp)
     .option('--cloud-config <file>', 'cloud provider settings, as JSON (docs/integrate/clouds.md)')
     .option('--pod-cidr <range>', 'addresses of pods (default 10.128.0.0/16, or a free range)')
@@ -80,6 +84,16 @@ export function addMachineCommands(program: Command): void {
     .action(async (ip: string | undefined, options) =>
       (await import('../commands/set-address.ts')).setAddress(ip, options),
     );
+  program
+    .command('master-user')
+    .description("show the account that this host's master runs as, or change it and restart the master")
+    .addArgument(new Argument('[user]', 'its own system user, or root').choices(['trimast', 'root']))
+    .option('--force', 'restart although another master is down')
+    .action(async (user, options) => (await import('../commands/master-user.ts')).masterUser(user, options));
+  program
+    .command('prepare-master')
+    .description("give the master's files to its user; its systemd unit runs this before each start")
+    .action(async () => (await import('../commands/prepare-master.ts')).prepareMaster());
   program
     .command('run')
     .description('supervise the components of this host until SIGTERM, without systemd')

@@ -53,6 +53,7 @@ export function renderMaster(
     ...(cluster.certificateMinutes !== undefined && {
       certificates: { lifeMinutes: cluster.certificateMinutes },
     }),
+    ...(cluster.tlsPolicy && { tlsPolicy: cluster.tlsPolicy }),
     ...(cluster.backup && { backup: cluster.backup }),
     ...(cluster.apiServer && { apiServer: cluster.apiServer }),
     ...(cluster.disable && { disable: cluster.disable }),
@@ -97,6 +98,7 @@ export function renderAgent(cluster: Cluster, member: Member, paths: ClusterPath
     clusterDomain: cluster.network.clusterDomain,
     clusterDns: dnsAddresses(cluster),
     imageRegistries: imageRegistries(cluster),
+    ...(cluster.tlsPolicy && { tlsPolicy: cluster.tlsPolicy }),
     ...cluster.agent,
     ...(member.hollowNodes === undefined && { staticPodPath: paths.manifests(member.name) }),
     ...(address6 !== undefined && { moreAddresses: [address6] }),

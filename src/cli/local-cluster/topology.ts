@@ -3,6 +3,7 @@
  * `cluster.json`; every name on the machine derives from the cluster's id, so that clusters never collide.
  */
 
+import { defaultTlsPolicy, type TlsPolicy } from '../../lib/tls/server-policy.ts';
 import type { AgentSettings } from '../../node-agent/config.ts';
 import type { ApiServerConfig, BackupConfig, CloudConfig } from '../../server/config.ts';
 import { type Cidr, formatCidr, hostAt, lengthOf, overlap, parseCidr } from '../host/cidr.ts';
@@ -59,6 +60,8 @@ export interface Cluster {
   readonly recoverAfterMs?: number;
   /** Life of certificates; default a year. */
   readonly certificateMinutes?: number;
+  /** Of masters and workers. Absent in clusters that an earlier version made. */
+  readonly tlsPolicy?: TlsPolicy;
   /** The leader makes backups by itself. */
   readonly backup?: BackupConfig;
   /** As in the masters' configuration; paths are absolute. */
@@ -130,6 +133,7 @@ export function planCluster(request: TopologyRequest): Cluster {
     version: 1 as const,
     id,
     runtime: request.runtime,
+    tlsPolicy: defaultTlsPolicy,
     ...(request.nodeLifecycle && { nodeLifecycle: request.nodeLifecycle }),
     ...(request.backup && { backup: request.backup }),
     ...(request.apiServer && { apiServer: request.apiServer }),

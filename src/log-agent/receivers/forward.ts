@@ -2,12 +2,14 @@
  * Takes events from others' agents by Fluentd's forward protocol v1: Fluentd, Fluent Bit, Docker's log driver, loggers in programs. A message is confirmed
  * when its events are taken; until then its connection is not read, so a sender feels when there is too much.
  */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import type { Logger } from '../../lib/logger.ts';
 import { MsgpackFrames, MsgpackWriter } from '../../lib/msgpack/index.ts';
+import { serverTls } from '../../lib/tls/server-policy.ts';
 import { writeHelo, writePong } from '../forward-protocol/server-handshake.ts';
 import type { LogRecord } from '../record.ts';
 import { readForwardMessage } from './read-forward-message.ts';
@@ -51,7 +53,7 @@ export class ForwardReceiver {
     const accept = (socket: Socket) => void this.#serve(socket);
     const { tls } = options;
     this.#server = tls
-      ? createTlsServer({ ...tls, ...halves, requestCert: tls.ca !== undefined, minVersion: 'TLSv1.2' }, accept)
+      ? createTlsServer({ ...tls, ...halves, requestCert: tls.ca !== undefined, ...serverTls() }, accept)
       : createServer(halves, accept);
     this.#server.maxConnections = maxConnections;
   }

@@ -245,7 +245,7 @@ export class PodNetwork {
     const path = join(cniConfDir, configName);
     if ((await readFile(path, 'utf8').catch(() => '')) === config) return;
     await mkdir(ipamDir, { recursive: true });
-    await writeFile(`${path}.tmp`, config);
+    await writeFile(`${path}.tmp`, config, { mode: 0o600 });
     await rename(`${path}.tmp`, path);
     logger.info({ ranges, mtu }, 'pod network configured');
   }

@@ -197,6 +197,8 @@ class Joining {
       apiServers: this.#voters().map(({ apiAddress }) => apiAddress),
       clusterDomain: config.network.clusterDomain,
       clusterDns: dnsService(config.network.serviceCidr).spec!.clusterIPs!,
+      tlsPolicy: config.tlsPolicy,
+      hardened: config.hardened,
     };
   }
 

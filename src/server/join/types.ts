@@ -1,4 +1,5 @@
 /** What goes over the wire when a machine joins or leaves: JSON below `/trimast/` on the API's port. */
+import type { TlsPolicy } from '../../lib/tls/server-policy.ts';
 import type { MasterMember } from '../config.ts';
 import type { JoinRole } from './join-token.ts';
 
@@ -56,6 +57,9 @@ export interface WorkerAnswer {
   readonly apiServers: readonly string[];
   readonly clusterDomain: string;
   readonly clusterDns: readonly string[];
+  /** As in the configuration of the master that answers. */
+  readonly tlsPolicy?: TlsPolicy | undefined;
+  readonly hardened?: boolean | undefined;
 }
 
 /** POST /trimast/join/master. */
