@@ -15,6 +15,8 @@ import { createBareMetalProvider, holderAnnotation } from './bare-metal/provider
 import { type CallLimits, CloudCalls } from './calls.ts';
 import { createCloud } from './cloud.ts';
 import { loadBalancerController } from './load-balancers/controller.ts';
+import { nodeBalancerController } from './node-balancers/controller.ts';
+import { isMarked, type NodeBalancerSettings } from './node-balancers/plan.ts';
 import { nodeGroupController } from './node-groups/controller.ts';
 import { cloudNodeLifecycleController } from './node-lifecycle/controller.ts';
 import { cloudNodeController } from './nodes/controller.ts';
@@ -36,6 +38,8 @@ export interface CloudOptions {
   readonly pools?: readonly string[] | undefined;
   /** Routers know the way to the pools (`network.bgp`); default: one node answers for each address on its link. */
   readonly arePoolsRouted?: boolean;
+  /** Load balancers on the nodes' own addresses. Absent: no controller for them runs. */
+  readonly onNodes?: Omit<NodeBalancerSettings, 'hasOtherBalancers'> | undefined;
   /** A provider that is a program of its own. */
   readonly remote?: (RemoteCloudOptions & CallLimits & ShrinkSettings) | undefined;
   /** Addresses of pods: one range, or one of each family with a comma. */
@@ -51,12 +55,21 @@ const maxPauseMs = 30_000;
 
 /** Runs until the leadership ends. */
 export function startClouds(context: LeaderContext, options: CloudOptions): void {
-  const { pools, remote } = options;
+  const { pools, remote, onNodes } = options;
   /** Whether Services without a class go to the provider; undefined until it has said what it does. */
   let hasBalancers = remote ? undefined : false;
   const isHeldByNode = ({ metadata }: Service) => metadata?.annotations?.[holderAnnotation] !== undefined;
-  const wake =
-    pools && startBareMetal(context, options, pools, (service) => hasBalancers === false || isHeldByNode(service));
+  // The controller of the nodes' own addresses releases a Service before another one may take it.
+  const isFree = (service: Service) => !isMarked(service);
+  const takes = (service: Service) => isFree(service) && (hasBalancers === false || isHeldByNode(service));
+  const wake = pools && startBareMetal(context, options, pools, takes);
+  const ofNodes =
+    onNodes &&
+    nodeBalancerController(controllerContext(context, options, 'service-controller'), () => ({
+      ...onNodes,
+      hasOtherBalancers: (pools?.length ?? 0) > 0 || hasBalancers !== false,
+    }));
+  if (ofNodes) start(ofNodes, context, options.logger);
   if (!remote) return;
   const connection = new RemoteCloud(remote);
   context.signal.addEventListener('abort', () => connection.close(), { once: true });
@@ -64,7 +77,8 @@ export function startClouds(context: LeaderContext, options: CloudOptions): void
     if (!provider) return;
     hasBalancers = provider.loadBalancers !== undefined;
     wake?.();
-    startProvider(context, options, provider, (service) => !pools || !isHeldByNode(service));
+    ofNodes?.wake();
+    startProvider(context, options, provider, (service) => isFree(service) && (!pools || !isHeldByNode(service)));
   });
 }
 

@@ -13,6 +13,7 @@ import type {
   Service,
 } from '../api/generated/types/core-v1.ts';
 import type { RuntimeClass } from '../api/generated/types/node-v1.ts';
+import type { PortReport } from '../api/kinds/service/node-load-balancer.ts';
 import { addressMissingReason } from '../api/node-reasons.ts';
 import type { ContentSource } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -139,6 +140,8 @@ export interface NodeAgent {
   refreshVolumes(podUid: string): void;
   /** Neighbours that this node cannot reach. */
   reportUnreachable(nodes: readonly string[]): void;
+  /** Which ports of LoadBalancer Services this node serves on its own addresses. */
+  reportBalancerPorts(report: PortReport): void;
   /** Blobs of images that other nodes can have from here. */
   reportContent(digests: readonly string[]): void;
   /** See {@link Session.findContent}. */
@@ -185,6 +188,7 @@ class RunningNode implements NodeAgent {
   #hasGroupsPolicy: boolean | undefined;
   #reportedAtMs = 0;
   #volumesInUse: readonly string[];
+  #balancerPorts: PortReport | undefined;
   #areVolumesKnown = Promise.resolve();
   #problem: string | undefined;
   #cancelHealth: (() => void) | undefined;
@@ -430,6 +434,14 @@ class RunningNode implements NodeAgent {
     this.#session?.setUnreachable(nodes);
   }
 
+  reportBalancerPorts(report: PortReport): void {
+    // Without such Services, the Node gets no condition for them.
+    const before = this.#balancerPorts ?? { served: [], inUse: { program: [], hostPort: [] } };
+    if (JSON.stringify(report) === JSON.stringify(before)) return;
+    this.#balancerPorts = report;
+    this.#checkHealthIn(0);
+  }
+
   reportContent(digests: readonly string[]): void {
     this.#session?.setContent(digests);
     this.#housekeeping?.imagesChanged();
@@ -533,7 +545,7 @@ class RunningNode implements NodeAgent {
     this.#problem = health.notReady?.message;
     const nowMs = clock.nowMs();
     // As of now: it may have changed during the look.
-    const now = { ...health, volumesInUse: this.#volumesInUse };
+    const now = { ...health, volumesInUse: this.#volumesInUse, balancerPorts: this.#balancerPorts };
     const status = nodeStatus(this.#identity(), now, this.#status, nowMs);
     const changed = !sameNodeStatus(status, this.#status);
     if (changed || nowMs - this.#reportedAtMs >= STATUS_REPEAT_MS) {

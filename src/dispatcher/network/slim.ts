@@ -42,12 +42,12 @@ export function slimNetworkNode({ metadata, spec, status }: Node): Node {
   };
 }
 
-/** Ports with a name are what Services and policies may refer to. */
+/** Ports with a name are what Services and policies may refer to. Load balancers on the nodes avoid hostPorts. */
 export function slimNetworkPod({ metadata, spec, status }: Pod): Pod {
   const { nodeName, hostNetwork, hostname, subdomain } = spec ?? {};
   const initSidecars = (spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
   const containers = [...(spec?.containers ?? []), ...initSidecars].flatMap(({ name, ports }) => {
-    const named = (ports ?? []).filter((port) => port.name);
+    const named = (ports ?? []).filter((port) => port.name || port.hostPort);
     return named.length > 0 ? [{ name, ports: named }] : [];
   });
   return {

@@ -8,9 +8,10 @@
 import { createHash } from 'node:crypto';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { type Grant, portName } from '../../api/kinds/service/node-load-balancer.ts';
 import type { Chain, NftSet } from '../nftables/index.ts';
 import { arrange } from './arrange.ts';
-import { type Backend, backendsOf, type Place } from './backends.ts';
+import { type Backend, type Backends, backendsOf, type Place } from './backends.ts';
 import { type Front, frontsOf, type IpFamily, isProxied } from './fronts.ts';
 import { endpointMap, localOffset, markForMasquerade, type Protocol, sharedChainName, words } from './rules.ts';
 
@@ -39,6 +40,8 @@ export interface Subject {
   readonly ownDns: ReadonlySet<string>;
   /** How many sets of its own the Service may have: the kernel looks for a set among all of a table. */
   readonly maxSets: number;
+  /** Its ports that this node serves on its own addresses. */
+  readonly onNode?: Grant | undefined;
 }
 
 export const nothing: Contribution = {
@@ -88,6 +91,8 @@ class Builder {
       const local = this.#arranged(`local ${id}`, backends.local);
       for (const { address, isLocal } of [...backends.cluster, ...backends.local])
         if (isLocal) this.#add('hairpin', `${address} . ${address}`, '');
+      if (this.#subject.onNode?.ports.includes(portName(port)) && own.some(({ kind }) => kind === 'cluster'))
+        this.#nodeFront(port, cluster, local, backends);
       for (const front of own) {
         if (front.kind === 'cluster') this.#add('cluster-ips', front.key.split(' . ')[0]!, '');
         this.#front(front, cluster, local, backends.anywhere);
@@ -136,11 +141,51 @@ class Builder {
       this.#add(refused, front.key, 'drop');
       return;
     }
-    const returns = spec?.sessionAffinity === 'ClientIP';
-    if (returns && this.#remembersClients) {
-      this.#add(fronts, front.key, `goto ${this.#affinityFront(front, usesLocal, cluster, local)}`);
-      return;
+    this.#add(fronts, front.key, `goto ${this.#target(front, usesLocal, cluster, local)}`);
+  }
+
+  /**
+   * A port of the Service on every address of the node, looked up like a node port. Without endpoints it needs no rule:
+   * nothing listens there, so the kernel refuses connections.
+   */
+  #nodeFront(port: Front['port'], cluster: readonly string[], local: readonly string[], backends: Backends): void {
+    const { service, family, ownDns, onNode } = this.#subject;
+    const front: Front = { kind: 'nodePort', key: `${(port.protocol ?? 'TCP').toLowerCase()} . ${port.port}`, port };
+    if (port.protocol === 'UDP') this.#udp.push({ front, backends: [...new Set([...cluster, ...local])] });
+    if (!backends.anywhere) return;
+    const { ip } = words(family);
+    const ofFamily = (address: string) => address.includes(':') === (family === 'IPv6');
+    const usesLocal = service.spec?.externalTrafficPolicy === 'Local';
+    const rules = [...ownDns].filter(ofFamily).map((address) => `${ip} daddr ${address} return`);
+    const ranges = (service.spec?.loadBalancerSourceRanges ?? []).map((range) => range.trim());
+    if (ranges.length > 0) {
+      const firewall = `firewall-${this.#id(front.key)}`;
+      const allowed = [...new Set(ranges.filter(ofFamily))].sort().map((range) => `${ip} saddr ${range} return`);
+      this.#chains.set(firewall, { rules: [...allowed, 'drop'] });
+      rules.push(`jump ${firewall}`);
     }
+    // The virtual address follows the leader, not the endpoints. Forwarding loses the client's address, but not the request.
+    const virtual = onNode?.virtualAddress;
+    if (usesLocal && backends.localReady === 0 && virtual !== undefined && ofFamily(virtual))
+      rules.push(`${ip} daddr ${virtual} goto ${this.#target(front, false, cluster, local, 'virtual')}`);
+    rules.push(`goto ${this.#target(front, usesLocal, cluster, local)}`);
+    const name = `node-${this.#id(front.key)}`;
+    this.#chains.set(name, { rules });
+    this.#add('service-nodeports', front.key, `goto ${name}`);
+  }
+
+  /** The chain that picks an endpoint. `variant` tells apart two chains of one front. */
+  #target(
+    front: Front,
+    usesLocal: boolean,
+    cluster: readonly string[],
+    local: readonly string[],
+    variant = '',
+  ): string {
+    const isInside = front.kind === 'cluster';
+    const isNodePort = front.kind === 'nodePort';
+    const returns = this.#subject.service.spec?.sessionAffinity === 'ClientIP';
+    if (returns && this.#remembersClients) return this.#affinityFront(front, usesLocal, cluster, local, variant);
     const counts = isInside
       ? { cluster: usesLocal ? 0 : cluster.length, local: usesLocal ? local.length : 0 }
       : { cluster: cluster.length, local: local.length };
@@ -148,10 +193,10 @@ class Builder {
     const entrance = isInside ? 'inside' : isNodePort ? 'nodeport' : 'outside';
     const name = sharedChainName(entrance, protocol, usesLocal, counts, returns ? 'by-client' : undefined);
     this.#shared.add(name);
-    this.#add(fronts, front.key, `goto ${name}`);
     const lookup = endpointMap(isNodePort, protocol);
     if (counts.cluster > 0) this.#number(lookup, front, cluster, 0);
     if (usesLocal) this.#number(lookup, front, local, localOffset);
+    return name;
   }
 
   #number(set: string, front: Front, backends: readonly string[], from: number): void {
@@ -178,12 +223,18 @@ class Builder {
   }
 
   /** Clients return to the endpoint that they had, for as long as the Service says. */
-  #affinityFront(front: Front, usesLocal: boolean, cluster: readonly string[], local: readonly string[]): string {
+  #affinityFront(
+    front: Front,
+    usesLocal: boolean,
+    cluster: readonly string[],
+    local: readonly string[],
+    variant: string,
+  ): string {
     const isInside = front.kind === 'cluster';
     const { ip } = words(this.#subject.family);
     const all = isInside && usesLocal ? undefined : this.#affinity(front, 'cluster', cluster);
     const near = usesLocal ? this.#affinity(front, 'local', local) : undefined;
-    const name = `${isInside ? 'inside' : front.kind === 'nodePort' ? 'nodeport' : 'outside'}-${this.#id(front.port)}`;
+    const name = `${isInside ? 'inside' : front.kind === 'nodePort' ? 'nodeport' : 'outside'}-${this.#id(front.port, variant)}`;
     const rules = isInside
       ? [`${ip} saddr != @own-pods ${markForMasquerade}`, `goto ${near ?? all}`]
       : near !== undefined || usesLocal

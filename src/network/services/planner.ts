@@ -2,8 +2,10 @@
  * The tables of a node from its view of the cluster. Keeps what each Service contributes, so that a change costs as much as the Services that
  * it touches. No effects: what comes in decides what comes out.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import type { Grant } from '../../api/kinds/service/node-load-balancer.ts';
 import type { Table } from '../nftables/index.ts';
 import { backendsOf, type Place } from './backends.ts';
 import { type Contribution, contribution, nothing } from './contribution.ts';
@@ -64,6 +66,7 @@ export class ServicePlanner {
   /** Nodes of which it has changed whether they are suspect. */
   readonly #reconsidered = new Set<string>();
   #place: PlannerPlace = { node: '', zone: undefined, podRanges: [] };
+  #onNode: ReadonlyMap<string, Grant> = new Map();
 
   /** `ownDns`: addresses of Services at which the node itself answers; they are left alone. */
   constructor(ownDns: Iterable<string> = []) {
@@ -90,6 +93,13 @@ export class ServicePlanner {
     this.#place = { ...place, suspects };
   }
 
+  /** By Service key, the ports that this node serves on its own addresses. */
+  servesOnNode(served: ReadonlyMap<string, Grant>): void {
+    for (const key of [...served.keys(), ...this.#onNode.keys()])
+      if (!isDeepStrictEqual(served.get(key), this.#onNode.get(key))) this.#dirty.add(key);
+    this.#onNode = served;
+  }
+
   /** Which nodes have most likely just died. */
   suspected(suspects: ReadonlySet<string>): void {
     for (const node of suspects.symmetricDifference(this.#place.suspects ?? new Set<string>()))
@@ -109,6 +119,7 @@ export class ServicePlanner {
     }
     const subject = (key: string) => ({
       service: input.services.get(key),
+      onNode: this.#onNode.get(key),
       slices: [...(this.#slices.get(key) ?? [])].flatMap((slice) => input.endpointSlices.get(slice) ?? []),
     });
     const tables = this.#families.flatMap((family) => {
@@ -152,7 +163,11 @@ export class ServicePlanner {
   }
 }
 
-type Subject = { readonly service: Service | undefined; readonly slices: readonly EndpointSlice[] };
+type Subject = {
+  readonly service: Service | undefined;
+  readonly slices: readonly EndpointSlice[];
+  readonly onNode: Grant | undefined;
+};
 
 class FamilyPlanner {
   readonly #family: IpFamily;
@@ -181,13 +196,15 @@ class FamilyPlanner {
     for (const key of dirty) for (const other of this.#claim(key, subject(key).service)) affected.add(other);
     const stale: StaleFlows[] = [];
     for (const key of affected) {
-      const { service, slices } = subject(key);
+      const { service, slices, onNode } = subject(key);
       const before = this.#contributions.get(key);
       const lost = new Set((this.#fronts.get(key) ?? []).filter((front) => this.#claims.get(front)![0]!.key !== key));
       const family = this.#family;
       const otherSets = this.#ownSets - (before?.sets.size ?? 0);
       const maxSets = maxOwnSets - otherSets;
-      const next = service ? contribution({ service, slices, family, place, lost, before, ownDns, maxSets }) : nothing;
+      const next = service
+        ? contribution({ service, slices, family, place, lost, before, ownDns, maxSets, onNode })
+        : nothing;
       this.#ownSets = otherSets + next.sets.size;
       const kept = unchangedParts(next, before);
       this.#tables.update(key, before ?? nothing, kept);

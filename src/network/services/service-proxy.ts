@@ -4,12 +4,16 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Node } from '../../api/generated/types/core-v1.ts';
+import type { PortReport } from '../../api/kinds/service/node-load-balancer.ts';
+import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Nftables } from '../nftables/index.ts';
 import type { NetworkChange, NetworkView } from '../view.ts';
 import { type forgetStaleFlows, UdpFlows } from './conntrack.ts';
 import { type forgetHalfOpen, HalfOpenFlows } from './half-open.ts';
 import { HealthCheckServers } from './health-checks.ts';
+import type { readListeners } from './listeners.ts';
+import { NodeBalancer } from './node-balancer.ts';
 import { ServicePlanner } from './planner.ts';
 
 const zoneLabel = 'topology.kubernetes.io/zone';
@@ -28,9 +32,13 @@ export interface ServiceProxyOptions {
   readonly logger: Logger;
   /** Changes have reached the kernel. */
   onSync?(ms: number): void;
+  /** Which ports of LoadBalancer Services the kernel now serves on the node's addresses. Called after every sync. */
+  onPorts?(report: PortReport): void;
+  readonly clock?: Clock;
   /** Tests: what is done about stale flows. */
   readonly forget?: typeof forgetStaleFlows;
   readonly forgetHalfOpen?: typeof forgetHalfOpen;
+  readonly readListeners?: typeof readListeners;
 }
 
 export interface SyncFigures {
@@ -45,6 +53,7 @@ export class ServiceProxy {
   readonly #health: HealthCheckServers;
   readonly #halfOpen: HalfOpenFlows;
   readonly #udp: UdpFlows;
+  readonly #balancer: NodeBalancer;
   readonly #unsubscribe: () => void;
   readonly #unsubscribeSuspects: () => void;
   #complete = false;
@@ -60,6 +69,15 @@ export class ServiceProxy {
     this.#health = new HealthCheckServers(options.logger);
     this.#halfOpen = new HalfOpenFlows(() => this.#planner.endpoints(), options.logger, options.forgetHalfOpen);
     this.#udp = new UdpFlows(options.logger, options.forget);
+    this.#balancer = new NodeBalancer({
+      ...options,
+      ownDns: options.ownDns ?? [],
+      clock: options.clock ?? systemClock,
+      onChange: () => {
+        this.#dirty = true;
+        this.#run();
+      },
+    });
     void (options.ready ?? Promise.resolve()).then(() => {
       this.#ready = true;
       this.#run();
@@ -88,11 +106,13 @@ export class ServiceProxy {
     this.#unsubscribe();
     this.#unsubscribeSuspects();
     this.#health.stop();
+    this.#balancer.stop();
   }
 
   #take(changes: readonly NetworkChange[], complete: boolean): void {
     const { nodeName } = this.#options;
     for (const change of changes) {
+      if (this.#balancer.take(change)) this.#dirty = true;
       if (change.resource === 'services') this.#planner.serviceChanged(change.key);
       else if (change.resource === 'endpointslices') this.#planner.sliceChanged(change.key, change.old, change.object);
       else if (change.resource === 'nodes' && change.key === nodeName) this.#moved(change.object);
@@ -120,8 +140,13 @@ export class ServiceProxy {
 
   async #sync(): Promise<void> {
     const { view, nftables, logger } = this.#options;
+    // Before the plan, so that a restarted agent neither drops a served port nor takes one from the host.
+    if (this.#balancer.needsCheck) await this.#balancer.check();
+    if (this.#stopped) return;
     const beganMs = performance.now();
     this.#dirty = false;
+    const { served, report } = this.#balancer.decide();
+    this.#planner.servesOnNode(served);
     const { tables, staleFlows, hasLost } = this.#planner.plan(view);
     const planned = performance.now() - beganMs;
     this.#health.update(this.#planner.healthChecks(view));
@@ -129,6 +154,7 @@ export class ServiceProxy {
     const lastMs = performance.now() - beganMs;
     this.#figures = { syncs: this.#figures.syncs + 1, lastMs, maxMs: Math.max(lastMs, this.#figures.maxMs) };
     this.#options.onSync?.(lastMs);
+    this.#options.onPorts?.(report);
     logger.debug({ planMs: Math.round(planned), ms: Math.round(lastMs) }, 'Services are in the kernel');
     if (hasLost) this.#halfOpen.lost();
     if (staleFlows.length > 0) this.#udp.changed(staleFlows);

@@ -1,6 +1,7 @@
 /** The Node object that the agent reports: identity, capacity, conditions. Pure. */
 import type { ContainerImage, Node, NodeCondition, NodeStatus } from '../../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation, uninitializedTaint } from '../../api/kinds/node/of-cloud.ts';
+import { type PortReport, reportToCondition } from '../../api/kinds/service/node-load-balancer.ts';
 import { type Resources, toResources } from '../../api/meta/pod-resources.ts';
 import { canonicalQuantity } from '../../api/meta/quantity.ts';
 import type { FieldContext } from '../pod/fields.ts';
@@ -32,6 +33,8 @@ export interface NodeHealth {
   readonly handlers?: readonly RuntimeHandler[];
   readonly hasGroupsPolicy?: boolean | undefined;
   readonly volumesInUse?: readonly string[];
+  /** Undefined until a LoadBalancer Service has wanted a port of this node. */
+  readonly balancerPorts?: PortReport | undefined;
 }
 
 /** What pods can have. */
@@ -139,6 +142,7 @@ function conditions(health: NodeHealth): NodeCondition[] {
       'KubeletHasSufficientPID',
       'sufficient PID',
     ),
+    ...(health.balancerPorts ? [reportToCondition(health.balancerPorts)] : []),
     health.notReady
       ? { type: 'Ready', status: 'False', ...health.notReady }
       : { type: 'Ready', status: 'True', reason: 'KubeletReady', message: 'kubelet is posting ready status' },

@@ -1,0 +1,135 @@
+/** LoadBalancer Services on machines without a pool or a cloud: on their own addresses and on the virtual address. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { EventList, Service } from '../../src/api/generated/types/core-v1.ts';
+import { waitFor } from '../support/cluster.ts';
+import { MachineSet } from '../support/machines/machine-set.ts';
+import { buildProgram, makeWorkerRoot, trimastCommand } from '../support/machines/masters.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'trimast-node-balancers-'));
+const virtual = '192.168.50.100';
+const addresses = { m1: '192.168.50.11', m2: '192.168.50.12', m3: '192.168.50.13' };
+type Name = keyof typeof addresses;
+const names = Object.keys(addresses) as Name[];
+let machines: MachineSet;
+
+const run = (machine: string, ...args: string[]) => machines.get(machine).must(...trimastCommand, ...args);
+const get = async <T>(...args: string[]) => JSON.parse(await run('m1', 'get', ...args, '-o', 'json')) as T;
+
+async function apply(...items: object[]): Promise<void> {
+  await machines.get('m1').writeFile('/root/items.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  await run('m1', 'apply', '-f', '/root/items.json');
+}
+
+function service(name: string, port: number, more: object = {}): object {
+  const spec = { type: 'LoadBalancer', selector: { app: 'web' }, ports: [{ port, targetPort: 8080 }], ...more };
+  return { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec };
+}
+
+/** Answers with its node's name and the client's address. */
+function pod(nodeName: Name, hostPort?: number): object {
+  const script = `mkdir -p /w/cgi-bin && printf '#!/bin/sh\\necho; echo pod@${nodeName} $REMOTE_ADDR' >/w/cgi-bin/who`;
+  const container = {
+    ...{ name: 'main', image: 'trimast.local/busybox:latest', imagePullPolicy: 'IfNotPresent' },
+    command: ['sh', '-c', `${script} && chmod +x /w/cgi-bin/who && exec httpd -f -p 0.0.0.0:8080 -h /w`],
+    ports: [{ containerPort: 8080, hostPort }],
+    readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1 },
+  };
+  const metadata = { name: `web-${nodeName}`, labels: { app: 'web' } };
+  return { apiVersion: 'v1', kind: 'Pod', metadata, spec: { nodeName, containers: [container] } };
+}
+
+/** From outside the cluster. Empty without an answer. */
+async function ask(address: string, port: number, path = '/cgi-bin/who'): Promise<string> {
+  const url = `http://${address}:${port}${path}`;
+  return (await machines.client('curl', '-sf', '--noproxy', '*', '-m', '1', url)).stdout.trim();
+}
+
+const answers = (address: string, port: number) =>
+  waitFor(`an answer at ${address}:${port}`, async () => (await ask(address, port)) || undefined, 120_000);
+
+async function listed(name: string, expected: readonly string[]): Promise<void> {
+  const shown = async () => (await get<Service>('service', name)).status?.loadBalancer?.ingress?.map(({ ip }) => ip);
+  await expect.poll(async () => (await shown()) ?? [], { timeout: 120_000, interval: 1_000 }).toEqual(expected);
+}
+
+async function conflicts(): Promise<Record<string, string[]>> {
+  const found: Record<string, string[]> = {};
+  for (const { reason, involvedObject, message = '' } of (await get<EventList>('events')).items)
+    if (reason === 'PortConflict') found[involvedObject.name!] = [...(found[involvedObject.name!] ?? []), message];
+  return found;
+}
+
+beforeAll(async () => {
+  await buildProgram();
+  const root = join(folder, 'root');
+  await makeWorkerRoot(root, ['iptables']);
+  const hostFolders = [resolve(import.meta.dirname, '../..')];
+  machines = await MachineSet.create(join(folder, 'set'), { names, root, hostFolders });
+  await run('m1', 'init', '--worker', '--virtual-address', virtual);
+  const line = (await run('m1', 'token', 'create', '--master')).trim().split(' ').slice(1);
+  for (const name of names.slice(1)) await run(name, ...line, '--worker');
+}, 900_000);
+afterAll(async () => {
+  await machines?.remove();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test('a new cluster serves a Service on every node and on the virtual address', async () => {
+  await apply(pod('m2'), service('web', 8000));
+  await listed('web', [virtual, ...Object.values(addresses)]);
+  for (const address of [virtual, ...Object.values(addresses)]) expect(await answers(address, 8000)).toMatch(/^pod@m2/);
+}, 600_000);
+
+test("the policy Local keeps the client's address, and source ranges are enforced", async () => {
+  const closed = service('closed', 8002, { loadBalancerSourceRanges: ['198.51.100.0/24'] });
+  const open = service('open', 8003, { loadBalancerSourceRanges: ['192.168.50.0/24'], sessionAffinity: 'ClientIP' });
+  await apply(service('local', 8001, { externalTrafficPolicy: 'Local' }), closed, open);
+  await listed('local', [virtual, addresses.m2]);
+  const client = /src (\S+)/.exec((await machines.client('ip', 'route', 'get', addresses.m2)).stdout)![1];
+  expect(await answers(addresses.m2, 8001)).toBe(`pod@m2 ${client}`);
+  expect(await ask(addresses.m3, 8001)).toBe('');
+  expect(await answers(virtual, 8001)).toMatch(/^pod@m2/);
+  await listed('closed', [virtual, ...Object.values(addresses)]);
+  expect(await answers(addresses.m3, 8003)).toMatch(/^pod@m2/);
+  expect(await ask(addresses.m3, 8002)).toBe('');
+}, 600_000);
+
+test('a taken port stays with its owner, and each conflict is one event', async () => {
+  const m3 = machines.get('m3');
+  await m3.must('sh', '-c', 'mkdir -p /srv/w && echo host >/srv/w/index.html');
+  await m3.daemon('httpd', 'busybox', 'httpd', '-f', '-p', '22', '-h', '/srv/w');
+  await waitFor("the host's program", async () => (await ask(addresses.m3, 22, '/')) === 'host');
+  await apply(service('git', 22), service('second', 8000), service('api', 6443), service('mapped', 8004));
+  await apply(pod('m3', 8004));
+  for (const name of ['git', 'mapped'])
+    await expect
+      .poll(async () => (await get<Service>('service', name)).status?.loadBalancer?.ingress?.slice(-2), {
+        timeout: 120_000,
+        interval: 1_000,
+      })
+      .toMatchObject([{ ip: addresses.m1 }, { ip: addresses.m2 }]);
+  expect(await ask(addresses.m3, 22, '/')).toBe('host');
+  expect(await answers(addresses.m1, 22)).toMatch(/^pod@/);
+  expect(await answers(addresses.m3, 8004)).toMatch(/^pod@m3/);
+  await expect.poll(conflicts, { timeout: 60_000, interval: 1_000 }).toEqual({
+    git: [expect.stringContaining('TCP/22 is in use by a program of the host on m3')],
+    second: [expect.stringContaining('TCP/8000 belongs to the Service default/web')],
+    api: [expect.stringContaining('TCP/6443 is a port of Trimast')],
+    mapped: [expect.stringContaining('TCP/8004 is in use as a hostPort on m3')],
+  });
+}, 600_000);
+
+test('the virtual address answers again after its holder loses power', async () => {
+  const holds = async (name: Name) => (await machines.get(name).must('ip', 'address')).includes(`${virtual}/`);
+  const holder = await waitFor('a holder', async () => {
+    for (const name of names) if (await holds(name)) return name;
+    return undefined;
+  });
+  await machines.get(holder).powerOff();
+  const beganMs = performance.now();
+  for (const port of [8000, 8001]) expect(await answers(virtual, port)).toMatch(/^pod@/);
+  console.log(`answered again ${Math.round(performance.now() - beganMs)} ms after ${holder} lost power`);
+}, 600_000);

@@ -1,0 +1,140 @@
+/** Grants LoadBalancer Services their ports on the nodes, publishes the addresses, and reports conflicts. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Node, Service } from '../../api/generated/types/core-v1.ts';
+import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import {
+  grantCondition,
+  grantMessage,
+  grantOf,
+  portsIn,
+  reportOf,
+} from '../../api/kinds/service/node-load-balancer.ts';
+import { resources } from '../../api/types.ts';
+import { keyOf } from '../../client/object-cache.ts';
+import type { ControllerContext } from '../../controllers/runtime/context.ts';
+import { ControlLoop, type Runnable } from '../../controllers/runtime/control-loop.ts';
+import { takesTraffic } from '../load-balancers/plan.ts';
+import {
+  isMarked,
+  isNodeBalanced,
+  isReady,
+  type NodeBalancerPlan,
+  type NodeBalancerSettings,
+  planNodeBalancer,
+} from './plan.ts';
+
+const serviceLabel = 'kubernetes.io/service-name';
+/** Kubernetes' condition for ports that a load balancer cannot serve. */
+const errorCondition = 'LoadBalancerPortsError';
+
+type Condition = NonNullable<NonNullable<Service['status']>['conditions']>[number];
+
+export interface NodeBalancerController extends Runnable {
+  /** The settings have changed. */
+  wake(): void;
+}
+
+/** It also runs while the feature is off, to take back what it granted. */
+export function nodeBalancerController(
+  context: ControllerContext,
+  settings: () => NodeBalancerSettings,
+): NodeBalancerController {
+  const kind = { resource: resources.services, kind: 'Service', component: 'service-controller' };
+  const loop = new ControlLoop<Service>(context, kind);
+  /** Granted ports by Service key. It is ahead of the cache, so that no port is granted twice. */
+  const granted = new Map<string, readonly string[]>();
+  /** Keys of the Services that are served or refused. */
+  const ours = new Set<string>();
+
+  const nodes = loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
+    ours.size === 0 || (!isGone && old && isDeepStrictEqual(essence(object), essence(old))) ? [] : ours,
+  );
+  const slices = loop.watches<EndpointSlice>(resources.endpointSlices, ({ object: { metadata } }) => {
+    const key = `${metadata?.namespace}/${metadata?.labels?.[serviceLabel]}`;
+    return ours.has(key) && loop.objects.get(key)?.spec?.externalTrafficPolicy === 'Local' ? [key] : [];
+  });
+  const concerns = (service: Service) =>
+    service.spec?.type === 'LoadBalancer' || isMarked(service) || ours.has(keyOf(service));
+
+  const runnable = loop.runs(1, reconcile, {
+    concerns,
+    bury: async (key) => forget(key),
+    whenSynced() {
+      for (const service of loop.objects.list()) {
+        const grant = grantOf(service);
+        if (grant) granted.set(keyOf(service), grant.ports);
+      }
+    },
+  });
+  return { run: () => runnable.run(), wake: () => loop.wake(loop.objects.list().filter(concerns)) };
+
+  async function reconcile(service: Service): Promise<undefined> {
+    const key = keyOf(service);
+    if (!isNodeBalanced(service, settings())) {
+      if (isMarked(service)) await write(service, undefined);
+      forget(key);
+      return;
+    }
+    ours.add(key);
+    const held = new Map<string, string>();
+    for (const [other, ports] of granted) if (other !== key) for (const port of ports) held.set(port, other);
+    const own = slices
+      .byNamespace(service.metadata?.namespace ?? '')
+      .filter(({ metadata }) => metadata?.labels?.[serviceLabel] === service.metadata?.name);
+    const plan = planNodeBalancer({ service, nodes: nodes.list(), slices: own, held, settings: settings() });
+    // Before the write, which may take effect even if it fails.
+    grant(key, plan.grant?.ports ?? []);
+    await write(service, plan);
+    announce(service, plan);
+  }
+
+  function grant(key: string, ports: readonly string[]): void {
+    if (granted.get(key)?.some((port) => !ports.includes(port))) loop.wake(ours);
+    if (ports.length > 0) granted.set(key, ports);
+    else granted.delete(key);
+  }
+
+  function forget(key: string): void {
+    ours.delete(key);
+    grant(key, []);
+  }
+
+  /** Without a plan, removes what this controller wrote. */
+  async function write(service: Service, plan: NodeBalancerPlan | undefined): Promise<void> {
+    const { conditions: before = [], loadBalancer } = service.status ?? {};
+    const now = new Date(loop.nowMs).toISOString().replace(/\.\d+Z$/, 'Z');
+    const own = (plan ? conditionsOf(plan) : []).map((next) => {
+      const same = before.find(({ type, status }) => type === next.type && status === next.status);
+      return { ...next, lastTransitionTime: same?.lastTransitionTime ?? now };
+    });
+    const conditions = [...before.filter(({ type }) => type !== grantCondition && type !== errorCondition), ...own];
+    const ingress = [...(plan?.ingress ?? loadBalancer?.ingress?.filter(({ ipMode }) => ipMode !== 'Proxy') ?? [])];
+    await loop.writeStatus(service, {
+      loadBalancer: ingress.length > 0 ? { ingress } : {},
+      ...(conditions.length > 0 && { conditions }),
+    });
+  }
+
+  /** One event per problem: further nodes with the same conflict only change the condition. */
+  function announce(service: Service, { problem, ingress }: NodeBalancerPlan): void {
+    const told = service.status?.conditions?.find(({ type }) => type === errorCondition);
+    const toldPorts = portsIn(told?.message ?? '');
+    if (problem && (told?.reason !== problem.reason || portsIn(problem.message).some((p) => !toldPorts.includes(p))))
+      loop.recorder.record(service, 'Warning', problem.reason, problem.message);
+    if (ingress.length > 0 && !service.status?.loadBalancer?.ingress?.length)
+      loop.recorder.record(service, 'Normal', 'EnsuredLoadBalancer', "Ensured load balancer on the nodes' addresses");
+  }
+}
+
+function conditionsOf({ grant, problem }: NodeBalancerPlan): Omit<Condition, 'lastTransitionTime'>[] {
+  return [
+    grant
+      ? { type: grantCondition, status: 'True', reason: 'PortsGranted', message: grantMessage(grant) }
+      : { type: grantCondition, status: 'False', reason: 'Refused', message: `See the condition ${errorCondition}.` },
+    ...(problem ? [{ type: errorCondition, status: 'True', ...problem }] : []),
+  ];
+}
+
+function essence(node: Node) {
+  return [isReady(node), takesTraffic(node), node.status?.addresses, reportOf(node)];
+}

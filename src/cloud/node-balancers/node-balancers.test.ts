@@ -1,0 +1,116 @@
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { Event, Node, Service, ServiceSpec } from '../../api/generated/types/core-v1.ts';
+import { grantOf, type PortReport, reportToCondition } from '../../api/kinds/service/node-load-balancer.ts';
+import { resources } from '../../api/types.ts';
+import { type Harness, harness } from '../../controllers/testing/harness.ts';
+import { type NodeBalancerController, nodeBalancerController } from './controller.ts';
+import { isNodeBalanced, type NodeBalancerSettings, planNodeBalancer } from './plan.ts';
+
+const defaults: NodeBalancerSettings = {
+  isEnabled: true,
+  hasOtherBalancers: false,
+  reservedPorts: [6443],
+  virtual: { address: '192.0.2.100', holder: '192.0.2.2' },
+};
+let its: Harness;
+let settings: NodeBalancerSettings;
+let controller: NodeBalancerController;
+
+function service(name: string, ports: number[], spec: ServiceSpec = {}): Service {
+  const metadata = { namespace: 'default', name };
+  const all = { type: 'LoadBalancer' as const, ports: ports.map((port) => ({ port })), ...spec };
+  return { apiVersion: 'v1', kind: 'Service', metadata, spec: all };
+}
+
+function node(number: number, served: string[], inUse: Partial<PortReport['inUse']> = {}, ready = 'True'): Node {
+  const report = reportToCondition({ served, inUse: { program: [], hostPort: [], ...inUse } });
+  const addresses = [{ type: 'InternalIP', address: `192.0.2.${number}` }];
+  const status = { addresses, conditions: [{ type: 'Ready', status: ready }, report] };
+  return { apiVersion: 'v1', kind: 'Node', metadata: { name: `n${number}` }, status };
+}
+
+const find = (name: string) => its.client.find<Service>(resources.services, { namespace: 'default', name })!;
+const plan = (subject: Service, nodes: Node[], slices: Parameters<typeof planNodeBalancer>[0]['slices'] = []) =>
+  planNodeBalancer({ service: subject, nodes, slices, held: new Map(), settings: defaults });
+const addresses = (...args: Parameters<typeof plan>) => plan(...args).ingress.map(({ ip }) => ip);
+
+async function register(one: Node): Promise<void> {
+  const created = await its.client.create<Node>(resources.nodes, one);
+  await its.client.update<Node>(resources.nodes, { ...created, status: one.status! }, 'status');
+}
+
+async function warnings(): Promise<unknown[]> {
+  await its.client.idle();
+  const { items } = await its.client.list<Event>(resources.events, {});
+  return items.filter(({ type }) => type === 'Warning').map(({ message, count }) => [message, count]);
+}
+
+beforeEach(() => {
+  its = harness();
+  settings = defaults;
+  controller = nodeBalancerController(its.context, () => settings);
+  void controller.run();
+});
+afterEach(() => its.stop());
+
+test('the status lists the virtual address and the ready nodes that serve every port', () => {
+  const both = ['TCP/80', 'TCP/443'];
+  const nodes = [node(1, both), node(2, both), node(3, ['TCP/443']), node(4, both, {}, 'Unknown')];
+  expect(addresses(service('web', [80, 443]), nodes)).toEqual(['192.0.2.100', '192.0.2.1', '192.0.2.2']);
+  expect(addresses(service('web', [80]), [nodes[0]!])).toEqual(['192.0.2.1']);
+  const slices = [{ addressType: 'IPv4' as const, endpoints: [{ addresses: ['10.1.0.5'], nodeName: 'n1' }] }];
+  const local = service('web', [80], { externalTrafficPolicy: 'Local' });
+  expect(addresses(local, nodes, slices)).toEqual(['192.0.2.100', '192.0.2.1']);
+});
+
+test.each([
+  [service('api', [6443]), 'TCP/6443 is a port of Trimast'],
+  [service('high', [30_080]), 'range of node ports'],
+  [service('fixed', [80], { loadBalancerIP: '192.0.2.9' }), 'asks for a specific address'],
+  [service('many', [...Array(1_001).keys()]), 'at most 1000 ports'],
+])('$metadata.name is refused', (subject, message) => {
+  expect(plan(subject, [])).toEqual({
+    ingress: [],
+    problem: expect.objectContaining({ message: expect.stringContaining(message) }),
+  });
+});
+
+test('Services of other controllers are left alone', () => {
+  const withPool = { ...defaults, hasOtherBalancers: true };
+  const foreign = { ...service('web', [80]), status: { loadBalancer: { ingress: [{ ip: '198.51.100.1' }] } } };
+  expect(isNodeBalanced(foreign, defaults)).toBe(false);
+  expect(isNodeBalanced(service('web', [80], { loadBalancerClass: 'example.com/lb' }), defaults)).toBe(false);
+  expect(isNodeBalanced(service('web', [80]), withPool)).toBe(false);
+  expect(isNodeBalanced(service('web', [80], { loadBalancerClass: 'trimast.io/node' }), withPool)).toBe(true);
+});
+
+test('a port stays with the Service that has it, and passes on when that is deleted', async () => {
+  await its.client.create(resources.services, service('z', [80]));
+  await its.client.create(resources.services, service('a', [80, 443]));
+  await its.client.until(() => grantOf(find('a')) !== undefined);
+  expect(grantOf(find('a'))?.ports).toEqual(['TCP/443']);
+  expect(await warnings()).toEqual([[expect.stringContaining('TCP/80 belongs to the Service default/z'), 1]]);
+  await its.client.delete(resources.services, { namespace: 'default', name: 'z' });
+  await its.client.until(() => grantOf(find('a'))?.ports.length === 2);
+  expect(find('a').status?.conditions).toHaveLength(1);
+});
+
+test('the same conflict on several nodes is one event', async () => {
+  await its.client.create(resources.services, service('git', [22]));
+  for (const number of [1, 2]) {
+    await register(node(number, [], { program: ['TCP/22'] }));
+    await its.client.until(() => JSON.stringify(find('git').status ?? {}).includes(`n${number}, and`));
+  }
+  expect(await warnings()).toEqual([[expect.stringContaining('TCP/22 is in use by a program of the host on n1'), 1]]);
+});
+
+test('a new pool moves no Service, and turning the feature off takes everything back', async () => {
+  await register(node(1, ['TCP/80']));
+  await its.client.create(resources.services, service('web', [80]));
+  await its.client.until(() => find('web').status?.loadBalancer?.ingress?.length === 1);
+  expect(isNodeBalanced(find('web'), { ...defaults, hasOtherBalancers: true })).toBe(true);
+  settings = { ...defaults, isEnabled: false };
+  controller.wake();
+  await its.client.until(() => grantOf(find('web')) === undefined);
+  expect(find('web').status).toEqual({ loadBalancer: {} });
+});

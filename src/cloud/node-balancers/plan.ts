@@ -1,0 +1,163 @@
+/** Which Services are served on the nodes' own addresses, and what their status says. Pure. */
+import type { LoadBalancerIngress, Node, Service } from '../../api/generated/types/core-v1.ts';
+import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import {
+  type Grant,
+  grantCondition,
+  grantOf,
+  nodeBalancerClass,
+  portName,
+  portUsers,
+  reportOf,
+} from '../../api/kinds/service/node-load-balancer.ts';
+import { familyOf } from '../../api/meta/address-range.ts';
+import { wishAnnotation } from '../bare-metal/provider.ts';
+import { takesTraffic } from '../load-balancers/plan.ts';
+
+const nodePortRange = { low: 30_000, high: 32_767 };
+/** In the status. The other nodes serve the Service all the same. */
+export const maxAddresses = 100;
+/** Of all Services together: every node lists them in its status. */
+export const maxPorts = 1_000;
+const maxNamedNodes = 5;
+
+export interface NodeBalancerSettings {
+  readonly isEnabled: boolean;
+  /** Pools or a cloud serve the Services that have no class. */
+  readonly hasOtherBalancers: boolean;
+  /** TCP ports of the masters and agents. They stay reserved while their owner is down. */
+  readonly reservedPorts: readonly number[];
+  /** The cluster's virtual address, and the own address of the master that holds it. */
+  readonly virtual?: { readonly address: string; readonly holder: string } | undefined;
+}
+
+export interface Problem {
+  readonly reason: 'PortConflict' | 'AddressNotAvailable' | 'TooManyPorts';
+  readonly message: string;
+}
+
+export interface NodeBalancerPlan {
+  /** Undefined: refused, for the reason in `problem`. */
+  readonly grant?: Grant | undefined;
+  readonly ingress: readonly LoadBalancerIngress[];
+  readonly problem?: Problem | undefined;
+}
+
+export interface NodeBalancerInput {
+  readonly service: Service;
+  readonly nodes: readonly Node[];
+  readonly slices: readonly EndpointSlice[];
+  /** Ports that other Services hold, with the key of each holder. */
+  readonly held: ReadonlyMap<string, string>;
+  readonly settings: NodeBalancerSettings;
+}
+
+/** Whether its status carries this controller's verdict, granted or refused. */
+export function isMarked({ status }: Service): boolean {
+  return status?.conditions?.some(({ type }) => type === grantCondition) ?? false;
+}
+
+export function isNodeBalanced(service: Service, { isEnabled, hasOtherBalancers }: NodeBalancerSettings): boolean {
+  const { metadata, spec, status } = service;
+  if (!isEnabled || spec?.type !== 'LoadBalancer' || metadata?.deletionTimestamp) return false;
+  if (spec.loadBalancerClass !== undefined) return spec.loadBalancerClass === nodeBalancerClass;
+  // Adding a pool must not move a published site: the Service stays until it asks for an address of the pool.
+  if (hasOtherBalancers) return grantOf(service) !== undefined && requestedAddress(service) === undefined;
+  // An address from another controller, such as MetalLB, is not replaced.
+  return (status?.loadBalancer?.ingress ?? []).every((one) => isMarked(service) && isOurs(one));
+}
+
+export function planNodeBalancer(input: NodeBalancerInput): NodeBalancerPlan {
+  const { service, nodes, settings } = input;
+  const refusal = refusalOf(service, input.held);
+  if (refusal) return { ingress: [], problem: refusal };
+  const wanted = (service.spec?.ports ?? []).map((port) => ({ name: portName(port), owner: ownerOf(port, input) }));
+  const ports = wanted.filter(({ owner }) => owner === undefined).map(({ name }) => name);
+  const taken = wanted.filter(({ owner }) => owner !== undefined).map(({ name, owner }) => `${name} ${owner}`);
+  const conflicts = [...taken, ...conflictsOnNodes(ports, nodes)];
+  const advice = 'Free the port, or give the Service another one.';
+  const problem: Problem | undefined =
+    conflicts.length > 0 ? { reason: 'PortConflict', message: `${conflicts.join('; ')}. ${advice}` } : undefined;
+  if (ports.length === 0) return { ingress: [], problem };
+  const grant = { ports, virtualAddress: settings.virtual?.address };
+  // `Proxy` keeps proxies from intercepting traffic to these addresses: the port may be in use on the node behind one.
+  const ingress = addressesOf(ports, input).map((ip) => ({ ip, ipMode: 'Proxy' as const }));
+  return { grant, ingress, problem };
+}
+
+function isOurs({ ip, ipMode }: LoadBalancerIngress): boolean {
+  return ip !== undefined && ipMode === 'Proxy';
+}
+
+function requestedAddress({ metadata, spec }: Service): string | undefined {
+  return metadata?.annotations?.[wishAnnotation] || spec?.loadBalancerIP || undefined;
+}
+
+function refusalOf(service: Service, held: ReadonlyMap<string, string>): Problem | undefined {
+  if (requestedAddress(service) !== undefined)
+    return {
+      reason: 'AddressNotAvailable',
+      message: `The Service asks for a specific address, but nodes serve it on all of theirs. Remove spec.loadBalancerIP and the annotation ${wishAnnotation}, or set network.loadBalancerPools.`,
+    };
+  if (held.size + (service.spec?.ports?.length ?? 0) <= maxPorts) return undefined;
+  return {
+    reason: 'TooManyPorts',
+    message: `Nodes serve at most ${maxPorts} ports of LoadBalancer Services, and ${held.size} are in use. Use fewer, or set network.loadBalancerPools.`,
+  };
+}
+
+/** What has the port on every node, as the rest of a sentence. */
+function ownerOf(
+  port: { protocol?: string | undefined; port: number },
+  { held, settings }: NodeBalancerInput,
+): string | undefined {
+  const { low, high } = nodePortRange;
+  if ((port.protocol ?? 'TCP') === 'TCP' && settings.reservedPorts.includes(port.port)) return 'is a port of Trimast';
+  if (port.port >= low && port.port <= high) return `is in the range of node ports (${low}-${high})`;
+  const holder = held.get(portName(port));
+  return holder === undefined ? undefined : `belongs to the Service ${holder}`;
+}
+
+function conflictsOnNodes(ports: readonly string[], nodes: readonly Node[]): string[] {
+  const reports = nodes.filter(takesTraffic).map((node) => ({ name: node.metadata!.name!, ...reportOf(node) }));
+  return ports.flatMap((port) =>
+    (['program', 'hostPort'] as const).flatMap((user) => {
+      const names = reports.filter(({ inUse }) => inUse[user].includes(port)).map(({ name }) => name);
+      if (names.length === 0) return [];
+      const more = names.length > maxNamedNodes ? ` and ${names.length - maxNamedNodes} more` : '';
+      const where = `${names.sort().slice(0, maxNamedNodes).join(', ')}${more}`;
+      return [`${port} is in use ${portUsers[user]} on ${where}, and is not served there`];
+    }),
+  );
+}
+
+/** The virtual address first, then those of the ready nodes that serve all granted ports. */
+function addressesOf(ports: readonly string[], { service, nodes, slices, settings }: NodeBalancerInput): string[] {
+  const serving = nodes
+    .filter((node) => {
+      const { served } = reportOf(node);
+      return takesTraffic(node) && ports.every((port) => served.includes(port));
+    })
+    .sort((a, b) => (a.metadata!.name! < b.metadata!.name! ? -1 : 1));
+  const { virtual } = settings;
+  const isHolder = ({ status }: Node) => status?.addresses?.some(({ address }) => address === virtual?.holder);
+  const ready = slices.flatMap(({ endpoints }) => endpoints ?? []).filter((one) => one.conditions?.ready !== false);
+  const withEndpoint = new Set(ready.map(({ nodeName }) => nodeName));
+  const isLocal = service.spec?.externalTrafficPolicy === 'Local';
+  const listed = serving.filter((node) => isReady(node) && (!isLocal || withEndpoint.has(node.metadata?.name)));
+  const addresses = (service.spec?.ipFamilies ?? ['IPv4']).flatMap((family) => [
+    ...(virtual && familyOf(virtual.address) === family && serving.some(isHolder) ? [virtual.address] : []),
+    ...listed.flatMap((node) => publicAddress(node, family) ?? []).slice(0, maxAddresses),
+  ]);
+  return [...new Set(addresses)];
+}
+
+export function isReady({ status }: Node): boolean {
+  return status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
+}
+
+function publicAddress({ status }: Node, family: string): string | undefined {
+  const ofType = (wanted: string) =>
+    status?.addresses?.find(({ type, address }) => type === wanted && familyOf(address) === family)?.address;
+  return ofType('ExternalIP') ?? ofType('InternalIP');
+}

@@ -1,0 +1,156 @@
+/**
+ * Decides which ports of LoadBalancer Services this node serves on its own addresses. The host always has priority:
+ * a port on which one of its programs listens, or that a pod has as a hostPort, is never redirected, and is given back
+ * if such a user appears later. The kernel announces no new listeners, so they are polled while any port is granted.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { Pod } from '../../api/generated/types/core-v1.ts';
+import {
+  type Grant,
+  grantOf,
+  type PortReport,
+  type PortUser,
+  portName,
+} from '../../api/kinds/service/node-load-balancer.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { isExcluded } from '../bgp/node-state.ts';
+import type { NetworkChange, NetworkView } from '../view.ts';
+import { type Listener, readListeners } from './listeners.ts';
+
+const pollMs = 2_000;
+/** A program that restarts does not lose its port meanwhile. */
+const holdMs = 10_000;
+
+export interface NodeBalancerOptions {
+  readonly nodeName: string;
+  readonly view: Pick<NetworkView, 'nodes'>;
+  /** Addresses of the cluster DNS. The proxy leaves them alone, so the agent's own listener is no conflict. */
+  readonly ownDns: readonly string[];
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The host's listeners have changed: {@link NodeBalancer.decide} would answer differently. */
+  onChange(): void;
+  readonly readListeners?: typeof readListeners | undefined;
+}
+
+export interface NodeBalancerDecision {
+  /** By Service key. No port appears twice. */
+  readonly served: ReadonlyMap<string, Grant>;
+  readonly report: PortReport;
+}
+
+export class NodeBalancer {
+  readonly #options: NodeBalancerOptions;
+  readonly #grants = new Map<string, Grant>();
+  /** Of this node's pods, by pod key. */
+  readonly #hostPorts = new Map<string, readonly string[]>();
+  /** By granted port: when a program last listened there. A port without an entry has not been checked. */
+  #listenedMs = new Map<string, number>();
+  #last: NodeBalancerDecision | undefined;
+  #cancelPoll: (() => void) | undefined;
+  #stopped = false;
+
+  constructor(options: NodeBalancerOptions) {
+    this.#options = options;
+  }
+
+  /** Returns whether the change can affect the decision. */
+  take(change: NetworkChange): boolean {
+    if (change.resource === 'services') return put(this.#grants, change.key, change.object && grantOf(change.object));
+    if (change.resource !== 'pods') return false;
+    const ports = change.object?.spec?.nodeName === this.#options.nodeName ? hostPortsOf(change.object) : [];
+    return put(this.#hostPorts, change.key, ports.length > 0 ? ports : undefined) && this.#grants.size > 0;
+  }
+
+  /** A granted port has not been checked yet; {@link decide} leaves it out until {@link check} has run. */
+  get needsCheck(): boolean {
+    return this.#granted().some((port) => !this.#listenedMs.has(port));
+  }
+
+  /** Never rejects. If the tables cannot be read, the last result stands and no further port is served. */
+  async check(): Promise<void> {
+    const { clock, logger, ownDns, readListeners: read = readListeners } = this.#options;
+    const ports = this.#granted();
+    try {
+      const listeners = await read(new Set(ports.map((port) => port.split('/')[0]!)));
+      const used = new Set(listeners.filter((one) => isReachable(one, ownDns)).map(({ port }) => port));
+      const lastMs = (port: string) => (used.has(port) ? clock.monotonicMs() : this.#listenedMs.get(port));
+      this.#listenedMs = new Map(ports.map((port) => [port, lastMs(port) ?? Number.NEGATIVE_INFINITY]));
+    } catch (error) {
+      logger.warn({ err: error }, "the host's listening ports could not be read; no new port is served");
+    }
+    if (this.#stopped || this.#grants.size === 0) this.#listenedMs.clear();
+    else this.#cancelPoll ??= clock.setTimer(pollMs, () => void this.#poll());
+  }
+
+  decide(): NodeBalancerDecision {
+    this.#last = this.#decision();
+    return this.#last;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#cancelPoll?.();
+  }
+
+  async #poll(): Promise<void> {
+    this.#cancelPoll = undefined;
+    await this.check();
+    if (!this.#stopped && !isDeepStrictEqual(this.#decision(), this.#last)) this.#options.onChange();
+  }
+
+  #granted(): string[] {
+    return [...this.#grants.values()].flatMap(({ ports }) => ports);
+  }
+
+  #decision(): NodeBalancerDecision {
+    const { view, nodeName, clock } = this.#options;
+    const served = new Map<string, Grant>();
+    const free = new Set<string>();
+    const inUse: Record<PortUser, Set<string>> = { program: new Set(), hostPort: new Set() };
+    const hostPorts = new Set([...this.#hostPorts.values()].flat());
+    const keys = isExcluded(view.nodes.get(nodeName)) ? [] : [...this.#grants.keys()].sort();
+    for (const key of keys) {
+      const grant = this.#grants.get(key)!;
+      const ports: string[] = [];
+      for (const port of grant.ports) {
+        const listenedMs = this.#listenedMs.get(port);
+        if (listenedMs === undefined || free.has(port)) continue;
+        if (hostPorts.has(port)) inUse.hostPort.add(port);
+        else if (clock.monotonicMs() - listenedMs < holdMs) inUse.program.add(port);
+        else {
+          free.add(port);
+          ports.push(port);
+        }
+      }
+      if (ports.length > 0) served.set(key, { ...grant, ports });
+    }
+    const report = { served: [...free], inUse: { program: [...inUse.program], hostPort: [...inUse.hostPort] } };
+    return { served, report };
+  }
+}
+
+/** Returns whether the map changed. */
+function put<T>(map: Map<string, T>, key: string, value: T | undefined): boolean {
+  if (isDeepStrictEqual(map.get(key), value)) return false;
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+  return true;
+}
+
+function hostPortsOf({ spec }: Pod): string[] {
+  return (spec?.containers ?? [])
+    .flatMap(({ ports = [] }) => ports)
+    .flatMap(({ protocol, hostPort, hostIP = '' }) =>
+      hostPort && !isLoopback(hostIP) ? [portName({ protocol, port: hostPort })] : [],
+    );
+}
+
+function isReachable({ address }: Listener, ownDns: readonly string[]): boolean {
+  return !isLoopback(address) && !ownDns.includes(address);
+}
+
+function isLoopback(address: string): boolean {
+  return address.startsWith('127.') || address === '::1';
+}
