@@ -133,6 +133,7 @@ async function startReal(
     hostFirewall: config.hostFirewall ?? 'auto',
     port: config.port,
     onEvent: (type, reason, message) => void begun.promise.then((agent) => agent.recordEvent(type, reason, message)),
+    onBalancerPorts: (report) => void begun.promise.then((agent) => agent.reportBalancerPorts(report)),
     onUnreachable: (nodes) => {
       unreachable = nodes;
       node?.reportUnreachable(nodes);

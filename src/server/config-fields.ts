@@ -66,6 +66,11 @@ const network = {
     meaning:
       'Address pools for LoadBalancer Services: `192.0.2.16/28`, `192.0.2.20-192.0.2.40`. If unset, Trimast assigns none.',
   },
+  nodeLoadBalancers: {
+    type: 'boolean',
+    default: '`false`; `init` sets it',
+    meaning: "Without a pool or a cloud, serve LoadBalancer Services on the nodes' own addresses.",
+  },
   bgp: {
     type: 'object',
     fields: bgp,

@@ -69,6 +69,8 @@ export interface MasterConfig {
     readonly clusterDomain: string;
     /** Addresses on a link of the nodes that Services of type LoadBalancer are given: `192.0.2.16/28`, `192.0.2.20-192.0.2.40`. Default none. */
     readonly loadBalancerPools?: readonly string[];
+    /** Without a pool or a cloud, LoadBalancer Services are served on the nodes' own addresses. Default false. */
+    readonly nodeLoadBalancers?: boolean;
     /** The pools are not on a link of the nodes: nodes announce them to these routers. */
     readonly bgp?: BgpConfig;
     /** Of pod traffic between nodes. Absent: each node keeps its last setting, at first `none`. */

@@ -100,7 +100,12 @@ export async function init(options: InitOptions): Promise<void> {
     const { network, note } = planNetwork(
       options,
       { address: place.address, subnets: ownSubnets(), occupied: facts.occupied },
-      { ...old.network, ...(backup?.serviceCidr !== undefined && { serviceCidr: backup.serviceCidr }) },
+      // A restored cluster keeps its choice. An external cloud controller manager serves load balancers itself.
+      {
+        ...(!backup && (cloud || settings?.cloudProvider !== 'external') && { nodeLoadBalancers: true }),
+        ...old.network,
+        ...(backup?.serviceCidr !== undefined && { serviceCidr: backup.serviceCidr }),
+      },
     );
     const { virtualAddress, clusterDomain } = network;
     refuse(networkProblem({ ...network, ...place, virtualAddress, names: apiNames }, facts.occupied));

@@ -3,6 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import type { ChannelCredentials } from '@grpc/grpc-js';
+import type { PortReport } from '../../api/kinds/service/node-load-balancer.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Prng } from '../../lib/prng.ts';
@@ -68,6 +69,8 @@ export interface NetworkingOptions {
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
   /** Neighbours that this node cannot reach, and itself while a link is down on which it should answer: all of them, when that changes. */
   onUnreachable(nodes: readonly string[]): void;
+  /** Which ports of LoadBalancer Services this node serves on its own addresses. */
+  onBalancerPorts?(report: PortReport): void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -157,6 +160,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
         ready: Promise.race([feed.live, tableMissing(nftables, clock)]),
         ownDns: options.clusterDns,
         onSync: (ms) => metrics.synced(ms),
+        onPorts: (report) => options.onBalancerPorts?.(report),
         logger: logger.child({ part: 'services' }),
       });
   let unreachable: readonly string[] = [];

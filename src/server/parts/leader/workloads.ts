@@ -16,6 +16,7 @@ import { createCertificateSigner } from '../../certificate-signer.ts';
 import { schedulerProfiles } from '../../check-config.ts';
 import { driverCaller } from '../../driver-caller.ts';
 import type { LeaderLoop } from '../../leader-loops.ts';
+import { nodeBalancerSettings } from '../../node-balancer-settings.ts';
 import { type Api, controllerUser } from '../api.ts';
 import type { Certificates } from '../certificates.ts';
 import type { GrpcPort } from '../grpc.ts';
@@ -101,6 +102,7 @@ export function workloads(
       startClouds(context, {
         informers: informersOf(context),
         pools: network.loadBalancerPools,
+        onNodes: nodeBalancerSettings(config),
         remote: cloud && { ...cloud, tls: { ...config.tls, ...(cloud.caFile && { caFile: cloud.caFile }) } },
         podCidr: network.podCidr,
         arePoolsRouted: network.bgp !== undefined,
@@ -117,6 +119,6 @@ export function workloads(
     controllers,
     addons(config.apiServer, informersOf, logger.child({ part: 'addons' })),
     volumeBackups({ agents, findNode }, informersOf, logger.child({ part: 'volume-backups' })),
-    ...(isOn('controllers') && (cloud || network.loadBalancerPools) ? [clouds] : []),
+    ...(isOn('controllers') ? [clouds] : []),
   ];
 }
