@@ -10,6 +10,7 @@ import { customResourceDefinitions } from '../controllers/shared/custom-resource
 import { applyObject, type Wanted } from './apply.ts';
 import { type ClusterObjects, resourceOf } from './cluster-objects.ts';
 import { failure, objectProblem, type Problem, podProblem, waiting } from './health.ts';
+import { helmGroup } from './helm/types.ts';
 import { describe, extendInventory, groupOf, identityOf, ownerOf, referenceTo, stageOf, stages } from './plan.ts';
 import { prune } from './prune.ts';
 import { type Rendered, render } from './render.ts';
@@ -78,7 +79,7 @@ export class AddonController implements Runnable {
   }
 
   async #install(addon: Addon): Promise<ReconcileResult | undefined> {
-    const { manifests, revision } = await this.#render(addon);
+    const { manifests, builtIn } = await this.#render(addon);
     const { wanted, unknown } = this.#locate(manifests);
     const old = addon.status?.inventory ?? [];
     const references = wanted.map(({ reference }) => reference);
@@ -93,6 +94,7 @@ export class AddonController implements Runnable {
     const notes: string[] = [];
     const refused = [...unknown];
     const unready: Problem[] = [];
+    const unserved: Problem[] = [];
     for (const one of wanted) {
       const { reference, kind } = one;
       const about = (problem: Problem) => ({ ...problem, message: `${describe(reference)}: ${problem.message}` });
@@ -104,16 +106,21 @@ export class AddonController implements Runnable {
       if (isShared && kind.kind !== 'Namespace')
         notes.push(`${describe(reference)} exists already and is used as it is`);
       if (problem) refused.push(about(problem));
-      const state = live && objectProblem(kind.kind, kind.isCustom, live, () => this.#podsOf(live));
-      if (state) unready.push(about(state));
+      if (!live) continue;
+      const state =
+        kind.isCustom && builtIn?.customProblem
+          ? builtIn.customProblem(live)
+          : objectProblem(kind.kind, kind.isCustom, live, () => this.#podsOf(live));
+      // A Service waits for its pods, so their problem is the one to report.
+      if (state) (kind.kind === 'Service' ? unserved : unready).push(about(state));
     }
     // A rejected object may be the replacement of a removed one, so nothing is pruned until all are accepted.
     const removed = [...entries.values()];
     const pruned = refused.length === 0 ? await prune(this.#cluster, addon.metadata!.name!, removed) : undefined;
-    const problems = [...unready, ...refused, ...(pruned?.problem ? [pruned.problem] : [])];
+    const problems = [...unready, ...refused, ...unserved, ...(pruned?.problem ? [pruned.problem] : [])];
     const problem = problems.find((one) => one.isFailure) ?? problems[0];
     await this.#report(addon, {
-      revision,
+      revision: builtIn?.revision,
       phase: problem ? (problem.isFailure ? 'Failed' : 'Progressing') : 'Ready',
       message: problem?.message,
       notes: [...notes, ...(pruned?.notes ?? [])],
@@ -157,8 +164,9 @@ export class AddonController implements Runnable {
       else {
         // A definition among the manifests, or a chart, may still provide the kind.
         const isComing = manifests.some((one) => one.kind === 'HelmChart' || defines(one, manifest));
+        const advice = groupOf(manifest.apiVersion) === helmGroup ? '; the add-on helm provides it' : '';
         const text = `${manifest.kind} ${manifest.metadata.name}: the cluster has no such kind in ${manifest.apiVersion}`;
-        unknown.push(isComing ? waiting(`${text} yet`) : failure(text));
+        unknown.push(isComing ? waiting(`${text} yet${advice}`) : failure(`${text}${advice}`));
       }
     }
     const stage = ({ kind }: Wanted) => stageOf(kind.kind, kind.isCustom);

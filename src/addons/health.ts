@@ -86,9 +86,15 @@ function isObserved(object: TypedObject): boolean {
   return (status?.observedGeneration ?? 0) >= (object.metadata?.generation ?? 0);
 }
 
-function serviceProblem({ spec, status }: Service): Problem | undefined {
-  if (spec?.type !== 'LoadBalancer' || status?.loadBalancer?.ingress?.length) return undefined;
-  return waiting('it has no external address yet; "kubectl describe service" shows its events');
+function serviceProblem(service: Service): Problem | undefined {
+  const { spec, status } = service;
+  if (spec?.type !== 'LoadBalancer') return undefined;
+  const conflict = findCondition(service, 'LoadBalancerPortsError', 'True');
+  if (conflict) return failure(textOf(conflict));
+  if (status?.loadBalancer?.ingress?.length) return undefined;
+  return waiting(
+    'it has no external address yet; that needs a ready pod, and network.nodeLoadBalancers, a pool or a cloud',
+  );
 }
 
 function rolloutProgress(kind: string, object: TypedObject): string | undefined {

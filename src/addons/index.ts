@@ -6,6 +6,8 @@ import { whileServed } from '../controllers/volumes/snapshots/while-served.ts';
 import { builtInAddons } from './built-in/index.ts';
 import { ClusterObjects } from './cluster-objects.ts';
 import { AddonController } from './controller.ts';
+import { HelmController } from './helm/controller.ts';
+import { helmResources } from './helm/types.ts';
 import { addonResource, type BuiltInAddon } from './types.ts';
 
 export interface AddonsOptions {
@@ -16,12 +18,15 @@ export interface AddonsOptions {
 /** They run until the context's signal aborts. */
 export async function startAddons(context: ControllerContext, options: AddonsOptions = {}): Promise<void> {
   const custom = new CustomResources(context);
-  const create = (served: ControllerContext) => {
+  const cluster = () => {
     const builtInKinds = createKindRegistry(options.optionalKinds).definitions.filter(
       ({ stored, verbs }) => !stored && ['list', 'watch', 'delete'].every((verb) => verbs.includes(verb)),
     );
-    const cluster = new ClusterObjects(context.client, builtInKinds, () => custom.list());
-    return new AddonController(served, cluster, options.builtIns ?? builtInAddons);
+    return new ClusterObjects(context.client, builtInKinds, () => custom.list());
   };
-  await whileServed(context, custom, [addonResource], create).run();
+  const addons = (served: ControllerContext) =>
+    new AddonController(served, cluster(), options.builtIns ?? builtInAddons);
+  const charts = (served: ControllerContext) => new HelmController(served, cluster());
+  await whileServed(context, custom, [addonResource], addons).run();
+  await whileServed(context, custom, [addonResource, ...Object.values(helmResources)], charts).run();
 }

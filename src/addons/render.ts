@@ -9,7 +9,7 @@ import { type Addon, AddonError, type BuiltInAddon, type Manifest, systemNamespa
 
 export interface Rendered {
   readonly manifests: readonly Manifest[];
-  readonly revision?: number | undefined;
+  readonly builtIn?: BuiltInAddon | undefined;
 }
 
 /** @throws AddonError */
@@ -23,5 +23,5 @@ export async function render(client: ApiClient, builtIns: readonly BuiltInAddon[
   if (!builtIn) throw new AddonError(`the leading master has no built-in add-on "${metadata?.name}"`);
   if (builtIn.revision < (status?.revision ?? 0))
     throw new AddonError('a newer version of Trimast applied it; it stays as it is until the leader is upgraded');
-  return { manifests: builtIn.render(resolveOptions(builtIn, spec.options)), revision: builtIn.revision };
+  return { manifests: builtIn.render(resolveOptions(builtIn, spec.options)), builtIn };
 }

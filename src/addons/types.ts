@@ -1,5 +1,6 @@
 /** The `Addon` kind, and what a built-in add-on provides. */
 import type { TypedObject } from '../api/types.ts';
+import type { Problem } from './health.ts';
 
 export const addonGroup = 'addons.trimast.io';
 export const addonApiVersion = `${addonGroup}/v1`;
@@ -44,6 +45,8 @@ export interface BuiltInAddon {
   readonly options: Readonly<Record<string, AddonOption>>;
   /** Pure; the order does not matter. Every option is present, as an empty string if it has no value. */
   render(options: OptionValues): readonly Manifest[];
+  /** Why one of its custom resources is not ready. Default: it has the condition `Ready=False` or `Failed=True`. */
+  customProblem?(object: TypedObject): Problem | undefined;
 }
 
 export interface AddonSpec {

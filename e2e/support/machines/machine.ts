@@ -14,6 +14,8 @@ const environment = [
   'HOME=/root',
   'LANG=C.UTF-8',
   'NODE_COMPILE_CACHE=/var/cache/node-compile',
+  // These machines reach no registry. A test of add-ons loads their images and unsets this.
+  'TRIMAST_ADDONS=none',
 ];
 /** `sh -c` with this: CGROUP... -- COMMAND... */
 const joinCgroups = 'while [ "$1" != -- ]; do echo $$ >"$1/cgroup.procs"; shift; done; shift; exec "$@"';

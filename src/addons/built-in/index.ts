@@ -1,5 +1,6 @@
 /** The add-ons that come with Trimast. */
 import type { BuiltInAddon } from '../types.ts';
+import { helm } from './helm.ts';
 import { ingress } from './ingress.ts';
 
-export const builtInAddons: readonly BuiltInAddon[] = [ingress];
+export const builtInAddons: readonly BuiltInAddon[] = [ingress, helm];

@@ -1,11 +1,13 @@
 /** `trimast addon list|show|enable|disable|images`. */
 import { readFileSync } from 'node:fs';
 import { builtInAddons } from '../../addons/built-in/index.ts';
+import { helmAddonName, helmGroup, helmResources } from '../../addons/helm/types.ts';
 import { resolveOptions } from '../../addons/options.ts';
-import { describe, extendInventory, imagesOf, referenceTo } from '../../addons/plan.ts';
+import { describe, extendInventory, groupOf, imagesOf, referenceTo } from '../../addons/plan.ts';
 import { findAddon, listAddons, saveAddon } from '../../addons/store.ts';
 import { type Addon, AddonError, addonResource, type BuiltInAddon, type Manifest } from '../../addons/types.ts';
 import type { HttpClient } from '../../client/http-client.ts';
+import { gone } from '../../controllers/runtime/gone.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
 import { waitForAddon } from '../addons/wait.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
@@ -94,10 +96,19 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
       ...(values.length > 0 && { options: Object.fromEntries(values) }),
       ...(options.adopt && { adopt: true }),
     };
+    if (manifests) await provideHelm(client, manifests);
     const addon = await saveAddon(client, name, spec, manifests);
     if (options.wait) await waitForAddon(client, addon, 'ready', timeoutMs);
     printLine(`${name} is ${options.wait ? 'ready' : 'enabled; "trimast addon list" shows its state'}.`);
   });
+}
+
+/** A cluster that serves HelmChart already has this add-on, or another controller. */
+async function provideHelm(client: HttpClient, manifests: readonly Manifest[]): Promise<void> {
+  if (!manifests.some(({ apiVersion }) => groupOf(apiVersion) === helmGroup)) return;
+  if ((await findAddon(client, helmAddonName)) || (await gone(client.list(helmResources.charts, { limit: 1 })))) return;
+  await saveAddon(client, helmAddonName, {});
+  printLine(`${helmAddonName} is enabled too, because the manifests contain a HelmChart.`);
 }
 
 export async function addonDisable(name: string, options: WaitOptions): Promise<void> {

@@ -1,0 +1,67 @@
+/** The `helm` add-on: the kinds HelmChart and HelmChartConfig, and the account that Helm's Jobs use. */
+import { helmDefinitions } from '../helm/definitions.ts';
+import { helmAddonName, helmGroup, helmServiceAccount } from '../helm/types.ts';
+import { type BuiltInAddon, keepAnnotation, type Manifest, systemNamespace } from '../types.ts';
+
+const rbac = 'rbac.authorization.k8s.io';
+const admission = 'admissionregistration.k8s.io/v1';
+/** The definitions outlast the add-on while they have objects, so their guard must too. */
+const guard = { name: 'trimast-helm-charts', annotations: { [keepAnnotation]: 'true' } };
+
+const objects: readonly Manifest[] = [
+  ...helmDefinitions,
+  {
+    apiVersion: admission,
+    kind: 'ValidatingAdmissionPolicy',
+    metadata: guard,
+    spec: {
+      failurePolicy: 'Fail',
+      matchConstraints: {
+        resourceRules: [
+          {
+            apiGroups: [helmGroup],
+            apiVersions: ['*'],
+            operations: ['CREATE', 'UPDATE'],
+            resources: ['helmcharts', 'helmcharts/status', 'helmchartconfigs'],
+          },
+        ],
+      },
+      validations: [
+        {
+          expression: "authorizer.group('*').resource('*').check('*').allowed()",
+          reason: 'Forbidden',
+          message: 'Helm runs with full rights, so writing a HelmChart or HelmChartConfig needs cluster-admin',
+        },
+      ],
+    },
+  },
+  {
+    apiVersion: admission,
+    kind: 'ValidatingAdmissionPolicyBinding',
+    metadata: guard,
+    spec: { policyName: guard.name, validationActions: ['Deny'] },
+  },
+  { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { namespace: systemNamespace, name: helmServiceAccount } },
+  {
+    apiVersion: `${rbac}/v1`,
+    kind: 'ClusterRoleBinding',
+    metadata: { name: helmServiceAccount },
+    roleRef: { apiGroup: rbac, kind: 'ClusterRole', name: 'cluster-admin' },
+    subjects: [{ kind: 'ServiceAccount', namespace: systemNamespace, name: helmServiceAccount }],
+  },
+];
+
+export const helm: BuiltInAddon = {
+  name: helmAddonName,
+  description: "Installs charts from k3s' HelmChart objects",
+  revision: 1,
+  options: {
+    image: {
+      description: 'an image with Helm 4 on its PATH',
+      default: 'docker.io/alpine/helm:4.2.0',
+      pattern: /^\w[\w.:/@-]*$/,
+      expected: 'an image reference',
+    },
+  },
+  render: () => objects,
+};

@@ -1,0 +1,213 @@
+/** Runs Helm in a Job whenever a HelmChart or its values change, and uninstalls the release when it is deleted. */
+import type { Job } from '../../api/generated/types/batch-v1.ts';
+import type { ConfigMap, Pod, Secret } from '../../api/generated/types/core-v1.ts';
+import { ApiError } from '../../api/status.ts';
+import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
+import type { Informer } from '../../client/informer.ts';
+import { keyOf } from '../../client/object-cache.ts';
+import type { ReconcileResult } from '../../client/work-queue.ts';
+import type { ControllerContext } from '../../controllers/runtime/context.ts';
+import { type Change, ControlLoop, type Runnable } from '../../controllers/runtime/control-loop.ts';
+import { gone } from '../../controllers/runtime/gone.ts';
+import { customResourceDefinitions } from '../../controllers/shared/custom-resources.ts';
+import { fieldManager } from '../apply.ts';
+import { helm } from '../built-in/helm.ts';
+import { sha256 } from '../bundle.ts';
+import type { ClusterObjects } from '../cluster-objects.ts';
+import { failure, type Problem, podProblem, waiting } from '../health.ts';
+import { ownerOf } from '../plan.ts';
+import { type Addon, AddonError, addonResource, systemNamespace } from '../types.ts';
+import { type HelmCommand, installCommand, secretNamesOf, uninstallCommand } from './command.ts';
+import { helmJob, inputSecret, jobNameOf, stateOfJob } from './job.ts';
+import { planRun } from './plan.ts';
+import { annotateKept, failInterrupted, isWrittenFor, listRevisions, releaseKept } from './release.ts';
+import {
+  type ChartRun,
+  chartLabel,
+  type HelmChart,
+  type HelmChartConfig,
+  helmAddonName,
+  helmGroup,
+  helmResources,
+  releaseOf,
+  uninstallFinalizer,
+} from './types.ts';
+
+const workers = 2;
+/** An object that was copied from k3s still has its finalizer. */
+const ownFinalizers = [uninstallFinalizer, 'wrangler.cattle.io/on-helm-chart-remove'];
+const background = { propagationPolicy: 'Background' } as const;
+
+export class HelmController implements Runnable {
+  readonly #loop: ControlLoop<HelmChart>;
+  readonly #cluster: ClusterObjects;
+  readonly #addons: Informer<Addon>;
+  readonly #definitions: Informer<TypedObject>;
+  readonly #configs: Informer<HelmChartConfig>;
+
+  constructor(context: ControllerContext, cluster: ClusterObjects) {
+    const loop = new ControlLoop<HelmChart>(context, { resource: helmResources.charts, kind: 'HelmChart' });
+    this.#loop = loop;
+    this.#cluster = cluster;
+    this.#definitions = loop.watches(customResourceDefinitions);
+    this.#configs = loop.watches<HelmChartConfig>(helmResources.configs, ({ object }) => [keyOf(object)]);
+    this.#addons = loop.watches<Addon>(addonResource, ({ object }) =>
+      object.metadata?.name === helmAddonName ? loop.objects.list() : [],
+    );
+    const chartOfJob = ({ object }: Change<TypedObject>) => {
+      const uid = object.metadata?.labels?.[chartLabel];
+      return uid ? loop.objects.list().filter(({ metadata }) => metadata?.uid === uid) : [];
+    };
+    const chartsNaming =
+      (namesOf: (chart: HelmChart) => readonly (string | undefined)[]) => (change: Change<TypedObject>) => {
+        const { namespace = '', name } = change.object.metadata!;
+        return loop.objects.byNamespace(namespace).filter((chart) => namesOf(chart).includes(name));
+      };
+    loop.watches(resources.jobs, chartOfJob);
+    loop.watches(resources.pods, chartOfJob);
+    loop.watches(
+      resources.secrets,
+      chartsNaming((chart) => secretNamesOf(chart, this.#configs.get(keyOf(chart))?.spec)),
+    );
+    loop.watches(
+      resources.configMaps,
+      chartsNaming(({ spec }) => [spec?.repoCAConfigMap?.name]),
+    );
+  }
+
+  run(): Promise<void> {
+    return this.#loop.runs(workers, (chart) => this.#reconcile(chart)).run();
+  }
+
+  async #reconcile(chart: HelmChart): Promise<ReconcileResult | undefined> {
+    // Somebody else's definition means that somebody else's controller runs.
+    const definition = this.#definitions.get(`${helmResources.charts.resource}.${helmGroup}`);
+    if (!definition || ownerOf(definition) !== helmAddonName) return undefined;
+    const { finalizers = [], deletionTimestamp, resourceVersion } = chart.metadata!;
+    if (deletionTimestamp && !finalizers.some((one) => ownFinalizers.includes(one))) return undefined;
+    const addon = this.#addons.get(helmAddonName);
+    if (!addon || addon.metadata?.deletionTimestamp) {
+      if (deletionTimestamp) return this.#finish(chart);
+      return this.#report(chart, chart.status?.run, failure('run "trimast addon enable helm" first'));
+    }
+    // The policy that guards these kinds is in place only then.
+    if (addon.status?.phase !== 'Ready') return undefined;
+    if (!deletionTimestamp && !finalizers.includes(uninstallFinalizer)) {
+      await this.#loop.patch(chart, { metadata: { resourceVersion, finalizers: [...finalizers, uninstallFinalizer] } });
+      return undefined;
+    }
+    try {
+      return await this.#advance(chart, addon.spec.options?.image || helm.options.image!.default!);
+    } catch (error) {
+      const isRefused = error instanceof ApiError && ['Invalid', 'Forbidden', 'BadRequest'].includes(error.reason);
+      if (!isRefused && !(error instanceof AddonError)) throw error;
+      await this.#report(chart, chart.status?.run, failure(error.message));
+      if (isRefused) throw error;
+      return undefined;
+    }
+  }
+
+  async #advance(chart: HelmChart, image: string): Promise<ReconcileResult | undefined> {
+    const { client } = this.#cluster;
+    const { run } = chart.status ?? {};
+    const isDeleted = chart.metadata?.deletionTimestamp !== undefined;
+    // Not from the caches: a Job that they do not show yet would get a second Helm beside it.
+    const own = { namespace: systemNamespace, labelSelector: `${chartLabel}=${chart.metadata?.uid}` };
+    const name = jobNameOf(chart, run?.number ?? 0);
+    const job = await gone(client.get<Job>(resources.jobs, { namespace: systemNamespace, name }));
+    const allPods = (await client.list<Pod>(resources.pods, own)).items;
+    const pods = allPods.filter(({ metadata }) => metadata?.ownerReferences?.[0]?.uid === job?.metadata?.uid);
+    const state = job && stateOfJob(job, pods);
+    const isHelmRunning = allPods.some(({ status }) => status?.phase === 'Running');
+    if (isDeleted && !isHelmRunning) {
+      const revisions = await listRevisions(client, releaseOf(chart));
+      // A release that this chart has never written belongs to somebody else.
+      if (!revisions.some((one) => isWrittenFor(one, chart.metadata?.uid))) return this.#finish(chart);
+    }
+
+    const command = isDeleted ? uninstallCommand(chart) : await this.#installCommand(chart);
+    const { bootstrap, podSecurityContext, securityContext, backOffLimit: maxRetries } = chart.spec;
+    // A new image alone is no reason to upgrade a release, but it may be what an unfinished run needs.
+    const inputs = sha256(JSON.stringify([command, bootstrap, podSecurityContext, securityContext])).slice(0, 16);
+    const hasOldImage = job && state?.state === 'Pending' && job.spec?.template.spec?.containers[0]?.image !== image;
+    const observed = run && hasOldImage ? { ...run, inputs: '' } : run;
+    const step = planRun({ run: observed, job: state, inputs, maxRetries, nowMs: this.#loop.nowMs });
+    if (step.action === 'start' || step.action === 'record') {
+      if (step.action === 'start') await client.deleteCollection(resources.jobs, { ...own, ...background });
+      return this.#report(chart, step.run, problemOf(chart, step.run, inputs, []));
+    }
+    if (step.action === 'ensure' && (job || !isHelmRunning)) {
+      if (!job) await this.#prepareRelease(chart);
+      const secret = inputSecret(
+        job ?? (await client.create(resources.jobs, helmJob(chart, name, image, command))),
+        command,
+      );
+      await client.patch(resources.secrets, { namespace: systemNamespace, name }, 'apply', secret, undefined, {
+        fieldManager,
+        force: true,
+      });
+    }
+    await this.#report(chart, run, problemOf(chart, run!, inputs, pods));
+    return step.action === 'wait' && step.afterMs ? { requeueAfterMs: step.afterMs } : undefined;
+  }
+
+  async #installCommand(chart: HelmChart): Promise<HelmCommand> {
+    const config = this.#configs.get(keyOf(chart))?.spec;
+    const read = async (resource: GroupVersionResource, names: readonly string[]) => {
+      const entries = names.map(async (name) => {
+        const key = { namespace: chart.metadata?.namespace, name };
+        const found = await gone(this.#cluster.client.get<Secret | ConfigMap>(resource, key));
+        return [name, found && (found.data ?? {})] as const;
+      });
+      return new Map(await Promise.all(entries));
+    };
+    const { repoCAConfigMap } = chart.spec;
+    return installCommand(chart, config, {
+      secrets: await read(resources.secrets, secretNamesOf(chart, config)),
+      configMaps: await read(resources.configMaps, repoCAConfigMap ? [repoCAConfigMap.name] : []),
+    });
+  }
+
+  async #prepareRelease(chart: HelmChart): Promise<void> {
+    const { client } = this.#cluster;
+    const revisions = await listRevisions(client, releaseOf(chart));
+    const [latest] = revisions;
+    if (!latest) return;
+    if (chart.metadata?.deletionTimestamp) {
+      for (const note of await releaseKept(this.#cluster, latest))
+        this.#loop.context.logger.info({ chart: keyOf(chart) }, note);
+      return;
+    }
+    await annotateKept(this.#cluster, revisions);
+    if (isWrittenFor(latest, chart.metadata?.uid)) await failInterrupted(client, latest);
+  }
+
+  async #finish(chart: HelmChart): Promise<undefined> {
+    const { finalizers = [], resourceVersion, uid } = chart.metadata!;
+    const own = { namespace: systemNamespace, labelSelector: `${chartLabel}=${uid}` };
+    await this.#cluster.client.deleteCollection(resources.jobs, { ...own, ...background });
+    const others = finalizers.filter((one) => !ownFinalizers.includes(one));
+    await this.#loop.patch(chart, { metadata: { resourceVersion, finalizers: others } });
+  }
+
+  async #report(chart: HelmChart, run: ChartRun | undefined, problem: Problem | undefined): Promise<undefined> {
+    const message = problem && { message: problem.message };
+    await this.#loop.writeStatus(chart, {
+      observedGeneration: chart.metadata?.generation,
+      ...(run && { run, jobName: jobNameOf(chart, run.number) }),
+      conditions: [
+        { type: 'Ready', status: problem ? 'False' : 'True', ...message },
+        { type: 'Failed', status: problem?.isFailure ? 'True' : 'False', ...(problem?.isFailure && message) },
+      ],
+    });
+  }
+}
+
+/** The last error stays visible while Helm tries again. */
+function problemOf(chart: HelmChart, run: ChartRun, inputs: string, pods: readonly Pod[]): Problem | undefined {
+  if (run.inputs !== inputs) return waiting('waiting for the previous run of Helm');
+  if (run.state === 'Succeeded') return undefined;
+  const stuck = pods.map(podProblem).find(Boolean);
+  if (stuck) return stuck;
+  return run.error ? failure(run.error) : waiting(`Job ${systemNamespace}/${jobNameOf(chart, run.number)} runs Helm`);
+}

@@ -1,0 +1,48 @@
+/** When Helm runs for a chart. At most one Job runs at a time, and one that has started is never interrupted. Pure. */
+import type { JobState } from './job.ts';
+import type { ChartRun } from './types.ts';
+
+const firstRetryMs = 15_000;
+const maxRetryMs = 15 * 60_000;
+
+export interface Observation {
+  readonly run: ChartRun | undefined;
+  /** Of that run. Undefined: there is no such Job. */
+  readonly job: JobState | undefined;
+  /** The digest of what Helm should be given now. */
+  readonly inputs: string;
+  readonly maxRetries: number | undefined;
+  readonly nowMs: number;
+}
+
+export type Step =
+  /** Record this run; for a new one, delete the old Job first. */
+  | { readonly action: 'record' | 'start'; readonly run: ChartRun }
+  /** Create the Job and its Secret unless they exist. */
+  | { readonly action: 'ensure' }
+  | { readonly action: 'wait'; readonly afterMs?: number };
+
+export function planRun({ run, job, inputs, maxRetries = Number.POSITIVE_INFINITY, nowMs }: Observation): Step {
+  const isCurrent = run?.inputs === inputs;
+  const number = (run?.number ?? 0) + 1;
+  const fresh: Step = { action: 'start', run: { number, inputs, state: 'Running', failures: 0 } };
+  if (!run) return fresh;
+  if (run.state === 'Running') {
+    if (job?.state === 'Started') return { action: 'wait' };
+    if (job?.state === 'Succeeded')
+      return { action: 'record', run: { number: run.number, inputs: run.inputs, state: 'Succeeded', failures: 0 } };
+    if (job?.state === 'Failed') {
+      const result = { failures: run.failures + 1, error: job.error, failedAt: new Date(nowMs).toISOString() };
+      return { action: 'record', run: { ...run, state: 'Failed', ...result } };
+    }
+    return isCurrent ? { action: 'ensure' } : fresh;
+  }
+  if (!isCurrent) return fresh;
+  if (run.state === 'Succeeded') return { action: 'wait' };
+  const retry: Step = { action: 'start', run: { ...run, number, state: 'Running' } };
+  // Deleting the failed Job asks for a retry.
+  if (!job) return retry;
+  if (run.failures > maxRetries) return { action: 'wait' };
+  const afterMs = Date.parse(run.failedAt ?? '') + Math.min(maxRetryMs, firstRetryMs * 2 ** (run.failures - 1)) - nowMs;
+  return afterMs > 0 ? { action: 'wait', afterMs: Math.min(afterMs, maxRetryMs) } : retry;
+}

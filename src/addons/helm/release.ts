@@ -1,0 +1,113 @@
+/**
+ * Prepares a release for the next run of Helm. Helm stores each revision in a Secret, under the key `release`, as JSON
+ * that is gzipped and then encoded in Base64.
+ */
+import { gunzipSync, gzipSync } from 'node:zlib';
+import type { Secret } from '../../api/generated/types/core-v1.ts';
+import { resources } from '../../api/types.ts';
+import type { ApiClient } from '../../client/types.ts';
+import { gone } from '../../controllers/runtime/gone.ts';
+import { readDocuments } from '../../lib/yaml/index.ts';
+import { isManifest } from '../bundle.ts';
+import { type ClusterObjects, resourceOf } from '../cluster-objects.ts';
+import { KeepRules } from '../keep.ts';
+import { describe, referenceTo } from '../plan.ts';
+import { AddonError, type ObjectReference } from '../types.ts';
+import { chartLabel, type ReleaseKey } from './types.ts';
+
+const maxReleaseBytes = 32 * 1024 * 1024;
+const keepPolicy = { 'helm.sh/resource-policy': 'keep' };
+
+interface Release {
+  readonly manifest?: string;
+  readonly info?: object;
+}
+
+const labelOf = ({ metadata }: Secret, key: string) => metadata?.labels?.[key] ?? '';
+
+/** The newest first. */
+export async function listRevisions(client: ApiClient, { namespace, name }: ReleaseKey): Promise<Secret[]> {
+  const { items } = await client.list<Secret>(resources.secrets, { namespace, labelSelector: 'owner=helm' });
+  return items
+    .filter((secret) => labelOf(secret, 'name') === name)
+    .sort((a, b) => Number(labelOf(b, 'version')) - Number(labelOf(a, 'version')));
+}
+
+export const isWrittenFor = (revision: Secret, chartUid: string | undefined): boolean =>
+  labelOf(revision, chartLabel) === chartUid;
+
+/** Helm refuses to touch a release whose last operation seems to be in progress. Call this only when no Job runs. */
+export async function failInterrupted(client: ApiClient, revision: Secret): Promise<void> {
+  if (!labelOf(revision, 'status').startsWith('pending-')) return;
+  const release = decode(revision);
+  const info = { ...release.info, status: 'failed', description: 'Helm was interrupted' };
+  await store(client, revision, { ...release, info }, { status: 'failed' });
+}
+
+/** Before an upgrade: Helm does not delete an object that a chart has dropped if the live object has this annotation. */
+export async function annotateKept(cluster: ClusterObjects, revisions: readonly Secret[]): Promise<void> {
+  const current = revisions.find((one) => labelOf(one, 'status') === 'deployed') ?? revisions[0];
+  if (!current) return;
+  for (const { kept } of await examine(cluster, current, decode(current)))
+    for (const { reference } of kept) {
+      const patch = { metadata: { annotations: keepPolicy } };
+      await gone(cluster.client.patch(resourceOf(cluster.kindOf(reference)!), reference, 'merge', patch));
+    }
+}
+
+/** Before an uninstall, which goes by the stored manifest alone: takes out what must stay, and returns a note on each. */
+export async function releaseKept(cluster: ClusterObjects, latest: Secret): Promise<string[]> {
+  const release = decode(latest);
+  const documents = await examine(cluster, latest, release);
+  const notes = documents.flatMap(({ kept }) => kept.map((one) => `kept ${describe(one.reference)}: ${one.reason}`));
+  const manifest = documents.flatMap(({ text, kept }) => (kept.length === 0 ? [text] : [])).join('---');
+  if (notes.length > 0) await store(cluster.client, latest, { ...release, manifest });
+  return notes;
+}
+
+async function examine(cluster: ClusterObjects, revision: Secret, { manifest = '' }: Release) {
+  const rules = new KeepRules(cluster);
+  const documents = [];
+  for (const text of manifest.split(/^---(?=\s)/m)) {
+    const kept: { reference: ObjectReference; reason: string }[] = [];
+    for (const object of objectsIn(text, revision)) {
+      const reference = referenceTo(object, cluster.kindOf(object)?.namespaced ?? true, revision.metadata?.namespace);
+      const live = await cluster.get(reference);
+      const reason = live && (await rules.reason(reference, live));
+      if (reason) kept.push({ reference, reason });
+    }
+    documents.push({ text, kept });
+  }
+  return documents;
+}
+
+function objectsIn(text: string, revision: Secret) {
+  try {
+    const values = readDocuments(text).map(({ value }) => value as { items?: unknown } | null);
+    return values
+      .flatMap((value): unknown[] => (Array.isArray(value?.items) ? [value, ...value.items] : [value]))
+      .filter(isManifest);
+  } catch (error) {
+    throw unreadable(revision, error);
+  }
+}
+
+function decode(revision: Secret): Release {
+  try {
+    const packed = Buffer.from(Buffer.from(revision.data?.release ?? '', 'base64').toString('latin1'), 'base64');
+    return JSON.parse(gunzipSync(packed, { maxOutputLength: maxReleaseBytes }).toString('utf8')) ?? {};
+  } catch (error) {
+    throw unreadable(revision, error);
+  }
+}
+
+async function store(client: ApiClient, revision: Secret, release: Release, labels: object = {}): Promise<void> {
+  const data = { release: Buffer.from(gzipSync(JSON.stringify(release)).toString('base64')).toString('base64') };
+  const metadata = { ...revision.metadata, labels: { ...revision.metadata?.labels, ...labels } };
+  await client.update<Secret>(resources.secrets, { ...revision, metadata, data });
+}
+
+function unreadable({ metadata }: Secret, error: unknown): AddonError {
+  const why = (error as Error).message;
+  return new AddonError(`the release in Secret ${metadata?.namespace}/${metadata?.name} cannot be read: ${why}`);
+}

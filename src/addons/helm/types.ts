@@ -1,0 +1,93 @@
+/** The kinds with which k3s describes Helm releases, as far as Trimast reads them. */
+import type { PodSecurityContext, SecurityContext } from '../../api/generated/types/core-v1.ts';
+import type { TypedObject } from '../../api/types.ts';
+import { addonGroup } from '../types.ts';
+
+export const helmGroup = 'helm.cattle.io';
+export const helmResources = {
+  charts: { group: helmGroup, version: 'v1', resource: 'helmcharts' },
+  configs: { group: helmGroup, version: 'v1', resource: 'helmchartconfigs' },
+} as const;
+
+export const helmAddonName = 'helm';
+export const helmServiceAccount = 'trimast-helm';
+export const uninstallFinalizer = `${addonGroup}/uninstall`;
+/** On a chart's Jobs and on the revisions of its release: the UID of the HelmChart. */
+export const chartLabel = `${addonGroup}/chart`;
+
+interface Named {
+  readonly name: string;
+}
+
+export interface ChartValues {
+  readonly valuesContent?: string;
+  readonly values?: Readonly<Record<string, unknown>>;
+  readonly valuesSecrets?: readonly (Named & { readonly keys?: readonly string[] })[];
+}
+
+export interface HelmChartSpec extends ChartValues {
+  readonly chart?: string;
+  readonly chartContent?: string;
+  readonly version?: string;
+  readonly repo?: string;
+  readonly repoCA?: string;
+  readonly repoCAConfigMap?: Named;
+  readonly targetNamespace?: string;
+  readonly createNamespace?: boolean;
+  readonly set?: Readonly<Record<string, string | number>>;
+  readonly bootstrap?: boolean;
+  readonly takeOwnership?: boolean;
+  readonly backOffLimit?: number;
+  readonly timeout?: string;
+  readonly authSecret?: Named;
+  readonly authPassCredentials?: boolean;
+  readonly insecureSkipTLSVerify?: boolean;
+  readonly plainHTTP?: boolean;
+  readonly dockerRegistrySecret?: Named;
+  readonly podSecurityContext?: PodSecurityContext;
+  readonly securityContext?: SecurityContext;
+}
+
+export interface ChartCondition {
+  readonly type: 'Ready' | 'Failed';
+  readonly status: 'True' | 'False';
+  readonly message?: string | undefined;
+}
+
+/** The latest Job. It is recorded before it is created. */
+export interface ChartRun {
+  readonly number: number;
+  /** A digest of everything that Helm is given. */
+  readonly inputs: string;
+  readonly state: 'Running' | 'Succeeded' | 'Failed';
+  /** Failed runs in a row with these inputs, and the last one's error and end. */
+  readonly failures: number;
+  readonly error?: string | undefined;
+  readonly failedAt?: string | undefined;
+}
+
+export interface HelmChartStatus {
+  readonly observedGeneration?: number | undefined;
+  readonly jobName?: string | undefined;
+  readonly run?: ChartRun | undefined;
+  readonly conditions?: readonly ChartCondition[] | undefined;
+}
+
+export interface HelmChart extends TypedObject {
+  readonly spec: HelmChartSpec;
+  readonly status?: HelmChartStatus | undefined;
+}
+
+/** More values for the HelmChart with the same namespace and name. */
+export interface HelmChartConfig extends TypedObject {
+  readonly spec?: ChartValues;
+}
+
+export interface ReleaseKey {
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export function releaseOf({ metadata, spec }: HelmChart): ReleaseKey {
+  return { namespace: spec.targetNamespace || metadata!.namespace!, name: metadata!.name! };
+}

@@ -1,0 +1,63 @@
+/** The add-ons that `init` and `up` enable. Neither command waits for them, or fails because of them. */
+import { builtInAddons } from '../../addons/built-in/index.ts';
+import { resolveOptions } from '../../addons/options.ts';
+import { findAddon, saveAddon } from '../../addons/store.ts';
+import { HttpClient } from '../../client/http-client.ts';
+import type { ClusterAccess } from '../../client/kubeconfig.ts';
+import type { Progress } from '../progress.ts';
+import { usageError } from '../usage-error.ts';
+
+export const ingressPorts = [80, 443];
+
+export interface AddonChoice {
+  readonly names: readonly string[];
+  readonly warning?: string;
+}
+
+/** Checks the value of `--addons`. @throws CliError for a name that cannot be enabled without options */
+export function checkAddons(asked: readonly string[]): string[] {
+  if (asked.length === 1 && asked[0] === 'none') return [];
+  for (const name of asked) {
+    const addon = builtInAddons.find((one) => one.name === name);
+    const known = builtInAddons.map((one) => one.name).join(', ');
+    if (!addon) throw usageError(`--addons: there is no add-on "${name}"; choose from ${known}, or none`);
+    try {
+      resolveOptions(addon);
+    } catch (error) {
+      throw usageError(`--addons: ${(error as Error).message}. Use "trimast addon enable ${name}" afterwards`);
+    }
+  }
+  return [...new Set(asked)];
+}
+
+/** For `init`. A restored cluster has its own add-ons. `busyPorts` are those of {@link ingressPorts} that are taken. */
+export function chooseAddons(
+  asked: readonly string[] | undefined,
+  isRestore: boolean,
+  busyPorts: readonly number[],
+): AddonChoice {
+  if (asked) return { names: checkAddons(asked) };
+  if (isRestore) return { names: [] };
+  if (busyPorts.length === 0) return { names: ['ingress', 'helm'] };
+  const warning = `another program listens on port ${busyPorts.join(' and ')}, so the add-on ingress stays off. Stop that program, then run "trimast addon enable ingress"`;
+  return { names: ['helm'], warning };
+}
+
+/** Add-ons that are enabled already keep their options. */
+export async function enableAddons(
+  access: ClusterAccess,
+  { names, warning }: AddonChoice,
+  progress: Progress,
+): Promise<void> {
+  if (warning) progress.line(`  Warning: ${warning}.`);
+  if (names.length === 0) return;
+  const client = new HttpClient(access);
+  try {
+    for (const name of names) if (!(await findAddon(client, name))) await saveAddon(client, name, {});
+    progress.done(`add-ons enabled: ${names.join(', ')} ("trimast addon list" shows their state)`);
+  } catch (error) {
+    progress.line(`  Warning: add-ons were not enabled; use "trimast addon enable NAME": ${(error as Error).message}`);
+  } finally {
+    client.close();
+  }
+}
