@@ -10,10 +10,11 @@ import { cloudFields } from '../../server/config-fields.ts';
 import { dnsService } from '../../server/dns-service.ts';
 import { type JoinRole, joinRoles } from '../../server/join/join-token.ts';
 import { at, machinePorts } from '../../server/join/machine-ports.ts';
+import { chooseAddons, enableAddons, ingressPorts } from '../addons/defaults.ts';
 import { ownSubnets } from '../install/addresses.ts';
 import { planNetwork } from '../install/cluster-network.ts';
 import { hasSystemd } from '../install/end-program.ts';
-import { readFacts } from '../install/facts.ts';
+import { busyPorts, readFacts } from '../install/facts.ts';
 import { closeUnitFiles, hardenedMaster, inheritedSettings, writeAuditPolicy } from '../install/hardened.ts';
 import { noteHostSettings } from '../install/host-settings.ts';
 import { identityFrom } from '../install/identity.ts';
@@ -64,6 +65,7 @@ export interface InitOptions extends ScheduleOptions {
   readonly agentConfig?: string | undefined;
   readonly cloudConfig?: string | undefined;
   readonly foreground?: boolean | undefined;
+  readonly addons?: readonly string[] | undefined;
 }
 
 export async function init(options: InitOptions): Promise<void> {
@@ -94,6 +96,8 @@ export async function init(options: InitOptions): Promise<void> {
     const chosen = await choosePlace(facts, roles, options);
     const { place, listen } = chosen;
     const { fromBackup, key } = options;
+    const taken = await busyPorts(place.address, ingressPorts, place.address);
+    const addons = chooseAddons(options.addons, fromBackup !== undefined, taken);
     const backup = fromBackup === undefined ? undefined : await readFromBackup(fromBackup, key, progress, options);
     const { backup: _schedule, ...old } = backup?.config ?? {};
     const apiNames = options.san ?? old.apiNames ?? [];
@@ -150,6 +154,7 @@ export async function init(options: InitOptions): Promise<void> {
     const { found: _, ...formed } = config;
     writeConfig(paths, { ...formed, ...(epoch !== undefined && { epoch }), join: true });
     progress.done('the master answers');
+    await enableAddons(accessTo(paths, place.address), addons, progress);
     if (roles.worker) {
       noteHostSettings(paths);
       await issueNodeCertificate(paths, place.name, [place.address]);

@@ -1,6 +1,8 @@
 /** `trimast up`: everything that is not running is started, all at once, from what is on disk. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { loadKubeconfig } from '../../client/kubeconfig.ts';
+import { checkAddons, enableAddons } from '../addons/defaults.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 import { runningProcess } from '../host/pid-file.ts';
 import { signalProcess } from '../host/processes.ts';
@@ -18,8 +20,9 @@ import { type Cluster, membersOfKind, nodeNames } from '../local-cluster/topolog
 import { Progress } from '../progress.ts';
 import { backupAdvice } from '../recovery/backup-schedule.ts';
 
-export async function up(options: ClusterRequest & DirOption): Promise<void> {
+export async function up(options: ClusterRequest & DirOption & { readonly addons?: string[] }): Promise<void> {
   const progress = new Progress();
+  const names = checkAddons(options.addons ?? []);
   const paths = clusterPaths(options);
   const { cluster, isNew } = await withLock(paths.lockFile, async () => {
     const made = await makeCluster(paths, options);
@@ -31,6 +34,7 @@ export async function up(options: ClusterRequest & DirOption): Promise<void> {
     if (options.masters !== undefined) await resize(formed, paths, options.masters, progress);
     return made;
   });
+  if (names.length > 0) await enableAddons(loadKubeconfig(paths.kubeconfig), { names }, progress);
   progress.line(`Up in ${progress.seconds()} s.`);
   if (isNew && cluster.backup) progress.line(backupAdvice(cluster.backup, commandFor(paths)));
   progress.line(nextSteps(paths));
@@ -139,6 +143,7 @@ function nextSteps(paths: ClusterPaths): string {
     'Next:',
     `  ${command} ${kubectl}apply -f ${example}`,
     `  ${command} ${kubectl}get pods -o wide`,
+    `  ${command} addon enable ingress`,
     `  ${command} kill leader`,
     `  ${command} status`,
     `  ${command} down`,

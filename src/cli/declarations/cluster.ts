@@ -27,6 +27,7 @@ export function addClusterCommands(program: Command): void {
     )
     .option('--ip-family <family>', 'ipv4, ipv6 or dual, for hosts, pods and Services (default ipv4; new clusters)')
     .option('--encrypt-pod-traffic', 'encrypt pod traffic between nodes with WireGuard (new clusters)')
+    .option('--addons <names>', 'add-ons to enable, such as ingress,helm (default none)', commaSeparated)
     .option('--disable <parts>', `${disableHelp} (new clusters)`, commaSeparated);
   addBackupOptions(up, 'backups in the cluster directory').action(async (_, command: Command) =>
     (await import('../commands/up.ts')).up(command.optsWithGlobals()),

@@ -1,5 +1,6 @@
 /** Commands for clusters on machines of their own, as `../declarations/` has the others. */
 import { Argument, type Command, Option } from 'commander';
+import { commaSeparated } from '../declarations/shared.ts';
 import { addBackupOptions } from '../recovery/backup-options.ts';
 import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recovery/recover-after.ts';
 
@@ -34,6 +35,14 @@ export function addMachineCommands(program: Command): void {
     .option('--virtual-address <ip>', "virtual IP held by the leader: a free address in the masters' subnet")
     .option('--encrypt-pod-traffic', 'encrypt pod traffic between nodes with WireGuard')
     .option('--san <name>', 'another name or address of the API, for its certificates; once for each', collect)
+    .addOption(
+      new Option(
+        '--addons <names>',
+        'add-ons to enable, or none (default: helm, and ingress if ports 80 and 443 are free)',
+      )
+        .env('TRIMAST_ADDONS')
+        .argParser(commaSeparated),
+    )
     .option(recoverAfterFlag, recoverAfterHelp, parseRecoverAfter)
     .option(
       '--from-backup <place>',
