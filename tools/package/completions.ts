@@ -1,16 +1,16 @@
-/** The shell completion scripts of the Debian package. */
+/** The shell completion scripts of the packages. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { must } from './run.ts';
 
-const paths = {
+export const completionPaths = {
   bash: 'usr/share/bash-completion/completions/trimast',
   zsh: 'usr/share/zsh/vendor-completions/_trimast',
   fish: 'usr/share/fish/vendor_completions.d/trimast.fish',
 };
 
 /** Runs the sources, because the packaged program may be built for another architecture. */
-export async function writeCompletions(root: string): Promise<void> {
+export async function writeCompletions(root: string, paths = completionPaths): Promise<void> {
   const main = join(import.meta.dirname, '../../src/cli/main.ts');
   for (const [shell, path] of Object.entries(paths)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });

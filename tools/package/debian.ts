@@ -1,15 +1,15 @@
 /** The Debian package: the program folder below /usr/lib/trimast, and the command. `debian/` has what happens when it comes and goes. */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeCompletions } from './completions.ts';
-import type { Architecture } from './program-folder.ts';
+import { type Architecture, installProgram, type PackageOptions } from './program-folder.ts';
 import { must } from './run.ts';
 
 export const debianArchitectures: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
 /** What every machine needs: Node.js its libraries, a master with a virtual address `ip`. Masters check for glibc 2.34 when they start. The last three are for local volumes and their backups. */
-const depends = [
+export const depends = [
   'libc6 (>= 2.28)',
   'libstdc++6',
   'libgcc-s1',
@@ -21,7 +21,7 @@ const depends = [
   'restic',
 ];
 /** Of workers, and of `trimast up`; masters do without. The launcher's find_missing looks for the same. */
-const recommends = [
+export const recommends = [
   'containerd',
   'runc',
   'containernetworking-plugins',
@@ -30,23 +30,16 @@ const recommends = [
   'conntrack',
   'catatonit',
   'busybox-static',
+  'wireguard-tools',
+  'wireguard-go',
 ];
 
-export interface DebianOptions {
-  readonly architecture: Architecture;
-  readonly version: string;
-  /** Small packages take a minute of processor time, quick ones a second. */
-  readonly isQuick: boolean;
-}
-
 /** `program`: made by `makeProgramFolder`. @throws Error without dpkg-deb, or when it fails */
-export async function makeDebianPackage(program: string, file: string, options: DebianOptions): Promise<void> {
+export async function makeDebianPackage(program: string, file: string, options: PackageOptions): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'trimast-deb-'));
   try {
-    for (const folder of ['DEBIAN', 'usr/bin', 'usr/lib', 'usr/share/doc/trimast'])
-      mkdirSync(join(root, folder), { recursive: true });
-    cpSync(program, join(root, 'usr/lib/trimast'), { recursive: true });
-    symlinkSync('../lib/trimast/trimast', join(root, 'usr/bin/trimast'));
+    for (const folder of ['DEBIAN', 'usr/share/doc/trimast']) mkdirSync(join(root, folder), { recursive: true });
+    installProgram(program, root);
     cpSync(join(program, 'LICENSE'), join(root, 'usr/share/doc/trimast/copyright'));
     await writeCompletions(root);
     const size = (await must('du', ['-sk', '--exclude=DEBIAN', root])).split('\t')[0];

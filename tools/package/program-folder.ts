@@ -7,7 +7,7 @@
  *   examples, LICENSE, README.md
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundleProgram, repository } from './bundle.ts';
 import { platformPackage } from './platform-package.ts';
@@ -16,6 +16,20 @@ import { checkSymbolVersions } from './symbol-versions.ts';
 
 /** As Node.js names them. */
 export type Architecture = 'x64' | 'arm64';
+
+export interface PackageOptions {
+  readonly architecture: Architecture;
+  readonly version: string;
+  /** Small packages take a minute of processor time, quick ones a second. */
+  readonly isQuick: boolean;
+}
+
+/** Puts a program folder, and the command, into the file tree of a package. */
+export function installProgram(program: string, root: string): void {
+  mkdirSync(join(root, 'usr/bin'), { recursive: true });
+  cpSync(program, join(root, 'usr/lib/trimast'), { recursive: true });
+  symlinkSync('../lib/trimast/trimast', join(root, 'usr/bin/trimast'));
+}
 
 /** @throws Error when npm has no machine code for that architecture, or it would not run on RHEL 9 */
 export async function makeProgramFolder(folder: string, architecture: Architecture, version: string): Promise<void> {

@@ -29,7 +29,14 @@ async function release(): Promise<void> {
   mkdirSync(out, { recursive: true });
   if (readdirSync(out).length > 0) throw new Error(`${out} is not empty: remove it, or choose another with --out`);
   for (const architecture of values.arch ?? ['x64', 'arm64']) {
-    const args = ['--out', out, '--arch', architecture, ...(values.quick ? ['--quick'] : [])];
+    const args = [
+      '--out',
+      out,
+      '--arch',
+      architecture,
+      '--format=tar,deb,rpm,image',
+      ...(values.quick ? ['--quick'] : []),
+    ];
     process.stdout.write(await must(process.execPath, [join(root, 'tools/package/make.ts'), ...args]));
     await writeSbom(out, architecture);
   }

@@ -30,6 +30,8 @@ const fullTools: readonly DebianTool[] = [
   ['patroni', 'patroni'],
   ['javac', 'default-jdk-headless'],
   ['mvn', 'maven'],
+  ['rpmbuild', 'rpm'],
+  ['mmdebstrap', 'mmdebstrap'],
   ['zsh', 'zsh'],
   ['fish', 'fish'],
   ['wg', 'wireguard-tools'],

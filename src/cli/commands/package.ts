@@ -3,6 +3,7 @@ import { runScript } from './run-script.ts';
 
 export interface PackageOptions {
   readonly out?: string;
+  readonly format?: string;
   readonly arch?: string;
   readonly version?: string;
   readonly quick?: boolean;

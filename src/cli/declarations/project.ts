@@ -16,8 +16,9 @@ export function addProjectCommands(program: Command): void {
     .action(async (args: string[]) => (await import('../commands/sim.ts')).sim(args));
   program
     .command('package')
-    .description('build a self-contained Debian package and archive')
+    .description('build self-contained packages and a container image')
     .option('--out <directory>', 'output directory (default: packages in the repository)')
+    .option('--format <list>', 'comma-separated: tar, deb, rpm, image (default: tar,deb)')
     .addOption(
       new Option('--arch <name>', 'target CPU architecture (default: that of this host)').choices(['x64', 'arm64']),
     )

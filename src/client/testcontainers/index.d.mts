@@ -1,0 +1,30 @@
+/** Types of `trimast/testcontainers`. */
+import { AbstractStartedContainer, GenericContainer } from 'testcontainers';
+
+/** A whole cluster in one privileged container: three masters and one worker, unless told otherwise. */
+export declare class TrimastContainer extends GenericContainer {
+  /** `image`: from `trimast package --format image`, such as `trimast:0.2.0`. */
+  constructor(image: string);
+  withMasters(count: number): this;
+  withWorkers(count: number): this;
+  /** Pods are reported as running, but no containers start. Needs no privileges. */
+  withSimulatedNodes(): this;
+  /** Real pods then need `withAddedCapabilities` and `withSecurityOpt`. */
+  withoutPrivilegedMode(): this;
+  /** More options of `trimast up`. */
+  withUpOptions(...options: string[]): this;
+  /** Resolves when all nodes are Ready. */
+  start(): Promise<StartedTrimastContainer>;
+}
+
+export declare class StartedTrimastContainer extends AbstractStartedContainer {
+  /** The text of an administrator's kubeconfig. Its server fails over between the masters. */
+  getKubeConfig(): string;
+  /** Runs a command in the container. Resolves to its standard output, and rejects if it fails. */
+  trimast(...args: string[]): Promise<string>;
+  /** Undefined during an election. */
+  getLeader(): Promise<string | undefined>;
+  /** Sends SIGKILL, and resolves to the master's name. It stays down until `startMaster`. */
+  killLeader(): Promise<string>;
+  startMaster(name: string): Promise<void>;
+}

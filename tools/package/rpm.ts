@@ -1,0 +1,93 @@
+/** The RPM: the same files as the Debian package, and its scripts for installation and removal. RPM has no purge. */
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { completionPaths, writeCompletions } from './completions.ts';
+import { type Architecture, installProgram, type PackageOptions } from './program-folder.ts';
+import { must } from './run.ts';
+
+export const rpmArchitectures: Readonly<Record<Architecture, string>> = { x64: 'x86_64', arm64: 'aarch64' };
+
+const requires = ['glibc >= 2.34', 'libstdc++', 'libgcc', 'libatomic', 'iproute', 'e2fsprogs', 'util-linux'];
+/** RHEL has some of these only in EPEL or in Docker's repository, so none of them may block the installation. */
+const recommends = [
+  '(containerd or containerd.io)',
+  'containernetworking-plugins',
+  'nftables',
+  'conntrack-tools',
+  'catatonit',
+  'busybox',
+  'wireguard-tools',
+  'restic',
+];
+const completions = { ...completionPaths, zsh: 'usr/share/zsh/site-functions/_trimast' };
+
+/** A hyphen would end the version. After a tilde, a pre-release sorts before its release. */
+export function rpmVersion(version: string): string {
+  return version.replaceAll('-', '~');
+}
+
+/** `program`: made by `makeProgramFolder`. @throws Error without rpmbuild, or when it fails */
+export async function makeRpm(program: string, file: string, options: PackageOptions): Promise<void> {
+  // Beside the result, so that it can be renamed.
+  const work = mkdtempSync(`${file}.`);
+  const root = mkdtempSync(join(tmpdir(), 'trimast-rpm-'));
+  try {
+    installProgram(program, root);
+    await writeCompletions(root, completions);
+    mkdirSync(join(work, 'RPMS'));
+    writeFileSync(join(work, 'trimast.spec'), specification(options));
+    const macros = {
+      _topdir: work,
+      _rpmfilename: 'trimast.rpm',
+      _binary_payload: options.isQuick ? 'w1.zstdio' : 'w19.zstdio',
+      _build_id_links: 'none',
+      _buildhost: 'localhost',
+    };
+    await must('rpmbuild', [
+      ...['-bb', '--quiet', '--buildroot', root, '--target', `${rpmArchitectures[options.architecture]}-linux`],
+      ...Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`]),
+      join(work, 'trimast.spec'),
+    ]);
+    renameSync(join(work, 'RPMS/trimast.rpm'), file);
+  } finally {
+    for (const directory of [work, root]) rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+function specification({ version }: PackageOptions): string {
+  const script = (name: string) =>
+    readFileSync(join(import.meta.dirname, 'debian', name), 'utf8').replaceAll('%', '%%');
+  // RPM passes the number of versions that stay installed.
+  const onRemoval = '[ "$1" = 0 ] || exit 0\nset -- remove';
+  return `Name: trimast
+Version: ${rpmVersion(version)}
+Release: 1
+Summary: Kubernetes-compatible, highly available control plane
+License: Apache-2.0
+AutoReqProv: no
+Requires: ${requires.join(', ')}
+Recommends: ${recommends.join(', ')}
+
+%description
+Masters that replicate the state of a cluster with Raft, and the agent of the
+machines that run pods. Only workers need the recommended packages.
+
+%files
+%defattr(-,root,root)
+/usr/bin/trimast
+/usr/lib/trimast
+${Object.values(completions)
+  .map((path) => `/${path}`)
+  .join('\n')}
+
+%post
+set -- configure
+${script('postinst')}
+%preun
+${onRemoval}
+${script('prerm')}
+%postun
+${onRemoval}
+${script('postrm')}`;
+}
