@@ -5,15 +5,22 @@ import (
 
 	"github.com/cert-manager/cert-manager/pkg/api"
 	"github.com/cert-manager/cert-manager/pkg/controller/cainjector"
+	"github.com/cert-manager/cert-manager/pkg/util"
 	"github.com/spf13/pflag"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	metrics "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	core "k8s.io/api/core/v1"
+	extensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	builtin "k8s.io/client-go/kubernetes/scheme"
+	aggregator "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 )
 
 func runInjector(ctx context.Context) {
+	check(builtin.AddToScheme(api.Scheme))
+	check(extensions.AddToScheme(api.Scheme))
+	check(aggregator.AddToScheme(api.Scheme))
 	options := ctrl.Options{
 		Scheme:           api.Scheme,
 		LeaderElection:   true,
@@ -34,7 +41,9 @@ func runInjector(ctx context.Context) {
 	} {
 		targets[name] = true
 	}
-	manager := must(ctrl.NewManager(ctrl.GetConfigOrDie(), options))
+	// The library derives its field manager from the user agent.
+	config := util.RestConfigWithUserAgent(ctrl.GetConfigOrDie(), "cainjector")
+	manager := must(ctrl.NewManager(config, options))
 	setup := cainjector.SetupOptions{EnableCertificatesDataSource: true, EnabledReconcilersFor: targets}
 	check(cainjector.RegisterAllInjectors(ctx, manager, setup))
 	check(manager.Start(ctx))

@@ -27,13 +27,10 @@ import (
 func runController(ctx context.Context) {
 	c := defaultConfiguration()
 	election := &c.LeaderElectionConfig
-	shim := &c.IngressShimConfig
 	pflag.StringVar(&election.Namespace, "leader-election-namespace", election.Namespace, "")
 	pflag.StringVar(&c.ClusterResourceNamespace, "cluster-resource-namespace", c.ClusterResourceNamespace, "")
 	pflag.StringVar(&c.ACMEHTTP01Config.SolverImage, "acme-http01-solver-image", "", "")
 	pflag.IntVar(&c.MaxConcurrentChallenges, "max-concurrent-challenges", c.MaxConcurrentChallenges, "")
-	pflag.StringVar(&shim.DefaultIssuerName, "default-issuer-name", shim.DefaultIssuerName, "")
-	pflag.StringVar(&shim.DefaultIssuerKind, "default-issuer-kind", shim.DefaultIssuerKind, "")
 	pflag.BoolVar(&c.GatewayAPIConfig.Enabled, "enable-gateway-api", false, "")
 	pflag.Parse()
 
@@ -75,7 +72,9 @@ func startControllers(
 	shared.SharedInformerFactory.Start(ctx.Done())
 	shared.KubeSharedInformerFactory.Start(ctx.Done())
 	shared.HTTP01ResourceMetadataInformersFactory.Start(ctx.Done())
-	shared.GWShared.Start(ctx.Done())
+	if c.GatewayAPIConfig.Enabled {
+		shared.GWShared.Start(ctx.Done())
+	}
 }
 
 func defaultConfiguration() *config.ControllerConfiguration {
