@@ -16,6 +16,7 @@ import { MachinePaths } from '../install/machine-paths.ts';
 import { refuse } from '../install/prepare.ts';
 import { nodeCertificateName } from '../install/render-machine.ts';
 import { machineServices } from '../install/services.ts';
+import { settleOutcome } from '../install/settle-outcome.ts';
 import { parseLife } from '../install/token-life.ts';
 import { describeUserData, findUserData, hasVolumes } from '../install/user-data.ts';
 import { withLock } from '../local-cluster/lock.ts';
@@ -51,14 +52,15 @@ export async function leave(options: LeaveOptions): Promise<void> {
       await emptyNode(paths, agent, { force: options.force === true, timeoutMs }, progress);
     }
     if (master) {
-      if (!(await wasRemoved(master)))
-        await callMasters(master, (client) =>
+      const remove = () =>
+        callMasters(master, (client) =>
           client.unary(
             ClusterService.method.changeMembership,
             { change: { case: 'remove', value: BigInt(master.memberId) } },
             { deadline: Date.now() + callTimeoutMs },
           ),
         );
+      if (!(await wasRemoved(master))) await settleOutcome(remove, () => wasRemoved(master));
       progress.done(`${master.name} is no master any more`);
     }
     await services.stop();
