@@ -7,6 +7,7 @@ import { addChaosCommands } from './declarations/chaos.ts';
 import { addClusterCommands } from './declarations/cluster.ts';
 import { addMemberCommands } from './declarations/component.ts';
 import { addLongRunningCommands } from './declarations/long-running.ts';
+import { addMigrateCommand } from './declarations/migrate.ts';
 import { addPkiCommands } from './declarations/pki.ts';
 import { addProjectCommands } from './declarations/project.ts';
 import { kubeconfigHelp } from './declarations/shared.ts';
@@ -39,6 +40,7 @@ export function createProgram(): Command {
   addMemberCommands(program);
   addChaosCommands(program);
   addApiCommands(program);
+  addMigrateCommand(program);
   addProjectCommands(program);
   addLongRunningCommands(program);
   addLoopCommands(program);

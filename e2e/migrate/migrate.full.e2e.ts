@@ -1,0 +1,297 @@
+/**
+ * Moves an application from another cluster. That is a second Trimast cluster, unless TRIMAST_MIGRATE_SOURCE names the
+ * kubeconfig of a disposable one. Its only node must be this machine, with the containerd socket TRIMAST_MIGRATE_CONTAINERD.
+ */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { CronJob, Job } from '../../src/api/generated/types/batch-v1.ts';
+import type { PersistentVolume, PersistentVolumeClaim, Service } from '../../src/api/generated/types/core-v1.ts';
+import type { KubernetesObject } from '../../src/api/types.ts';
+import { findHelm } from '../compat/clients/tools.ts';
+import { Cluster, waitFor } from '../support/cluster.ts';
+import { makePostgresImage, postgresFolder, postgresImage } from '../support/postgres/image.ts';
+import {
+  definition,
+  describeFiles,
+  list,
+  live,
+  localPathVolumes,
+  makeFiles,
+  others,
+  writeChart,
+} from './support/shop.ts';
+import { makeToolsImage, toolsImage } from './support/tools-image.ts';
+
+const run = promisify(execFile);
+const given = process.env.TRIMAST_MIGRATE_SOURCE;
+const folder = mkdtempSync(join(tmpdir(), 'trimast-migrate-'));
+const source = given ? new Cluster(folder) : new Cluster();
+const target = new Cluster();
+const chart = writeChart(folder);
+const stepMs = 600_000;
+const migrate = ['migrate', '--from', source.kubeconfig, '--helper-image', toolsImage];
+const rowsQuery = 'select count(*), md5(string_agg(note, $$,$$ order by n)) from orders';
+let rows: string;
+let files: string;
+let sourceObjects: unknown;
+
+async function helm(cluster: Cluster, ...args: string[]): Promise<string> {
+  const tool = findHelm();
+  if (!('file' in tool)) throw new Error(tool.missing);
+  return (await run(tool.file, ['--kubeconfig', cluster.kubeconfig, '-n', 'shop', ...args])).stdout;
+}
+
+async function exec(cluster: Cluster, pod: string, ...command: string[]): Promise<string> {
+  const { code, stdout, stderr } = await cluster.tryKubectl([
+    '-n',
+    'shop',
+    'exec',
+    pod,
+    '-c',
+    'tools',
+    '--',
+    ...command,
+  ]);
+  if (code !== 0) throw new Error(`${command[0]} in ${pod} ended with ${code}: ${stderr}`);
+  return stdout;
+}
+
+const sql = (cluster: Cluster, query: string) =>
+  exec(cluster, 'db-0', 'psql', '-XqtA', '-h127.0.0.1', '-Upostgres', '-c', query);
+const bash = (cluster: Cluster, app: string, script: string) => exec(cluster, `deploy/${app}`, 'bash', '-ec', script);
+const get = <T = KubernetesObject>(cluster: Cluster, what: string) => cluster.json<T>(`-n shop get ${what}`);
+const items = async (cluster: Cluster, what: string) => (await get<{ items: KubernetesObject[] }>(cluster, what)).items;
+const apps = ['statefulset/db', 'deployment/files', 'deployment/outgrown'];
+
+async function untilReady(cluster: Cluster): Promise<void> {
+  for (const app of apps) await cluster.kubectl(`-n shop rollout status ${app} --timeout=240s`);
+}
+
+async function stopSource(): Promise<void> {
+  await source.kubectl(`-n shop scale --replicas=0 ${apps.join(' ')}`);
+  await waitFor('the writers to end', async () => (await items(source, 'pods -l app')).length === 0, 120_000);
+}
+
+/** Everything but the status, which the source's own controllers write. */
+async function readSource(): Promise<unknown> {
+  const kinds = 'all,pvc,pv,sc,crd,secrets,configmaps,sa,widgets,gadgets,controllerrevisions';
+  return (await items(source, kinds)).map(({ status, metadata, ...rest }) => ({
+    ...rest,
+    metadata: { ...metadata, resourceVersion: '' },
+  }));
+}
+
+/** Runs the command, and kills it as soon as it has printed the line. */
+async function killAt(line: RegExp): Promise<void> {
+  const child = spawn(resolve(import.meta.dirname, '../../trimast'), ['--dir', target.dir, ...migrate, '--yes']);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk) => {
+      output += chunk;
+      if (line.test(output)) child.kill('SIGKILL');
+    });
+  const [, signal] = await once(child, 'close');
+  expect(signal, output).toBe('SIGKILL');
+}
+
+beforeAll(async () => {
+  const images = [makePostgresImage(postgresFolder()!, folder), makeToolsImage(postgresFolder()!, folder)];
+  if (given) copyFileSync(given, source.kubeconfig);
+  for (const cluster of given ? [target] : [source, target]) {
+    await cluster.up('--masters', '1', '--workers', '1');
+    for (const image of images) await cluster.must('image', 'load', image);
+  }
+  for (const image of given ? images : [])
+    await run('ctr', ['-a', process.env.TRIMAST_MIGRATE_CONTAINERD!, '-n', 'k8s.io', 'images', 'import', image]);
+
+  for (const name of ['data-db-0', 'files', 'outgrown', 'live']) {
+    mkdirSync(join(folder, name));
+    chmodSync(join(folder, name), 0o777);
+  }
+  const node = (await items(source, 'nodes'))[0]!.metadata!.name!;
+  await source.kubectl('create namespace shop');
+  await source.kubectl('apply -f -', localPathVolumes(node, folder));
+  // k3s installs this release itself, so its definitions are not copied.
+  const ofK3s = { 'meta.helm.sh/release-name': 'traefik-crd', 'meta.helm.sh/release-namespace': 'kube-system' };
+  await source.kubectl('apply -f -', list(definition('widgets', 'Widget'), definition('gadgets', 'Gadget', ofK3s)));
+  await source.kubectl('wait --for=condition=Established crd/widgets.example.test crd/gadgets.example.test');
+  await helm(source, 'install', 'shop', chart);
+  await helm(source, 'upgrade', 'shop', chart, '--set', 'greeting=second');
+  await source.kubectl('-n shop apply --server-side --field-manager=owner -f -', others);
+  await source.kubectl('-n shop patch widget blue --subresource=status --type=merge -p {"status":{"made":true}}');
+  const owner = {
+    apiVersion: 'example.test/v1',
+    kind: 'Widget',
+    name: 'blue',
+    uid: (await get(source, 'widget blue')).metadata!.uid,
+  };
+  await source.kubectl(
+    '-n shop create -f -',
+    list({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'of-blue', ownerReferences: [owner] } }),
+  );
+  await untilReady(source);
+  await source.kubectl('-n shop wait --for=condition=Complete job/once --timeout=120s');
+
+  await sql(source, 'create table orders as select n, md5(n::text) note from generate_series(1, 100000) n');
+  rows = await sql(source, rowsQuery);
+  await bash(source, 'files', makeFiles);
+  files = await bash(source, 'files', describeFiles);
+  await bash(source, 'outgrown', 'head -c 30000000 /dev/urandom >/data/large');
+}, 900_000);
+
+afterAll(async () => {
+  if (given) await source.tryKubectl(['delete', 'namespace', 'shop', '--timeout=60s']);
+  await Promise.all([target.destroy(), given || source.destroy()]);
+  rmSync(folder, { recursive: true, force: true });
+}, stepMs);
+
+test('a volume under a running writer is refused, with the command that stops the writer', async () => {
+  const { code, stdout, stderr } = await target.trimast(...migrate, '--yes');
+  expect(code, stdout + stderr).toBe(1);
+  expect(stdout).toContain('kubectl scale -n shop statefulset/db --replicas=0');
+  expect(stdout).toContain('kubectl scale -n shop deployment/files --replicas=0');
+  expect(stdout).not.toContain('system namespaces');
+  expect(await target.kubectl('get namespaces')).not.toContain('shop');
+});
+
+test(
+  'no helper pod starts without a yes',
+  async () => {
+    await stopSource();
+    sourceObjects = await readSource();
+    const { code, stdout, stderr } = await target.trimast(...migrate);
+    expect(code, stdout + stderr).toBe(2);
+    expect(stdout).toContain('helper pod in the SOURCE');
+    expect(await source.kubectl('-n shop get events')).not.toContain('trimast-migrate');
+  },
+  stepMs,
+);
+
+test(
+  'after kills during the copy, no workload is in the target yet',
+  async () => {
+    for (const line of [
+      /starting helper pods/,
+      /data-db-0: copying/,
+      /data-db-0: verifying/,
+      /files: copying/,
+      /outgrown: verified/,
+    ])
+      await killAt(line);
+    expect(await items(target, 'statefulsets,deployments,jobs,widgets')).toEqual([]);
+  },
+  stepMs,
+);
+
+test(
+  'a kind that the target lacks gives one message, and the rest is copied',
+  async () => {
+    // The source changes after this volume was verified.
+    writeFileSync(join(folder, 'outgrown/late'), 'late');
+    await killAt(/workload history/);
+    const { code, stdout, stderr } = await target.trimast(...migrate, '--yes');
+    expect(stderr).toContain('1 of the objects stayed behind');
+    expect(code).toBe(1);
+    expect(stdout.match(/lacks the kind.*\n.*/g)).toEqual([
+      expect.stringMatching(/Gadget.*\n.*gadgets.example.test\/shop\/old/),
+    ]);
+    await untilReady(target);
+  },
+  stepMs,
+);
+
+test(
+  'the rows and files are equal',
+  async () => {
+    expect(rows).toMatch(/^100000\|/);
+    expect(await sql(target, rowsQuery)).toBe(rows);
+    expect(files).toContain("$'./latin\\351\\377'");
+    expect(await bash(target, 'files', describeFiles)).toBe(files);
+    expect(Number(await bash(target, 'files', 'stat -c %b /data/sparse'))).toBeLessThan(100);
+    expect(await bash(target, 'outgrown', 'stat -c %s /data/large')).toBe('30000000\n');
+    expect(await bash(target, 'outgrown', 'cat /data/late')).toBe('late');
+    const { spec } = await get<PersistentVolumeClaim>(target, 'pvc data-db-0');
+    expect((await get<PersistentVolume>(target, `pv ${spec!.volumeName}`)).spec?.csi?.driver).toBe('local.trimast.io');
+  },
+  stepMs,
+);
+
+test('objects keep their status, owners, field managers and ports', async () => {
+  const widget = await get(target, 'widget blue');
+  expect(widget).toMatchObject({ spec: { size: 3 }, status: { made: true } });
+  expect((await get(target, 'configmap of-blue')).metadata?.ownerReferences).toMatchObject([
+    { uid: widget.metadata!.uid },
+  ]);
+  const larger = list({ apiVersion: 'example.test/v1', kind: 'Widget', metadata: { name: 'blue' }, spec: { size: 4 } });
+  await target.kubectl('-n shop apply --server-side --field-manager=owner -f -', larger);
+  expect((await get(target, 'serviceaccount default')).imagePullSecrets).toEqual([{ name: 'registry' }]);
+  await get(target, 'validatingwebhookconfiguration check');
+  const portOf = async (cluster: Cluster) => (await get<Service>(cluster, 'service db')).spec?.ports?.[0]?.nodePort;
+  expect(await portOf(target)).toBe(await portOf(source));
+});
+
+test(
+  'the source is as it was',
+  async () => {
+    expect(await readSource()).toEqual(sourceObjects);
+    await source.kubectl(`-n shop scale --replicas=1 ${apps.join(' ')}`);
+    await untilReady(source);
+    expect(await sql(source, rowsQuery)).toBe(rows);
+    expect(await bash(source, 'files', describeFiles)).toBe(files);
+  },
+  stepMs,
+);
+
+test(
+  'helm upgrade and rollback work, and the Job does not run again',
+  async () => {
+    await helm(target, 'upgrade', 'shop', chart, '--set', 'greeting=third', '--wait');
+    expect(await bash(target, 'files', 'echo $GREETING')).toBe('third\n');
+    await helm(target, 'rollback', 'shop', '1', '--wait');
+    expect(await bash(target, 'files', 'echo $GREETING')).toBe('first\n');
+    const [before, after] = await Promise.all([source, target].map((cluster) => get<Job>(cluster, 'job once')));
+    expect(after!.status).toMatchObject({ succeeded: 1, completionTime: before!.status!.completionTime });
+    expect(await items(target, 'pods -l job-name=once')).toEqual([]);
+  },
+  stepMs,
+);
+
+test(
+  'a later run adds the missing kind and hands over the CronJob, but overwrites nothing',
+  async () => {
+    const isSuspended = async () => (await get<CronJob>(target, 'cronjob yearly')).spec?.suspend;
+    expect(await isSuspended()).toBe(true);
+    await source.kubectl('-n shop patch cronjob yearly -p {"spec":{"suspend":true}}');
+    await target.kubectl('apply -f -', list(definition('gadgets', 'Gadget')));
+    await target.kubectl('wait --for=condition=Established crd/gadgets.example.test');
+    await sql(target, 'delete from orders where n > 10');
+    expect(await target.must(...migrate, '--yes')).toContain('Those writes do not reach the target');
+    expect(await get(target, 'gadget old')).toMatchObject({ spec: { size: 1 } });
+    expect(await get(target, 'widget blue')).toMatchObject({ spec: { size: 4 } });
+    expect(await isSuspended()).toBe(false);
+    expect(await sql(target, rowsQuery)).toMatch(/^10\|/);
+    expect(await target.kubectl('get all,pvc,secrets -A -l migrate.trimast.io/unfinished -o name')).toBe('');
+  },
+  stepMs,
+);
+
+test(
+  '--copy-live copies under a writer and says that it is not verified, once the helper image works',
+  async () => {
+    await source.kubectl('-n shop create -f -', live);
+    await source.kubectl('-n shop wait --for=condition=Ready pod/live --timeout=120s');
+    const failed = await target.trimast(...migrate, '--yes', '--copy-live', '--helper-image', postgresImage);
+    expect(failed.stderr).toContain(`cannot run ${postgresImage}`);
+    const { code, stderr } = await target.trimast(...migrate, '--yes', '--copy-live');
+    expect(stderr).toContain('shop/live changed while it was copied, so the copy is NOT verified');
+    expect(code).toBe(0);
+    await target.kubectl('-n shop wait --for=condition=Ready pod/live --timeout=120s');
+    expect(await items(source, 'pods -l migrate.trimast.io/helper')).toEqual([]);
+  },
+  stepMs,
+);

@@ -1,0 +1,125 @@
+/** `trimast migrate`: reports, asks, and copies. */
+import { HttpClient } from '../../client/http-client.ts';
+import { type ClusterAccess, loadKubeconfig } from '../../client/kubeconfig.ts';
+import { readClusters } from '../../migrate/inventory.ts';
+import { MigrationError, type MigrationOptions } from '../../migrate/model.ts';
+import { type Plan, planMigration } from '../../migrate/plan/plan.ts';
+import { renderReport, summarize } from '../../migrate/plan/report.ts';
+import { runMigration } from '../../migrate/run.ts';
+import { loadRecord, saveRecord } from '../../migrate/stored-record.ts';
+import { withTrial } from '../../migrate/trial.ts';
+import { CliError, describeError } from '../cli-error.ts';
+import { Progress } from '../progress.ts';
+import { type ClusterOptions, reachCluster } from '../reach/index.ts';
+import { confirmRecovery } from '../recovery/confirm.ts';
+import { usageError } from '../usage-error.ts';
+
+export interface MigrateOptions extends ClusterOptions {
+  readonly from: string;
+  readonly fromContext?: string;
+  readonly dryRun?: boolean;
+  readonly output?: string;
+  readonly namespace?: string[];
+  readonly exclude?: string[];
+  readonly include?: string[];
+  readonly storageClass?: [string, string][];
+  readonly node?: [string, string][];
+  readonly copyLive?: boolean;
+  readonly helperImage: string;
+  readonly yes?: boolean;
+}
+
+const print = (text: string) => process.stdout.write(text);
+
+export async function migrate(options: MigrateOptions): Promise<void> {
+  if (options.output && !options.dryRun) throw usageError('--output needs --dry-run');
+  const [from, to] = [sourceAccess(options), await reachCluster(options).api()];
+  const source = new HttpClient(from, { program: 'trimast-migrate' });
+  const target = new HttpClient(to, { program: 'trimast-migrate' });
+  try {
+    if (!options.output) print(`Source: ${from.server}\nTarget: ${to.server}\n\n`);
+    await planAndRun(source, target, options);
+  } catch (error) {
+    throw error instanceof MigrationError ? new CliError(describeError(error)) : error;
+  } finally {
+    source.close();
+    target.close();
+  }
+}
+
+function sourceAccess({ from, fromContext }: MigrateOptions): ClusterAccess {
+  try {
+    return loadKubeconfig(from, fromContext);
+  } catch (error) {
+    throw usageError(`--from: ${(error as Error).message}`);
+  }
+}
+
+async function planAndRun(source: HttpClient, target: HttpClient, options: MigrateOptions): Promise<void> {
+  const selection: MigrationOptions = {
+    namespaces: options.namespace ?? [],
+    exclude: options.exclude ?? [],
+    include: options.include ?? [],
+    storageClasses: new Map(options.storageClass),
+    nodes: new Map(options.node),
+    copyLive: options.copyLive ?? false,
+  };
+  const clusters = await readClusters(source, target);
+  if (clusters.source.id === clusters.target.id)
+    throw usageError('the source and the target are the same cluster: name the target with --kubeconfig or --dir');
+  if (!clusters.target.resources.some(({ group }) => group.endsWith('.trimast.io')))
+    throw usageError('the target is not a Trimast cluster: name it with --kubeconfig or --dir');
+  const record = await loadRecord(target, clusters.source.id);
+  const plan = await withTrial(planMigration(clusters.source, clusters.target, selection, record), target);
+  print(options.output ? `${JSON.stringify(summarize(plan), undefined, 2)}\n` : `${renderReport(plan)}\n`);
+
+  // Saved even if the run is refused, since the user's next step is to scale the source down.
+  if (!options.dryRun) await saveRecord(target, plan.source.id, plan.record);
+  if (plan.findings.some(({ level }) => level === 'blocker')) {
+    const replicas = options.dryRun
+      ? 'Run once without --dry-run before you scale anything down, so that the replica counts are saved'
+      : 'The replica counts are saved, and the target will start with them';
+    throw new CliError(`nothing was copied: see "Must be resolved first". ${replicas}`);
+  }
+  if (options.dryRun) return;
+  if (!options.yes && !(await confirm(plan, options.helperImage))) throw new CliError('nothing was copied');
+
+  const postponed = await run(plan, source, target, { ...selection, helperImage: options.helperImage });
+  const left = plan.findings.filter(({ level }) => level === 'left').flatMap(({ subjects }) => subjects);
+  const shortfalls = [
+    ...(left.length > 0 ? [`${left.length} of the objects stayed behind: see "Will stay behind"`] : []),
+    ...postponed.map((id) => `${id} is not copied, because its Service has no ready pod: migrate again once it has`),
+  ];
+  if (shortfalls.length > 0) throw new CliError(`the migration is incomplete:\n  ${shortfalls.join('\n  ')}`);
+  print('The migration is complete. Check the pods with "trimast get pods -A".\n');
+}
+
+function confirm({ volumes }: Plan, image: string): Promise<boolean> {
+  const count = volumes.flatMap((group) => group.volumes).length;
+  if (count === 0) return confirmRecovery('Copy these objects, and start their workloads in the target?');
+  print(`Each volume is read by a helper pod in the SOURCE, which runs ${image} as root and mounts it read-only.\n`);
+  return confirmRecovery(`Start these helper pods (${count}), copy, and start the workloads in the target?`);
+}
+
+/** The first interrupt removes the helper pods, and a second one ends the process at once. */
+async function run(
+  plan: Plan,
+  source: HttpClient,
+  target: HttpClient,
+  options: MigrationOptions & { helperImage: string },
+): Promise<string[]> {
+  const progress = new Progress();
+  const interrupt = new AbortController();
+  const stop = () => interrupt.abort(new MigrationError('interrupted: the same command resumes the migration'));
+  process.once('SIGINT', stop).once('SIGTERM', stop);
+  try {
+    return await runMigration(plan, source, target, {
+      ...options,
+      signal: interrupt.signal,
+      tell: (text) => progress.done(text),
+      warn: (text) => process.stderr.write(`warning: ${text}\n`),
+    });
+  } finally {
+    process.off('SIGINT', stop).off('SIGTERM', stop);
+  }
+}

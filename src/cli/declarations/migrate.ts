@@ -1,0 +1,30 @@
+/** `trimast migrate`. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { anywhereCommand, collect } from './shared.ts';
+
+function pair(text: string, before: [string, string][] = []): [string, string][] {
+  const [, from, to] = /^([^=]*)=([^=]+)$/.exec(text) ?? [];
+  if (from === undefined || to === undefined) throw new InvalidArgumentError('expected OLD=NEW.');
+  return [...before, [from, to]];
+}
+
+export function addMigrateCommand(program: Command): void {
+  anywhereCommand(program, 'migrate', "copy another cluster's objects, Helm releases and volumes into this one")
+    .requiredOption('--from <kubeconfig>', 'kubeconfig of the source cluster')
+    .option('--from-context <name>', 'context in that file (default: its current context)')
+    .option('--dry-run', 'only print the report')
+    .option('-o, --output <format>', 'json')
+    .option('-n, --namespace <name>', 'only this namespace and the cluster-scoped objects (repeatable)', collect)
+    .option('--exclude <pattern>', 'leave out RESOURCE.GROUP/NAMESPACE/NAME; * matches any text (repeatable)', collect)
+    .option('--include <pattern>', 'also copy these objects of system namespaces (repeatable)', collect)
+    .option('--storage-class <old=new>', "put a class's claims into another class (repeatable)", pair)
+    .option('--node <old=new>', "replace a node's name in selectors and affinities (repeatable)", pair)
+    .option('--copy-live', 'copy volumes even while pods write to them')
+    .option(
+      '--helper-image <image>',
+      'image with bash and GNU tar, findutils and coreutils',
+      'docker.io/library/debian:13-slim',
+    )
+    .option('--yes', 'do not ask, not even before starting helper pods in the source')
+    .action(async (_, command: Command) => (await import('../commands/migrate.ts')).migrate(command.optsWithGlobals()));
+}

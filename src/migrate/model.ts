@@ -1,0 +1,117 @@
+/** What a migration knows about a cluster, and the marks by which it finds its own work again. */
+import { qualifiedResource } from '../api/status.ts';
+import type { KubernetesObject, TypedObject } from '../api/types.ts';
+import type { DiscoveredResource } from '../client/discovery.ts';
+
+/** All progress is kept on the target's objects, so any machine can resume a migration. */
+export const marks = {
+  /** Annotation of every copied object: the ID of its source cluster. */
+  source: 'migrate.trimast.io/source',
+  /** Label of an object that still lacks its status or field managers. Unlike an annotation, no ReplicaSet inherits it. */
+  unfinished: 'migrate.trimast.io/unfinished',
+  /** Annotation of a CronJob that is suspended only because it still runs in the source. */
+  held: 'migrate.trimast.io/held',
+  /** Annotation of a claim: `copying HELPER`, `copied SOURCE-STAMP TARGET-STAMP` or `done`. */
+  data: 'migrate.trimast.io/data',
+  /** Label of a helper pod: the ID of the target cluster. */
+  helper: 'migrate.trimast.io/helper',
+} as const;
+
+export const crdType = 'customresourcedefinitions.apiextensions.k8s.io';
+export const classType = 'storageclasses.storage.k8s.io';
+export const claimType = 'persistentvolumeclaims';
+export const jobType = 'jobs.batch';
+export const cronJobType = 'cronjobs.batch';
+
+export interface Item {
+  /** `deployments.apps/shop/web`, or `namespaces/shop`. */
+  readonly id: string;
+  /** `deployments.apps`. */
+  readonly type: string;
+  readonly namespace: string | undefined;
+  readonly name: string;
+  readonly resource: DiscoveredResource;
+  readonly object: KubernetesObject;
+}
+
+export function idOf(type: string, namespace: string | undefined, name: string): string {
+  return namespace ? `${type}/${namespace}/${name}` : `${type}/${name}`;
+}
+
+export function itemOf(resource: DiscoveredResource, object: KubernetesObject): Item {
+  const type = qualifiedResource(resource);
+  const { namespace, name = '' } = object.metadata ?? {};
+  return { id: idOf(type, namespace, name), type, namespace, name, resource, object };
+}
+
+/** The objects of one cluster at one time. */
+export class Inventory {
+  /** The UID of `kube-system`. */
+  readonly id: string;
+  readonly resources: readonly DiscoveredResource[];
+  readonly items: readonly Item[];
+  /** Why a type could not be listed. */
+  readonly unreadable: ReadonlyMap<string, string>;
+  readonly #byId: ReadonlyMap<string, Item>;
+  readonly #byUid: ReadonlyMap<string | undefined, Item>;
+  readonly #byType: ReadonlyMap<string, Item[]>;
+
+  constructor(
+    resources: readonly DiscoveredResource[],
+    items: readonly Item[],
+    unreadable = new Map<string, string>(),
+  ) {
+    this.resources = resources;
+    this.items = items;
+    this.unreadable = unreadable;
+    this.#byId = new Map(items.map((item) => [item.id, item]));
+    this.#byUid = new Map(items.map((item) => [item.object.metadata?.uid, item]));
+    this.#byType = Map.groupBy(items, ({ type }) => type);
+    this.id = this.get('namespaces/kube-system')?.object.metadata?.uid ?? '';
+  }
+
+  get(id: string): Item | undefined {
+    return this.#byId.get(id);
+  }
+
+  withUid(uid: string): Item | undefined {
+    return this.#byUid.get(uid);
+  }
+
+  ofType(type: string): readonly Item[] {
+    return this.#byType.get(type) ?? [];
+  }
+
+  objects<T extends TypedObject>(type: string): T[] {
+    return this.ofType(type).map(({ object }) => object as TypedObject as T);
+  }
+
+  controllerOf({ object }: Item): Item | undefined {
+    const reference = object.metadata?.ownerReferences?.find(({ controller }) => controller);
+    return reference && this.withUid(reference.uid);
+  }
+}
+
+export interface MigrationOptions {
+  /** Empty: all. */
+  readonly namespaces: readonly string[];
+  readonly exclude: readonly string[];
+  readonly include: readonly string[];
+  /** From the source's name to the target's. */
+  readonly storageClasses: ReadonlyMap<string, string>;
+  readonly nodes: ReadonlyMap<string, string>;
+  readonly copyLive: boolean;
+}
+
+/** A failure whose message tells the user what to do. */
+export class MigrationError extends Error {
+  override readonly name = 'MigrationError';
+}
+
+export function annotationOf(object: TypedObject | undefined, key: string): string | undefined {
+  return object?.metadata?.annotations?.[key];
+}
+
+export function labelOf(object: TypedObject | undefined, key: string): string | undefined {
+  return object?.metadata?.labels?.[key];
+}

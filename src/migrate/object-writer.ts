@@ -1,0 +1,157 @@
+/** Creates the planned objects in the target. Every step can be repeated, and none replaces what somebody else made. */
+import type { Job } from '../api/generated/types/batch-v1.ts';
+import type { Service } from '../api/generated/types/core-v1.ts';
+import type { OwnerReference } from '../api/generated/types/meta-v1.ts';
+import { ApiError, isReason } from '../api/status.ts';
+import type { KubernetesObject } from '../api/types.ts';
+import type { HttpClient } from '../client/http-client.ts';
+import { resourcePath } from '../client/paths.ts';
+import { annotationOf, cronJobType, type Item, jobType, labelOf, MigrationError, marks } from './model.ts';
+import { dropClusterIps, dropNodePorts } from './plan/addresses.ts';
+import { isOurs } from './plan/context.ts';
+import type { Copy, Plan } from './plan/plan.ts';
+import { isJobFinished, specOf } from './plan/workloads.ts';
+import { retrying } from './retry.ts';
+
+export class ObjectWriter {
+  readonly #client: HttpClient;
+  readonly #plan: Plan;
+  readonly #warn: (text: string) => void;
+  /** By ID, what this run has created or found. */
+  readonly #written = new Map<string, KubernetesObject>();
+
+  constructor(client: HttpClient, plan: Plan, warn: (text: string) => void) {
+    this.#client = client;
+    this.#plan = plan;
+    this.#warn = warn;
+  }
+
+  /** @returns the target's object, which is somebody else's if they created it since the plan was made */
+  async write(copy: Copy): Promise<KubernetesObject> {
+    const object = copy.present ?? (await this.#create(copy));
+    this.#written.set(copy.id, object);
+    if (isOurs(object, this.#plan.source)) {
+      const isReleased = copy.item.type === cronJobType && copy.resume && annotationOf(object, marks.held);
+      if (labelOf(object, marks.unfinished) || isReleased) await retrying(() => this.#finish(copy)).catch(unlessGone);
+    } else if (copy.item.type === 'serviceaccounts' && copy.item.name === 'default') {
+      await retrying(() => this.#completeAccount(copy));
+    } else {
+      this.#warn(`${copy.id} has appeared in the target meanwhile, and is kept`);
+    }
+    return object;
+  }
+
+  /** Adds the references to owners that were created after their dependent. */
+  async link({ id, item }: Copy): Promise<void> {
+    const missing = (object: KubernetesObject) => {
+      const present = object.metadata?.ownerReferences ?? [];
+      const hasController = present.some(({ controller }) => controller);
+      return this.#ownersOf(item).filter(
+        ({ uid, controller }) => !present.some((owner) => owner.uid === uid) && !(controller && hasController),
+      );
+    };
+    const known = this.#written.get(id);
+    if (!known || !isOurs(known, this.#plan.source) || missing(known).length === 0) return;
+    await retrying(async () => {
+      const object = await this.#get(item);
+      const { resourceVersion, ownerReferences = [] } = object.metadata!;
+      const metadata = { resourceVersion, ownerReferences: [...ownerReferences, ...missing(object)] };
+      this.#written.set(id, missing(object).length > 0 ? await this.#patch(item, { metadata }) : object);
+    }).catch(unlessGone);
+  }
+
+  /** Only owners that exist: the garbage collector deletes an object whose owners' UIDs are unknown. */
+  #ownersOf({ object }: Item): OwnerReference[] {
+    return (object.metadata?.ownerReferences ?? []).flatMap((reference) => {
+      const id = this.#plan.source.withUid(reference.uid)?.id ?? '';
+      const owner = (this.#written.get(id) ?? this.#plan.target.get(id)?.object)?.metadata;
+      return owner?.uid && !owner.deletionTimestamp ? [{ ...reference, uid: owner.uid }] : [];
+    });
+  }
+
+  async #create({ id, item, object: planned }: Copy): Promise<KubernetesObject> {
+    const object = structuredClone(planned);
+    object.metadata!.ownerReferences = this.#ownersOf(item);
+    const post = async (): Promise<KubernetesObject> => {
+      const response = await this.#client.transport.send({
+        method: 'POST',
+        path: `${resourcePath(item.resource, item.namespace)}?fieldValidation=Warn`,
+        body: JSON.stringify(object),
+        onWarning: (text) => text.includes('unknown field') && this.#warn(`${id}: the target drops the ${text}`),
+      });
+      return JSON.parse(response.toString('utf8'));
+    };
+    for (;;) {
+      try {
+        // A master may not serve a new CRD yet.
+        return await retrying(post, ({ reason }) => reason === 'NotFound');
+      } catch (error) {
+        if (isReason(error, 'AlreadyExists')) return this.#get(item);
+        const lost = item.type === 'services' && releaseAddress(object as Service, error);
+        if (!lost) throw error;
+        this.#warn(`${id} gets a new ${lost}: ${(error as Error).message}`);
+      }
+    }
+  }
+
+  /** Sets the status, and then in one write restores the field managers, resumes the object and marks it finished. */
+  async #finish({ item, status, resume }: Copy): Promise<void> {
+    let object = await this.#get(item);
+    const isJob = item.type === jobType;
+    // A CronJob that somebody has resumed has later runs on record than the source.
+    const hasOwnStatus = isJob ? isJobFinished(object as Job) : item.type === cronJobType && !specOf(object).suspend;
+    if (status && !hasOwnStatus) object = await this.#client.update(item.resource, { ...object, status }, 'status');
+    if (isJob && resume && !isJobFinished(object as Job))
+      throw new MigrationError('the target did not accept that it has finished, so it stays suspended');
+    // Server-side apply, as by Helm 4 or Flux, would otherwise conflict with the migration on every field.
+    const managedFields = item.object.metadata?.managedFields?.filter(({ subresource }) => subresource !== 'status');
+    await this.#patch(item, {
+      metadata: {
+        ...(isJob && { resourceVersion: object.metadata?.resourceVersion }),
+        ...(managedFields?.length && labelOf(object, marks.unfinished) && { managedFields }),
+        labels: { [marks.unfinished]: null },
+        ...(resume && { annotations: { [marks.held]: null } }),
+      },
+      ...(resume && { spec: { suspend: false } }),
+    });
+  }
+
+  /** Gives the `default` account that the target made the settings of the source's, where it has none. */
+  async #completeAccount({ item, object }: Copy): Promise<void> {
+    const { metadata, ...present } = await this.#get(item);
+    const { [marks.unfinished]: _, ...labels } = object.metadata?.labels ?? {};
+    await this.#patch(item, {
+      ...object,
+      ...present,
+      metadata: {
+        resourceVersion: metadata?.resourceVersion,
+        labels: { ...labels, ...metadata?.labels },
+        annotations: { ...object.metadata?.annotations, ...metadata?.annotations },
+      },
+    });
+  }
+
+  #get(item: Item): Promise<KubernetesObject> {
+    return this.#client.get(item.resource, item);
+  }
+
+  #patch(item: Item, patch: object): Promise<KubernetesObject> {
+    return this.#client.patch(item.resource, item, 'merge', patch);
+  }
+}
+
+/** A controller may delete an object at once, such as a finished Job after its time to live. */
+function unlessGone(error: unknown): void {
+  if (!isReason(error, 'NotFound')) throw error;
+}
+
+/** Removes from the Service what the target has refused to allocate, and names it. */
+function releaseAddress(service: Service, error: unknown): string | undefined {
+  if (!(error instanceof ApiError) || error.reason !== 'Invalid') return undefined;
+  const before = JSON.stringify(service);
+  const isPort = /nodePort/i.test(error.message);
+  if (isPort) dropNodePorts(service, (port) => error.message.includes(`${port}`));
+  else if (/clusterIP/.test(error.message) && service.spec?.clusterIP !== 'None') dropClusterIps(service);
+  if (JSON.stringify(service) === before) return undefined;
+  return isPort ? 'node port' : 'cluster IP';
+}

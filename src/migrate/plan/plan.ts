@@ -1,0 +1,124 @@
+/** From the inventories of both clusters to what must be done, and what the user must know first. Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Service } from '../../api/generated/types/core-v1.ts';
+import type { KubernetesObject } from '../../api/types.ts';
+import { claimType, classType, crdType, type Inventory, type Item, type MigrationOptions } from '../model.ts';
+import { addressFitter } from './addresses.ts';
+import { backendsOf, checkCopies, checkReleases, withoutOrphanedWebhooks } from './checks.ts';
+import { isOurs, type PlanContext } from './context.ts';
+import { type Finding, Findings } from './findings.ts';
+import { type SourceRecord, updateRecord } from './record.ts';
+import { isHistory, selectItems } from './select.ts';
+import { planStorage } from './storage.ts';
+import { isCustom, type Transformed, transform } from './transform.ts';
+import { planVolumes, type VolumeGroup } from './volumes.ts';
+import { workloadTypes } from './workloads.ts';
+
+/** In order. Nothing that can start a pod, which includes an operator's objects, comes before the volume data. */
+export const stages = [
+  'namespaces and definitions',
+  'service accounts',
+  'volumes',
+  'services with their addresses',
+  'configuration',
+  'custom resources',
+  'workload history',
+  // Before their operators, which would otherwise create them anew.
+  'workloads of operators',
+  'webhook servers',
+  'webhooks',
+  'workloads',
+  // These could reject or rescale what comes before.
+  'quotas, autoscalers, policies and charts',
+] as const;
+export type Stage = (typeof stages)[number];
+
+export interface Copy extends Transformed {
+  readonly id: string;
+  readonly item: Item;
+  readonly stage: Stage;
+  /** The target's object, if an earlier run created it. */
+  readonly present: KubernetesObject | undefined;
+}
+
+export interface Plan {
+  readonly source: Inventory;
+  readonly target: Inventory;
+  readonly record: SourceRecord;
+  readonly copies: readonly Copy[];
+  /** Those whose data is not there yet. */
+  readonly volumes: readonly VolumeGroup[];
+  readonly findings: readonly Finding[];
+}
+
+const firstTypes = ['namespaces', crdType, classType, 'priorityclasses.scheduling.k8s.io'];
+const lastTypes = /^(resourcequotas$|horizontalpodautoscalers\.|\w+admissionpolicybindings\.)|\.helm\.cattle\.io$/;
+
+export function planMigration(
+  source: Inventory,
+  target: Inventory,
+  options: MigrationOptions,
+  earlier: SourceRecord,
+): Plan {
+  const findings = new Findings();
+  const context: PlanContext = { source, target, options, findings, record: updateRecord(earlier, source) };
+  const storage = planStorage(selectItems(context), context);
+  const items = withoutOrphanedWebhooks(storage.items, context);
+  checkReleases(items, context);
+  const backendNamespaces = new Set(items.flatMap(backendsOf).map(({ namespace }) => namespace));
+  const fitAddresses = addressFitter(context);
+  const copies = items.flatMap((item): Copy[] => {
+    const present = target.get(item.id)?.object;
+    if (present && !isOurs(present, source) && !isDefaultAccount(item, context)) {
+      const text = 'The target has other objects of these names, and keeps them';
+      if (item.type !== 'namespaces' && item.type !== claimType && differs(item.object, present))
+        findings.add('warning', text, item.id);
+      return [];
+    }
+    if (present && ['configmaps', 'secrets'].includes(item.type) && hasOtherData(item.object, present))
+      findings.add('warning', 'These differ from their earlier copies. Delete a copy to have it made again', item.id);
+    const transformed = transform(item, context);
+    if (item.type === 'services' && !present) fitAddresses(item.id, transformed.object as Service);
+    const stage = stageOf(item, transformed.object, backendNamespaces, context);
+    return [{ ...transformed, id: item.id, item, stage, present: isOurs(present, source) ? present : undefined }];
+  });
+  checkCopies(copies, context);
+  const volumes = planVolumes(copies, storage, context);
+  return { source, target, record: context.record, copies, volumes, findings: findings.all() };
+}
+
+/** The target makes this account itself in each namespace that the migration creates. */
+function isDefaultAccount({ type, name, namespace }: Item, { source, target }: PlanContext): boolean {
+  return (
+    type === 'serviceaccounts' && name === 'default' && isOurs(target.get(`namespaces/${namespace}`)?.object, source)
+  );
+}
+
+function differs(theirs: KubernetesObject, ours: KubernetesObject): boolean {
+  const fields = Object.keys(theirs).filter((field) => !['apiVersion', 'metadata', 'status'].includes(field));
+  return fields.some((field) => !isDeepStrictEqual(theirs[field], ours[field]));
+}
+
+function hasOtherData(theirs: KubernetesObject, ours: KubernetesObject): boolean {
+  return theirs.type !== 'kubernetes.io/service-account-token' && differs(theirs, ours);
+}
+
+function stageOf(
+  item: Item,
+  object: KubernetesObject,
+  backendNamespaces: ReadonlySet<string>,
+  context: PlanContext,
+): Stage {
+  const { type } = item;
+  if (firstTypes.includes(type)) return 'namespaces and definitions';
+  if (type === 'serviceaccounts') return 'service accounts';
+  if (type === claimType || type === 'persistentvolumes') return 'volumes';
+  // Otherwise another Service could be given their address at random.
+  if (type === 'services' && (object as Service).spec?.clusterIP) return 'services with their addresses';
+  if (lastTypes.test(type)) return 'quotas, autoscalers, policies and charts';
+  if (backendsOf(item).length > 0 || type.includes('webhookconfigurations.')) return 'webhooks';
+  if (isHistory(item, context.source)) return 'workload history';
+  if (!workloadTypes.includes(type)) return isCustom(item, context) ? 'custom resources' : 'configuration';
+  if (context.source.controllerOf(item)) return 'workloads of operators';
+  return backendNamespaces.has(item.namespace!) ? 'webhook servers' : 'workloads';
+}

@@ -1,0 +1,133 @@
+/** Decides which objects of the source are to be in the target. */
+import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
+import type { Job } from '../../api/generated/types/batch-v1.ts';
+import type { Pod } from '../../api/generated/types/core-v1.ts';
+import { qualifiedResource } from '../../api/status.ts';
+import { claimType, crdType, type Inventory, type Item, jobType } from '../model.ts';
+import { isOurs, type PlanContext } from './context.ts';
+import { isSystemObject, systemNamespaces } from './system-objects.ts';
+import { isJobFinished, isPodFinished } from './workloads.ts';
+
+/** `*` stands for any text. A pattern also matches all that is below it: `secrets`, `secrets/shop`. */
+export function matcherOf(pattern: string): (id: string) => boolean {
+  const literal = (text: string) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&');
+  const expression = new RegExp(`^${pattern.split(/\*+/).map(literal).join('.*')}(/|$)`);
+  return (id) => expression.test(id);
+}
+
+function anyOf(patterns: readonly string[]): (item: Item) => boolean {
+  const matchers = patterns.map(matcherOf);
+  return ({ id, namespace }) =>
+    matchers.some((matches) => matches(id) || (namespace && matches(`namespaces/${namespace}`)));
+}
+
+/** What a workload keeps of its past: old ReplicaSets, revisions, and a CronJob's Jobs. */
+export function isHistory(item: Item, source: Inventory): boolean {
+  const owner = source.controllerOf(item);
+  const isKept = ['replicasets.apps', 'controllerrevisions.apps', jobType].includes(item.type);
+  return isKept && owner !== undefined && ['apps', 'batch'].includes(owner.resource.group);
+}
+
+export function selectItems(context: PlanContext): Item[] {
+  const { source, options, findings } = context;
+  checkSelection(context);
+  const [isExcluded, isIncluded] = [anyOf(options.exclude), anyOf(options.include)];
+  const candidates = source.items.filter((item) => {
+    const namespace = item.type === 'namespaces' ? item.name : item.namespace;
+    if (namespace && options.namespaces.length > 0 && !options.namespaces.includes(namespace)) return false;
+    if (isSystemObject(item, source) || isExcluded(item) || isTransient(item, context)) return false;
+    if (!namespace || !systemNamespaces.has(namespace) || isIncluded(item)) return true;
+    const isChart = item.resource.group === 'helm.cattle.io' && item.name !== 'traefik';
+    if (isChart || isHistory(item, source)) return true;
+    const text = 'Objects in system namespaces are not copied. Name those that you need with --include';
+    if (item.namespace) findings.add('warning', text, item.id);
+    return false;
+  });
+  const ids = new Set(candidates.map(({ id }) => id));
+  const served = servedVersions(context, candidates);
+  return candidates.filter((item) => {
+    if (isHistory(item, source)) return belongsToCopy(item, ids, context);
+    const { type, resource } = item;
+    if (served.has(`${type} ${resource.version}`)) return true;
+    const missing = `The target lacks the kind ${resource.kind} (${type}, ${resource.version})`;
+    findings.add('left', `${missing}. Install what provides it and migrate again, or pass --exclude ${type}`, item.id);
+    return false;
+  });
+}
+
+/** A misspelt name must not look like an empty selection. */
+function checkSelection({ source, target, options, findings }: PlanContext): void {
+  for (const name of options.namespaces)
+    if (!source.get(`namespaces/${name}`))
+      findings.add('blocker', '--namespace: the source has no such namespace', name);
+  const known = [...source.items.map(({ id }) => id), ...source.resources.map(qualifiedResource)];
+  for (const flag of ['exclude', 'include'] as const)
+    for (const pattern of options[flag])
+      if (!known.some(matcherOf(pattern)))
+        findings.add(
+          'blocker',
+          `--${flag} matches nothing. Write RESOURCE.GROUP/NAMESPACE/NAME, with * for any text`,
+          pattern,
+        );
+  const isExcluded = (type: string) => options.exclude.some((pattern) => matcherOf(pattern)(type));
+  for (const [side, { unreadable }] of Object.entries({ source, target }))
+    for (const [type, reason] of unreadable)
+      if (!isExcluded(type))
+        findings.add(
+          'blocker',
+          `Cannot list ${type} in the ${side}: ${reason}. Repair that, or pass --exclude ${type}`,
+        );
+  for (const { name, object } of source.ofType('apiservices.apiregistration.k8s.io')) {
+    const { conditions = [] } = (object.status ?? {}) as { conditions?: { type: string; status: string }[] };
+    if (conditions.some(({ type, status }) => type === 'Available' && status !== 'True'))
+      findings.add(
+        'warning',
+        'These APIs are unavailable in the source, so any objects of theirs are not copied',
+        name,
+      );
+  }
+}
+
+/** Objects that are ending, that their controller makes again, or that mean nothing in another cluster. */
+function isTransient(item: Item, { source, findings }: PlanContext): boolean {
+  const { id, type, resource, object } = item;
+  const warn = (text: string) => findings.add('warning', text, id);
+  const controller = object.metadata?.ownerReferences?.find((owner) => owner.controller);
+  const namespace = source.get(`namespaces/${item.namespace ?? ''}`);
+  if (type === 'pods') {
+    if (controller || isPodFinished(object as Pod)) return true;
+    if (((object as Pod).spec?.restartPolicy ?? 'Always') !== 'Always') {
+      warn('Pods that run to completion are not copied, because they would run again');
+      return true;
+    }
+  }
+  if (object.metadata?.deletionTimestamp || namespace?.object.metadata?.deletionTimestamp) {
+    if (type === claimType) warn('Claims that are being deleted are not copied');
+    return true;
+  }
+  if (resource.group === 'snapshot.storage.k8s.io') {
+    if (resource.resource === 'volumesnapshots') warn('Volume snapshots are not copied');
+    return true;
+  }
+  // Ephemeral volumes and device claims.
+  return controller?.kind === 'Pod' && controller.apiVersion === 'v1';
+}
+
+/** History goes only into a workload that the migration is still to create. */
+function belongsToCopy(item: Item, selected: ReadonlySet<string>, { source, target }: PlanContext): boolean {
+  const owner = source.controllerOf(item)!;
+  // A CronJob's current run ends in the source. A suspended copy could block its next ones.
+  if (item.type === jobType && !isJobFinished(item.object as Job)) return false;
+  return selected.has(owner.id) && (!target.get(owner.id) || isOurs(target.get(item.id)?.object, source));
+}
+
+/** `TYPE VERSION` of all that the target serves now or once the CRDs are copied. */
+function servedVersions({ source, target }: PlanContext, candidates: readonly Item[]): Set<string> {
+  const served = new Set(target.resources.map((one) => `${qualifiedResource(one)} ${one.version}`));
+  for (const { id, type, name, object } of candidates) {
+    if (type !== crdType || (target.get(id) && !isOurs(target.get(id)?.object, source))) continue;
+    for (const version of (object as unknown as CustomResourceDefinition).spec?.versions ?? [])
+      if (version.served) served.add(`${name} ${version.name}`);
+  }
+  return served;
+}

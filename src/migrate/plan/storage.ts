@@ -1,0 +1,203 @@
+/** Decides for each claim whether its data is copied, and which classes and PersistentVolumes the target needs. */
+import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
+import { qualifiedResource } from '../../api/status.ts';
+import { annotationOf, claimType, classType, type Item, idOf, itemOf, marks } from '../model.ts';
+import { isOurs, type PlanContext } from './context.ts';
+import { renameClass } from './transform.ts';
+import { specOf } from './workloads.ts';
+
+export const localDriver = 'local.trimast.io';
+const localClass = 'local';
+const nodeLocalProvisioners = new Set([
+  localDriver,
+  'rancher.io/local-path',
+  'openebs.io/local',
+  'microk8s.io/hostpath',
+  'k8s.io/minikube-hostpath',
+]);
+
+export interface StoragePlan {
+  /** The selected items, with the classes and PersistentVolumes that the target is to have. */
+  readonly items: Item[];
+  /** IDs of the claims whose data is copied. */
+  readonly copied: ReadonlySet<string>;
+  /** IDs of the claims that are bound to the same network volume in both clusters. */
+  readonly shared: ReadonlySet<string>;
+}
+
+export function volumeOf({ object }: Item, { source }: Pick<PlanContext, 'source'>): PersistentVolume | undefined {
+  const { spec, status } = object as PersistentVolumeClaim;
+  if (status?.phase !== 'Bound') return undefined;
+  return source.get(`persistentvolumes/${spec?.volumeName}`)?.object as PersistentVolume | undefined;
+}
+
+const isOnNode = ({ spec }: PersistentVolume) =>
+  Boolean(spec?.hostPath ?? spec?.local) || spec?.csi?.driver === localDriver;
+const isNetworkVolume = ({ spec }: PersistentVolume) => Boolean(spec?.nfs ?? spec?.iscsi);
+
+export function planStorage(selected: readonly Item[], context: PlanContext): StoragePlan {
+  const { source, target, options, findings } = context;
+  checkClassNames(context);
+  const copied = new Set<string>();
+  const shared = new Set<string>();
+  const sharedVolumes = new Set<string | undefined>();
+  /** Classes that keep their name, with Trimast's driver behind it: charts and claim templates then stay valid. */
+  const aliases = new Set<string>();
+  for (const item of selected)
+    if (item.type === classType && nodeLocalProvisioners.has((item.object as unknown as StorageClass).provisioner))
+      aliases.add(item.name);
+
+  const claims = new Map<string, Item>();
+  for (const item of selected.filter(({ type }) => type === claimType)) {
+    const claim = structuredClone(item.object) as PersistentVolumeClaim;
+    const spec = claim.spec!;
+    const block = (text: string) => findings.add('blocker', text, item.id);
+    const volume = volumeOf(item, context);
+    const present = target.get(item.id)?.object;
+    const className = spec.storageClassName ?? '';
+    claims.set(item.id, { ...item, object: { ...claim } });
+    if (present && !isOurs(present, source)) {
+      block(
+        'The target has other claims of these names, and workloads would start on their data. Delete or --exclude them',
+      );
+    } else if (!volume) {
+      if (claim.status?.phase === 'Lost' || claim.status?.phase === 'Bound')
+        block('Claims have lost their volume. Repair or --exclude them');
+    } else if (isNetworkVolume(volume) && !options.storageClasses.has(className)) {
+      shared.add(item.id);
+      sharedVolumes.add(spec.volumeName);
+      findings.add(
+        'warning',
+        'NFS and iSCSI volumes are not copied. The target mounts the same ones, and never deletes them',
+        item.id,
+      );
+    } else if (spec.volumeMode === 'Block') {
+      block('Raw block volumes cannot be copied. Pass --exclude for them, and move their data yourself');
+    } else if (present && annotationOf(present, marks.data) === undefined) {
+      if ((present as PersistentVolumeClaim).status?.phase === 'Bound')
+        findings.add(
+          'warning',
+          'Claims were copied empty, and now have different volumes in the two clusters',
+          item.id,
+        );
+      else
+        block(
+          'Claims were copied before they had a volume. Delete them in the target to copy their data, or --exclude them',
+        );
+    } else {
+      copied.add(item.id);
+      for (const field of [
+        'volumeName',
+        'selector',
+        'dataSource',
+        'dataSourceRef',
+        'volumeAttributesClassName',
+      ] as const)
+        delete spec[field];
+      if (className === '' && !options.storageClasses.has('')) spec.storageClassName = localClass;
+      else if (isOnNode(volume)) aliases.add(className);
+      fitToClass(item.id, claim, aliases, context);
+    }
+  }
+  for (const name of options.storageClasses.keys()) aliases.delete(name);
+  const classes = [...aliases]
+    .filter((name) => {
+      const present = target.get(`${classType}/${name}`);
+      return !present || isOurs(present.object, source);
+    })
+    .map((name) => aliasOf(name, context));
+  if (classes.length > 0 && !target.get(`csidrivers.storage.k8s.io/${localDriver}`))
+    findings.add(
+      'blocker',
+      `The target lacks the CSIDriver ${localDriver}: see "Recreate the storage class" in docs/use/volumes.md`,
+    );
+
+  const others = selected.flatMap((item) => {
+    if (item.type === classType && (aliases.has(item.name) || options.storageClasses.has(item.name))) return [];
+    if (item.type !== 'persistentvolumes') return [claims.get(item.id) ?? item];
+    if (sharedVolumes.has(item.name)) return [item];
+    const text = 'PersistentVolumes without a claim are not copied, nor is their data';
+    if ((item.object as PersistentVolume).status?.phase !== 'Bound') findings.add('warning', text, item.id);
+    return [];
+  });
+  warnOfEmptyClaims(selected, context);
+  return { items: [...classes, ...others], copied, shared };
+}
+
+function checkClassNames({ source, target, options, findings }: PlanContext): void {
+  const used = new Set(
+    source.objects<PersistentVolumeClaim>(claimType).map(({ spec }) => spec?.storageClassName ?? ''),
+  );
+  for (const [from, to] of options.storageClasses) {
+    if (!used.has(from) && !source.get(`${classType}/${from}`))
+      findings.add('blocker', '--storage-class: the source has no such class', from);
+    if (!target.get(`${classType}/${to}`)) findings.add('blocker', '--storage-class: the target has no such class', to);
+  }
+}
+
+/** Changes `claim` in place. */
+function fitToClass(
+  id: string,
+  claim: PersistentVolumeClaim,
+  aliases: ReadonlySet<string>,
+  context: PlanContext,
+): void {
+  const { target, findings } = context;
+  const spec = claim.spec!;
+  const name = renameClass(spec.storageClassName ?? '', context);
+  const present = target.get(`${classType}/${name}`)?.object as StorageClass | undefined;
+  const provisioner = present?.provisioner ?? (aliases.has(name) ? localDriver : undefined);
+  if (provisioner === undefined) {
+    const advice = `Install its driver and class there first, or pass --storage-class ${name}=${localClass}`;
+    findings.add('blocker', `The target lacks the storage class ${name}. ${advice}`, id);
+  } else if (provisioner === localDriver && spec.accessModes?.some((mode) => mode.endsWith('Many'))) {
+    spec.accessModes = ['ReadWriteOnce'];
+    findings.add(
+      'warning',
+      'Claims become ReadWriteOnce, so all their pods run on one node. Change their charts to match',
+      id,
+    );
+  }
+}
+
+function aliasOf(name: string, { source, target, findings }: PlanContext): Item {
+  const original = source.get(`${classType}/${name}`)?.object as StorageClass | undefined;
+  if (!target.get(`${classType}/${name}`))
+    findings.add(
+      'warning',
+      `Storage classes keep their names, but provision ${localClass} volumes, whose size is enforced`,
+      name,
+    );
+  return itemOf(target.resources.find((one) => qualifiedResource(one) === classType)!, {
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'StorageClass',
+    metadata: { name },
+    provisioner: localDriver,
+    reclaimPolicy: original?.reclaimPolicy ?? 'Retain',
+    volumeBindingMode: 'WaitForFirstConsumer',
+    allowVolumeExpansion: true,
+  });
+}
+
+/** The claims that a StatefulSet has made from its templates, by ordinal. */
+export function claimsOfSet(set: Item, { source }: Pick<PlanContext, 'source'>): string[][] {
+  const prefixes = (specOf(set.object).volumeClaimTemplates ?? []).map(({ metadata }) =>
+    idOf(claimType, set.namespace, `${metadata?.name}-${set.name}-`),
+  );
+  const found = prefixes.flatMap((prefix) =>
+    source
+      .ofType(claimType)
+      .filter(({ id }) => id.startsWith(prefix) && /^\d+$/.test(id.slice(prefix.length)))
+      .map(({ id }) => ({ id, ordinal: id.slice(prefix.length) })),
+  );
+  return [...Map.groupBy(found, ({ ordinal }) => ordinal).values()].map((group) => group.map(({ id }) => id));
+}
+
+function warnOfEmptyClaims(selected: readonly Item[], context: PlanContext): void {
+  const ids = new Set(selected.map(({ id }) => id));
+  const text = 'These claims are excluded, but their StatefulSet is not. It will start with EMPTY volumes';
+  for (const set of selected.filter(({ id, type }) => type === 'statefulsets.apps' && !context.target.get(id)))
+    for (const id of claimsOfSet(set, context).flat())
+      if (!ids.has(id) && !context.target.get(id)) context.findings.add('warning', text, id);
+}

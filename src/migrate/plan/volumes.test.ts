@@ -1,0 +1,148 @@
+import { describe, expect, test } from 'vitest';
+import { classType, marks } from '../model.ts';
+import {
+  claim,
+  controlledBy,
+  copiedEarlier,
+  copyOf,
+  findingsOf,
+  item,
+  mounting,
+  node,
+  onNode,
+  plan,
+} from '../testing/clusters.ts';
+import { enlargedMib } from '../volumes/size.ts';
+
+const id = 'persistentvolumeclaims/shop/data';
+const blockersOf = (...args: Parameters<typeof plan>) =>
+  findingsOf(plan(...args))
+    .match(/^blocker: .*/gm)
+    ?.join('\n') ?? '';
+const statefulSet = (spec: object = {}) =>
+  item('statefulsets.apps/shop/db', {
+    spec: {
+      replicas: 0,
+      template: { spec: { containers: [] } },
+      volumeClaimTemplates: ['data', 'wal'].map((name) => ({ metadata: { name } })),
+      ...spec,
+    },
+  });
+
+describe('classes', () => {
+  test('local-path keeps its name, gets the local driver and is not a second default', () => {
+    const metadata = { annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' } };
+    const result = plan([
+      ...claim('data'),
+      item(`${classType}/local-path`, { metadata, provisioner: 'rancher.io/local-path' }),
+    ]);
+    expect(result.copies.map((copy) => copy.id)).toEqual([`${classType}/local-path`, id]);
+    expect(result.copies[0]!.object.provisioner).toBe('local.trimast.io');
+    for (const { object } of result.copies) expect(object.metadata?.annotations).toEqual({ [marks.source]: 'source' });
+    expect(copyOf(result, id).object.spec).toEqual({ storageClassName: 'local-path', accessModes: ['ReadWriteOnce'] });
+  });
+
+  test('replicated storage becomes local only on request', () => {
+    const items = claim('data', { csi: { driver: 'driver.longhorn.io' } }, { storageClassName: 'longhorn' });
+    expect(blockersOf(items)).toContain('--storage-class longhorn=local');
+    const scene = { storageClasses: new Map([['longhorn', 'local']]) };
+    expect(blockersOf(items, scene)).toBe('');
+    expect(copyOf(plan(items, scene), id).object.spec).toMatchObject({ storageClassName: 'local' });
+  });
+
+  test('an NFS volume is bound again and retained', () => {
+    const claimRef = { namespace: 'shop', name: 'data' };
+    const result = plan(
+      claim('data', { nfs: {}, persistentVolumeReclaimPolicy: 'Delete', claimRef: { ...claimRef, uid: id } }),
+    );
+    expect(result.volumes).toEqual([]);
+    expect(copyOf(result, 'persistentvolumes/data').object.spec).toEqual({
+      nfs: {},
+      persistentVolumeReclaimPolicy: 'Retain',
+      claimRef,
+    });
+  });
+});
+
+describe('writers', () => {
+  const pod = (fields: object = {}) =>
+    item('pods/shop/db-0', { metadata: controlledBy(statefulSet().id), spec: mounting(['data']), ...fields });
+
+  test('a writer blocks unless told otherwise, but not a reader or a pod that has ended', () => {
+    const items = [...claim('data'), statefulSet()];
+    expect(blockersOf([...items, pod()])).toContain('kubectl scale -n shop statefulset/db --replicas=0');
+    expect(blockersOf([...items, pod()], { copyLive: true })).toBe('');
+    expect(blockersOf([...items, pod({ spec: mounting(['data'], true) })])).toBe('');
+    expect(blockersOf([...items, pod({ status: { phase: 'Succeeded' } })])).toBe('');
+  });
+
+  test('scaling down is not advised where it deletes the volumes', () => {
+    const set = statefulSet({ persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } });
+    expect(blockersOf([...claim('data'), set, pod()])).toContain('DELETES its volumes');
+    expect(blockersOf([...claim('data'), set, pod()])).not.toContain('kubectl scale');
+  });
+
+  test('an active CronJob is a writer between its runs', () => {
+    const cronJob = item('cronjobs.batch/shop/dump', {
+      spec: { jobTemplate: { spec: { template: { spec: mounting(['data']) } } } },
+    });
+    expect(blockersOf([...claim('data'), cronJob])).toContain('kubectl patch -n shop cronjob/dump');
+  });
+});
+
+test.each([
+  ["somebody else's claim", claim('data'), [item(id)], 'other claims of these names'],
+  [
+    'a claim that was copied unbound',
+    claim('data'),
+    [item(id, { metadata: copiedEarlier() })],
+    'before they had a volume',
+  ],
+  ['a block volume', claim('data', onNode('old-1'), { volumeMode: 'Block' }), [], 'Raw block'],
+  [
+    'a directory on an unknown node',
+    [...claim('data', { hostPath: {} }), node('old-1'), node('old-2')],
+    [],
+    'unknown which node',
+  ],
+  [
+    'a restricted namespace',
+    claim('data'),
+    [item('namespaces/shop', { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'restricted' } } })],
+    'run as root',
+  ],
+])('%s blocks', (_, items, target, text) => expect(blockersOf(items, { target })).toContain(text));
+
+test('a claim that is done is never copied again', () => {
+  const withState = (state: string) => ({ target: [item(id, { metadata: copiedEarlier({ [marks.data]: state }) })] });
+  expect(plan(claim('data'), withState('done')).volumes).toEqual([]);
+  expect(plan(claim('data'), withState('copied a b')).volumes).toHaveLength(1);
+});
+
+test("a pod's claims stay together, and replicas stay apart", () => {
+  const claims = [0, 1].flatMap((ordinal) =>
+    ['data', 'wal'].flatMap((name) => claim(`${name}-db-${ordinal}`, onNode(`old-${ordinal}`))),
+  );
+  const groups = plan([...claims, statefulSet()]).volumes.map(({ volumes, nodes }) => [
+    nodes[0],
+    ...volumes.map(({ claim }) => claim.item.name),
+  ]);
+  expect(groups).toEqual([
+    ['new-1', 'data-db-0', 'wal-db-0'],
+    ['new-2', 'data-db-1', 'wal-db-1'],
+  ]);
+});
+
+test('a volume goes only where its workload may run', () => {
+  const spec = { ...mounting(['data']), nodeSelector: { 'kubernetes.io/hostname': 'old-1' } };
+  const items = [...claim('data'), item('deployments.apps/shop/web', { spec: { template: { spec } } })];
+  expect(blockersOf(items)).toContain('No node of the target suits');
+  expect(plan(items, { nodes: new Map([['old-1', 'new-2']]) }).volumes[0]!.nodes).toEqual(['new-2']);
+});
+
+test('a claim grows only if its bytes or its inodes would not fit', () => {
+  const gib = 2 ** 30;
+  expect(enlargedMib(gib, { bytes: gib / 2, files: 1_000 })).toBeUndefined();
+  expect(enlargedMib(gib, { bytes: 2 * gib, files: 10 })).toBeGreaterThan(2_048);
+  expect(enlargedMib(gib, { bytes: gib / 2, files: 128_000 })).toBeGreaterThan(2_000);
+});

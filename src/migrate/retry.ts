@@ -1,0 +1,26 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { ApiError, type StatusReason } from '../api/status.ts';
+import { backoffMs } from '../client/backoff.ts';
+
+/** About 10 s in all, which outlasts a leader election. */
+const maxAttempts = 8;
+const passing: readonly StatusReason[] = [
+  'ServiceUnavailable',
+  'ServerTimeout',
+  'Timeout',
+  'TooManyRequests',
+  'Conflict',
+];
+
+/** Repeats an idempotent step after a failure that may pass. */
+export async function retrying<T>(step: () => Promise<T>, alsoIf?: (error: ApiError) => boolean): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await step();
+    } catch (error) {
+      const mayPass = error instanceof ApiError && (passing.includes(error.reason) || alsoIf?.(error));
+      if (!mayPass || attempt === maxAttempts) throw error;
+      await delay(backoffMs(attempt, 50, 4_000));
+    }
+  }
+}

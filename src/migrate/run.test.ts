@@ -1,0 +1,159 @@
+/** Migrations between two API servers in this process. They have no controllers, so volumes are left to `e2e/migrate`. */
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { Job } from '../api/generated/types/batch-v1.ts';
+import { type KubernetesObject, resources } from '../api/types.ts';
+import { type HttpHarness, startHttpHarness } from '../apiserver/testing/http-harness.ts';
+import { HttpClient } from '../client/http-client.ts';
+import { parseKubeconfig } from '../client/kubeconfig.ts';
+import { renderKubeconfig } from '../pki/kubeconfig.ts';
+import { readClusters } from './inventory.ts';
+import { marks } from './model.ts';
+import { type Plan, planMigration } from './plan/plan.ts';
+import { emptyRecord } from './plan/record.ts';
+import { isJobFinished } from './plan/workloads.ts';
+import { runMigration } from './run.ts';
+import { copyOf, findingsOf } from './testing/clusters.ts';
+import { withTrial } from './trial.ts';
+
+let servers: HttpHarness[];
+let source: HttpClient;
+let target: HttpClient;
+const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'app', image: 'app' }] } };
+
+function connect(http: HttpHarness): HttpClient {
+  const server = `https://127.0.0.1:${http.server.port}`;
+  return new HttpClient(
+    parseKubeconfig(renderKubeconfig({ server, clusterName: 'c', userName: 'admin', files: http.pki.files('admin') })),
+  );
+}
+
+beforeAll(async () => {
+  servers = await Promise.all([startHttpHarness(), startHttpHarness()]);
+  [source, target] = servers.map(connect) as [HttpClient, HttpClient];
+});
+afterAll(async () => {
+  for (const client of [source, target]) client.close();
+  await Promise.all(servers.map((server) => server.stop()));
+});
+
+async function planFor(namespace: string): Promise<Plan> {
+  const options = {
+    namespaces: [namespace],
+    exclude: [],
+    include: [],
+    storageClasses: new Map(),
+    nodes: new Map(),
+    copyLive: false,
+  };
+  const clusters = await readClusters(source, target);
+  return planMigration(clusters.source, clusters.target, options, emptyRecord);
+}
+
+async function migrate(namespace: string, to: HttpClient): Promise<void> {
+  const quiet = { tell: () => undefined, warn: () => undefined };
+  const options = { namespaces: [namespace], copyLive: false, helperImage: '', signal: new AbortController().signal };
+  await runMigration(await planFor(namespace), source, to, { ...options, ...quiet });
+}
+
+const createNamespace = (name: string) =>
+  source.create(resources.namespaces, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
+const ownedBy = ({ apiVersion, kind, metadata }: KubernetesObject) => [
+  { apiVersion: apiVersion!, kind: kind!, name: metadata!.name!, uid: metadata!.uid! },
+];
+
+test('a migration that dies after each of its writes ends complete, and is safe at every point', async () => {
+  const key = (name: string) => ({ namespace: 'shop', name });
+  await createNamespace('shop');
+  const job = await source.create<KubernetesObject>(resources.jobs, {
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata: key('once'),
+    spec: { template },
+  });
+  const time = '2026-01-01T00:00:00Z';
+  const conditions = ['SuccessCriteriaMet', 'Complete'].map((type) => ({ type, status: 'True' }));
+  await source.update(
+    resources.jobs,
+    { ...job, status: { succeeded: 1, startTime: time, completionTime: time, conditions } },
+    'status',
+  );
+  const configMap = (name: string, owner: KubernetesObject) =>
+    source.create<KubernetesObject>(resources.configMaps, {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { ...key(name), ownerReferences: ownedBy(owner) },
+    });
+  await configMap('child', await configMap('parent', job));
+
+  const sourceRequests = vi.spyOn(source.transport, 'send');
+  const seen = new Set<string>();
+  let deaths = 0;
+  for (let isComplete = false; !isComplete; ) {
+    const dying = connect(servers[1]!);
+    let isDead = false;
+    vi.spyOn(dying.transport, 'send').mockImplementation(async (request) => {
+      if (isDead) throw new Error('killed');
+      const write = `${request.method} ${request.path} ${request.body}`;
+      if (request.method === 'GET' || seen.has(write)) return target.transport.send(request);
+      seen.add(write);
+      isDead = true;
+      await target.transport.send(request);
+      throw new Error('killed');
+    });
+    await migrate('shop', dying).catch((error) => expect(error.message).toBe('killed'));
+    isComplete = !isDead;
+    deaths += Number(isDead);
+
+    const jobs = (await target.list<Job>(resources.jobs)).items;
+    for (const one of jobs) expect(one.spec?.suspend || isJobFinished(one)).toBe(true);
+    const configMaps = (await target.list(resources.configMaps, { namespace: 'shop' })).items;
+    const uids = [...jobs, ...configMaps].map(({ metadata }) => metadata?.uid);
+    for (const { uid } of configMaps.flatMap(({ metadata }) => metadata?.ownerReferences ?? []))
+      expect(uids).toContain(uid);
+  }
+  expect(deaths).toBeGreaterThanOrEqual(10);
+  expect(new Set(sourceRequests.mock.calls.map(([{ method }]) => method))).toEqual(new Set(['GET']));
+  const copied = await target.get<KubernetesObject>(resources.jobs, key('once'));
+  expect(copied).toMatchObject({ spec: { suspend: false }, status: { succeeded: 1, completionTime: time } });
+  expect(copied.metadata?.labels).not.toHaveProperty([marks.unfinished]);
+  const parent = await target.get<KubernetesObject>(resources.configMaps, key('parent'));
+  expect(parent.metadata?.ownerReferences).toEqual(ownedBy(copied));
+  expect((await target.get(resources.configMaps, key('child'))).metadata?.ownerReferences).toEqual(ownedBy(parent));
+});
+
+test('no workload is created after the target has rejected an object', async () => {
+  const metadata = { namespace: 'strict', name: 'a' };
+  await createNamespace('strict');
+  await source.create(resources.secrets, { apiVersion: 'v1', kind: 'Secret', metadata });
+  await source.create(resources.jobs, { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: { template } });
+  const refusing = connect(servers[1]!);
+  vi.spyOn(refusing.transport, 'send').mockImplementation((request) =>
+    target.transport.send(
+      request.path.includes('/secrets') ? { ...request, body: '{"kind":"Secret","apiVersion":"v1"}' } : request,
+    ),
+  );
+  await expect(migrate('strict', refusing)).rejects.toThrow(/stopped at "configuration".*\n {2}secrets\/strict\/a: /);
+  expect((await target.list(resources.jobs, { namespace: 'strict' })).items).toEqual([]);
+});
+
+test('a trial finds invalid objects and unknown fields, and stores nothing', async () => {
+  await createNamespace('newer');
+  for (const name of ['fine', 'invalid', 'unknown'])
+    await source.create(resources.configMaps, {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { namespace: 'newer', name },
+    });
+  const plan = await planFor('newer');
+  copyOf(plan, 'configmaps/newer/invalid').object.data = { 'a b': '' };
+  copyOf(plan, 'configmaps/newer/unknown').object.later = true;
+  expect(
+    findingsOf(await withTrial(plan, target))
+      .split('\n')
+      .sort(),
+  ).toEqual([
+    expect.stringMatching(/^blocker: The target rejects these.*configmaps\/newer\/invalid: .*a b/),
+    expect.stringMatching(/^warning: The target drops the unknown field "later".*configmaps\/newer\/unknown$/),
+  ]);
+  expect((await target.list(resources.configMaps, { namespace: 'default' })).items).toEqual([]);
+});

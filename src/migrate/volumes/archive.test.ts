@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { readArchive } from './archive.ts';
+import type { Helper } from './helper-pods.ts';
+
+const trailerOf = (script: string) => /printf (\S+); read/.exec(script)![1]!;
+
+test('the command may end only after its last byte has arrived, however that is split', async () => {
+  let isAcknowledged = false;
+  const stream: Helper['stream'] = async function* (script, _, stdin) {
+    const acknowledged = Array.fromAsync(stdin!).then(() => (isAcknowledged = true));
+    for (const character of `archive${trailerOf(script)}`) {
+      await new Promise(setImmediate);
+      expect(isAcknowledged).toBe(false);
+      yield Buffer.from(character);
+    }
+    await acknowledged;
+  };
+  expect(String(Buffer.concat(await Array.fromAsync(readArchive({ stream }, 'data'))))).toMatch(/^archive/);
+});
+
+test('output that ends early is an error, although the command has succeeded', async () => {
+  async function* stream() {
+    yield Buffer.from('arch');
+  }
+  await expect(Array.fromAsync(readArchive({ stream }, 'data'))).rejects.toThrow('cut its archive short');
+});
