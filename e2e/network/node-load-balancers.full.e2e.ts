@@ -7,6 +7,7 @@ import type { EventList, Service } from '../../src/api/generated/types/core-v1.t
 import { waitFor } from '../support/cluster.ts';
 import { MachineSet } from '../support/machines/machine-set.ts';
 import { buildProgram, makeWorkerRoot, trimastCommand } from '../support/machines/masters.ts';
+import { gateway } from '../support/machines/network.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'trimast-node-balancers-'));
 const virtual = '192.168.50.100';
@@ -120,6 +121,25 @@ test('a taken port stays with its owner, and each conflict is one event', async 
     api: [expect.stringContaining('TCP/6443 is a port of Trimast')],
     mapped: [expect.stringContaining('TCP/8004 is in use as a hostPort on m3')],
   });
+}, 600_000);
+
+test('trimast config turns the feature off and on, and its routers reach the agents', async () => {
+  await run('m1', 'config', 'set', 'network.nodeLoadBalancers=false', '--force');
+  await listed('web', []);
+  await waitFor('the port to close', async () => (await ask(addresses.m2, 8000)) === '');
+  await run('m1', 'config', 'unset', 'network.nodeLoadBalancers');
+  await run('m1', 'delete', 'service', 'second');
+  expect(await answers(addresses.m2, 8000)).toMatch(/^pod@/);
+  // Nothing listens at the gateway of the machines' network.
+  const bgp = JSON.stringify({ asn: 64_512, peers: [{ address: gateway, asn: 64_513 }] });
+  await run('m1', 'config', 'set', 'network.loadBalancerPools=198.51.100.0/28', `network.bgp=${bgp}`);
+  for (const name of names)
+    await waitFor(
+      `${name} to know the router`,
+      async () => (await machines.get(name).readFile('/var/lib/trimast/agent/network.json')).includes('64513'),
+      120_000,
+    );
+  expect(await answers(addresses.m2, 8000)).toMatch(/^pod@/);
 }, 600_000);
 
 test('the virtual address answers again after its holder loses power', async () => {

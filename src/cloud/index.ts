@@ -53,33 +53,44 @@ export interface CloudOptions {
 const firstPauseMs = 500;
 const maxPauseMs = 30_000;
 
-/** Runs until the leadership ends. */
-export function startClouds(context: LeaderContext, options: CloudOptions): void {
-  const { pools, remote, onNodes } = options;
+/**
+ * Runs until the leadership ends. `pools`, `arePoolsRouted` and `onNodes` of the options are read whenever they are
+ * needed: call the returned function after one has changed.
+ */
+export function startClouds(context: LeaderContext, options: CloudOptions): () => void {
+  const { remote } = options;
   /** Whether Services without a class go to the provider; undefined until it has said what it does. */
   let hasBalancers = remote ? undefined : false;
+  const hasPools = () => (options.pools?.length ?? 0) > 0;
   const isHeldByNode = ({ metadata }: Service) => metadata?.annotations?.[holderAnnotation] !== undefined;
   // The controller of the nodes' own addresses releases a Service before another one may take it.
   const isFree = (service: Service) => !isMarked(service);
-  const takes = (service: Service) => isFree(service) && (hasBalancers === false || isHeldByNode(service));
-  const wake = pools && startBareMetal(context, options, pools, takes);
+  const takes = (service: Service) =>
+    isFree(service) && hasPools() && (hasBalancers === false || isHeldByNode(service));
   const ofNodes =
-    onNodes &&
+    options.onNodes &&
     nodeBalancerController(controllerContext(context, options, 'service-controller'), () => ({
-      ...onNodes,
-      hasOtherBalancers: (pools?.length ?? 0) > 0 || hasBalancers !== false,
+      ...options.onNodes!,
+      hasOtherBalancers: hasPools() || hasBalancers !== false,
     }));
   if (ofNodes) start(ofNodes, context, options.logger);
-  if (!remote) return;
+  let wakeBareMetal: (() => void) | undefined;
+  const wake = () => {
+    wakeBareMetal?.();
+    ofNodes?.wake();
+    if (hasPools()) wakeBareMetal ??= startBareMetal(context, options, takes);
+  };
+  if (hasPools()) wakeBareMetal = startBareMetal(context, options, takes);
+  if (!remote) return wake;
   const connection = new RemoteCloud(remote);
   context.signal.addEventListener('abort', () => connection.close(), { once: true });
   void describe(connection, context.signal, options).then((provider) => {
     if (!provider) return;
     hasBalancers = provider.loadBalancers !== undefined;
-    wake?.();
-    ofNodes?.wake();
-    startProvider(context, options, provider, (service) => isFree(service) && (!pools || !isHeldByNode(service)));
+    wake();
+    startProvider(context, options, provider, (service) => isFree(service) && (!hasPools() || !isHeldByNode(service)));
   });
+  return wake;
 }
 
 /** Until it answers; undefined once the leadership has ended. */
@@ -134,10 +145,9 @@ export function startProvider(
 function startBareMetal(
   context: LeaderContext,
   options: CloudOptions,
-  pools: readonly string[],
   takes: (service: Service) => boolean,
 ): () => void {
-  const { informers, clock, logger, cutOff = () => new Set<string>(), arePoolsRouted: isRouted = false } = options;
+  const { informers, clock, logger, cutOff = () => new Set<string>() } = options;
   const services = informers.of<Service>(resources.services);
   const nodes = informers.of<Node>(resources.nodes);
   const holders = () => {
@@ -151,10 +161,14 @@ function startBareMetal(
   const { signal } = context;
   const probe = new HolderProbe({ clock, signal, holders, cutOff, onChange: () => controller.wake() });
   const provider = createBareMetalProvider({
-    pools: pools.map(parsePool),
+    get pools() {
+      return (options.pools ?? []).map(parsePool);
+    },
     silent: () => probe.silent,
     cutOff,
-    isRouted,
+    get isRouted() {
+      return options.arePoolsRouted ?? false;
+    },
   });
   const balancers = provider.loadBalancers;
   const its = controllerContext(context, options, 'service-controller');

@@ -25,14 +25,14 @@ const endpointSlices = { group: 'discovery.k8s.io', version: 'v1', resource: 'en
 /** Names are looked up again this often: their addresses may change. */
 const lookAgainMs = 5_000;
 
-/** Corrects it now and whenever the members or the addresses of their names change, until the leadership ends. */
+/** Corrects it now and whenever the members or the addresses of their names change, until the leadership ends. Returns a function to call when `config` has changed. */
 export async function keepKubernetesService(
   { client, signal }: Pick<LeaderContext, 'client' | 'signal'>,
   config: Pick<MasterConfig, 'members' | 'network' | 'apiNames'>,
   directory: MemberDirectory,
   logger: Logger,
   resolver = new MasterResolver({ ipv6: isIPv6(firstServiceAddress(config)), logger }),
-): Promise<void> {
+): Promise<() => void> {
   let done = '';
   const correct = async (): Promise<void> => {
     if (signal.aborted) return;
@@ -41,7 +41,7 @@ export async function keepKubernetesService(
     const hosts = members.map(({ apiAddress }) => splitAddress(apiAddress).host);
     const addresses = await resolver.resolve(hosts);
     const wanted = { members, network, addresses, apiNames: config.apiNames };
-    const text = JSON.stringify([members, [...addresses]]);
+    const text = JSON.stringify([members, [...addresses], apiHosts(wanted)]);
     if (text === done || signal.aborted) return;
     await ensureKubernetesService(client, wanted);
     done = text;
@@ -63,6 +63,7 @@ export async function keepKubernetesService(
   }, lookAgainMs).unref();
   signal.addEventListener('abort', () => clearInterval(timer), { once: true });
   await correct();
+  return correctSoon;
 }
 
 /** Creates what is missing and corrects the list of masters. */

@@ -7,8 +7,9 @@ import { type Host, nodeTargets, targetAt } from '../doctor/inspect-host.ts';
 import { knownMembers } from './cluster/member-directory.ts';
 import type { MasterConfig } from './config.ts';
 
-export function masterHost(config: MasterConfig, nodes: () => Promise<readonly Node[]>): Host {
-  const { name, dataDir, tls, backup, clusterId, memberId } = config;
+/** `current`: the configuration with the cluster's settings as of now. */
+export function masterHost(config: MasterConfig, nodes: () => Promise<readonly Node[]>, current = () => config): Host {
+  const { name, dataDir, tls, clusterId, memberId } = config;
   return {
     role: 'master',
     name,
@@ -23,6 +24,7 @@ export function masterHost(config: MasterConfig, nodes: () => Promise<readonly N
       ...nodeTargets(await nodes(), name),
     ],
     async backups() {
+      const { backup } = current();
       const target = openTarget(backup?.to ?? defaultBackupsDir(dataDir), backup?.s3);
       return { ...(await readBackups(target, clusterId, backup?.schedule)), notBefore: backup?.notBefore };
     },

@@ -18,6 +18,6 @@ export async function backupKeys(file: string, options: ClusterOptions): Promise
   }
   process.stdout.write(
     `Wrote ${file}. Move it off this host: it grants full control of the cluster and decrypts every backup.\n` +
-      'Export it again after you rotate the CA or change master.json.\n',
+      'Export it again after you rotate the CA, edit master.json or change the backup settings.\n',
   );
 }

@@ -14,6 +14,7 @@ import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
 import { writeBackup } from '../../server/cluster/write-backup.ts';
 import type { BackupConfig } from '../../server/config.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import { CliError } from '../cli-error.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { clusterExists } from '../local-cluster/cluster-file.ts';
@@ -53,7 +54,7 @@ function place(options: PlaceOptions, reach: () => Pick<ReachedCluster, 'backup'
 function accessTo(place: string, options: PlaceOptions): S3Options {
   const { isMaster, masterConfig } = new MachinePaths();
   const usesMaster = place.startsWith('s3://') && isMaster && options.dir === undefined;
-  return s3OptionsFor(place, options, usesMaster ? loadMasterConfig(masterConfig).backup : undefined);
+  return s3OptionsFor(place, options, usesMaster ? withLocalCopy(loadMasterConfig(masterConfig)).backup : undefined);
 }
 
 /** Backups outlive `down --purge`. */

@@ -2,6 +2,7 @@
  * `trimast set-address [IP]`: this machine's master and node follow a changed IP address. It is a command, not automatic,
  * because a cloned machine looks exactly like one that has moved. Running it again completes an interrupted run.
  */
+
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
 import { lacksAddress } from '../../lib/net/own-address.ts';
@@ -14,6 +15,7 @@ import type { MasterConfig } from '../../server/config.ts';
 import { at, machinePorts } from '../../server/join/machine-ports.ts';
 import { loadMasterConfig, splitAddress } from '../../server/load-config.ts';
 import { addressOfRoute } from '../../server/resolve-masters.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import { coversAddress, reissue } from '../address/certificates.ts';
 import { configuredAddresses, type Move, moveAgent, moveKubeconfig, moveMaster } from '../address/plan.ts';
 import { waitForMovedMaster, waitForMovedNode } from '../address/wait.ts';
@@ -84,7 +86,7 @@ async function detectAddress(from: readonly string[], masters: readonly string[]
 function checkMove(from: readonly string[], to: string | undefined, master: MasterConfig | undefined): Move {
   const own = ownAddresses()
     .map(({ address }) => address)
-    .filter((address) => address !== master?.network.virtualAddress);
+    .filter((address) => address !== (master && withLocalCopy(master).network.virtualAddress));
   if (to === undefined || !own.includes(to)) {
     const problem = to === undefined ? 'no route leads to the masters' : `"${to}" is not an address of this machine`;
     throw usageError(`${problem}: give one of its addresses (${own.join(', ') || 'it has none'})`);

@@ -1,4 +1,5 @@
 /** The members of this machine, read from their files: they can be checked while they are down. */
+
 import type { Host } from '../../doctor/inspect-host.ts';
 import { readKept } from '../../lib/fs/state-file.ts';
 import { inspectFirewalls } from '../../network/firewall/detect.ts';
@@ -9,6 +10,7 @@ import { nodeHost } from '../../node-agent/node-host.ts';
 import { MasterList } from '../../node-agent/session/master-list.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { masterHost } from '../../server/master-host.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import { readAgentConfig } from '../config-file.ts';
 import type { MachinePaths } from '../install/machine-paths.ts';
 import { unitName } from '../install/systemd-units.ts';
@@ -36,7 +38,7 @@ export function machineMembers(paths: MachinePaths): MachineMember[] {
 }
 
 function localMaster(configFile: string): Host {
-  return masterHost(loadMasterConfig(configFile), async () => []);
+  return masterHost(withLocalCopy(loadMasterConfig(configFile)), async () => []);
 }
 
 function localNode(configFile: string): Host {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { sharedConfiguration } from '../../server/join/shared-configuration.ts';
+import { settingsFileEndings } from '../../server/settings/overlay.ts';
 import { clusterKeysName, exportKeys } from '../recovery/keys-file.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
@@ -13,7 +14,9 @@ import type { MachinePaths } from './machine-paths.ts';
  */
 export function masterFiles(paths: MachinePaths, config: MasterConfig): string[] {
   const shared = sharedConfiguration(config).files.map(({ path }) => join(paths.configDir, path));
-  const own = ['crt', 'key', 'identity.key', 'epoch.json', 'members.json'].map((end) => `${config.name}.${end}`);
+  const own = ['crt', 'key', 'identity.key', 'epoch.json', 'members.json', ...settingsFileEndings].map(
+    (end) => `${config.name}.${end}`,
+  );
   const names = [...own, 'ca.key', ...['admin', 'etcd-client'].flatMap((name) => [`${name}.crt`, `${name}.key`])];
   // With what a renewal or a CA rotation keeps beside them, such as `ca.key.next-…`.
   const inPki = readdirSync(paths.pkiDir)

@@ -4,6 +4,7 @@ import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import type { JoinRole } from '../../server/join/join-token.ts';
 import { at } from '../../server/join/machine-ports.ts';
 import type { TokenDescription } from '../../server/join/types.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import type { ReachedCluster } from '../reach/reached-cluster.ts';
 
 const path = '/trimast/tokens';
@@ -18,7 +19,7 @@ export async function createToken(
 
 /** Where further machines find the cluster: at the virtual address, if it has one, for that stays when a master goes. */
 export function meetingPlace(cluster: ReachedCluster, access: ClusterAccess): Pick<ClusterAccess, 'server'> {
-  const address = cluster.kind === 'machine' ? cluster.config.network.virtualAddress : undefined;
+  const address = cluster.kind === 'machine' ? withLocalCopy(cluster.config).network.virtualAddress : undefined;
   return address === undefined
     ? access
     : { server: `https://${at(address, Number(new URL(access.server).port || 443))}` };

@@ -1,7 +1,10 @@
 /** A cluster of `trimast up`. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { loadKubeconfig } from '../../client/kubeconfig.ts';
 import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts';
+import { loadMasterConfig } from '../../server/load-config.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
+import { settingsFiles } from '../../server/settings/overlay.ts';
 import type { ClusterPaths } from '../local-cluster/paths.ts';
 import { type Cluster, endpoint, membersOfKind } from '../local-cluster/topology.ts';
 import type { FolderCluster, Identity, ReachedMaster } from './reached-cluster.ts';
@@ -20,7 +23,12 @@ export function folderCluster(cluster: Cluster, paths: ClusterPaths): FolderClus
     kubeconfig: paths.kubeconfig,
     pkiDir: paths.pkiDir,
     backupsDir: paths.backupsDir,
-    backup: cluster.backup,
+    get backup() {
+      const hasCopy = ({ name }: { name: string }) =>
+        existsSync(settingsFiles({ name, dataDir: '', identityKeyFile: paths.identityKeyFile(name) }).copy);
+      const master = membersOfKind(cluster, 'master').find(hasCopy);
+      return master ? withLocalCopy(loadMasterConfig(paths.configFile(master.name))).backup : cluster.backup;
+    },
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { knownMembers } from '../../server/cluster/member-directory.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import type { MachinePaths } from '../install/machine-paths.ts';
 import { identityOf } from './folder-cluster.ts';
 import { MasterQuestions } from './master-questions.ts';
@@ -26,7 +27,9 @@ export function machineCluster(paths: MachinePaths): MachineCluster {
     kubeconfig: paths.kubeconfig,
     pkiDir: paths.pkiDir,
     backupsDir: paths.backupsDir,
-    backup: config.backup,
+    get backup() {
+      return withLocalCopy(config).backup;
+    },
   };
 }
 

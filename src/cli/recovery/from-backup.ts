@@ -2,6 +2,7 @@
 import type { MasterConfig } from '../../server/config.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { beginAlone } from '../../server/offline/begin-alone.ts';
+import { storedSettingsOf, unsetStoredSettings } from '../../server/offline/edit-settings.ts';
 import { laterEpoch } from '../../server/offline/later-than-all.ts';
 import { serviceCidrOf } from '../../server/offline/state-facts.ts';
 import { CliError } from '../cli-error.ts';
@@ -9,9 +10,10 @@ import { type PlaceOptions, s3Options } from '../commands/backup.ts';
 import type { MachinePaths } from '../install/machine-paths.ts';
 import type { Progress } from '../progress.ts';
 import { adoptKeys, requireKeys } from './adopt-keys.ts';
-import { isBucket } from './backup-schedule.ts';
+import { isBucket, type ScheduleOptions } from './backup-schedule.ts';
 import { type FoundBackup, findBackup } from './find-backup.ts';
 import { contentIn, type KeysFile, placeKeys, readKeys, readKeysFile } from './keys-file.ts';
+import { planRestoredSettings } from './restored-settings.ts';
 import { s3Access } from './s3-access.ts';
 
 export interface FromBackup {
@@ -63,7 +65,7 @@ export async function readFromBackup(
   place: string,
   key: string | undefined,
   progress: Progress,
-  options: SourceOptions = {},
+  options: SourceOptions & ScheduleOptions = {},
 ): Promise<FromBackup> {
   const { file, manifest, state, keys } = await findBackupAndKeys(place, options, progress);
   requireKeys(state, keys ? keysForSecrets(keys) : [], file, key);
@@ -72,16 +74,18 @@ export async function readFromBackup(
       ? 'read its keys: settings, certificates, kubeconfigs and tokens of the old cluster stay good'
       : 'no keys file (--keys): the cluster gets new keys and default settings, and rejects old workers and kubeconfigs',
   );
+  const settings = planRestoredSettings(storedSettingsOf(state), keys?.config, options);
   return {
     keys,
     clusterId: keys?.clusterId,
     serviceCidr: serviceCidrOf(state),
-    config: (keys?.config ?? {}) as Partial<MasterConfig>,
+    config: settings.config,
     placeKeys: (folder) => keys && placeKeys(folder, keys),
     async begin(paths, steps) {
       const config = loadMasterConfig(paths.masterConfig);
       const epoch = config.clusterId === manifest.clusterId ? laterEpoch(Date.now(), manifest.epoch) : 1;
       adoptKeys(state, config, file, key, steps);
+      unsetStoredSettings(state, settings.unset);
       const { revision } = await beginAlone({ configFile: paths.masterConfig, config, state, epoch });
       steps.done(`${config.name} begins with the backup's state, at revision ${revision}`);
       return epoch;

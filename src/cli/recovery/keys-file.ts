@@ -16,6 +16,7 @@ import type { MasterConfig } from '../../server/config.ts';
 import { sharedConfiguration } from '../../server/join/shared-configuration.ts';
 import type { SharedFile } from '../../server/join/types.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import { CliError } from '../cli-error.ts';
 import { membersOfKind } from '../local-cluster/topology.ts';
 import type { ReachedCluster } from '../reach/reached-cluster.ts';
@@ -47,9 +48,9 @@ export function clusterKeysName(clusterId: string): string {
   return `trimast-${clusterId}.keys`;
 }
 
-/** `elsewhere`: files that the configuration names, but that are not included. */
+/** With the cluster's stored settings in it. `elsewhere`: files that the configuration names, but that are not included. */
 export function exportKeys(config: MasterConfig): { readonly text: string; readonly elsewhere: readonly string[] } {
-  const { config: shared, files, elsewhere } = sharedConfiguration(config);
+  const { config: shared, files, elsewhere } = sharedConfiguration(withLocalCopy(config));
   const keys: KeysFile = { format: 1, clusterId: config.clusterId, config: shared, files };
   return { text: `${JSON.stringify(keys, undefined, 2)}\n`, elsewhere };
 }

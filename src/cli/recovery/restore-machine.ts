@@ -25,7 +25,7 @@ export async function restoreOnMachine(
   if (options.keys !== undefined)
     throw new CliError('this master has its keys already: --keys is for "trimast init --from-backup"', { exitCode: 2 });
   await withLock(paths.lockFile, async () => {
-    const s3 = s3OptionsFor(place, options, config.backup);
+    const s3 = s3OptionsFor(place, options, reached.backup);
     const { file, manifest, state } = await findBackup(place, { s3, clusterId: config.clusterId }, progress);
     await refuseRunning(reached);
     if (holdsData(config.dataDir) && !options.replace)

@@ -32,12 +32,11 @@ export interface BareMetalOptions {
   readonly isRouted?: boolean;
 }
 
-export function createBareMetalProvider({
-  pools,
-  silent,
-  cutOff = () => new Set(),
-  isRouted = false,
-}: BareMetalOptions): CloudProvider & { readonly loadBalancers: LoadBalancers } {
+/** `pools` and `isRouted` are read at every call, so they may change. */
+export function createBareMetalProvider(
+  options: BareMetalOptions,
+): CloudProvider & { readonly loadBalancers: LoadBalancers } {
+  const { silent, cutOff = () => new Set<string>() } = options;
   /** What was given out, whether the Services that we see show it yet or not. */
   const given = new Map<string, readonly string[]>();
   return {
@@ -46,9 +45,9 @@ export function createBareMetalProvider({
     loadBalancers: {
       async ensure(service, surroundings) {
         const key = keyOf(service);
-        const addresses = give(key, service, surroundings, pools, given);
+        const addresses = give(key, service, surroundings, options.pools, given);
         given.set(key, addresses);
-        if (isRouted) return loadBalancer(addresses, routedHolder);
+        if (options.isRouted) return loadBalancer(addresses, routedHolder);
         const present = service.metadata?.annotations?.[holderAnnotation];
         const { nodes, endpointSlices } = surroundings;
         const holder = chooseHolder(service, nodes, endpointSlices, silent(), present, cutOff());
@@ -103,7 +102,7 @@ function give(
   if (addresses.length === 0)
     throw new CloudError(
       pools.length === 0
-        ? 'the cluster has no pool of addresses for load balancers: set network.loadBalancerPools of the masters'
+        ? 'the cluster has no pool of addresses for load balancers: set network.loadBalancerPools with "trimast config set"'
         : `the pools of load balancers have no address of the family ${families.join(' or ')} left`,
     );
   return addresses;

@@ -6,11 +6,13 @@ import {
   grantCondition,
   grantMessage,
   grantOf,
+  nodeBalancerClass,
   portsIn,
   reportOf,
 } from '../../api/kinds/service/node-load-balancer.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
+import type { ReconcileResult } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../controllers/runtime/control-loop.ts';
 import { takesTraffic } from '../load-balancers/plan.ts';
@@ -26,6 +28,8 @@ import {
 const serviceLabel = 'kubernetes.io/service-name';
 /** Kubernetes' condition for ports that a load balancer cannot serve. */
 const errorCondition = 'LoadBalancerPortsError';
+/** Another controller, such as MetalLB, has assigned an address by then. */
+const pendingMs = 60_000;
 
 type Condition = NonNullable<NonNullable<Service['status']>['conditions']>[number];
 
@@ -45,6 +49,8 @@ export function nodeBalancerController(
   const granted = new Map<string, readonly string[]>();
   /** Keys of the Services that are served or refused. */
   const ours = new Set<string>();
+  /** Services that were told why they have no address, in this state. */
+  const explained = new WeakSet<Service>();
 
   const nodes = loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
     ours.size === 0 || (!isGone && old && isDeepStrictEqual(essence(object), essence(old))) ? [] : ours,
@@ -68,12 +74,12 @@ export function nodeBalancerController(
   });
   return { run: () => runnable.run(), wake: () => loop.wake(loop.objects.list().filter(concerns)) };
 
-  async function reconcile(service: Service): Promise<undefined> {
+  async function reconcile(service: Service): Promise<ReconcileResult | undefined> {
     const key = keyOf(service);
     if (!isNodeBalanced(service, settings())) {
       if (isMarked(service)) await write(service, undefined);
       forget(key);
-      return;
+      return explainPending(service);
     }
     ours.add(key);
     const held = new Map<string, string>();
@@ -86,6 +92,22 @@ export function nodeBalancerController(
     grant(key, plan.grant?.ports ?? []);
     await write(service, plan);
     announce(service, plan);
+    return undefined;
+  }
+
+  function explainPending(service: Service): ReconcileResult | undefined {
+    const { metadata, spec, status } = service;
+    const { isEnabled, hasOtherBalancers } = settings();
+    const isUnserved =
+      spec?.loadBalancerClass === nodeBalancerClass || (spec?.loadBalancerClass === undefined && !hasOtherBalancers);
+    if (isEnabled || spec?.type !== 'LoadBalancer' || !isUnserved || status?.loadBalancer?.ingress?.length) return;
+    const requeueAfterMs = Date.parse(String(metadata?.creationTimestamp)) + pendingMs - loop.nowMs;
+    if (requeueAfterMs > 0) return { requeueAfterMs };
+    const advice = 'Run "trimast config set network.nodeLoadBalancers=true", or set network.loadBalancerPools.';
+    if (!explained.has(service))
+      loop.recorder.record(service, 'Normal', 'NoLoadBalancer', `Nothing assigns it an address. ${advice}`);
+    explained.add(service);
+    return undefined;
   }
 
   function grant(key: string, ports: readonly string[]): void {

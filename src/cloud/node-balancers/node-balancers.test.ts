@@ -114,3 +114,18 @@ test('a new pool moves no Service, and turning the feature off takes everything 
   await its.client.until(() => grantOf(find('web')) === undefined);
   expect(find('web').status).toEqual({ loadBalancer: {} });
 });
+
+test('with the feature off, a Service that stays pending is told why', async () => {
+  settings = { ...defaults, isEnabled: false };
+  const old = service('old', [80]);
+  its.client.seed(resources.services, {
+    ...old,
+    metadata: { ...old.metadata, creationTimestamp: '2020-01-01T00:00:00Z' },
+  });
+  await its.client.create(resources.services, service('new', [81]));
+  const told = () =>
+    its.client.all<Event>(resources.events).map(({ involvedObject, reason }) => [involvedObject.name, reason]);
+  await its.client.until(() => told().length > 0);
+  await its.client.idle();
+  expect(told()).toEqual([['old', 'NoLoadBalancer']]);
+});

@@ -19,6 +19,7 @@ import type { MasterConfig } from '../config.ts';
 import { type AuthorityChange, instructionsOf } from './authority-change.ts';
 import { type CertificateRegistry, recordOf } from './certificate-registry.ts';
 import { companionFiles, refreshAdminKubeconfig } from './companions.ts';
+import { nameChanges } from './name-changes.ts';
 import { nextKeyFile } from './next-authority.ts';
 import { frontProxyAuthority, type SigningAuthority } from './signing-authority.ts';
 
@@ -30,6 +31,8 @@ export interface CertificateRenewerOptions {
   readonly signing: SigningAuthority;
   /** Host names and addresses by which this master is reached: its certificate is to be for all of them. */
   readonly names: readonly string[];
+  /** Names that its certificate must no longer have. Both lists are read at every look. */
+  readonly retiredNames?: readonly string[];
   readonly registry: CertificateRegistry;
   /** Life of what is signed here. */
   readonly days: number;
@@ -54,7 +57,7 @@ export class CertificateRenewer {
     const { config, registry, signing } = this.#options;
     const { change } = registry;
     if (change) await this.#follow(change).catch((error: Error) => this.#stuck(change, error));
-    await this.#renew(config.tls, signing, change, this.#options.names);
+    await this.#renew(config.tls, signing, change, this.#options.names, this.#options.retiredNames);
     for (const files of companionFiles(config.tls)) await this.#renew(files, signing, change);
     if (config.frontProxy && this.#front?.isHere)
       await this.#renew(config.frontProxy, this.#front, change?.frontProxy && { ...change, ...change.frontProxy });
@@ -121,6 +124,7 @@ export class CertificateRenewer {
     signing: SigningAuthority,
     change: AuthorityChange | undefined,
     names: readonly string[] = [],
+    retired: readonly string[] = [],
   ): Promise<void> {
     settlePair(files);
     const isGood = () => {
@@ -130,28 +134,31 @@ export class CertificateRenewer {
       if (change && change.step !== 'trust' && !certificate.verify(signer.publicKey)) return false;
       // One that nobody here has signed is somebody else's to renew.
       if (!certificate.verify(signer.publicKey)) return true;
-      if (missingNames(certificate, names).length > 0) return false;
+      const { missing, surplus } = nameChanges(certificate, names, retired);
+      if (missing.length + surplus.length > 0) return false;
       const madeMs = madeAtMs(Date.parse(certificate.validFrom), Date.parse(certificate.validTo));
       return madeMs >= this.#options.registry.renewBeforeMs && Date.now() < renewAtMs(certificate, this.#spread);
     };
-    if (!isGood()) await this.#issue(files, await signing.load(), names, isGood);
+    if (!isGood()) await this.#issue(files, await signing.load(), names, retired, isGood);
   }
 
   async #issue(
     files: PairFiles,
     authority: CertificateAuthority,
     names: readonly string[],
+    retired: readonly string[],
     unless: () => boolean,
   ): Promise<void> {
     const { days, logger } = this.#options;
     const { issueCertificate } = await import('../../pki/certificate-authority.ts');
     const present = new X509Certificate(readFileSync(files.certFile));
     const { dnsNames = [], ips = [], ...same } = requestLike(present);
-    const missing = missingNames(present, names);
+    const { missing, surplus } = nameChanges(present, names, retired);
+    const stays = (name: string) => !surplus.includes(name);
     const issued = await issueCertificate(authority, {
       ...same,
-      dnsNames: [...dnsNames, ...missing.filter((name) => isIP(name) === 0)],
-      ips: [...ips, ...missing.filter((name) => isIP(name) !== 0)],
+      dnsNames: [...dnsNames.filter(stays), ...missing.filter((name) => isIP(name) === 0)],
+      ips: [...ips.filter(stays), ...missing.filter((name) => isIP(name) !== 0)],
       days,
     });
     if (!replacePair(files, issued, unless)) return;
@@ -168,12 +175,6 @@ export class CertificateRenewer {
     const certificate = new X509Certificate(readFileSync(certFile));
     await registry.save(recordOf(certificate, 'master', fingerprintsOf(ca), ca, nowMs));
   }
-}
-
-function missingNames(certificate: X509Certificate, names: readonly string[]): string[] {
-  const { dnsNames = [] } = requestLike(certificate);
-  const has = (name: string) => (isIP(name) === 0 ? dnsNames.includes(name) : certificate.checkIP(name) !== undefined);
-  return [...new Set(names)].filter((name) => !has(name));
 }
 
 function isKeyOf(file: string, { next }: AuthorityChange): boolean {

@@ -16,7 +16,7 @@ import { lifeDays } from '../certificates/life-days.ts';
 import { CertificateRenewer } from '../certificates/renewer.ts';
 import { frontProxyAuthority, SigningAuthority } from '../certificates/signing-authority.ts';
 import type { LeaderLoop } from '../leader-loops.ts';
-import { splitAddress } from '../load-config.ts';
+import { certificateNames } from '../settings/certificate-names.ts';
 import type { Api } from './api.ts';
 import type { Consensus } from './consensus.ts';
 import type { Members } from './members.ts';
@@ -36,7 +36,7 @@ export interface CertificateCare extends Part {
 }
 
 export function careForCertificates(
-  { config, self, logger: parent, ending }: MasterContext,
+  { config, settings, self, logger: parent, ending }: MasterContext,
   { store }: Consensus,
   { directory }: Members,
   { client, warnOf, warnOfNode }: Api,
@@ -47,25 +47,32 @@ export function careForCertificates(
   const front = config.frontProxy && frontProxyAuthority(config.frontProxy);
   const days = lifeDays(config);
   const others = () => directory.others().map(({ grpcAddress }) => grpcAddress);
-  const { apiAddress, grpcAddress, raftAddress, etcdAddress } = self;
-  const own = [apiAddress, grpcAddress, raftAddress, ...(etcdAddress ? [etcdAddress] : [])];
-  const { virtualAddress } = config.network;
-  const names = [
-    ...own.map((address) => splitAddress(address).host),
-    ...(config.apiNames ?? []),
-    ...(virtualAddress === undefined ? [] : [virtualAddress]),
-  ];
-  const caretaker = signing && new CertificateRenewer({ config, signing, names, registry, days, others, logger });
+  const caretaker =
+    signing &&
+    new CertificateRenewer({
+      ...{ config, signing, registry, days, others, logger },
+      get names() {
+        const { own, shared } = certificateNames(settings);
+        return [...own, ...shared];
+      },
+      get retiredNames() {
+        return certificateNames(settings).retired;
+      },
+    });
   const expected = (asked: ApiClient) => expectedMembers(asked, directory, registry.list(), Date.now());
   addCertificateMetrics(metrics, registry, config.tls.caFile);
 
   const repeat = async (look: () => Promise<void>, signal: AbortSignal) => {
+    let wake = new AbortController();
+    settings.onChange(certificateNames, signal, () => wake.abort());
+    signal.addEventListener('abort', () => wake.abort(), { once: true });
     while (!signal.aborted) {
+      wake = new AbortController();
       await look().catch(({ message: reason }: Error) => {
         if (!signal.aborted) logger.warn({ reason }, 'certificates could not be looked after; again in a moment');
       });
       const isBusy = (registry.change?.step ?? 'done') !== 'done';
-      await delay(systemClock, isBusy ? busyPauseMs : Math.min(quietPauseMs, (days * dayMs) / looks), signal);
+      await delay(systemClock, isBusy ? busyPauseMs : Math.min(quietPauseMs, (days * dayMs) / looks), wake.signal);
     }
   };
   return {
@@ -75,7 +82,9 @@ export function careForCertificates(
       frontProxy: front,
       expected: () => expected(client),
       members: {
-        network: config.network,
+        get network() {
+          return settings.current.network;
+        },
         hasMaster: (name) => directory.list().some((member) => member.name === name),
         hasNode: (name) => store.get(objectKey(resources.nodes, undefined, name)) !== undefined,
       },

@@ -49,6 +49,7 @@ import { masterHost } from '../master-host.ts';
 import { addMasterMetrics } from '../master-metrics.ts';
 import { answerRemovedLogs, removedLogsPath } from '../removed-logs.ts';
 import { askStatus } from '../repair/ask-status.ts';
+import { settingsPath } from '../settings/types.ts';
 import { masterStatus } from '../status.ts';
 import { createIdentityRoutes, isIdentityRoute } from '../users/routes.ts';
 import type { Api } from './api.ts';
@@ -59,6 +60,7 @@ import type { ReadableStore } from './encryption.ts';
 import type { Members } from './members.ts';
 import type { MasterContext, Part } from './part.ts';
 import { createRegistry, type Registry } from './registry.ts';
+import { settingsRoutes } from './settings.ts';
 
 export interface Https extends Part {
   readonly server: ApiServer;
@@ -74,11 +76,11 @@ export interface Https extends Part {
 }
 
 export async function startHttps(
-  { config, self, logger, ending }: MasterContext,
+  { config, settings, self, logger, ending }: MasterContext,
   { store, raft, lifelinePort }: Consensus,
   { objects }: ReadableStore,
   certificates: Certificates,
-  { hashWatch, progress, leader, nextEpoch, directory, registry, membership, revocations }: Members,
+  { hashWatch, progress, leader, nextEpoch, directory, registry, membership, revocations, level }: Members,
   { api, gate, client, clientFor, agents, findNode, dial, connectService }: Api,
   { office }: CertificateCare,
 ): Promise<Https> {
@@ -95,6 +97,7 @@ export async function startHttps(
     config.signing &&
     createJoinService({
       config,
+      current: () => settings.current,
       store,
       directory,
       registry,
@@ -115,6 +118,7 @@ export async function startHttps(
     clock: systemClock,
     logger: logger.child({ part: 'users' }),
   });
+  const answerSettings = settingsRoutes({ settings, store, client, directory, level, certificates, logger });
   const { schedulerConfigFile } = config;
   const schedulerConfiguration =
     schedulerConfigFile === undefined ? undefined : decodeText(readFileSync(schedulerConfigFile));
@@ -202,6 +206,7 @@ export async function startHttps(
       const { pathname } = exchange.url;
       requireRule(exchange.context.user, machineRule(exchange.request.method, pathname), pathname);
       if (isIdentityRoute(pathname)) return identityRoutes(exchange);
+      if (pathname.startsWith(settingsPath)) return answerSettings(exchange);
       if (exchange.url.pathname.startsWith(certificatesPath)) return answerExchange(office, exchange);
       if (exchange.url.pathname.startsWith(removedLogsPath))
         return answerRemovedLogs({ api, client, agents }, exchange);
@@ -210,10 +215,15 @@ export async function startHttps(
     },
     debugStatus,
     debugDoctor: createInspector(
-      masterHost(config, async () => (await client.list<Node>(resources.nodes, { resourceVersion: '0' })).items),
+      masterHost(
+        config,
+        async () => (await client.list<Node>(resources.nodes, { resourceVersion: '0' })).items,
+        () => settings.current,
+      ),
     ),
     debugMasters: async () => describeMasters(await hear()),
-    debugControlPlane: async () => describeControlPlane(await hear(), config.backup !== undefined, systemClock.nowMs()),
+    debugControlPlane: async () =>
+      describeControlPlane(await hear(), settings.current.backup !== undefined, systemClock.nowMs()),
     logger: logger.child({ part: 'api' }),
   });
   certificates.own.onChange(({ cert, key }) => server.useCertificate(cert, key));

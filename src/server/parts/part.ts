@@ -6,6 +6,7 @@
 import type { LoopLoad } from '../../lib/async/loop-load.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { MasterConfig, MasterMember } from '../config.ts';
+import type { LiveSettings } from '../settings/live-settings.ts';
 
 export interface Part {
   readonly name: string;
@@ -17,7 +18,9 @@ export interface Part {
 
 /** What every part knows. */
 export interface MasterContext {
+  /** The file alone. Read what `trimast config` can change from `settings`. */
   readonly config: MasterConfig;
+  readonly settings: LiveSettings;
   /** This master in the list of the configuration. */
   readonly self: MasterMember;
   readonly logger: Logger;

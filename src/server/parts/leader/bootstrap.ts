@@ -8,10 +8,11 @@ import { ensureDnsService } from '../../dns-service.ts';
 import { keepKubernetesService } from '../../kubernetes-service.ts';
 import type { LeaderLoop } from '../../leader-loops.ts';
 import { ensureServiceCidr } from '../../service-ranges.ts';
+import { sharedNames } from '../../settings/overlay.ts';
 import type { Members } from '../members.ts';
 import type { MasterContext } from '../part.ts';
 
-export function bootstrap({ config, clusterLogger }: MasterContext, { directory }: Members): LeaderLoop {
+export function bootstrap({ config, settings, clusterLogger }: MasterContext, { directory }: Members): LeaderLoop {
   return {
     name: 'bootstrap',
     async start(context) {
@@ -23,7 +24,19 @@ export function bootstrap({ config, clusterLogger }: MasterContext, { directory 
       const clientCaPem = readFileSync(config.tls.caFile, 'utf8');
       await keepAuthenticationInfo(context.client, { clientCaPem, requestHeader }, new Date());
       await ensureServiceCidr(context.client, config.network.serviceCidr, systemClock.nowMs());
-      await keepKubernetesService(context, config, directory, clusterLogger);
+      const live = {
+        members: config.members,
+        get network() {
+          return settings.current.network;
+        },
+        get apiNames() {
+          return settings.current.apiNames ?? [];
+        },
+      };
+      const correct = await keepKubernetesService(context, live, directory, clusterLogger);
+      settings.onChange(({ current }) => sharedNames(current), context.signal, correct);
+      // They may have changed during the first pass.
+      correct();
       await ensureDnsService(context.client, config.network, clusterLogger);
     },
   };

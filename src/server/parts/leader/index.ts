@@ -6,6 +6,7 @@ import { systemClock } from '../../../lib/clock.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
 import { type LeaderLoop, runLeaderLoops } from '../../leader-loops.ts';
 import { isEverywhere, listeningAt } from '../../listening.ts';
+import { restartingLoop } from '../../settings/restarting-loop.ts';
 import { holdVirtualAddress } from '../../virtual-address.ts';
 import { type Api, controllerUser, systemUser } from '../api.ts';
 import type { CertificateCare } from '../certificate-care.ts';
@@ -48,7 +49,12 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
       countedClient(api.clientFor(name ? controllerUser(name) : systemUser(identities.leaderUser), term), 'localhost'),
     // They start in this order.
     loops: [
-      ...virtualAddress(context, https),
+      restartingLoop(context.settings, logger, {
+        name: 'virtual-address',
+        urgent: true,
+        select: ({ current }) => current.network.virtualAddress,
+        create: (config) => virtualAddress({ ...context, config }, https),
+      }),
       bootstrap(context, members),
       ...workloads(context, api, https, grpc, certificates, containment.guard).map(containment.whenReady),
       ...upkeep(context, consensus, encryption, members, api, https, snapshotSource),

@@ -15,6 +15,8 @@ import type { LeaderLoop } from '../../leader-loops.ts';
 import { sendEvents } from '../../log-events/events.ts';
 import { handOverToNodes } from '../../log-events/hand-over.ts';
 import { startHashMarks } from '../../repair/hash-watch.ts';
+import { authoritiesKey, credentialsKey } from '../../settings/keys.ts';
+import { restartingLoop } from '../../settings/restarting-loop.ts';
 import type { Api } from '../api.ts';
 import type { Consensus } from '../consensus.ts';
 import type { ReadableStore } from '../encryption.ts';
@@ -23,7 +25,7 @@ import type { Members } from '../members.ts';
 import type { MasterContext } from '../part.ts';
 
 export function upkeep(
-  { config, logger, clusterLogger }: MasterContext,
+  { settings, logger, clusterLogger }: MasterContext,
   { store, startLeaseKeeper }: Consensus,
   { objects, loop: encryption }: ReadableStore,
   { level, askLevels }: Members,
@@ -90,7 +92,11 @@ export function upkeep(
           onError: (error) => logger.warn({ error: String(error) }, 'leases could not be ended; next try in a moment'),
         }),
     },
-    ...(config.backup ? [backups(config.backup)] : []),
+    restartingLoop(settings, logger, {
+      name: 'backup',
+      select: ({ current, record }) => [current.backup, record.values[credentialsKey], record.values[authoritiesKey]],
+      create: ({ backup }) => (backup ? [backups(backup)] : []),
+    }),
   ];
 
   function backups({ to, s3, ...schedule }: BackupConfig): LeaderLoop {

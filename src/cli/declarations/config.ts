@@ -1,0 +1,23 @@
+/** Commands for the settings that the cluster stores. */
+import type { Command } from 'commander';
+import { anywhereCommand } from './shared.ts';
+
+export function addConfigCommands(program: Command): void {
+  const load = () => import('../commands/config.ts');
+  const config = program.command('config').description('show and change settings for all masters at once');
+  anywhereCommand(config, 'get [key]', 'list the settings, their source and what each master has applied; or print one')
+    .option('-o, --output <format>', 'json')
+    .action(async (key: string | undefined, _, command: Command) =>
+      (await load()).configGet(key, command.optsWithGlobals()),
+    );
+  const changing = (usage: string, description: string) =>
+    anywhereCommand(config, usage, description)
+      .option('--dry-run', 'check the change on every master, and store nothing')
+      .option('--force', 'also if Services or clients lose an address');
+  changing('set <key=value...>', 'check and store settings; lists have commas, and @FILE reads a file').action(
+    async (pairs: string[], _, command: Command) => (await load()).configSet(pairs, command.optsWithGlobals()),
+  );
+  changing('unset <key...>', "remove stored settings, so that each master's file applies again").action(
+    async (keys: string[], _, command: Command) => (await load()).configUnset(keys, command.optsWithGlobals()),
+  );
+}

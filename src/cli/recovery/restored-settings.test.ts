@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { planRestoredSettings } from './restored-settings.ts';
+
+const network = { podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16', nodeCidrMaskSize: 24, clusterDomain: 'x' };
+const old = { network: { ...network, virtualAddress: '192.0.2.100' } };
+const backup = { 'backup.to': 's3://bucket', 'backup.s3.region': 'r', 'backup.keep': 30 };
+
+test('the names of the API go through the checks of init, and other settings stay stored', () => {
+  const stored = { ...backup, apiNames: ['api.example'], 'network.virtualAddress': null };
+  expect(planRestoredSettings(stored, old, {})).toEqual({
+    config: { network, apiNames: ['api.example'] },
+    unset: ['apiNames', 'network.virtualAddress'],
+  });
+});
+
+test('options of init win over stored settings', () => {
+  expect(planRestoredSettings(backup, old, { backupTo: '/b' }).unset).toEqual(['backup.to', 'backup.s3.region']);
+  expect(planRestoredSettings(backup, old, { backup: false }).unset).toEqual(Object.keys(backup));
+});
+
+test("a cluster with new keys does not write to the old cluster's destination", () => {
+  expect(planRestoredSettings(backup, undefined, {})).toEqual({ config: {}, unset: Object.keys(backup) });
+});

@@ -1,0 +1,41 @@
+/** What becomes of a backup's stored settings in `trimast init --from-backup`. Pure. */
+import type { MasterConfig } from '../../server/config.ts';
+import type { SettingValues } from '../../server/settings/types.ts';
+import { asksForSchedule, type ScheduleOptions } from './backup-schedule.ts';
+
+export interface RestoredSettings {
+  /** The old masters' file, with the stored values that `init` must check or put into certificates. */
+  readonly config: Partial<MasterConfig>;
+  /** To be removed from the state, because they would override what `init` writes to master.json. */
+  readonly unset: readonly string[];
+}
+
+/** `old` is undefined without the old cluster's keys: a different cluster must not write to its backup destination. */
+export function planRestoredSettings(
+  stored: SettingValues,
+  old: Partial<MasterConfig> | undefined,
+  options: ScheduleOptions,
+): RestoredSettings {
+  if (!old) return { config: {}, unset: Object.keys(stored) };
+  const { apiNames = old.apiNames, 'network.virtualAddress': virtualAddress = old.network?.virtualAddress } = stored;
+  const { virtualAddress: _, ...network } = old.network ?? {};
+  const asked = {
+    'backup.schedule': options.backupSchedule !== undefined,
+    'backup.keep': options.backupKeep !== undefined,
+    'backup.to': options.backupTo !== undefined,
+  };
+  const isOverridden = (key: string) =>
+    key === 'apiNames' ||
+    key === 'network.virtualAddress' ||
+    (key.startsWith('backup.') && options.backup === false) ||
+    (key === 'backup.schedule' && stored[key] === null && asksForSchedule(options)) ||
+    (asked[(key.startsWith('backup.s3.') ? 'backup.to' : key) as keyof typeof asked] ?? false);
+  return {
+    config: {
+      ...old,
+      ...(apiNames !== undefined && { apiNames }),
+      network: { ...network, ...(typeof virtualAddress === 'string' && { virtualAddress }) },
+    } as Partial<MasterConfig>,
+    unset: Object.keys(stored).filter(isOverridden),
+  };
+}

@@ -1,0 +1,83 @@
+/** Whether a change of settings fits the cluster's addresses, nodes and Services. Pure. */
+import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
+import type { Node, Service } from '../../api/generated/types/core-v1.ts';
+import { grantOf } from '../../api/kinds/service/node-load-balancer.ts';
+import { isInPools, type Pool, parsePool } from '../../cloud/bare-metal/pools.ts';
+import { holderAnnotation } from '../../cloud/bare-metal/provider.ts';
+import { isSameAddress } from '../certificates/reserved-names.ts';
+import type { MasterConfig } from '../config.ts';
+
+const maxNamed = 5;
+
+export interface ClusterFacts {
+  readonly current: MasterConfig;
+  readonly next: MasterConfig;
+  readonly masters: readonly { readonly name: string; readonly host: string }[];
+  readonly nodes: readonly Node[];
+  readonly services: readonly Service[];
+}
+
+/** What can never work. Only new values are judged, so an old oddity blocks no other change. */
+export function conflicts({ current, next, masters, nodes }: ClusterFacts): string[] {
+  const ofNodes = nodes.flatMap(({ metadata, status }) =>
+    [metadata!.name!, ...(status?.addresses ?? []).map(({ address }) => address)].map((host) => ({
+      host,
+      owner: `node ${metadata!.name}`,
+    })),
+  );
+  const hosts = [...masters.map(({ name, host }) => ({ host, owner: `master ${name}` })), ...ofNodes];
+  const ownerOf = (name: string) => hosts.find(({ host }) => host === name || isSameAddress(name, host))?.owner;
+  const { virtualAddress, loadBalancerPools: pools = [], podCidr, serviceCidr } = next.network;
+  const ranges = `${podCidr},${serviceCidr}`.split(',').map((range) => range.trim());
+  const problems: string[] = [];
+
+  for (const text of pools.filter((pool) => !current.network.loadBalancerPools?.includes(pool))) {
+    const pool = parsePool(text);
+    const used = [...hosts, { host: virtualAddress ?? '', owner: 'the API' }].find(
+      ({ host }) => isIP(host) !== 0 && isInPools([pool], host),
+    );
+    if (used) problems.push(`the pool ${text} contains ${used.host}, the address of ${used.owner}`);
+    const range = ranges.find((one) => overlap(pool, parsePool(one)));
+    if (range) problems.push(`the pool ${text} overlaps ${range}, a range of pods or Services`);
+  }
+  if (virtualAddress !== undefined && virtualAddress !== current.network.virtualAddress) {
+    const range = [...ranges, ...pools].find((one) => isInPools([parsePool(one)], virtualAddress));
+    const owner = ownerOf(virtualAddress) ?? (range && `the range ${range}`);
+    if (owner) problems.push(`the virtual address ${virtualAddress} belongs to ${owner}`);
+  }
+  for (const name of next.apiNames?.filter((one) => !current.apiNames?.includes(one)) ?? []) {
+    // A worker has this name in its own certificate, so it could pose as the API.
+    const owner = ownerOf(name);
+    if (owner?.startsWith('node ')) problems.push(`the API name ${name} belongs to ${owner}`);
+  }
+  return problems;
+}
+
+/** What works, but takes an address away from clients. */
+export function disruptions({ current, next, services }: ClusterFacts): string[] {
+  const [before, after] = [current.network, next.network];
+  const found: string[] = [];
+  const tell = (affected: readonly Service[], what: string) => {
+    if (affected.length === 0) return;
+    const names = affected.slice(0, maxNamed).map(({ metadata }) => `${metadata?.namespace}/${metadata?.name}`);
+    const more = affected.length > maxNamed ? ` and ${affected.length - maxNamed} more` : '';
+    found.push(`${what}: ${names.join(', ')}${more}`);
+  };
+  if (before.virtualAddress !== undefined && before.virtualAddress !== after.virtualAddress)
+    found.push(`kubeconfigs, image names and DNS records with ${before.virtualAddress} would stop working`);
+  if (before.nodeLoadBalancers && !after.nodeLoadBalancers)
+    tell(services.filter(grantOf), "Services would lose the nodes' addresses");
+  if (!isDeepStrictEqual(before.loadBalancerPools, after.loadBalancerPools)) {
+    const pools = (after.loadBalancerPools ?? []).map(parsePool);
+    const isOutside = ({ metadata, status }: Service) =>
+      metadata?.annotations?.[holderAnnotation] !== undefined &&
+      status?.loadBalancer?.ingress?.some(({ ip }) => ip !== undefined && !isInPools(pools, ip));
+    tell(services.filter(isOutside), 'Services have addresses outside the new pools');
+  }
+  return found;
+}
+
+function overlap(a: Pool, b: Pool): boolean {
+  return a.family === b.family && a.first < b.first + b.size && b.first < a.first + a.size;
+}

@@ -1,0 +1,85 @@
+/** Precedence, key by key: a value stored in the cluster, then the master's file, then the default. Pure. */
+import { dirname, join } from 'node:path';
+import type { BackupConfig, MasterConfig } from '../config.ts';
+import { authoritiesKey, credentialsKey, formatSetting, settingKeys } from './keys.ts';
+import type { SettingValues } from './types.ts';
+
+type Json = Record<string, unknown>;
+
+export const settingsFileEndings = ['settings.json', 's3-credentials', 's3-ca.crt'] as const;
+
+/** A master's copies of the stored settings. They lie beside its identity key, and so outlive its data disk. */
+export function settingsFiles({
+  name,
+  dataDir,
+  identityKeyFile,
+}: Pick<MasterConfig, 'name' | 'dataDir' | 'identityKeyFile'>) {
+  const directory = identityKeyFile === undefined ? dataDir : dirname(identityKeyFile);
+  const [copy, credentials, authorities] = settingsFileEndings.map((end) => join(directory, `${name}.${end}`));
+  return { copy: copy!, credentials: credentials!, authorities: authorities! };
+}
+
+export interface Overlaid {
+  readonly config: MasterConfig;
+  /** Combinations that cannot work. `config` leaves those parts off. */
+  readonly problems: readonly string[];
+}
+
+export function overlay(base: MasterConfig, values: SettingValues): Overlaid {
+  const merged = structuredClone(base) as unknown as Json;
+  const files = settingsFiles(base);
+  const problems: string[] = [];
+  for (const [key, value] of Object.entries(values)) {
+    if (key === credentialsKey) put(merged, 'backup.s3.credentialsFile', files.credentials);
+    else if (key === authoritiesKey) put(merged, 'backup.s3.caFile', files.authorities);
+    else if (settingKeys.includes(key)) put(merged, key, value);
+    else problems.push(`this version does not know ${key}: upgrade it`);
+  }
+  const backup = merged.backup as Partial<BackupConfig> | undefined;
+  if (backup?.schedule !== undefined && backup.to === undefined) problems.push('backup.schedule needs backup.to');
+  if (backup?.to !== undefined && backup.schedule === undefined && values['backup.schedule'] !== null)
+    problems.push('backup.to needs backup.schedule');
+  if (backup?.schedule === undefined || backup.to === undefined) delete merged.backup;
+  else {
+    // As in `init`: a new schedule does not delete the backups that people took.
+    if (!base.backup && backup.keepManual === undefined) put(merged, 'backup.keepManual', true);
+    if ('backup.schedule' in values || 'backup.to' in values) put(merged, 'backup.notBefore', null);
+  }
+  const network = merged.network as MasterConfig['network'];
+  if (network.bgp && !network.loadBalancerPools?.length) {
+    problems.push('network.bgp needs network.loadBalancerPools');
+    put(merged, 'network.bgp', null);
+  }
+  return { config: merged as unknown as MasterConfig, problems };
+}
+
+/** What a configuration says for each key, as text. */
+export function describeConfig(config: MasterConfig): Record<string, string> {
+  const { credentialsFile, caFile } = config.backup?.s3 ?? {};
+  const files: Json = { [credentialsKey]: credentialsFile, [authoritiesKey]: caFile };
+  return Object.fromEntries(
+    settingKeys.flatMap((key) => {
+      const value =
+        key in files ? files[key] : key.split('.').reduce<unknown>((at, name) => (at as Json)?.[name], config);
+      return value === undefined ? [] : [[key, key in files ? `@${value}` : formatSetting(key, value)]];
+    }),
+  );
+}
+
+/** What every master's certificate has beside its own addresses. */
+export function sharedNames({ apiNames = [], network: { virtualAddress } }: MasterConfig): string[] {
+  return [...apiNames, ...(virtualAddress === undefined ? [] : [virtualAddress])];
+}
+
+/** `null` removes the field. */
+function put(root: Json, key: string, value: unknown): void {
+  const names = key.split('.');
+  const last = names.pop()!;
+  let parent = root;
+  for (const name of names) {
+    parent[name] ??= {};
+    parent = parent[name] as Json;
+  }
+  if (value === null) delete parent[last];
+  else parent[last] = value;
+}

@@ -1,0 +1,38 @@
+/** A leader loop that is stopped and started anew when its settings change. */
+import type { Logger } from '../../lib/logger.ts';
+import type { MasterConfig } from '../config.ts';
+import { type LeaderLoop, startLoop } from '../leader-loops.ts';
+import type { LiveSettings } from './live-settings.ts';
+
+export interface RestartingLoop {
+  readonly name: string;
+  /** It starts at once with the settings that this replica has. Others first wait for all acknowledged changes. */
+  readonly urgent?: boolean;
+  /** What the loop depends on. */
+  select(settings: LiveSettings): unknown;
+  /** May be empty. A failure is retried. */
+  create(config: MasterConfig): readonly LeaderLoop[];
+}
+
+export function restartingLoop(settings: LiveSettings, logger: Logger, loop: RestartingLoop): LeaderLoop {
+  const { name, urgent = false, select, create } = loop;
+  const start: LeaderLoop['start'] = async (context) => {
+    await Promise.all(create(settings.current).map((one) => one.start(context)));
+  };
+  return {
+    name,
+    urgent,
+    async start(context) {
+      // With an outdated `backup.keep`, a new leader would delete backups.
+      if (!urgent) await settings.sync();
+      let run: AbortController | undefined;
+      const restart = () => {
+        run?.abort();
+        run = new AbortController();
+        void startLoop({ name, start }, { ...context, signal: AbortSignal.any([context.signal, run.signal]) }, logger);
+      };
+      settings.onChange(select, context.signal, restart);
+      restart();
+    },
+  };
+}
