@@ -106,6 +106,8 @@ export interface Dispatcher {
   podsListed(): Promise<boolean>;
   /** Nodes that other nodes do not reach just now, whether this master does or not. */
   cutOff(): ReadonlySet<string>;
+  /** Agents reconnect, and so learn the present `bgp` and `encryption` of the options. */
+  renewNetworkStreams(): void;
   /** Ends every session; the agents go to another master. */
   close(): void;
 }
@@ -228,6 +230,10 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     node: (name) => source.node(name),
     podsListed: () => source.podsListed,
     cutOff: () => suspicions.cutOff,
+    renewNetworkStreams() {
+      for (const stream of [...networkStreams])
+        stream.fail(new DispatchError(status.UNAVAILABLE, 'the network settings have changed'));
+    },
     addTo(server) {
       addService(server, NetworkService, { watchNetwork: openNetworkStream });
       addService(server, DispatcherService, {

@@ -20,6 +20,7 @@ import { startHttps } from './parts/https.ts';
 import { startLeading } from './parts/leader/index.ts';
 import { followMembers } from './parts/members.ts';
 import { type MasterContext, RunningParts } from './parts/part.ts';
+import { LiveSettings } from './settings/live-settings.ts';
 
 /** Load balancers see within this time that this master is not ready any more; until then it serves. */
 const drainNoticeMs = 500;
@@ -55,6 +56,7 @@ export async function startMaster(
   const ending = new AbortController();
   const context: MasterContext = {
     config,
+    settings: new LiveSettings(config, logger.child({ part: 'settings' })),
     self: config.members.find((member) => member.id === config.memberId)!,
     logger,
     clusterLogger: logger.child({ part: 'cluster' }),
@@ -82,6 +84,7 @@ export async function startMaster(
   parts.add(certificates, members);
   const encryption = await startEncryption(context, consensus, members);
   parts.add(encryption);
+  context.settings.follow(encryption.objects, ending.signal);
   const gate = startGate(context, encryption, members);
   parts.add(gate);
   const api = createApi(context, encryption, certificates, gate.gate);

@@ -1,6 +1,7 @@
 /** Commands that work through the Kubernetes API. */
 import type { Command } from 'commander';
 import { addAddonCommands } from './addon.ts';
+import { addConfigCommands } from './config.ts';
 import { addObjectCommands } from './objects.ts';
 import { anywhereCommand, clusterCommand } from './shared.ts';
 import { addVolumeCommands } from './volume.ts';
@@ -21,6 +22,7 @@ export function addApiCommands(program: Command): void {
       (await import('../commands/explain.ts')).explain(pod, command.optsWithGlobals()),
     );
   addVolumeCommands(program);
+  addConfigCommands(program);
   addAddonCommands(program);
   const net = program.command('net').description('network diagnostics: explain, check');
   anywhereCommand(net, 'explain <target>', 'trace a packet to a pod, Service or IP, with an optional :PORT')

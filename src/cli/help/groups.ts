@@ -9,6 +9,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
     'token',
     'member',
     'node',
+    'config',
     'upgrade',
     'set-address',
     'master-user',

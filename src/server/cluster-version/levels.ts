@@ -15,6 +15,8 @@ export const levels = {
   compressedBatches: 3,
   /** The Raft log stays in layout 2 when a master stops. */
   logLayout2: 4,
+  /** Settings stored in the cluster override the masters' files. */
+  clusterSettings: 5,
 } as const;
 
 /** The highest that this program knows. */

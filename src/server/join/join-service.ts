@@ -52,7 +52,10 @@ const maxMoreAddresses = 8;
 
 export interface JoinServiceOptions {
   /** With `signing`: without the authority's key nobody can be let in. */
+  /** The file, which a new master gets. The cluster's settings reach that with the replicated state. */
   readonly config: MasterConfig;
+  /** With the cluster's settings. Default: `config`. */
+  readonly current?: () => MasterConfig;
   readonly store: Store;
   readonly directory: Pick<MemberDirectory, 'list'>;
   readonly registry: Pick<MemberRegistry, 'save'>;
@@ -156,7 +159,7 @@ class Joining {
     const problems = Object.fromEntries(
       found.filter(([, problem]) => problem !== undefined),
     ) as ReachAnswer['problems'];
-    const { members, memberId, network } = this.#options.config;
+    const { members, memberId, network } = this.#options.current?.() ?? this.#options.config;
     const ranges = { podCidr: network.podCidr, serviceCidr: network.serviceCidr };
     return {
       from: splitAddress(members.find(({ id }) => id === memberId)!.apiAddress).host,
@@ -204,7 +207,7 @@ class Joining {
 
   #refuseReserved(name: string, addresses: readonly string[]): void {
     const { config, directory } = this.#options;
-    const { network, apiNames = [], tls } = config;
+    const { network, apiNames = [], tls } = this.#options.current?.() ?? config;
     const certificate = new X509Certificate(readFileSync(tls.certFile));
     const problem = reservedProblem(name, addresses, { network, apiNames, masters: directory.list(), certificate });
     if (problem !== undefined)

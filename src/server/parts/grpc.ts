@@ -43,7 +43,7 @@ export interface GrpcPort extends Part {
 }
 
 export async function startGrpc(
-  { config, self, logger, clusterLogger, load, ending }: MasterContext,
+  { config, settings, self, logger, clusterLogger, load, ending }: MasterContext,
   { store, raft }: Consensus,
   { objects, encryption }: ReadableStore,
   certificates: Certificates,
@@ -77,10 +77,20 @@ export async function startGrpc(
       onChange: (listener) => directory.onChange(listener),
     },
     isBusy: () => load.isBusy,
-    bgp: config.network.bgp && JSON.stringify(config.network.bgp),
-    encryption: encryptionSettings(config.network),
+    get bgp() {
+      const { bgp } = settings.current.network;
+      return bgp && JSON.stringify(bgp);
+    },
+    get encryption() {
+      return encryptionSettings(settings.current.network);
+    },
     logger: logger.child({ part: 'dispatcher' }),
   });
+  settings.onChange(
+    ({ current: { network } }) => [network.bgp, network.encryption],
+    ending,
+    dispatcher.renewNetworkStreams,
+  );
   api.held.add('pods', (key) => dispatcher.pod(key));
   api.held.add('nodes', ({ name }) => dispatcher.node(name));
   const entrance = new GrpcEntrance(gate);

@@ -26,7 +26,7 @@ import { addons } from './addons.ts';
 import { volumeBackups } from './volume-backups.ts';
 
 export function workloads(
-  { config, logger }: MasterContext,
+  { config, settings, logger }: MasterContext,
   { api, client, tokens, agents, findNode }: Api,
   { usage, aggregator }: Https,
   { dispatcher }: GrpcPort,
@@ -98,18 +98,28 @@ export function workloads(
   const { cloud, network } = config;
   const clouds: LeaderLoop = {
     name: 'clouds',
-    start: (context) =>
-      startClouds(context, {
+    async start(context) {
+      // With outdated pools, a new leader would give Services other addresses.
+      await settings.sync();
+      const wake = startClouds(context, {
         informers: informersOf(context),
-        pools: network.loadBalancerPools,
-        onNodes: nodeBalancerSettings(config),
+        get pools() {
+          return settings.current.network.loadBalancerPools;
+        },
+        get onNodes() {
+          return nodeBalancerSettings(settings.current);
+        },
         remote: cloud && { ...cloud, tls: { ...config.tls, ...(cloud.caFile && { caFile: cloud.caFile }) } },
         podCidr: network.podCidr,
-        arePoolsRouted: network.bgp !== undefined,
+        get arePoolsRouted() {
+          return settings.current.network.bgp !== undefined;
+        },
         cutOff: () => dispatcher.cutOff(),
         clock: systemClock,
         logger: logger.child({ part: 'cloud' }),
-      }),
+      });
+      settings.onChange(({ current }) => current.network, context.signal, wake);
+    },
   };
 
   const isOn = (part: string) => !config.disable?.includes(part);
