@@ -1,96 +1,159 @@
 /** Users, nodes and masters are taken out of a cluster of three masters, with audit on. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { ExchangeRequestSchema } from '../../src/gen/trimast/raft/v1/raft_pb.ts';
+import { userCertificate } from '../../src/pki/identities.ts';
+import { PkiDirectory } from '../../src/pki/pki-directory.ts';
 import { Cluster, type Member, waitFor } from '../support/cluster.ts';
+import { auditFlags, type Credential, credentialOfKubeconfig, Entrances, ownPage } from '../support/entrances.ts';
+
+vi.setConfig({ testTimeout: 900_000 });
 
 const cluster = new Cluster();
+const ports = new Entrances(cluster);
 const folder = mkdtempSync(join(tmpdir(), 'trimast-users-'));
 const kubeconfig = join(folder, 'alice.kubeconfig');
 const pods = '/api/v1/namespaces/default/pods';
-const ownPage = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'empty' };
+const agentLog = '/containerLogs/default/shell/shell';
+
+let masters: readonly Member[];
+let worker: Member;
+/** Requests of revoked identities, each with its port and path. */
+const revoked: { member: Member; port: string; path: string; as: Credential }[] = [];
+/** Was issued with the revoked ones and stays valid, so a refusal has no other reason. */
+let bystander: Credential;
 
 beforeAll(async () => {
-  const policy = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [{level: Metadata}]';
-  writeFileSync(join(folder, 'policy.yaml'), policy);
-  const config = join(folder, 'api.json');
-  writeFileSync(config, JSON.stringify({ audit: { policyFile: 'policy.yaml', log: { path: 'audit.log' } } }));
-  await cluster.up('--masters', '3', '--workers', '1', '--apiserver-config', config);
+  await cluster.up('--masters', '3', '--workers', '1', ...auditFlags(folder));
   await cluster.kubectl('run shell --image=trimast.local/busybox --command -- sleep 3600');
   await cluster.kubectl('wait pod/shell --for=condition=Ready --timeout=120s');
+  await findMembers();
+  bystander = await issueAdministrator('bystander');
 }, 600_000);
 afterAll(async () => {
   await cluster.destroy();
   rmSync(folder, { recursive: true });
 });
 
-interface Asking {
-  readonly cert?: Buffer;
-  readonly key?: Buffer;
-  readonly method?: string;
-  readonly headers?: Record<string, string>;
+async function findMembers(): Promise<void> {
+  const members = await cluster.members();
+  masters = members.filter(({ kind }) => kind === 'master');
+  worker = members.find(({ name }) => name === 'worker-1')!;
 }
 
-const pki = (file: string) => readFileSync(join(cluster.dir, 'pki', file));
-const identityOf = (name: string) => ({ cert: pki(`${name}.crt`), key: pki(`${name}.key`) });
-const masters = async () => (await cluster.members()).filter(({ kind }) => kind === 'master');
-
-async function ask({ address, ports }: Member, path: string, asking: Asking, body?: object) {
-  const outgoing = request({ host: address, port: ports.api, path, ca: pki('ca.crt'), agent: false, ...asking });
-  const [response] = (await once(outgoing.end(body && JSON.stringify(body)), 'response')) as [IncomingMessage];
-  return { code: response.statusCode, headers: response.headers, text: await text(response) };
+async function issueAdministrator(name: string): Promise<Credential> {
+  await new PkiDirectory(join(cluster.dir, 'pki')).ensure(name, userCertificate(name, ['system:masters']));
+  const credential = ports.identity(name);
+  // Else the cluster's own renewal would treat it as one of its files.
+  for (const suffix of ['crt', 'key']) rmSync(join(cluster.dir, 'pki', `${name}.${suffix}`));
+  return credential;
 }
 
-async function allAnswer(code: number, path: string, asking: Asking): Promise<void> {
-  for (const master of await masters())
-    await waitFor(
-      `${code} for ${path} from ${master.name}`,
-      async () => (await ask(master, path, asking)).code === code,
-    );
+async function answers(code: number, member: Member, port: string, path: string, as: Credential): Promise<void> {
+  await waitFor(`${code} for ${path} from ${member.name}`, async () => {
+    const response = await ports.open(member, port, path, as);
+    response.destroy();
+    return response.statusCode === code;
+  });
 }
 
-/** Resolves once kubectl has printed something. */
-async function startStream(...args: string[]) {
-  const child = spawn('kubectl', ['--kubeconfig', kubeconfig, ...args]);
+async function allAnswer(code: number, path: string, as: Credential): Promise<void> {
+  await Promise.all(masters.map((master) => answers(code, master, 'api', path, as)));
+}
+
+/** Without waiting for a refusal: there must be no moment in which a revoked identity is served. */
+async function expectStillRevoked(): Promise<void> {
+  await allAnswer(200, pods, bystander);
+  await answers(200, worker, 'https', '/healthz', bystander);
+  for (const { member, port, path, as } of revoked) {
+    const response = await ports.open(member, port, path, as);
+    response.destroy();
+    expect(response.statusCode, `${path} at ${member.name}`).toBe(401);
+  }
+}
+
+async function startStream(member: Member, port: string, path: string, as: Credential) {
+  const response = await ports.open(member, port, path, as);
+  expect(response.statusCode).toBe(200);
+  response.on('error', () => undefined).resume();
+  return { ended: new Promise((resolve) => response.once('close', resolve)) };
+}
+
+async function startExec({ address, ports: { api } }: Member) {
+  const command = ['exec', 'shell', '--', 'sh', '-c', 'echo started; sleep 3600'];
+  const child = spawn('kubectl', ['--kubeconfig', kubeconfig, '--server', `https://${address}:${api}`, ...command]);
   onTestFinished(() => void child.kill());
   const ended = once(child, 'close');
   await once(child.stdout, 'data');
   return { ended };
 }
 
-test('a revoked user loses a watch, an exec, a dashboard session and a registry token, for good', {
-  timeout: 600_000,
-}, async () => {
-  await cluster.must('user', 'add', 'alice', '--role', 'edit', '-n', 'default', '--ttl', '1h', '--file', kubeconfig);
-  const field = (name: string) =>
-    Buffer.from(readFileSync(kubeconfig, 'utf8').split(`${name}: `)[1]!.split('\n')[0]!, 'base64');
-  const alice = { cert: field('client-certificate-data'), key: field('client-key-data') };
-  const [first] = await masters();
-  const { code } = JSON.parse((await ask(first!, '/ui/codes', { ...alice, method: 'POST' })).text);
-  const { headers } = await ask(first!, '/ui/session', { method: 'POST', headers: ownPage }, { code });
-  const cookie = headers['set-cookie']!.map((one) => one.split(';')[0]).join('; ');
-  const { token } = JSON.parse((await ask(first!, '/v2/token', alice)).text);
-  const everywhere = async (wanted: number) => {
-    await allAnswer(wanted, pods, alice);
-    await allAnswer(wanted, pods, { headers: { ...ownPage, cookie } });
-    await allAnswer(wanted, '/v2/', { headers: { authorization: `Bearer ${token}` } });
-  };
-  await everywhere(200);
-  const watch = await startStream('get', '--raw', `${pods}?watch=true`);
-  const exec = await startStream('exec', 'shell', '--', 'sh', '-c', 'echo started; sleep 3600');
+/** Prints the time from sending the revocation until the last stream has ended and every request is refused. */
+async function revoke(name: string, streams: readonly { ended: Promise<unknown> }[], requests: typeof revoked) {
+  await Promise.all(requests.map(({ member, port, path, as }) => answers(200, member, port, path, as)));
+  const startedMs = performance.now();
+  const call = { ...bystander, method: 'DELETE' };
+  expect((await ports.ask(masters[0]!, 'api', `/trimast/users/${name}?force=true`, call)).code).toBe(200);
+  const refusals = requests.map(({ member, port, path, as }) => answers(401, member, port, path, as));
+  await Promise.all([...streams.map(({ ended }) => ended), ...refusals]);
+  console.log(`${name} was refused everywhere ${Math.round(performance.now() - startedMs)} ms after the revocation`);
+  revoked.push(...requests);
+}
 
-  await cluster.must('user', 'revoke', 'alice');
-  await Promise.all([watch.ended, exec.ended]);
-  await everywhere(401);
+/** Says Hello with this certificate as a new member that knows a newer configuration. */
+async function callRaft(master: Member, as: Credential): Promise<string> {
+  const { clusterId, memberId } = JSON.parse(readFileSync(join(cluster.dir, 'config', `${master.name}.json`), 'utf8'));
+  const speaker = { from: 99n, name: 'guest', address: `${master.address}:1`, configurationIndex: 1_000_000_000n };
+  const value = { clusterId, to: BigInt(memberId), protocolVersion: 2, ...speaker };
+  const hello = toBinary(ExchangeRequestSchema, create(ExchangeRequestSchema, { message: { case: 'hello', value } }));
+  const { status, message, isClosed } = await ports.grpc(
+    master,
+    'raft',
+    '/trimast.raft.v1.RaftService/Exchange',
+    hello,
+    as,
+  );
+  return status === undefined && !isClosed ? 'welcome' : message;
+}
+
+test('a revoked user loses a watch, an exec, a dashboard session and a registry token on every master', async () => {
+  await cluster.must('user', 'add', 'alice', '--role', 'edit', '-n', 'default', '--ttl', '1h', '--file', kubeconfig);
+  const alice = credentialOfKubeconfig(kubeconfig);
+  const first = masters[0]!;
+  const { code } = JSON.parse((await ports.ask(first, 'api', '/ui/codes', { ...alice, method: 'POST' })).text);
+  const signIn = { method: 'POST', headers: ownPage, body: JSON.stringify({ code }) };
+  const { headers } = await ports.ask(first, 'api', '/ui/session', signIn);
+  const tab = { headers: { ...ownPage, cookie: headers['set-cookie']!.map((one) => one.split(';')[0]).join('; ') } };
+  const { token } = JSON.parse((await ports.ask(first, 'api', '/v2/token', alice)).text);
+  const watch = `${pods}?watch=true`;
+  const streams = await Promise.all(
+    masters.flatMap((master) => [
+      startStream(master, 'api', watch, alice),
+      startStream(master, 'api', watch, tab),
+      startExec(master),
+    ]),
+  );
+  const requests = masters.flatMap((member) => [
+    { member, port: 'api', path: watch, as: alice },
+    { member, port: 'api', path: '/ui/session', as: tab },
+    { member, port: 'api', path: '/v2/', as: { headers: { authorization: `Bearer ${token}` } } },
+  ]);
+  await revoke('alice', streams, requests);
+  const upgrade = { ...alice, method: 'POST', headers: { connection: 'Upgrade', upgrade: 'SPDY/3.1' } };
+  for (const member of masters)
+    revoked.push({ member, port: 'api', path: `${pods}/shell/exec?command=true&stdout=true`, as: upgrade });
   expect(await cluster.must('user', 'list')).toMatch(/alice +Revoked +edit +default/);
-  await cluster.must('restart', first!.name);
-  await everywhere(401);
+});
+
+test("a revoked administrator loses the agent's port, with a log that it follows there", async () => {
+  const root = await issueAdministrator('root');
+  const log = await startStream(worker, 'https', `${agentLog}?follow=true`, root);
+  await revoke('root', [log], [{ member: worker, port: 'https', path: agentLog, as: root }]);
 });
 
 test("the audit log has the scheduler's binding, the agent's calls and the registry's", () => {
@@ -101,26 +164,46 @@ test("the audit log has the scheduler's binding, the agent's calls and the regis
   expect(log).toMatch(/certificates\/report","verb":"post","user":\{"username":"system:node:worker-1"/);
 });
 
-test('a removed master is refused, and one of the same name can be added', { timeout: 600_000 }, async () => {
-  const { name } = (await masters()).at(-1)!;
-  const identity = identityOf(name);
-  await cluster.must('member', 'remove', name);
-  await allAnswer(401, pods, identity);
-  await cluster.must('member', 'add', name);
-  await allAnswer(200, pods, identityOf(name));
+test('revocations outlast a restart of all masters and of the agent', async () => {
+  await cluster.must('restart', 'all-masters');
+  await cluster.must('restart', worker.name);
+  await expectStillRevoked();
 });
 
-test('a removed node stays out, also after the CA was replaced, until it has a new certificate', {
-  timeout: 900_000,
-}, async () => {
-  const identity = identityOf('worker-1');
+test('a removed master is refused by masters, Raft and agents, and one of the same name can be added', async () => {
+  const { name } = masters.at(-1)!;
+  const identity = ports.identity(name);
+  const raftSays = async (text: string, as: Credential) => {
+    for (const master of masters.filter((one) => one.name !== name))
+      await waitFor(`"${text}" from ${master.name}`, async () => (await callRaft(master, as)).includes(text));
+  };
+  await raftSays('welcome', identity);
+  const log = await startStream(worker, 'https', `${agentLog}?follow=true`, identity);
+
+  await cluster.must('member', 'remove', name);
+  await findMembers();
+  await allAnswer(401, pods, identity);
+  await log.ended;
+  await answers(401, worker, 'https', agentLog, identity);
+  await raftSays('belongs to a removed master', identity);
+
+  await cluster.must('member', 'add', name);
+  await findMembers();
+  await allAnswer(200, pods, ports.identity(name));
+  await answers(200, worker, 'https', agentLog, ports.identity(name));
+  await raftSays('welcome', ports.identity(name));
+});
+
+test('users and a removed node stay out after the CA was replaced, the node until it has a new certificate', async () => {
+  const identity = ports.identity('worker-1');
   expect((await cluster.trimast('node', 'remove', 'worker-1')).stderr).toContain('is Ready');
   await cluster.must('node', 'remove', 'worker-1', '--force');
   await allAnswer(401, '/api', identity);
   await cluster.must('certs', 'authority', 'replace', '--keep-old');
   await allAnswer(401, '/api', identity);
-  expect(pki('worker-1.crt')).toEqual(identity.cert);
+  expect(ports.pki('worker-1.crt')).toEqual(identity.cert);
   expect(await cluster.kubectl('get nodes -o name')).toBe('');
   await cluster.must('pki', 'renew');
   await waitFor('the node', async () => (await cluster.kubectl('get nodes -o name')) !== '', 120_000);
+  await expectStillRevoked();
 });

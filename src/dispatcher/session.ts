@@ -15,6 +15,7 @@ import type {
 } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Throttle } from '../lib/async/throttle.ts';
 import type { Clock } from '../lib/clock.ts';
+import type { RevokedIdentity } from '../lib/cluster-protocol/revoked-identity.ts';
 import type { Logger } from '../lib/logger.ts';
 import { AssignmentSender } from './assignment-sender.ts';
 import type { AssignmentSource } from './assignment-source.ts';
@@ -49,6 +50,8 @@ export interface SessionOptions {
   readonly pace: Throttle;
   /** Addresses for agents; none: nothing is known. */
   masters(): readonly string[];
+  /** The same array until it changes. Undefined: nothing is known. */
+  revocations(): readonly RevokedIdentity[] | undefined;
   onClose(session: Session): void;
 }
 
@@ -65,6 +68,7 @@ export class Session {
   #greeted = false;
   #isWelcome = false;
   #toldMasters = '';
+  #toldRevocations: readonly RevokedIdentity[] | undefined;
 
   constructor(call: SessionCall, options: SessionOptions) {
     const { nodeName, source, client, clock, logger } = options;
@@ -130,6 +134,15 @@ export class Session {
     this.#send({ message: { case: 'masters', value: { addresses } } }).catch((error: unknown) => this.fail(error));
   }
 
+  /** Only after Welcome: until then this replica may be behind the master that the agent comes from. */
+  tellRevocations(): void {
+    const revoked = this.#options.revocations();
+    if (!this.#isWelcome || !revoked || revoked === this.#toldRevocations) return;
+    this.#toldRevocations = revoked;
+    const entries = revoked.map(({ name, cutoffMs }) => ({ name, cutoffMs: BigInt(Math.floor(cutoffMs)) }));
+    this.#send({ message: { case: 'revocations', value: { entries } } }).catch((error: unknown) => this.fail(error));
+  }
+
   #close(): void {
     if (this.#abort.signal.aborted) return;
     this.#abort.abort();
@@ -175,6 +188,7 @@ export class Session {
     await this.#send({ message: { case: 'welcome', value: welcome } });
     this.#isWelcome = true;
     this.tellMasters();
+    this.tellRevocations();
     logger.info({ node: nodeName, full, incarnation: hello.incarnation }, 'session began');
     this.#sender.begin(resumed ?? source.itemsOf(nodeName));
   }

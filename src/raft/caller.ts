@@ -22,6 +22,8 @@ export interface Caller extends RaftPeer {
   readonly displaced?: boolean | undefined;
   /** The IP address that its connection comes from. */
   readonly from?: string | undefined;
+  /** Of its certificate. */
+  readonly commonName?: string | undefined;
 }
 
 /** `since`: our own configuration index when the caller's stream began. */

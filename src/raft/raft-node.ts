@@ -26,6 +26,7 @@ import {
   type RaftNode,
   type RaftNodeOptions,
   type RaftStatus,
+  type RemovedPeer,
   type StateMachine,
   type StopOptions,
 } from './types.ts';
@@ -305,6 +306,10 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       options.signal?.removeEventListener('abort', abort);
       done();
     }
+  }
+
+  refusePeers(removed: readonly RemovedPeer[], durationMs: number): void {
+    if (!this.#stopped) this.#post({ type: 'refuse', removed, durationMs });
   }
 
   forget(index: number): Promise<void> {

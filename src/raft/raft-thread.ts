@@ -202,6 +202,7 @@ export class RaftThread<Network extends ThreadTransport> {
       case 'pong':
         this.#silence.answered();
         break;
+      case 'refuse':
       case 'stop':
         // The host owns disk and network, and stops this thread with them.
         break;

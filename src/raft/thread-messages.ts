@@ -1,7 +1,7 @@
 /** What the API thread and the Raft thread say to each other. Packs are entry-codec packs whose buffers are transferred, not copied. */
 import type { Configuration, SnapshotMeta } from './core/types.ts';
 import type { ProposalFailure } from './proposal-tracker.ts';
-import type { RaftHealth, RaftNodeOptions, RaftStatus } from './types.ts';
+import type { RaftHealth, RaftNodeOptions, RaftStatus, RemovedPeer } from './types.ts';
 
 /** The part of a logger that both threads have; lines of the Raft thread are written by the API thread's logger. */
 export interface Log {
@@ -26,6 +26,7 @@ export type ToWorker =
   | { readonly type: 'forget'; readonly requestId: number; readonly index: number }
   | { readonly type: 'transfer'; readonly requestId: number; readonly target: number }
   | { readonly type: 'status'; readonly requestId: number }
+  | { readonly type: 'refuse'; readonly removed: readonly RemovedPeer[]; readonly durationMs: number }
   | { readonly type: 'pong' }
   | { readonly type: 'stop'; readonly downgradeLog?: boolean };
 

@@ -141,6 +141,14 @@ export interface RaftMember extends Peer {
 }
 
 /** A running member. */
+/** A member that was removed. Its certificate could still speak for any member id. */
+export interface RemovedPeer {
+  /** Of its certificate. */
+  readonly commonName: string;
+  /** That it had as a member. */
+  readonly name: string;
+}
+
 export interface RaftNode<Result> extends Proposer<Result> {
   status(): Promise<RaftStatus>;
   health(): RaftHealth;
@@ -164,6 +172,11 @@ export interface RaftNode<Result> extends Proposer<Result> {
    * @throws ProposalError `stopped`
    */
   forget(index: number): Promise<void>;
+  /**
+   * For `durationMs`, streams with these certificates are refused, open ones too, unless a member has that name. Each
+   * call replaces the last.
+   */
+  refusePeers(removed: readonly RemovedPeer[], durationMs: number): void;
   stop(options?: StopOptions): Promise<void>;
 }
 

@@ -91,6 +91,7 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
 
   port.on('message', (message: ToWorker) => {
     if (message.type === 'stop') stop(message.downgradeLog).catch(endThread);
+    else if (message.type === 'refuse') thread.transport.refusePeers(message.removed, message.durationMs);
   });
 
   await thread.transport.start(listen.host, listen.port);

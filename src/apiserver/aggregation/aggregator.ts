@@ -2,6 +2,7 @@
  * Carries requests to aggregated API servers. Who asks is told in headers that count because this master shows the front proxy's certificate;
  * the other side is known by the APIService's `caBundle` and the name `SERVICE.NAMESPACE.svc`.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -10,6 +11,7 @@ import { writeHeaderText } from '../../lib/http/header-text.ts';
 import { request as httpRequest } from '../../lib/http/node-http.ts';
 import { trustContext } from '../../lib/outgoing/index.ts';
 import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import { WatchSeats } from '../http/watch-seats.ts';
 import { forwardRequest, forwardUpgrade, type Upstream } from '../proxy/forward.ts';
 import { type ConnectService, startTls } from '../proxy/index.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
@@ -18,7 +20,7 @@ import type { RemoteService, RemoteServices } from './remote-services.ts';
 
 const maxDocumentBytes = 32 * 1024 * 1024;
 /** Requests through this replica at one time. */
-const maxExchanges = 2_000;
+const limits = { total: 4_000, perUser: 2_000 };
 
 export interface AggregatorOptions {
   readonly services: RemoteServices;
@@ -29,7 +31,7 @@ export interface AggregatorOptions {
 export class Aggregator {
   readonly services: RemoteServices;
   readonly #options: AggregatorOptions;
-  #exchanges = 0;
+  readonly #seats = new WatchSeats(limits, 'aggregated requests');
 
   constructor(options: AggregatorOptions) {
     this.services = options.services;
@@ -44,7 +46,7 @@ export class Aggregator {
     response: HttpResponse,
     signal: AbortSignal,
   ): Promise<void> {
-    return this.#limited(async () => {
+    return this.#seats.during(user, async () => {
       const upstream = await this.#reach(remote, user, request.url ?? '/', signal);
       await forwardRequest(request, response, upstream, signal);
     });
@@ -57,7 +59,7 @@ export class Aggregator {
     socket: Duplex,
     head: Buffer,
   ): Promise<void> {
-    return this.#limited(async () =>
+    return this.#seats.during(user, async () =>
       forwardUpgrade(request, socket, head, await this.#reach(remote, user, request.url ?? '/')),
     );
   }
@@ -85,19 +87,6 @@ export class Aggregator {
       return { status: answer.statusCode ?? 0, contentType: answer.headers['content-type'] ?? '', body };
     } finally {
       socket.destroy();
-    }
-  }
-
-  async #limited(run: () => Promise<void>): Promise<void> {
-    if (this.#exchanges >= maxExchanges) {
-      const message = `this master carries ${maxExchanges} aggregated requests already`;
-      throw new ApiError('TooManyRequests', message, { retryAfterSeconds: 1 });
-    }
-    this.#exchanges++;
-    try {
-      await run();
-    } finally {
-      this.#exchanges--;
     }
   }
 

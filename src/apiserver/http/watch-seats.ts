@@ -6,8 +6,13 @@ import type { UserInfo } from '../types.ts';
 const defaultLimits = { total: 20_000, perUser: 10_000 };
 const retrySeconds = 5;
 
+export interface SeatLimits {
+  readonly total: number;
+  readonly perUser: number;
+}
+
 export class WatchSeats {
-  readonly #limits: { readonly total: number; readonly perUser: number };
+  readonly #limits: SeatLimits;
   readonly #byUser = new Map<string, number>();
   readonly #what: string;
   #taken = 0;
@@ -26,6 +31,20 @@ export class WatchSeats {
     this.#taken++;
     this.#byUser.set(name, own + 1);
     return () => this.#giveBack(name);
+  }
+
+  /** Holds a seat while `work` runs. @throws ApiError TooManyRequests, or what `work` throws */
+  async during(user: UserInfo, work: () => Promise<void>): Promise<void> {
+    const release = this.take(user);
+    try {
+      await work();
+    } finally {
+      release();
+    }
+  }
+
+  get isEmpty(): boolean {
+    return this.#taken === 0;
   }
 
   #giveBack(name: string): void {

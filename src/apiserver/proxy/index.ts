@@ -6,11 +6,11 @@ import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
-import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { anonymousUser } from '../authentication/index.ts';
 import { resourceNotServed } from '../errors.ts';
+import { type SeatLimits, WatchSeats } from '../http/watch-seats.ts';
 import type { AgentClient } from '../streaming/agent-client.ts';
 import { nodeEndpoint } from '../streaming/agent-endpoint.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
@@ -34,7 +34,7 @@ export type { DialPod, PodAddress };
 export { podDialer };
 
 /** Exchanges through this replica at one time. */
-const maxExchanges = 2_000;
+const defaultLimits = { total: 4_000, perUser: 2_000 };
 const handshakeTimeoutMs = 10_000;
 const endpointSlices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' } as const;
 
@@ -64,6 +64,7 @@ export interface ResourceProxyOptions {
   readonly agents: AgentClient;
   readonly dial: DialPod;
   readonly random: () => number;
+  readonly limits?: SeatLimits | undefined;
   /** An agent sees only the master's certificate, so the caller's right to a path is checked here. @throws ApiError */
   readonly authorizeAgentCall?: ((call: AgentCall) => Promise<void>) | undefined;
 }
@@ -86,19 +87,7 @@ export function splitProxyPath(path: string): { readonly root: string; readonly 
 }
 
 export function createResourceProxy(options: ResourceProxyOptions): ResourceProxy {
-  let exchanges = 0;
-  const limited = async (run: () => Promise<void>): Promise<void> => {
-    if (exchanges >= maxExchanges) {
-      const message = `this master carries ${maxExchanges} proxied requests already`;
-      throw new ApiError('TooManyRequests', message, { retryAfterSeconds: 1 });
-    }
-    exchanges++;
-    try {
-      await run();
-    } finally {
-      exchanges--;
-    }
-  };
+  const seats = new WatchSeats(options.limits ?? defaultLimits, 'proxied requests');
   const reach = async (target: NamedTarget, url: string, method: string, user: UserInfo, signal?: AbortSignal) => {
     const [path = '', query] = split(url);
     const { root, below = '/' } = splitProxyPath(path);
@@ -115,7 +104,7 @@ export function createResourceProxy(options: ResourceProxyOptions): ResourceProx
   };
   return {
     handle: (target, url, request, response, signal, user = anonymousUser) =>
-      limited(async () => {
+      seats.during(user, async () => {
         const [path = '', query] = split(url);
         const isRead = request.method === 'GET' || request.method === 'HEAD';
         if (isRead && splitProxyPath(path).below === undefined) {
@@ -128,7 +117,7 @@ export function createResourceProxy(options: ResourceProxyOptions): ResourceProx
         await forwardRequest(request, response, upstream, signal, rewriteAnswers(root, upstream.host));
       }),
     handleUpgrade: (target, url, request, socket, head, user = anonymousUser) =>
-      limited(async () => {
+      seats.during(user, async () => {
         const { upstream } = await reach(target, url, request.method ?? 'GET', user);
         await forwardUpgrade(request, socket, head, upstream);
       }),

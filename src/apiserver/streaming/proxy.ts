@@ -6,8 +6,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
-import { ApiError } from '../../api/status.ts';
 import { joinDuplexes } from '../../lib/net/join-duplexes.ts';
+import { type SeatLimits, WatchSeats } from '../http/watch-seats.ts';
 import type { HttpRequest, StreamingProxy, UpgradeSubresource } from '../streaming-types.ts';
 import type { RequestContext } from '../types.ts';
 import type { AgentClient } from './agent-client.ts';
@@ -17,7 +17,9 @@ import { kubeletQuery } from './kubelet-query.ts';
 import { acceptLogSocket, chooseLogProtocol, sendLog } from './log-websocket.ts';
 
 /** Streams through this replica at one time. */
-const maxStreams = 2_000;
+const limits = { total: 4_000, perUser: 2_000 };
+/** An agent carries 2,000 and does not see whose they are, so a user gets a quarter of that through each master. */
+const defaultNodeLimits = { total: 2_000, perUser: 500 };
 
 /** What the agent must see of the client's request; its credentials stay here. */
 const forwardedHeaders = [
@@ -41,32 +43,32 @@ const returnedHeaders: readonly [lower: string, name: string][] = [
 export interface StreamingProxyOptions {
   readonly findNode: FindNode;
   readonly agents: AgentClient;
+  readonly nodeLimits?: SeatLimits | undefined;
 }
 
 export function createStreamingProxy(options: StreamingProxyOptions): StreamingProxy {
   const client = options.agents;
-  let streams = 0;
-  const limited = async (run: () => Promise<void>): Promise<void> => {
-    if (streams >= maxStreams) {
-      throw new ApiError('TooManyRequests', `this master carries ${maxStreams} pod streams already`, {
-        retryAfterSeconds: 1,
-      });
-    }
-    streams++;
+  const seats = new WatchSeats(limits, 'pod streams');
+  const byNode = new Map<string, WatchSeats>();
+  const limited = async ({ user }: RequestContext, pod: Pod, run: () => Promise<void>): Promise<void> => {
+    const node = pod.spec?.nodeName ?? '';
+    const ofNode =
+      byNode.get(node) ?? new WatchSeats(options.nodeLimits ?? defaultNodeLimits, `streams to node "${node}"`);
+    byNode.set(node, ofNode);
     try {
-      await run();
+      await seats.during(user, () => ofNode.during(user, run));
     } finally {
-      streams--;
+      if (ofNode.isEmpty && byNode.get(node) === ofNode) byNode.delete(node);
     }
   };
   return {
     handleLog: (context, pod, request, response) =>
       // What is used of it is the same in HTTP/2's compatibility API, but the two have no common type.
-      limited(() => proxyLog(client, options, context, pod, request, response as ServerResponse)),
+      limited(context, pod, () => proxyLog(client, options, context, pod, request, response as ServerResponse)),
     handleLogUpgrade: (context, pod, request, socket, head) =>
-      limited(() => proxyLogSocket(client, options, context, pod, request, socket, head)),
-    handleUpgrade: (_context, pod, subresource, request, socket, head) =>
-      limited(() => proxyUpgrade(client, options, pod, subresource, request, socket, head)),
+      limited(context, pod, () => proxyLogSocket(client, options, context, pod, request, socket, head)),
+    handleUpgrade: (context, pod, subresource, request, socket, head) =>
+      limited(context, pod, () => proxyUpgrade(client, options, pod, subresource, request, socket, head)),
   };
 }
 

@@ -22,20 +22,31 @@ export interface KnownImage {
 }
 
 export class ImageIndex {
-  readonly #images = new Map<string, KnownImage>();
+  readonly #images = new Map<string, { readonly image: KnownImage; readonly reporters: Set<string> }>();
 
   /** The latest answer counts; who has proven to different nodes that they may have the same manifest may all have it. */
-  take(image: KnownImage): void {
-    const known = this.#images.get(image.name);
+  take(image: KnownImage, reporter = ''): void {
+    const entry = this.#images.get(image.name);
+    const known = entry?.image;
     const isSame = known !== undefined && Buffer.compare(known.digest, image.digest) === 0;
     if (known && !isSame && known.atMs >= image.atMs) return;
     this.#images.delete(image.name);
-    this.#images.set(image.name, isSame ? together(known, image) : image);
+    const reporters = (entry && isSame ? entry.reporters : new Set<string>()).add(reporter);
+    this.#images.set(image.name, { image: isSame ? together(known, image) : image, reporters });
     if (this.#images.size > maxImages) this.#images.delete(this.#images.keys().next().value!);
   }
 
   find(name: string): KnownImage | undefined {
-    return this.#images.get(name);
+    return this.#images.get(name)?.image;
+  }
+
+  /** Drops the digests that nobody else has reported. */
+  forget(names: readonly string[]): void {
+    if (names.length === 0) return;
+    for (const [image, { reporters }] of this.#images) {
+      for (const name of names) reporters.delete(name);
+      if (reporters.size === 0) this.#images.delete(image);
+    }
   }
 }
 

@@ -29,7 +29,7 @@ export function takeReport(reporter: ContentReporter, report: ContentReport, log
 }
 
 /** What no image can be called, or no digest is, is left out. */
-export function takeImages(images: ImageIndex, known: readonly KnownImage[], nowMs = Date.now()): void {
+export function takeImages(images: Pick<ImageIndex, 'take'>, known: readonly KnownImage[], nowMs = Date.now()): void {
   for (const { name, digest, atMs, everyPod, secrets } of known) {
     if (name.length > maxNameLength || digest.length !== digestBytes) continue;
     images.take({

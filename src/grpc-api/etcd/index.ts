@@ -1,6 +1,7 @@
 /** The etcd v3 interface of one master, on a listener of its own: etcd's services, and `trimast.kv.v1` beside them. */
 
-import { LeanServer, type Method, type PeerIdentity } from '../../lib/lean-grpc/index.ts';
+import type { TLSSocket } from 'node:tls';
+import { type Call, grpcStatus, LeanServer, type Method, type PeerIdentity } from '../../lib/lean-grpc/index.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { RefusalLog, type ScreenClient } from '../../lib/tls/admit-client.ts';
 import type { RaftNode } from '../../raft/types.ts';
@@ -18,6 +19,7 @@ import { lockMethods } from './lock-service.ts';
 import { maintenanceMethods } from './maintenance-service.ts';
 import { ReadGate } from './read-gate.ts';
 import { bboltSnapshot } from './snapshot/etcd-database.ts';
+import { defaultUserLimits, type EtcdUserLimits, UserCounter } from './user-limits.ts';
 import { watchMethods } from './watch-service.ts';
 
 export type { MemberDirectory } from './cluster-service.ts';
@@ -41,6 +43,7 @@ export interface EtcdApiOptions {
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
   /** Absent: every client of the organizations above may call everything. */
   readonly entrance?: EtcdEntrance | undefined;
+  readonly userLimits?: EtcdUserLimits | undefined;
   readonly logger: Logger;
 }
 
@@ -51,8 +54,12 @@ export interface EtcdEntrance {
 }
 
 export function createEtcdServer(options: EtcdApiOptions): LeanServer {
-  const { store, raft, logger, tls, entrance } = options;
+  const { store, raft, logger, tls, entrance, userLimits = defaultUserLimits } = options;
   const methods = etcdMethods(options);
+  const calls = new UserCounter(userLimits, 'calls');
+  for (const [path, method] of methods) methods.set(path, limited(method, calls));
+  const connections = new UserCounter(userLimits, 'connections');
+  const screen: ScreenClient = (socket) => entrance?.screen(socket) ?? countConnection(socket, connections);
   if (entrance) for (const [path, method] of methods) methods.set(path, entrance.guard(path, method));
   const onFailure = (path: string, error: unknown) =>
     logger.error({ err: error, path, leaderId: raft.leadership().leaderId, revision: store.revision }, 'a call failed');
@@ -61,19 +68,40 @@ export function createEtcdServer(options: EtcdApiOptions): LeanServer {
     http: etcdHttp({ methods, onFailure }, store, raft),
     tls,
     acceptors,
-    ...(tls && { refuse: refusePeer, refusals: new RefusalLog(logger, entrance?.screen) }),
+    ...(tls && { refuse: refusePeer, refusals: new RefusalLog(logger, screen) }),
     onFailure,
   });
 }
 
-export function etcdMethods({ clusterId, memberId, store, raft, directory }: EtcdApiOptions): Map<string, Method> {
+function limited(method: Method, calls: UserCounter): Method {
+  const passes = (call: Call): boolean => {
+    const { commonName } = call.peer;
+    const refusal = calls.take(commonName);
+    if (refusal === undefined) call.onClosed(() => calls.release(commonName));
+    else call.fail(grpcStatus.resourceExhausted, refusal);
+    return refusal === undefined;
+  };
+  return method.kind === 'stream'
+    ? { kind: method.kind, handle: (call) => (passes(call) ? method.handle(call) : undefined) }
+    : { kind: method.kind, handle: (request, call) => (passes(call) ? method.handle(request, call) : undefined) };
+}
+
+function countConnection(socket: TLSSocket, connections: UserCounter): string | undefined {
+  const user = String(socket.getPeerCertificate().subject?.CN ?? '');
+  const refusal = connections.take(user);
+  if (refusal === undefined) socket.once('close', () => connections.release(user));
+  return refusal;
+}
+
+export function etcdMethods(options: EtcdApiOptions): Map<string, Method> {
+  const { clusterId, memberId, store, raft, directory, userLimits } = options;
   const header = new HeaderSource(clusterId, memberId, store, raft);
   const gate = new ReadGate(store);
   const database = () =>
     bboltSnapshot(store, raft.members(), directory, store.stateHash().appliedIndex, raft.leadership().term);
   return requiringLeader(raft, [
     ...kvMethods(store, header, gate),
-    ...watchMethods(store, header, raft),
+    ...watchMethods(store, header, raft, userLimits),
     ...leaseMethods(store, header, raft),
     ...clusterMethods(store, header, raft, directory),
     ...maintenanceMethods(store, header, raft, database),

@@ -16,6 +16,7 @@ import { readWatchCommand, type WatchCommand, writeEvent } from './codec.ts';
 import type { HeaderSource } from './header.ts';
 import { type LeaderSource, requireLeader } from './leader-watch.ts';
 import { maxRequestBytes, maxWatchesPerStream } from './limits.ts';
+import { defaultUserLimits, UserCounter } from './user-limits.ts';
 
 const noWatchId = -1;
 const encodingSlots = { plain: allocateEncodingSlot(), withPrevious: allocateEncodingSlot() };
@@ -29,7 +30,13 @@ interface OpenWatch {
   watch: Watch | undefined;
 }
 
-export function watchMethods(store: Store, header: HeaderSource, leader: LeaderSource): [string, Method][] {
+export function watchMethods(
+  store: Store,
+  header: HeaderSource,
+  leader: LeaderSource,
+  userLimits = defaultUserLimits,
+): [string, Method][] {
+  const perUser = new UserCounter(userLimits, 'watches');
   return [
     [
       '/etcdserverpb.Watch/Watch',
@@ -37,7 +44,7 @@ export function watchMethods(store: Store, header: HeaderSource, leader: LeaderS
         kind: 'stream',
         handle(call) {
           requireLeader(call, leader);
-          new WatchStream(store, header, call);
+          new WatchStream(store, header, call, perUser);
         },
       },
     ],
@@ -51,19 +58,22 @@ class WatchStream {
   readonly #store: Store;
   readonly #header: HeaderSource;
   readonly #call: Call;
+  readonly #perUser: UserCounter;
   readonly #watches = new Map<number, OpenWatch>();
   #nextId = 0;
   #full = false;
   /** A progress request that not all watches have answered yet. */
   #progress: { readonly missing: Set<number>; revision: number } | undefined;
 
-  constructor(store: Store, header: HeaderSource, call: Call) {
+  constructor(store: Store, header: HeaderSource, call: Call, perUser: UserCounter) {
+    this.#perUser = perUser;
     this.#store = store;
     this.#header = header;
     this.#call = call;
     call.onMessage = (message) => this.#command(message);
     // A client that has said all it wants goes on watching, as with etcd.
     call.onCancel = () => this.#closeAll();
+    call.onClosed(() => this.#closeAll());
     call.onDrain = () => this.#setFull(false);
   }
 
@@ -75,7 +85,7 @@ class WatchStream {
   }
 
   #create(request: CreateCommand): void {
-    const refusal = this.#refusal(request);
+    const refusal = this.#refusal(request) ?? this.#perUser.take(this.#call.peer.commonName);
     if (refusal !== undefined) {
       this.#control({ watchId: noWatchId, created: true, canceled: true, reason: refusal });
       return;
@@ -191,7 +201,7 @@ class WatchStream {
   }
 
   #forget({ id }: OpenWatch): void {
-    this.#watches.delete(id);
+    if (this.#watches.delete(id)) this.#perUser.release(this.#call.peer.commonName);
     if (this.#progress?.missing.delete(id) && this.#progress.missing.size === 0) this.#tellProgress();
   }
 
@@ -230,6 +240,7 @@ class WatchStream {
 
   #closeAll(): void {
     for (const { watch } of this.#watches.values()) watch?.cancel();
+    this.#perUser.release(this.#call.peer.commonName, this.#watches.size);
     this.#watches.clear();
     this.#progress = undefined;
   }

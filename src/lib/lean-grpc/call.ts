@@ -81,6 +81,7 @@ export class Call extends ServerStream {
   #received = 0;
   #timer: NodeJS.Timeout | undefined;
   #abort: AbortController | undefined;
+  #onClosed: (() => void) | undefined;
 
   constructor(transport: CallTransport, id: number, head: RequestHead, method: Method) {
     super(id);
@@ -104,6 +105,18 @@ export class Call extends ServerStream {
     this.#abort ??= new AbortController();
     if (this.ended && !this.#abort.signal.aborted) this.#abort.abort();
     return this.#abort.signal;
+  }
+
+  /** Adds a listener for the end of the call, however it ends. */
+  onClosed(listener: () => void): void {
+    const earlier = this.#onClosed;
+    if (this.ended) listener();
+    else if (!earlier) this.#onClosed = listener;
+    else
+      this.#onClosed = () => {
+        earlier();
+        listener();
+      };
   }
 
   /** The one answer of a unary call. */
@@ -204,6 +217,7 @@ export class Call extends ServerStream {
     this.#partial = undefined;
     this.#request = undefined;
     this.#inbox = [];
+    this.#onClosed?.();
     if (!cancelled) return;
     this.onCancel?.();
     this.#abort?.abort();

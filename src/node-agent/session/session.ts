@@ -29,6 +29,7 @@ import { MasterList, masterOrder } from './master-list.ts';
 import { Masters } from './masters.ts';
 import { createNodeApi, type NodeApi, refusalOf } from './node-api.ts';
 import { type Batch, MAX_BATCH_UPDATES, Outbox, type StatusUpdateInit } from './outbox.ts';
+import type { RevocationList } from './revocation-list.ts';
 import type { WantedChange, WantedSet } from './wanted-set.ts';
 
 /**
@@ -56,6 +57,8 @@ export interface SessionOptions {
   readonly masters: readonly string[] | MasterList;
   readonly credentials: grpc.ChannelCredentials;
   readonly wanted: WantedSet;
+  /** Absent: this node has no port of its own. */
+  readonly revocations?: RevocationList | undefined;
   /** Absent: the node never has volumes that need it. */
   readonly volumeLeases?: LeaseHolder | undefined;
   /** What registries have told this node of images. */
@@ -377,6 +380,10 @@ export class Session {
       onChanges(wanted.apply(changes, revision), revision > 0n);
     } else if (message.case === 'ack') this.#acknowledged(message.value);
     else if (message.case === 'masters') this.#list.learn(message.value.addresses);
+    else if (message.case === 'revocations') {
+      const entries = message.value.entries.map(({ name, cutoffMs }) => ({ name, cutoffMs: Number(cutoffMs) }));
+      this.#options.revocations?.learn(entries);
+    }
   }
 
   #welcome(welcome: Welcome, address: string): void {

@@ -2,11 +2,13 @@
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
+import type { Caller } from './callers.ts';
 import { accessTo } from './node-access.ts';
 import type { Route } from './routes.ts';
 import type { TokenCallers } from './token-callers.ts';
 
-const allowedOrganizations: ReadonlySet<string> = new Set(['system:masters', 'trimast:masters']);
+const mastersOrganization = 'trimast:masters';
+const allowedOrganizations: ReadonlySet<string> = new Set(['system:masters', mastersOrganization]);
 /** They may fetch images and moving volumes from each other and say who answers for addresses, and nothing else. */
 const nodesOrganization = 'system:nodes';
 
@@ -20,26 +22,40 @@ export async function authenticate(
   route: () => Route,
   tokens: TokenCallers | undefined,
 ): Promise<Route> {
-  const { socket, headers, method } = request;
+  return (await identify(request, route, tokens)).route;
+}
+
+/** As {@link authenticate}, and says who calls. */
+export async function identify(
+  request: IncomingMessage,
+  route: () => Route,
+  tokens: TokenCallers | undefined,
+): Promise<{ readonly route: Route; readonly caller: Caller }> {
+  const { socket, method } = request;
   if (socket instanceof TLSSocket && socket.authorized) {
-    return checkCertificate(socket, route);
+    // The types know one value per field; Node.js gives a list when a certificate has several.
+    const subject = socket.getPeerCertificate().subject as { CN?: string; O?: string | string[] };
+    const [name, organizations] = [subject.CN ?? '', [subject.O ?? []].flat()];
+    const caller = { name, isMaster: organizations.includes(mastersOrganization) };
+    return { route: checkCertificate(name, organizations, route), caller };
   }
-  const token = /^bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];
+  const token = bearerToken(request);
   if (!tokens || token === undefined) throw new ApiError('Unauthorized', 'Unauthorized');
   const user = await tokens.identify(token);
   const wanted = route();
   await tokens.authorize(user, accessTo(wanted, method));
-  return wanted;
+  return { route: wanted, caller: { name: user.username ?? '', isMaster: false } };
 }
 
-function checkCertificate(socket: TLSSocket, route: () => Route): Route {
-  // The types know one value per field; Node.js gives a list when a certificate has several.
-  const subject = socket.getPeerCertificate().subject as { CN?: string; O?: string | string[] };
-  const organizations = subject.O === undefined ? [] : [subject.O].flat();
+export function bearerToken({ headers }: IncomingMessage): string | undefined {
+  return /^bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];
+}
+
+function checkCertificate(name: string, organizations: readonly string[], route: () => Route): Route {
   if (organizations.some((organization) => allowedOrganizations.has(organization))) return route();
   if (organizations.includes(nodesOrganization)) {
     const wanted = route();
     if (wanted.kind === 'content' || wanted.kind === 'addresses' || wanted.kind === 'volumeImage') return wanted;
   }
-  throw new ApiError('Forbidden', `user "${subject.CN ?? ''}" may not use the node's API: only masters may`);
+  throw new ApiError('Forbidden', `user "${name}" may not use the node's API: only masters may`);
 }

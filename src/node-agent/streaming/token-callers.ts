@@ -32,13 +32,15 @@ export type AskMasters = <T extends TypedObject>(resource: GroupVersionResource,
 export class TokenCallers {
   readonly #nodeName: string;
   readonly #ask: AskMasters;
-  readonly #users: ExpiringCache<UserInfo | null>;
+  readonly #clock: Clock;
+  #users: ExpiringCache<UserInfo | null>;
   readonly #decisions: ExpiringCache<boolean>;
   readonly #turns = new Semaphore(reviewsAtOnce);
 
   constructor(nodeName: string, ask: AskMasters, clock: Clock) {
     this.#nodeName = nodeName;
     this.#ask = ask;
+    this.#clock = clock;
     this.#users = new ExpiringCache(maxKept, clock);
     this.#decisions = new ExpiringCache(maxKept, clock);
   }
@@ -63,10 +65,17 @@ export class TokenCallers {
     );
   }
 
+  /** Every token is reviewed again. */
+  forgetUsers(): void {
+    this.#users = new ExpiringCache(maxKept, this.#clock);
+  }
+
   async #userOf(token: string): Promise<UserInfo | undefined> {
     // Tokens themselves are not kept.
     const key = createHash('sha256').update(token).digest('base64');
-    const kept = this.#users.get(key);
+    // A review that began before `forgetUsers` must not fill the new cache.
+    const users = this.#users;
+    const kept = users.get(key);
     if (kept !== undefined) return kept ?? undefined;
     const { status } = await this.#review<TypedObject & TokenReview>(tokenReviews, {
       apiVersion: 'authentication.k8s.io/v1',
@@ -75,7 +84,7 @@ export class TokenCallers {
       spec: { token },
     });
     const user = status?.authenticated && status.user?.username ? status.user : undefined;
-    this.#users.set(key, user ?? null, user ? tokenLifeMs : deniedLifeMs);
+    users.set(key, user ?? null, user ? tokenLifeMs : deniedLifeMs);
     return user;
   }
 

@@ -385,3 +385,27 @@ test('certificates are rotated without a restart; a half-done rotation changes n
   await new Promise((resolve) => setTimeout(resolve, 1_500));
   expect(await serial()).toBe(after);
 });
+
+test("a removed master's certificate is cut off, whatever configuration it claims, until the refusal runs out", async () => {
+  const [one, two] = [await start(1), await start(2)];
+  const removed = [{ commonName: 'm2', name: 'm2' }];
+  know(one, 5);
+  know(two, 1_000, peer(1, one.address));
+  await arrives(two, one, heartbeat(2, 1, 1));
+
+  one.transport.refusePeers(removed, 3_600_000);
+  await expect.poll(() => JSON.stringify(two.transport.links())).toContain('belongs to a removed master');
+  expect(two.removedAt).toEqual([]);
+  one.transport.refusePeers(removed, 100);
+  await arrives(two, one, heartbeat(2, 1, 3));
+});
+
+test('a member is heard although its name is refused, and one that was removed still learns so', async () => {
+  const [one, two] = [await start(1), await start(2)];
+  know(one, 5, peer(2, two.address));
+  one.transport.refusePeers([{ commonName: 'm2', name: 'm2' }], 3_600_000);
+  know(two, 5, peer(1, one.address));
+  await arrives(two, one, heartbeat(2, 1, 1));
+  know(one, 6);
+  await expect.poll(() => two.removedAt).toContain(6);
+});

@@ -13,11 +13,11 @@ import { storageErrorReason } from '../log-storage.ts';
 import type { Forward, ForwardRefusal, PeerSet, Transport } from '../node.ts';
 import { snapshotPath, verifySnapshot } from '../snapshot-file.ts';
 import type { Log } from '../thread-messages.ts';
-import { defaultSnapshotBytesPerSecond, type RaftPeer, type Stranger } from '../types.ts';
+import { defaultSnapshotBytesPerSecond, type RaftPeer, type RemovedPeer, type Stranger } from '../types.ts';
 import type { Received } from './batch-codec.ts';
 import { type PeerTls, type Self, wrongOrganization } from './channel.ts';
 import { PeerLink } from './peer-link.ts';
-import { DoubleCaller, PeerServer } from './peer-server.ts';
+import { DoubleCaller, PeerServer, RevokedCaller } from './peer-server.ts';
 import { sendSnapshot } from './snapshot-sender.ts';
 
 /** Callers that are in no configuration that this member knows; the oldest makes room. */
@@ -64,6 +64,7 @@ export class GrpcTransport implements Transport {
   readonly #links = new Map<number, PeerLink>();
   readonly #guests = new Map<number, RaftPeer>();
   readonly #stop = new AbortController();
+  #refused: { readonly removed: readonly RemovedPeer[]; readonly untilMs: number } = { removed: [], untilMs: 0 };
   #started = false;
 
   constructor(options: GrpcTransportOptions) {
@@ -84,6 +85,7 @@ export class GrpcTransport implements Transport {
       dataDir: options.dataDir,
       logger,
       accepts: (caller, _index, since) => this.#accepts(caller, since),
+      isRevoked: (commonName) => this.#isRevoked(commonName),
       onConnected: (from, said) => {
         options.onPeerMet?.(from, said);
         this.#links.get(from)?.wake();
@@ -108,6 +110,12 @@ export class GrpcTransport implements Transport {
     for (const { id } of peers) this.#guests.delete(id);
     this.#connect();
     this.#server.recheck();
+  }
+
+  /** See `RaftNode.refusePeers`. */
+  refusePeers(removed: readonly RemovedPeer[], durationMs: number): void {
+    this.#refused = { removed, untilMs: performance.now() + durationMs };
+    if (removed.length > 0) this.#server.recheck();
   }
 
   send(to: number, messages: readonly Message[]): void {
@@ -189,9 +197,20 @@ export class GrpcTransport implements Transport {
     return [...this.#strangers.values()].map(({ stranger }) => stranger);
   }
 
+  #isRevoked(commonName: string): boolean {
+    const { removed, untilMs } = this.#refused;
+    const found = removed.find((peer) => peer.commonName === commonName);
+    return (
+      found !== undefined && performance.now() < untilMs && !this.#known.peers.some(({ name }) => name === found.name)
+    );
+  }
+
   #accepts(caller: Caller, since: number | undefined): boolean {
     const verdict = judgeCaller(this.#known, caller, since);
+    // First, because a removed master must learn that it was removed.
     if (verdict === 'removed') return false;
+    const { commonName = '' } = caller;
+    if (this.#isRevoked(commonName)) throw new RevokedCaller(commonName);
     const peer = this.#known.peers.find(({ id }) => id === caller.id);
     if (verdict !== 'heard') {
       const stranger = { id: caller.id, name: caller.name, address: caller.address, why: verdict };

@@ -72,9 +72,11 @@ export interface PeerServerOptions {
   readonly logger: Log;
   /**
    * False: the caller, which knows that configuration, is not a member any more. `since`: our own index when its stream began; undefined: it does now.
-   * @throws DoubleCaller
+   * @throws DoubleCaller, RevokedCaller
    */
   readonly accepts: (caller: Caller, configurationIndex: number, since?: number) => boolean;
+  /** For snapshots under way, which go on whatever else happens to their sender. */
+  readonly isRevoked?: ((commonName: string) => boolean) | undefined;
   readonly onConnected: (from: number, certainty: Certainty) => void;
   /** A stream of that member has ended. */
   readonly onDisconnected: (from: number) => void;
@@ -91,6 +93,13 @@ class Refusal extends GrpcError {
 class RemovedCaller extends Refusal {
   constructor(id: number) {
     super(`member ${id} is not part of this cluster any more`, grpcStatus.failedPrecondition);
+  }
+}
+
+/** It is not told that it was removed, which would stop it: a member that was added again must only try later. */
+export class RevokedCaller extends Refusal {
+  constructor(commonName: string) {
+    super(`certificate "${commonName}" belongs to a removed master: add it with "trimast member add"`);
   }
 }
 
@@ -184,7 +193,7 @@ export class PeerServer {
   }
 
   /** Who calls, or why it may not. */
-  #authenticate(hello: Hello | undefined, { address: from }: PeerIdentity): Caller {
+  #authenticate(hello: Hello | undefined, { address: from, commonName }: PeerIdentity): Caller {
     const { self, accepts } = this.#options;
     if (!hello) throw new Refusal('the first message must say who calls');
     if (hello.protocolVersion !== protocolVersion)
@@ -198,7 +207,7 @@ export class PeerServer {
     if (Number(hello.to) !== self.memberId) throw new Refusal(`this is member ${self.memberId}, not ${hello.to}`);
     const { name, address, disk, displaced } = hello;
     const configurationIndex = Number(hello.configurationIndex);
-    const caller = { id: Number(hello.from), name, address, disk, displaced, configurationIndex, from };
+    const caller = { id: Number(hello.from), name, address, disk, displaced, configurationIndex, from, commonName };
     if (caller.id === self.memberId) throw new Refusal(`this is member ${self.memberId} itself`);
     if (!accepts(caller, configurationIndex)) throw new RemovedCaller(caller.id);
     return caller;
@@ -299,6 +308,7 @@ export class PeerServer {
     let part: SnapshotPart | undefined;
     let leave: (() => void) | undefined;
     const silent = setTimeout(() => requests.abort(new Error('nobody said who calls')), helloTimeoutMs);
+    let recheck: (() => void) | undefined;
     try {
       let from = 0;
       let message: Message | undefined;
@@ -307,6 +317,8 @@ export class PeerServer {
         if (!part) {
           const header = received.case === 'header' ? received.value : undefined;
           from = this.#authenticate(header?.hello, call.peer).id;
+          recheck = () => this.#abortIfRevoked(call.peer, requests);
+          this.#rechecks.add(recheck);
           clearTimeout(silent);
           message = header?.message && messageFromWire(header.message, from, this.#options.self.memberId);
           if (message?.type !== 'snapshot' || !message.snapshot) throw new Error('the header has no snapshot message');
@@ -333,9 +345,14 @@ export class PeerServer {
       throw new Error('the transfer was broken off');
     } finally {
       clearTimeout(silent);
+      if (recheck) this.#rechecks.delete(recheck);
       this.#transfers--;
       await part?.close();
       leave?.();
     }
+  }
+
+  #abortIfRevoked({ commonName }: PeerIdentity, requests: CallMessages): void {
+    if (this.#options.isRevoked?.(commonName)) requests.abort(new RevokedCaller(commonName));
   }
 }

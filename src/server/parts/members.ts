@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { Revocations } from '../../apiserver/authentication/revocations.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { systemClock } from '../../lib/clock.ts';
+import { guardRaftPort } from '../access/raft-entrance.ts';
 import { isAdmittedMaster, revokeMaster } from '../access/removed-masters.ts';
+import { RevokedIdentities } from '../access/revoked-identities.ts';
 import { keepAnnouncing } from '../cluster/announce.ts';
 import { loadIdentityKey } from '../cluster/identity-key.ts';
 import { createMemberDirectory, type MemberDirectory } from '../cluster/member-directory.ts';
@@ -29,6 +31,7 @@ export interface Members extends Part {
   readonly directory: MemberDirectory;
   readonly membership: Membership;
   readonly revocations: Revocations;
+  readonly revoked: RevokedIdentities;
   /** Before a removal that does not go through `membership`. */
   readonly revokeMaster: (id: number) => Promise<void>;
   readonly hashWatch: HashWatch;
@@ -75,6 +78,12 @@ export function followMembers(
     clock: systemClock,
     isMaster: (name, revision) => isAdmittedMaster(directory, registry, name, revision),
   });
+  const revoked = new RevokedIdentities(revocations);
+  const refresh = () => revoked.refresh();
+  revocations.watch(refresh, ending);
+  registry.watch(refresh, ending);
+  directory.onChange(refresh);
+  guardRaftPort(raft, revoked, systemClock, ending);
   const revoke = (id: number) => revokeMaster(revocations, directory, id, logger);
   const membership = createMembership(raft, registry, logger, onRebuilding, revoke);
   const progress = createProgressWatch({ raft, logger, onStuck: onStateLost });
@@ -125,6 +134,7 @@ export function followMembers(
     directory,
     membership,
     revocations,
+    revoked,
     revokeMaster: revoke,
     hashWatch,
     progress,

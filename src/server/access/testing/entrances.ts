@@ -2,6 +2,7 @@
 import { Auditor } from '../../../apiserver/audit/index.ts';
 import { parsePolicy } from '../../../apiserver/audit/policy.ts';
 import { Revocations } from '../../../apiserver/authentication/revocations.ts';
+import type { Fairness } from '../../../apiserver/fairness/index.ts';
 import { gatedClient } from '../../../apiserver/gate/gated-client.ts';
 import { Gate } from '../../../apiserver/gate/index.ts';
 import { requireRule } from '../../../apiserver/gate/rules.ts';
@@ -10,6 +11,7 @@ import { WatchSeats } from '../../../apiserver/http/watch-seats.ts';
 import { startHttpHarness } from '../../../apiserver/testing/http-harness.ts';
 import { ClusterService } from '../../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { createEtcdServer } from '../../../grpc-api/etcd/index.ts';
+import type { EtcdUserLimits } from '../../../grpc-api/etcd/user-limits.ts';
 import { addHealthService, addResourceService } from '../../../grpc-api/index.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { listenForGrpc } from '../../../lib/grpc/listener.ts';
@@ -32,10 +34,15 @@ export interface AuditEvent {
   readonly responseStatus: { readonly code: number };
 }
 
+interface EntranceLimits {
+  readonly fairness?: Fairness;
+  readonly userLimits?: EtcdUserLimits;
+}
+
 const policy = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [{level: Metadata}]';
 
 /** A user may have two watches and two other calls at a time. */
-export async function startEntrances() {
+export async function startEntrances({ fairness, userLimits }: EntranceLimits = {}) {
   const { store, proposer } = createMemoryStore();
   const events: AuditEvent[] = [];
   const masters = new Set<string>();
@@ -45,6 +52,7 @@ export async function startEntrances() {
   const limits = { total: 100, perUser: 2 };
   const gate = new Gate({
     revocations,
+    fairness,
     auditor: new Auditor(parsePolicy(policy), [sink], systemClock),
     watches: new WatchSeats(limits),
     calls: new WatchSeats(limits, 'calls'),
@@ -83,7 +91,7 @@ export async function startEntrances() {
     members: () => [],
   };
   const etcd = createEtcdServer({
-    ...{ clusterId: 'test', memberId: 1, store, tls, logger },
+    ...{ clusterId: 'test', memberId: 1, store, tls, logger, userLimits },
     raft: raft as never,
     directory: { etcdAddress: () => undefined, newMemberId: () => 2 },
     entrance: etcdEntrance(gate),

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file trimast/dispatcher/v1/dispatcher.proto.
  */
 export const file_trimast_dispatcher_v1_dispatcher: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0cmltYXN0L2Rpc3BhdGNoZXIvdjEvZGlzcGF0Y2hlci5wcm90bxIVdHJpbWFzdC5kaXNwYXRjaGVyLnYxIoIBCg5TZXNzaW9uUmVxdWVzdBItCgVoZWxsbxgBIAEoCzIcLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5IZWxsb0gAEjYKCHN0YXR1c2VzGAIgASgLMiIudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlN0YXR1c0JhdGNoSABCCQoHbWVzc2FnZSLuAQoPU2Vzc2lvblJlc3BvbnNlEjEKB3dlbGNvbWUYASABKAsyHi50cmltYXN0LmRpc3BhdGNoZXIudjEuV2VsY29tZUgAEjkKC2Fzc2lnbm1lbnRzGAIgASgLMiIudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkFzc2lnbm1lbnRzSAASLwoDYWNrGAMgASgLMiAudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlN0YXR1c0Fja0gAEjEKB21hc3RlcnMYBCABKAsyHi50cmltYXN0LmRpc3BhdGNoZXIudjEuTWFzdGVyc0gAQgkKB21lc3NhZ2UiHAoHTWFzdGVycxIRCglhZGRyZXNzZXMYASADKAkiQwoFSGVsbG8SEwoLaW5jYXJuYXRpb24YASABKAkSDAoEbm9kZRgCIAEoDBIXCg9yZXN1bWVfcmV2aXNpb24YAyABKAMiZAoHV2VsY29tZRIOCgZtYXN0ZXIYASABKAkSHQoVaGVhcnRiZWF0X2ludGVydmFsX21zGAIgASgDEgwKBGZ1bGwYAyABKAgSHAoUZ3JhbnRzX3ZvbHVtZV9sZWFzZXMYBCABKAgiUwoLQXNzaWdubWVudHMSMgoHY2hhbmdlcxgBIAMoCzIhLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Bc3NpZ25tZW50EhAKCHJldmlzaW9uGAIgASgDIs4BCgpBc3NpZ25tZW50EjgKBmFjdGlvbhgBIAEoDjIoLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Bc3NpZ25tZW50LkFjdGlvbhIQCghyZXNvdXJjZRgCIAEoCRIRCgluYW1lc3BhY2UYAyABKAkSDAoEbmFtZRgEIAEoCRIOCgZvYmplY3QYBSABKAwiQwoGQWN0aW9uEhYKEkFDVElPTl9VTlNQRUNJRklFRBAAEg4KCkFDVElPTl9TRVQQARIRCg1BQ1RJT05fUkVNT1ZFEAIiVQoLU3RhdHVzQmF0Y2gSEAoIc2VxdWVuY2UYASABKAMSNAoHdXBkYXRlcxgCIAMoCzIjLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5TdGF0dXNVcGRhdGUihQIKDFN0YXR1c1VwZGF0ZRI2CgRraW5kGAEgASgOMigudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlN0YXR1c1VwZGF0ZS5LaW5kEhEKCW5hbWVzcGFjZRgCIAEoCRIMCgRuYW1lGAMgASgJEgsKA3VpZBgEIAEoCRIOCgZvYmplY3QYBSABKAwifwoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEwoPS0lORF9QT0RfU1RBVFVTEAESFAoQS0lORF9OT0RFX1NUQVRVUxACEhEKDUtJTkRfUE9EX0dPTkUQAxIOCgpLSU5EX0VWRU5UEAQSEwoPS0lORF9NSVJST1JfUE9EEAUiZgoJU3RhdHVzQWNrEhAKCHNlcXVlbmNlGAEgASgDEjYKCHJlZnVzYWxzGAIgAygLMiQudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlN0YXR1c1JlZnVzYWwSDwoHcmVzdF9tcxgDIAEoAyI/Cg1TdGF0dXNSZWZ1c2FsEg0KBWluZGV4GAEgASgFEg4KBnJlYXNvbhgCIAEoCRIPCgdtZXNzYWdlGAMgASgJIukBChBIZWFydGJlYXRSZXF1ZXN0EhMKC2luY2FybmF0aW9uGAEgASgJEhkKEXVucmVhY2hhYmxlX25vZGVzGAIgAygJEjsKDHZvbHVtZV9sZWFzZRgDIAEoCzIlLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Wb2x1bWVMZWFzZUFzaxI1Cgdjb250ZW50GAQgASgLMiQudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkNvbnRlbnRSZXBvcnQSMQoGaW1hZ2VzGAUgAygLMiEudHJpbWFzdC5kaXNwYXRjaGVyLnYxLktub3duSW1hZ2UigAEKCktub3duSW1hZ2USDAoEbmFtZRgBIAEoCRIOCgZkaWdlc3QYAiABKAwSDQoFYXRfbXMYAyABKAMSEQoJZXZlcnlfcG9kGAQgASgIEjIKB3NlY3JldHMYBSADKAsyIS50cmltYXN0LmRpc3BhdGNoZXIudjEuUHVsbFNlY3JldCI6CgpQdWxsU2VjcmV0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEgsKA3VpZBgDIAEoCSIgChBGaW5kSW1hZ2VSZXF1ZXN0EgwKBG5hbWUYASABKAkiRQoRRmluZEltYWdlUmVzcG9uc2USMAoFaW1hZ2UYASABKAsyIS50cmltYXN0LmRpc3BhdGNoZXIudjEuS25vd25JbWFnZSI+Cg1Db250ZW50UmVwb3J0Eg0KBWZpcnN0GAEgASgIEg0KBWFkZGVkGAIgASgMEg8KB3JlbW92ZWQYAyABKAwiNAoSRmluZENvbnRlbnRSZXF1ZXN0Eg4KBmRpZ2VzdBgBIAEoDBIOCgZmYWlsZWQYAiADKAkiTAoTRmluZENvbnRlbnRSZXNwb25zZRI1Cgdzb3VyY2VzGAEgAygLMiQudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkNvbnRlbnRTb3VyY2UiOQoNQ29udGVudFNvdXJjZRIMCgRub2RlGAEgASgJEgwKBGhvc3QYAiABKAkSDAoEcG9ydBgDIAEoBSJTChFIZWFydGJlYXRSZXNwb25zZRI+Cgx2b2x1bWVfbGVhc2UYASABKAsyKC50cmltYXN0LmRpc3BhdGNoZXIudjEuVm9sdW1lTGVhc2VBbnN3ZXIiMQoOVm9sdW1lTGVhc2VBc2sSEAoIYXNrZWRfbXMYASABKAMSDQoFZXBvY2gYAiABKAkiRQoRVm9sdW1lTGVhc2VBbnN3ZXISEAoIYXNrZWRfbXMYASABKAMSDQoFZXBvY2gYAiABKAkSDwoHZ3JhbnRlZBgDIAEoCCIgCg9MYXN0U2VlblJlcXVlc3QSDQoFbm9kZXMYASADKAkiIgoQTGFzdFNlZW5SZXNwb25zZRIOCgZhZ2VfbXMYASADKAMikAEKEUlzc3VlVG9rZW5SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIXCg9zZXJ2aWNlX2FjY291bnQYAiABKAkSEAoIcG9kX25hbWUYAyABKAkSDwoHcG9kX3VpZBgEIAEoCRIQCghhdWRpZW5jZRgFIAEoCRIaChJleHBpcmF0aW9uX3NlY29uZHMYBiABKAMiOgoSSXNzdWVUb2tlblJlc3BvbnNlEg0KBXRva2VuGAEgASgJEhUKDWV4cGlyZXNfYXRfbXMYAiABKAMy2wQKEURpc3BhdGNoZXJTZXJ2aWNlElwKB1Nlc3Npb24SJS50cmltYXN0LmRpc3BhdGNoZXIudjEuU2Vzc2lvblJlcXVlc3QaJi50cmltYXN0LmRpc3BhdGNoZXIudjEuU2Vzc2lvblJlc3BvbnNlKAEwARJiCglIZWFydGJlYXQSJy50cmltYXN0LmRpc3BhdGNoZXIudjEuSGVhcnRiZWF0UmVxdWVzdBooLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5IZWFydGJlYXRSZXNwb25zZSgBMAESYQoKSXNzdWVUb2tlbhIoLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Jc3N1ZVRva2VuUmVxdWVzdBopLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Jc3N1ZVRva2VuUmVzcG9uc2USWwoITGFzdFNlZW4SJi50cmltYXN0LmRpc3BhdGNoZXIudjEuTGFzdFNlZW5SZXF1ZXN0GicudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkxhc3RTZWVuUmVzcG9uc2USZAoLRmluZENvbnRlbnQSKS50cmltYXN0LmRpc3BhdGNoZXIudjEuRmluZENvbnRlbnRSZXF1ZXN0GioudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkZpbmRDb250ZW50UmVzcG9uc2USXgoJRmluZEltYWdlEicudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkZpbmRJbWFnZVJlcXVlc3QaKC50cmltYXN0LmRpc3BhdGNoZXIudjEuRmluZEltYWdlUmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("CiZ0cmltYXN0L2Rpc3BhdGNoZXIvdjEvZGlzcGF0Y2hlci5wcm90bxIVdHJpbWFzdC5kaXNwYXRjaGVyLnYxIoIBCg5TZXNzaW9uUmVxdWVzdBItCgVoZWxsbxgBIAEoCzIcLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5IZWxsb0gAEjYKCHN0YXR1c2VzGAIgASgLMiIudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlN0YXR1c0JhdGNoSABCCQoHbWVzc2FnZSKpAgoPU2Vzc2lvblJlc3BvbnNlEjEKB3dlbGNvbWUYASABKAsyHi50cmltYXN0LmRpc3BhdGNoZXIudjEuV2VsY29tZUgAEjkKC2Fzc2lnbm1lbnRzGAIgASgLMiIudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkFzc2lnbm1lbnRzSAASLwoDYWNrGAMgASgLMiAudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlN0YXR1c0Fja0gAEjEKB21hc3RlcnMYBCABKAsyHi50cmltYXN0LmRpc3BhdGNoZXIudjEuTWFzdGVyc0gAEjkKC3Jldm9jYXRpb25zGAUgASgLMiIudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlJldm9jYXRpb25zSABCCQoHbWVzc2FnZSJBCgtSZXZvY2F0aW9ucxIyCgdlbnRyaWVzGAEgAygLMiEudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlJldm9jYXRpb24iLQoKUmV2b2NhdGlvbhIMCgRuYW1lGAEgASgJEhEKCWN1dG9mZl9tcxgCIAEoAyIcCgdNYXN0ZXJzEhEKCWFkZHJlc3NlcxgBIAMoCSJDCgVIZWxsbxITCgtpbmNhcm5hdGlvbhgBIAEoCRIMCgRub2RlGAIgASgMEhcKD3Jlc3VtZV9yZXZpc2lvbhgDIAEoAyJkCgdXZWxjb21lEg4KBm1hc3RlchgBIAEoCRIdChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAiABKAMSDAoEZnVsbBgDIAEoCBIcChRncmFudHNfdm9sdW1lX2xlYXNlcxgEIAEoCCJTCgtBc3NpZ25tZW50cxIyCgdjaGFuZ2VzGAEgAygLMiEudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkFzc2lnbm1lbnQSEAoIcmV2aXNpb24YAiABKAMizgEKCkFzc2lnbm1lbnQSOAoGYWN0aW9uGAEgASgOMigudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkFzc2lnbm1lbnQuQWN0aW9uEhAKCHJlc291cmNlGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRuYW1lGAQgASgJEg4KBm9iamVjdBgFIAEoDCJDCgZBY3Rpb24SFgoSQUNUSU9OX1VOU1BFQ0lGSUVEEAASDgoKQUNUSU9OX1NFVBABEhEKDUFDVElPTl9SRU1PVkUQAiJVCgtTdGF0dXNCYXRjaBIQCghzZXF1ZW5jZRgBIAEoAxI0Cgd1cGRhdGVzGAIgAygLMiMudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlN0YXR1c1VwZGF0ZSKFAgoMU3RhdHVzVXBkYXRlEjYKBGtpbmQYASABKA4yKC50cmltYXN0LmRpc3BhdGNoZXIudjEuU3RhdHVzVXBkYXRlLktpbmQSEQoJbmFtZXNwYWNlGAIgASgJEgwKBG5hbWUYAyABKAkSCwoDdWlkGAQgASgJEg4KBm9iamVjdBgFIAEoDCJ/CgRLaW5kEhQKEEtJTkRfVU5TUEVDSUZJRUQQABITCg9LSU5EX1BPRF9TVEFUVVMQARIUChBLSU5EX05PREVfU1RBVFVTEAISEQoNS0lORF9QT0RfR09ORRADEg4KCktJTkRfRVZFTlQQBBITCg9LSU5EX01JUlJPUl9QT0QQBSJmCglTdGF0dXNBY2sSEAoIc2VxdWVuY2UYASABKAMSNgoIcmVmdXNhbHMYAiADKAsyJC50cmltYXN0LmRpc3BhdGNoZXIudjEuU3RhdHVzUmVmdXNhbBIPCgdyZXN0X21zGAMgASgDIj8KDVN0YXR1c1JlZnVzYWwSDQoFaW5kZXgYASABKAUSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAki6QEKEEhlYXJ0YmVhdFJlcXVlc3QSEwoLaW5jYXJuYXRpb24YASABKAkSGQoRdW5yZWFjaGFibGVfbm9kZXMYAiADKAkSOwoMdm9sdW1lX2xlYXNlGAMgASgLMiUudHJpbWFzdC5kaXNwYXRjaGVyLnYxLlZvbHVtZUxlYXNlQXNrEjUKB2NvbnRlbnQYBCABKAsyJC50cmltYXN0LmRpc3BhdGNoZXIudjEuQ29udGVudFJlcG9ydBIxCgZpbWFnZXMYBSADKAsyIS50cmltYXN0LmRpc3BhdGNoZXIudjEuS25vd25JbWFnZSKAAQoKS25vd25JbWFnZRIMCgRuYW1lGAEgASgJEg4KBmRpZ2VzdBgCIAEoDBINCgVhdF9tcxgDIAEoAxIRCglldmVyeV9wb2QYBCABKAgSMgoHc2VjcmV0cxgFIAMoCzIhLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5QdWxsU2VjcmV0IjoKClB1bGxTZWNyZXQSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSCwoDdWlkGAMgASgJIiAKEEZpbmRJbWFnZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSJFChFGaW5kSW1hZ2VSZXNwb25zZRIwCgVpbWFnZRgBIAEoCzIhLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Lbm93bkltYWdlIj4KDUNvbnRlbnRSZXBvcnQSDQoFZmlyc3QYASABKAgSDQoFYWRkZWQYAiABKAwSDwoHcmVtb3ZlZBgDIAEoDCI0ChJGaW5kQ29udGVudFJlcXVlc3QSDgoGZGlnZXN0GAEgASgMEg4KBmZhaWxlZBgCIAMoCSJMChNGaW5kQ29udGVudFJlc3BvbnNlEjUKB3NvdXJjZXMYASADKAsyJC50cmltYXN0LmRpc3BhdGNoZXIudjEuQ29udGVudFNvdXJjZSI5Cg1Db250ZW50U291cmNlEgwKBG5vZGUYASABKAkSDAoEaG9zdBgCIAEoCRIMCgRwb3J0GAMgASgFIlMKEUhlYXJ0YmVhdFJlc3BvbnNlEj4KDHZvbHVtZV9sZWFzZRgBIAEoCzIoLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Wb2x1bWVMZWFzZUFuc3dlciIxCg5Wb2x1bWVMZWFzZUFzaxIQCghhc2tlZF9tcxgBIAEoAxINCgVlcG9jaBgCIAEoCSJFChFWb2x1bWVMZWFzZUFuc3dlchIQCghhc2tlZF9tcxgBIAEoAxINCgVlcG9jaBgCIAEoCRIPCgdncmFudGVkGAMgASgIIiAKD0xhc3RTZWVuUmVxdWVzdBINCgVub2RlcxgBIAMoCSIiChBMYXN0U2VlblJlc3BvbnNlEg4KBmFnZV9tcxgBIAMoAyKQAQoRSXNzdWVUb2tlblJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEhcKD3NlcnZpY2VfYWNjb3VudBgCIAEoCRIQCghwb2RfbmFtZRgDIAEoCRIPCgdwb2RfdWlkGAQgASgJEhAKCGF1ZGllbmNlGAUgASgJEhoKEmV4cGlyYXRpb25fc2Vjb25kcxgGIAEoAyI6ChJJc3N1ZVRva2VuUmVzcG9uc2USDQoFdG9rZW4YASABKAkSFQoNZXhwaXJlc19hdF9tcxgCIAEoAzLbBAoRRGlzcGF0Y2hlclNlcnZpY2USXAoHU2Vzc2lvbhIlLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5TZXNzaW9uUmVxdWVzdBomLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5TZXNzaW9uUmVzcG9uc2UoATABEmIKCUhlYXJ0YmVhdBInLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5IZWFydGJlYXRSZXF1ZXN0GigudHJpbWFzdC5kaXNwYXRjaGVyLnYxLkhlYXJ0YmVhdFJlc3BvbnNlKAEwARJhCgpJc3N1ZVRva2VuEigudHJpbWFzdC5kaXNwYXRjaGVyLnYxLklzc3VlVG9rZW5SZXF1ZXN0GikudHJpbWFzdC5kaXNwYXRjaGVyLnYxLklzc3VlVG9rZW5SZXNwb25zZRJbCghMYXN0U2VlbhImLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5MYXN0U2VlblJlcXVlc3QaJy50cmltYXN0LmRpc3BhdGNoZXIudjEuTGFzdFNlZW5SZXNwb25zZRJkCgtGaW5kQ29udGVudBIpLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5GaW5kQ29udGVudFJlcXVlc3QaKi50cmltYXN0LmRpc3BhdGNoZXIudjEuRmluZENvbnRlbnRSZXNwb25zZRJeCglGaW5kSW1hZ2USJy50cmltYXN0LmRpc3BhdGNoZXIudjEuRmluZEltYWdlUmVxdWVzdBooLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5GaW5kSW1hZ2VSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * @generated from message trimast.dispatcher.v1.SessionRequest
@@ -74,6 +74,14 @@ export type SessionResponse = Message<"trimast.dispatcher.v1.SessionResponse"> &
      */
     value: Masters;
     case: "masters";
+  } | {
+    /**
+     * After Welcome, and whenever it changes.
+     *
+     * @generated from field: trimast.dispatcher.v1.Revocations revocations = 5;
+     */
+    value: Revocations;
+    case: "revocations";
   } | { case: undefined; value?: undefined };
 };
 
@@ -83,6 +91,51 @@ export type SessionResponse = Message<"trimast.dispatcher.v1.SessionResponse"> &
  */
 export const SessionResponseSchema: GenMessage<SessionResponse> = /*@__PURE__*/
   messageDesc(file_trimast_dispatcher_v1_dispatcher, 1);
+
+/**
+ * All identities that the agent's port refuses. Replaces the last list.
+ *
+ * @generated from message trimast.dispatcher.v1.Revocations
+ */
+export type Revocations = Message<"trimast.dispatcher.v1.Revocations"> & {
+  /**
+   * @generated from field: repeated trimast.dispatcher.v1.Revocation entries = 1;
+   */
+  entries: Revocation[];
+};
+
+/**
+ * Describes the message trimast.dispatcher.v1.Revocations.
+ * Use `create(RevocationsSchema)` to create a new message.
+ */
+export const RevocationsSchema: GenMessage<Revocations> = /*@__PURE__*/
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 2);
+
+/**
+ * @generated from message trimast.dispatcher.v1.Revocation
+ */
+export type Revocation = Message<"trimast.dispatcher.v1.Revocation"> & {
+  /**
+   * Common name of the certificates.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Those issued until then are refused, in milliseconds since 1970.
+   *
+   * @generated from field: int64 cutoff_ms = 2;
+   */
+  cutoffMs: bigint;
+};
+
+/**
+ * Describes the message trimast.dispatcher.v1.Revocation.
+ * Use `create(RevocationSchema)` to create a new message.
+ */
+export const RevocationSchema: GenMessage<Revocation> = /*@__PURE__*/
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 3);
 
 /**
  * Where agents reach the masters of today: host:port of each one's gRPC listener.
@@ -101,7 +154,7 @@ export type Masters = Message<"trimast.dispatcher.v1.Masters"> & {
  * Use `create(MastersSchema)` to create a new message.
  */
 export const MastersSchema: GenMessage<Masters> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 2);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 4);
 
 /**
  * @generated from message trimast.dispatcher.v1.Hello
@@ -134,7 +187,7 @@ export type Hello = Message<"trimast.dispatcher.v1.Hello"> & {
  * Use `create(HelloSchema)` to create a new message.
  */
 export const HelloSchema: GenMessage<Hello> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 3);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 5);
 
 /**
  * @generated from message trimast.dispatcher.v1.Welcome
@@ -170,7 +223,7 @@ export type Welcome = Message<"trimast.dispatcher.v1.Welcome"> & {
  * Use `create(WelcomeSchema)` to create a new message.
  */
 export const WelcomeSchema: GenMessage<Welcome> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 4);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 6);
 
 /**
  * @generated from message trimast.dispatcher.v1.Assignments
@@ -194,7 +247,7 @@ export type Assignments = Message<"trimast.dispatcher.v1.Assignments"> & {
  * Use `create(AssignmentsSchema)` to create a new message.
  */
 export const AssignmentsSchema: GenMessage<Assignments> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 5);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 7);
 
 /**
  * @generated from message trimast.dispatcher.v1.Assignment
@@ -236,7 +289,7 @@ export type Assignment = Message<"trimast.dispatcher.v1.Assignment"> & {
  * Use `create(AssignmentSchema)` to create a new message.
  */
 export const AssignmentSchema: GenMessage<Assignment> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 6);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 8);
 
 /**
  * @generated from enum trimast.dispatcher.v1.Assignment.Action
@@ -271,7 +324,7 @@ export type Assignment_Action = (typeof Assignment_Action)[keyof typeof Assignme
  * Describes the enum trimast.dispatcher.v1.Assignment.Action.
  */
 export const Assignment_ActionSchema: GenEnum<Assignment_Action> = /*@__PURE__*/
-  enumDesc(file_trimast_dispatcher_v1_dispatcher, 6, 0);
+  enumDesc(file_trimast_dispatcher_v1_dispatcher, 8, 0);
 
 /**
  * @generated from message trimast.dispatcher.v1.StatusBatch
@@ -295,7 +348,7 @@ export type StatusBatch = Message<"trimast.dispatcher.v1.StatusBatch"> & {
  * Use `create(StatusBatchSchema)` to create a new message.
  */
 export const StatusBatchSchema: GenMessage<StatusBatch> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 7);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 9);
 
 /**
  * @generated from message trimast.dispatcher.v1.StatusUpdate
@@ -334,7 +387,7 @@ export type StatusUpdate = Message<"trimast.dispatcher.v1.StatusUpdate"> & {
  * Use `create(StatusUpdateSchema)` to create a new message.
  */
 export const StatusUpdateSchema: GenMessage<StatusUpdate> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 8);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 10);
 
 /**
  * @generated from enum trimast.dispatcher.v1.StatusUpdate.Kind
@@ -386,7 +439,7 @@ export type StatusUpdate_Kind = (typeof StatusUpdate_Kind)[keyof typeof StatusUp
  * Describes the enum trimast.dispatcher.v1.StatusUpdate.Kind.
  */
 export const StatusUpdate_KindSchema: GenEnum<StatusUpdate_Kind> = /*@__PURE__*/
-  enumDesc(file_trimast_dispatcher_v1_dispatcher, 8, 0);
+  enumDesc(file_trimast_dispatcher_v1_dispatcher, 10, 0);
 
 /**
  * Sent after everything in the batch is committed or refused for good.
@@ -417,7 +470,7 @@ export type StatusAck = Message<"trimast.dispatcher.v1.StatusAck"> & {
  * Use `create(StatusAckSchema)` to create a new message.
  */
 export const StatusAckSchema: GenMessage<StatusAck> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 9);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 11);
 
 /**
  * @generated from message trimast.dispatcher.v1.StatusRefusal
@@ -446,7 +499,7 @@ export type StatusRefusal = Message<"trimast.dispatcher.v1.StatusRefusal"> & {
  * Use `create(StatusRefusalSchema)` to create a new message.
  */
 export const StatusRefusalSchema: GenMessage<StatusRefusal> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 10);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 12);
 
 /**
  * @generated from message trimast.dispatcher.v1.HeartbeatRequest
@@ -492,7 +545,7 @@ export type HeartbeatRequest = Message<"trimast.dispatcher.v1.HeartbeatRequest">
  * Use `create(HeartbeatRequestSchema)` to create a new message.
  */
 export const HeartbeatRequestSchema: GenMessage<HeartbeatRequest> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 11);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 13);
 
 /**
  * @generated from message trimast.dispatcher.v1.KnownImage
@@ -537,7 +590,7 @@ export type KnownImage = Message<"trimast.dispatcher.v1.KnownImage"> & {
  * Use `create(KnownImageSchema)` to create a new message.
  */
 export const KnownImageSchema: GenMessage<KnownImage> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 12);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 14);
 
 /**
  * @generated from message trimast.dispatcher.v1.PullSecret
@@ -564,7 +617,7 @@ export type PullSecret = Message<"trimast.dispatcher.v1.PullSecret"> & {
  * Use `create(PullSecretSchema)` to create a new message.
  */
 export const PullSecretSchema: GenMessage<PullSecret> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 13);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 15);
 
 /**
  * @generated from message trimast.dispatcher.v1.FindImageRequest
@@ -581,7 +634,7 @@ export type FindImageRequest = Message<"trimast.dispatcher.v1.FindImageRequest">
  * Use `create(FindImageRequestSchema)` to create a new message.
  */
 export const FindImageRequestSchema: GenMessage<FindImageRequest> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 14);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 16);
 
 /**
  * @generated from message trimast.dispatcher.v1.FindImageResponse
@@ -600,7 +653,7 @@ export type FindImageResponse = Message<"trimast.dispatcher.v1.FindImageResponse
  * Use `create(FindImageResponseSchema)` to create a new message.
  */
 export const FindImageResponseSchema: GenMessage<FindImageResponse> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 15);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 17);
 
 /**
  * @generated from message trimast.dispatcher.v1.ContentReport
@@ -631,7 +684,7 @@ export type ContentReport = Message<"trimast.dispatcher.v1.ContentReport"> & {
  * Use `create(ContentReportSchema)` to create a new message.
  */
 export const ContentReportSchema: GenMessage<ContentReport> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 16);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 18);
 
 /**
  * @generated from message trimast.dispatcher.v1.FindContentRequest
@@ -657,7 +710,7 @@ export type FindContentRequest = Message<"trimast.dispatcher.v1.FindContentReque
  * Use `create(FindContentRequestSchema)` to create a new message.
  */
 export const FindContentRequestSchema: GenMessage<FindContentRequest> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 17);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 19);
 
 /**
  * @generated from message trimast.dispatcher.v1.FindContentResponse
@@ -676,7 +729,7 @@ export type FindContentResponse = Message<"trimast.dispatcher.v1.FindContentResp
  * Use `create(FindContentResponseSchema)` to create a new message.
  */
 export const FindContentResponseSchema: GenMessage<FindContentResponse> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 18);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 20);
 
 /**
  * @generated from message trimast.dispatcher.v1.ContentSource
@@ -705,7 +758,7 @@ export type ContentSource = Message<"trimast.dispatcher.v1.ContentSource"> & {
  * Use `create(ContentSourceSchema)` to create a new message.
  */
 export const ContentSourceSchema: GenMessage<ContentSource> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 19);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 21);
 
 /**
  * @generated from message trimast.dispatcher.v1.HeartbeatResponse
@@ -724,7 +777,7 @@ export type HeartbeatResponse = Message<"trimast.dispatcher.v1.HeartbeatResponse
  * Use `create(HeartbeatResponseSchema)` to create a new message.
  */
 export const HeartbeatResponseSchema: GenMessage<HeartbeatResponse> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 20);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 22);
 
 /**
  * @generated from message trimast.dispatcher.v1.VolumeLeaseAsk
@@ -750,7 +803,7 @@ export type VolumeLeaseAsk = Message<"trimast.dispatcher.v1.VolumeLeaseAsk"> & {
  * Use `create(VolumeLeaseAskSchema)` to create a new message.
  */
 export const VolumeLeaseAskSchema: GenMessage<VolumeLeaseAsk> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 21);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 23);
 
 /**
  * @generated from message trimast.dispatcher.v1.VolumeLeaseAnswer
@@ -781,7 +834,7 @@ export type VolumeLeaseAnswer = Message<"trimast.dispatcher.v1.VolumeLeaseAnswer
  * Use `create(VolumeLeaseAnswerSchema)` to create a new message.
  */
 export const VolumeLeaseAnswerSchema: GenMessage<VolumeLeaseAnswer> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 22);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 24);
 
 /**
  * @generated from message trimast.dispatcher.v1.LastSeenRequest
@@ -798,7 +851,7 @@ export type LastSeenRequest = Message<"trimast.dispatcher.v1.LastSeenRequest"> &
  * Use `create(LastSeenRequestSchema)` to create a new message.
  */
 export const LastSeenRequestSchema: GenMessage<LastSeenRequest> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 23);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 25);
 
 /**
  * @generated from message trimast.dispatcher.v1.LastSeenResponse
@@ -817,7 +870,7 @@ export type LastSeenResponse = Message<"trimast.dispatcher.v1.LastSeenResponse">
  * Use `create(LastSeenResponseSchema)` to create a new message.
  */
 export const LastSeenResponseSchema: GenMessage<LastSeenResponse> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 24);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 26);
 
 /**
  * @generated from message trimast.dispatcher.v1.IssueTokenRequest
@@ -861,7 +914,7 @@ export type IssueTokenRequest = Message<"trimast.dispatcher.v1.IssueTokenRequest
  * Use `create(IssueTokenRequestSchema)` to create a new message.
  */
 export const IssueTokenRequestSchema: GenMessage<IssueTokenRequest> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 25);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 27);
 
 /**
  * @generated from message trimast.dispatcher.v1.IssueTokenResponse
@@ -885,7 +938,7 @@ export type IssueTokenResponse = Message<"trimast.dispatcher.v1.IssueTokenRespon
  * Use `create(IssueTokenResponseSchema)` to create a new message.
  */
 export const IssueTokenResponseSchema: GenMessage<IssueTokenResponse> = /*@__PURE__*/
-  messageDesc(file_trimast_dispatcher_v1_dispatcher, 26);
+  messageDesc(file_trimast_dispatcher_v1_dispatcher, 28);
 
 /**
  * Between a worker's agent and any master. The caller is a node by its client certificate (system:node:NAME).

@@ -1,0 +1,301 @@
+/**
+ * Every identity at every route of a master, and each such call in the audit log. The routes come from the access
+ * rules, the service definitions and discovery, so a new one is tested without a change here.
+ *
+ * A call that may change something has a malformed body: it is served once the handler has refused that.
+ */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { create, type DescMessage, toBinary } from '@bufbuild/protobuf';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import * as etcd from '../../src/gen/etcd/etcdserverpb/rpc_pb.ts';
+import { Election } from '../../src/gen/etcd/v3electionpb/v3election_pb.ts';
+import { Lock } from '../../src/gen/etcd/v3lockpb/v3lock_pb.ts';
+import { GetRequestSchema } from '../../src/gen/trimast/call/v1/call_pb.ts';
+import { KvService } from '../../src/gen/trimast/kv/v1/kv_pb.ts';
+import { ResourceService } from '../../src/gen/trimast/resource/v1/resource_pb.ts';
+import * as certificates from '../../src/pki/identities.ts';
+import { PkiDirectory } from '../../src/pki/pki-directory.ts';
+import { grpcRules } from '../../src/server/access/grpc-rules.ts';
+import { machineRoutes } from '../../src/server/access/machine-routes.ts';
+import { Cluster, type Member } from '../support/cluster.ts';
+import { auditFlags, type Credential, credentialOfKubeconfig, Entrances, ownPage } from '../support/entrances.ts';
+
+const cluster = new Cluster();
+const ports = new Entrances(cluster);
+const folder = mkdtempSync(join(tmpdir(), 'trimast-entrances-'));
+
+/** With their names in the audit log. A credential that is not accepted has none. */
+const users = {
+  anonymous: 'system:anonymous',
+  joinToken: '',
+  revoked: '',
+  viewer: 'viewer',
+  editor: 'editor',
+  account: 'system:serviceaccount:default:default',
+  node: 'system:node:probe',
+  balancer: 'trimast:lb:probe',
+  etcdClient: 'etcd-client',
+  master: 'trimast:master:master-1',
+  admin: 'kubernetes-admin',
+} as const;
+type Identity = keyof typeof users;
+const identities = Object.keys(users) as Identity[];
+
+const administrators: Identity[] = ['master', 'admin'];
+const certified: Identity[] = ['viewer', 'editor', 'node', 'balancer', 'etcdClient', ...administrators];
+const signedIn: Identity[] = ['account', ...certified];
+const readers: Identity[] = ['viewer', 'editor', 'admin'];
+const served: Readonly<Record<string, readonly Identity[]>> = {
+  public: ['anonymous', ...signedIn],
+  'join-token': ['anonymous', ...signedIn],
+  rbac: readers,
+  self: ['node', 'balancer', ...administrators],
+  node: ['node'],
+  master: ['master'],
+  administrator: administrators,
+  'etcd-client': ['etcdClient', ...administrators],
+};
+
+interface AuditEvent {
+  readonly auditID: string;
+  readonly requestURI: string;
+  readonly verb: string;
+  readonly userAgent?: string;
+  readonly user: { readonly username?: string };
+  readonly responseStatus?: { readonly code: number };
+}
+
+interface Outcome {
+  readonly isServed: boolean;
+  readonly detail: string;
+  /** Absent: the TLS handshake has failed, so there was no call. */
+  readonly isEvent?: ((event: AuditEvent) => boolean) | undefined;
+}
+
+interface Route {
+  readonly name: string;
+  readonly served: readonly Identity[];
+  call(identity: Identity): Promise<Outcome>;
+}
+
+const credentials = { anonymous: {} } as Record<Identity, Credential>;
+const malformed = Buffer.from([0xff]);
+let master: Member;
+let calls = 0;
+
+beforeAll(async () => {
+  await cluster.up('--masters', '1', '--workers', '0', ...auditFlags(folder));
+  master = (await cluster.members()).find(({ kind }) => kind === 'master')!;
+  for (const [name, role] of [
+    ['viewer', 'view'],
+    ['editor', 'edit'],
+    ['revoked', 'admin'],
+  ] as const) {
+    await cluster.must('user', 'add', name, '--role', role, '-n', 'default', '--file', join(folder, name));
+    credentials[name] = credentialOfKubeconfig(join(folder, name));
+  }
+  await cluster.must('user', 'revoke', 'revoked');
+  const pki = new PkiDirectory(join(cluster.dir, 'pki'));
+  await pki.ensure('probe-node', certificates.agentCertificate('probe', ['127.0.0.1']));
+  await pki.ensure('probe-lb', certificates.loadBalancerCertificate('probe'));
+  await pki.ensure('probe-etcd', certificates.etcdClientCertificate);
+  const bearer = (token: string) => ({ headers: { authorization: `Bearer ${token.trim()}` } });
+  Object.assign(credentials, {
+    node: ports.identity('probe-node'),
+    balancer: ports.identity('probe-lb'),
+    etcdClient: ports.identity('probe-etcd'),
+    master: ports.identity(master.name),
+    admin: credentialOfKubeconfig(cluster.kubeconfig),
+    account: bearer(await cluster.kubectl('create token default')),
+  });
+  const asked = { ...credentials.admin, method: 'POST', body: JSON.stringify({ role: 'worker', lifeMs: 3_600_000 }) };
+  const { text } = await ports.ask(master, 'api', '/trimast/tokens', asked);
+  credentials.joinToken = bearer(JSON.parse(text).token ?? expect.fail(text));
+}, 600_000);
+afterAll(async () => {
+  await cluster.destroy();
+  rmSync(folder, { recursive: true });
+});
+
+const isRefusal = (code: number | undefined) => code === 401 || code === 403;
+
+function httpRoute(name: string, who: readonly Identity[], port = 'api'): Route {
+  const [method = '', path = ''] = name.replace('*', 'x').split(' ');
+  return {
+    name,
+    served: who,
+    async call(identity) {
+      const as = credentials[identity];
+      const userAgent = `cell-${++calls}`;
+      const headers = { ...as.headers, ...ownPage, 'user-agent': userAgent };
+      const asked = ports.ask(master, port, path, {
+        ...as,
+        method,
+        headers,
+        body: method === 'POST' ? '{' : undefined,
+      });
+      if (port !== 'api' && !as.cert)
+        return {
+          isServed: await asked.then(
+            ({ code }) => !isRefusal(code),
+            () => false,
+          ),
+          detail: '',
+        };
+      const { code, text } = await asked;
+      const isEvent = (event: AuditEvent) =>
+        event.userAgent === userAgent &&
+        event.responseStatus?.code === code &&
+        (event.user.username === users[identity] || code === 401);
+      return { isServed: !isRefusal(code), detail: `${code} ${text.slice(0, 200)}`, isEvent };
+    },
+  };
+}
+
+/** `audited`: path and verb in the audit log, if the call stands for a REST request. */
+function grpcRoute(
+  port: string,
+  path: string,
+  who: readonly Identity[],
+  message: Uint8Array = malformed,
+  audited?: string,
+): Route {
+  return {
+    name: path,
+    served: who.filter((identity) => port === 'api' || certified.includes(identity)),
+    async call(identity) {
+      const as = credentials[identity];
+      const { status, message: said, isClosed } = await ports.grpc(master, port, path, message, as);
+      const isServed = !isClosed && status !== 7 && status !== 16;
+      // The etcd port judges a certificate once, when it connects.
+      const isScreened = port === 'etcd' && !served['etcd-client']!.includes(identity);
+      const isEvent = ({ user, verb, requestURI, responseStatus }: AuditEvent) => {
+        const asked = `${verb} ${requestURI.split('?')[0]}`;
+        if (isRefusal(responseStatus?.code) === isServed) return false;
+        if (port === 'api') return (user.username ?? '') === users[identity] && asked === audited;
+        if (identity === 'revoked') return user.username === 'revoked' && (isScreened || requestURI === path);
+        return (
+          user.username === users[identity] && asked === (isScreened ? 'connect /etcd' : (audited ?? `post ${path}`))
+        );
+      };
+      return { isServed, detail: `${status} ${said}`, isEvent: port === 'api' || as.cert ? isEvent : undefined };
+    },
+  };
+}
+
+async function expectTable(routes: readonly Route[]): Promise<void> {
+  const wrong: string[] = [];
+  const awaited = new Map<string, NonNullable<Outcome['isEvent']>>();
+  for (const route of routes) {
+    const outcomes = await Promise.all(identities.map((identity) => route.call(identity)));
+    for (const [index, { isServed, detail, isEvent }] of outcomes.entries()) {
+      const cell = `${identities[index]} at ${route.name}`;
+      if (isServed !== route.served.includes(identities[index]!)) wrong.push(`${cell}: ${detail}`);
+      if (isEvent) awaited.set(cell, isEvent);
+    }
+  }
+  expect.soft(wrong).toEqual([]);
+  const notAudited = () => {
+    const lines = readFileSync(join(folder, 'audit.log'), 'utf8').split('\n').slice(0, -1);
+    const events = lines.map((line): AuditEvent => JSON.parse(line));
+    return [...awaited].filter(([, isEvent]) => !events.some(isEvent)).map(([cell]) => cell);
+  };
+  await expect.poll(notAudited, { interval: 1_000, timeout: 15_000 }).toEqual([]);
+  console.log(`${routes.length} routes, ${routes.length * identities.length} cells, ${awaited.size} audit events`);
+}
+
+test('routes of machines and identities, at the API port', async () => {
+  const inDefault = (name: string, rule: string) => (rule === 'rbac' ? `${name}?namespace=default` : name);
+  await expectTable(
+    Object.entries(machineRoutes).map(([name, rule]) => httpRoute(inDefault(name, rule), served[rule]!)),
+  );
+});
+
+test('certificate routes, at the gRPC port', async () => {
+  const routes = Object.entries(machineRoutes).filter(([name]) => name.includes('/certificates'));
+  await expectTable(routes.map(([name, rule]) => httpRoute(name, served[rule]!, 'grpc')));
+});
+
+test('methods of the gRPC port', async () => {
+  const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { namespace: 'default', name: 'absent' }, data: 1 };
+  const request = {
+    resource: { version: 'v1', resource: 'configmaps' },
+    namespace: 'default',
+    key: object.metadata,
+    object: { content: { case: 'json', value: Buffer.from(JSON.stringify(object)) } },
+    type: 2,
+    patch: Buffer.from('{}'),
+  };
+  const routes = [...grpcRules].map(([path, rule]) => {
+    if (rule !== 'rbac') return grpcRoute('grpc', path, served[rule]!);
+    const { input, localName: verb } = ResourceService.methods.find(({ name }) => path.endsWith(`/${name}`))!;
+    const who = ['get', 'list', 'watch'].includes(verb) ? readers : (['editor', 'admin'] as const);
+    const name = ['list', 'watch', 'create'].includes(verb) ? '' : '/absent';
+    return grpcRoute('grpc', path, who, encode(input, request), `${verb} /api/v1/namespaces/default/configmaps${name}`);
+  });
+  await expectTable(routes);
+});
+
+test('methods of the etcd port', async () => {
+  const services = [etcd.KV, etcd.Watch, etcd.Lease, etcd.Cluster, etcd.Maintenance, Lock, Election, KvService];
+  const paths = services.flatMap(({ typeName, methods }) => methods.map(({ name }) => `/${typeName}/${name}`));
+  const ruleOf = (path: string) => (/\/Member(?!List)/.test(path) ? 'administrator' : 'etcd-client');
+  await expectTable(paths.map((path) => grpcRoute('etcd', path, served[ruleOf(path)]!)));
+});
+
+test('every resource of the REST API, where RBAC and the node authorizer decide', async () => {
+  const get = async (path: string) => JSON.parse((await ports.ask(master, 'api', path, credentials.admin)).text);
+  const { groups } = await get('/apis');
+  const roots = ['/api/v1', ...groups.map((one: Group) => `/apis/${one.preferredVersion.groupVersion}`)];
+  const routes: Route[] = [];
+  for (const root of roots) {
+    const group = root === '/api/v1' ? '' : root.split('/')[2];
+    for (const { name: resource, namespaced, verbs } of (await get(root)).resources) {
+      if (!verbs.includes('list')) continue;
+      const resourceAttributes = { verb: 'list', group, resource, ...(namespaced && { namespace: 'default' }) };
+      const body = JSON.stringify({ kind: 'SelfSubjectAccessReview', spec: { resourceAttributes } });
+      const mayList = async (identity: Identity) => {
+        const as = credentials[identity];
+        const asked = { ...as, method: 'POST', body, headers: { ...as.headers, 'content-type': 'application/json' } };
+        const { text } = await ports.ask(
+          master,
+          'api',
+          '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
+          asked,
+        );
+        return JSON.parse(text).status.allowed === true ? [identity] : [];
+      };
+      const who = (await Promise.all(signedIn.map(mayList))).flat();
+      routes.push(httpRoute(`GET ${root}${namespaced ? '/namespaces/default' : ''}/${resource}?limit=1`, who));
+    }
+  }
+  const whoLists = (resource: string) => routes.find(({ name }) => name.includes(`/${resource}?`))!.served;
+  expect([whoLists('pods'), whoLists('secrets')]).toEqual([readers, ['editor', 'admin']]);
+  await expectTable(routes);
+}, 900_000);
+
+test('typed gRPC, the dashboard and the registry', async () => {
+  const key = encode(GetRequestSchema, { namespace: 'default', name: 'typed' });
+  const typed = (kind: string, who: readonly Identity[]) => {
+    const audited = `get /api/v1/namespaces/default/${kind.toLowerCase()}s/typed`;
+    return grpcRoute('api', `/trimast.api.core.v1.CoreService/Get${kind}`, who, key, audited);
+  };
+  const dashboard = ['POST /ui/codes', 'GET /ui/session', 'GET /ui/objects?name=x', 'GET /ui/glance', 'POST /ui/reach'];
+  await expectTable([
+    typed('ConfigMap', readers),
+    typed('Secret', ['editor', 'admin']),
+    ...[...dashboard, 'GET /v2/', 'GET /v2/token', 'GET /v2/_catalog'].map((name) => httpRoute(name, signedIn)),
+    ...['tags/list', 'manifests/1'].map((rest) => httpRoute(`GET /v2/default/app/${rest}`, ['account', ...readers])),
+    httpRoute('POST /v2/default/app/blobs/uploads/', ['editor', 'admin']),
+  ]);
+});
+
+interface Group {
+  readonly preferredVersion: { readonly groupVersion: string };
+}
+
+function encode(schema: DescMessage, fields: object): Uint8Array {
+  return toBinary(schema, create(schema, fields as never));
+}

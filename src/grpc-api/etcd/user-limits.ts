@@ -1,0 +1,36 @@
+/** Counts what each client certificate holds open on this port, so that one cannot leave the others without. */
+
+export interface EtcdUserLimits {
+  readonly connections: number;
+  readonly calls: number;
+  readonly watches: number;
+}
+
+/** Half of the port's connections, and several times what a busy kube-apiserver keeps open. */
+export const defaultUserLimits: EtcdUserLimits = { connections: 5_000, calls: 20_000, watches: 100_000 };
+
+export class UserCounter {
+  readonly #limit: number;
+  readonly #what: string;
+  readonly #counts = new Map<string, number>();
+
+  constructor(limits: EtcdUserLimits, what: keyof EtcdUserLimits) {
+    this.#limit = limits[what];
+    this.#what = what;
+  }
+
+  /** Returns why the user gets no more. Undefined: it is counted until {@link release}. */
+  take(user: string): string | undefined {
+    const count = this.#counts.get(user) ?? 0;
+    if (count >= this.#limit)
+      return `etcdserver: too many requests: "${user}" has ${count} open ${this.#what} on this member, which is the limit`;
+    this.#counts.set(user, count + 1);
+    return undefined;
+  }
+
+  release(user: string, amount = 1): void {
+    const left = (this.#counts.get(user) ?? 0) - amount;
+    if (left > 0) this.#counts.set(user, left);
+    else this.#counts.delete(user);
+  }
+}

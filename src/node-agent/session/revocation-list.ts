@@ -1,0 +1,54 @@
+/** The revoked identities that a master sent last. They are kept on disk, so they also hold without a master. */
+import type { RevokedIdentity } from '../../lib/cluster-protocol/revoked-identity.ts';
+import { readKept, writeKept } from '../../lib/fs/state-file.ts';
+import type { Logger } from '../../lib/logger.ts';
+
+export class RevocationList {
+  readonly #file: string;
+  readonly #logger: Pick<Logger, 'warn'>;
+  readonly #listeners = new Set<() => void>();
+  #cutoffsMs: ReadonlyMap<string, number>;
+  #isSaved = true;
+
+  constructor(file: string, logger: Pick<Logger, 'warn'>) {
+    this.#file = file;
+    this.#logger = logger;
+    const kept = readKept(file);
+    this.#cutoffsMs = mapOf(Array.isArray(kept) ? kept.filter(isEntry) : []);
+  }
+
+  isRevoked(name: string, issuedMs: number): boolean {
+    return issuedMs <= (this.#cutoffsMs.get(name) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** Replaces the list: a master that was added again, or a restored backup, ends revocations. */
+  learn(entries: readonly RevokedIdentity[]): void {
+    const known = this.#cutoffsMs;
+    if (entries.length !== known.size || entries.some(({ name, cutoffMs }) => known.get(name) !== cutoffMs)) {
+      this.#cutoffsMs = mapOf(entries);
+      this.#isSaved = false;
+      for (const listener of this.#listeners) listener();
+    }
+    if (this.#isSaved) return;
+    try {
+      writeKept(this.#file, entries);
+      this.#isSaved = true;
+    } catch (error) {
+      this.#logger.warn({ reason: (error as Error).message }, 'the revocations could not be saved for the next start');
+    }
+  }
+
+  /** Until what is returned is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+}
+
+function mapOf(entries: readonly RevokedIdentity[]): Map<string, number> {
+  return new Map(entries.map(({ name, cutoffMs }) => [name, cutoffMs]));
+}
+
+function isEntry(value: Partial<RevokedIdentity> | null): value is RevokedIdentity {
+  return typeof value?.name === 'string' && typeof value.cutoffMs === 'number';
+}
