@@ -46,7 +46,8 @@ const identities = Object.keys(users) as Identity[];
 const administrators: Identity[] = ['master', 'admin'];
 const certified: Identity[] = ['viewer', 'editor', 'node', 'balancer', 'etcdClient', ...administrators];
 const signedIn: Identity[] = ['account', ...certified];
-const readers: Identity[] = ['viewer', 'editor', 'admin'];
+const writers: Identity[] = ['editor', ...administrators];
+const readers: Identity[] = ['viewer', ...writers];
 const served: Readonly<Record<string, readonly Identity[]>> = {
   public: ['anonymous', ...signedIn],
   'join-token': ['anonymous', ...signedIn],
@@ -207,10 +208,12 @@ async function expectTable(routes: readonly Route[]): Promise<void> {
 }
 
 test('routes of machines and identities, at the API port', async () => {
-  const inDefault = (name: string, rule: string) => (rule === 'rbac' ? `${name}?namespace=default` : name);
-  await expectTable(
-    Object.entries(machineRoutes).map(([name, rule]) => httpRoute(inDefault(name, rule), served[rule]!)),
-  );
+  const routes = Object.entries(machineRoutes).map(([name, rule]) => {
+    // A node that has left is revoked. If it asks again it hears that it is done, and nothing happens.
+    const who = name === 'POST /trimast/leave' ? [...served[rule]!, 'revoked' as const] : served[rule]!;
+    return httpRoute(rule === 'rbac' ? `${name}?namespace=default` : name, who);
+  });
+  await expectTable(routes);
 });
 
 test('certificate routes, at the gRPC port', async () => {
@@ -225,13 +228,14 @@ test('methods of the gRPC port', async () => {
     namespace: 'default',
     key: object.metadata,
     object: { content: { case: 'json', value: Buffer.from(JSON.stringify(object)) } },
+    resourceVersion: '0',
     type: 2,
     patch: Buffer.from('{}'),
   };
   const routes = [...grpcRules].map(([path, rule]) => {
     if (rule !== 'rbac') return grpcRoute('grpc', path, served[rule]!);
     const { input, localName: verb } = ResourceService.methods.find(({ name }) => path.endsWith(`/${name}`))!;
-    const who = ['get', 'list', 'watch'].includes(verb) ? readers : (['editor', 'admin'] as const);
+    const who = ['get', 'list', 'watch'].includes(verb) ? readers : writers;
     const name = ['list', 'watch', 'create'].includes(verb) ? '' : '/absent';
     return grpcRoute('grpc', path, who, encode(input, request), `${verb} /api/v1/namespaces/default/configmaps${name}`);
   });
@@ -272,7 +276,7 @@ test('every resource of the REST API, where RBAC and the node authorizer decide'
     }
   }
   const whoLists = (resource: string) => routes.find(({ name }) => name.includes(`/${resource}?`))!.served;
-  expect([whoLists('pods'), whoLists('secrets')]).toEqual([readers, ['editor', 'admin']]);
+  expect([whoLists('pods'), whoLists('secrets')]).toEqual([readers, writers]);
   await expectTable(routes);
 }, 900_000);
 
@@ -285,10 +289,10 @@ test('typed gRPC, the dashboard and the registry', async () => {
   const dashboard = ['POST /ui/codes', 'GET /ui/session', 'GET /ui/objects?name=x', 'GET /ui/glance', 'POST /ui/reach'];
   await expectTable([
     typed('ConfigMap', readers),
-    typed('Secret', ['editor', 'admin']),
+    typed('Secret', writers),
     ...[...dashboard, 'GET /v2/', 'GET /v2/token', 'GET /v2/_catalog'].map((name) => httpRoute(name, signedIn)),
     ...['tags/list', 'manifests/1'].map((rest) => httpRoute(`GET /v2/default/app/${rest}`, ['account', ...readers])),
-    httpRoute('POST /v2/default/app/blobs/uploads/', ['editor', 'admin']),
+    httpRoute('POST /v2/default/app/blobs/uploads/', writers),
   ]);
 });
 
