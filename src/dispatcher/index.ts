@@ -23,14 +23,15 @@ import {
 import { NetworkService } from '../gen/trimast/network/v1/network_pb.ts';
 import { Throttle } from '../lib/async/throttle.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
+import type { RevocationSource } from '../lib/cluster-protocol/revoked-identity.ts';
 import { addService, peerSubject } from '../lib/grpc/service.ts';
 import type { Logger } from '../lib/logger.ts';
 import { neighbourOf } from '../network/neighbours.ts';
 import { AssignmentSource, type FindObject } from './assignment-source.ts';
 import { CatchUp } from './catch-up.ts';
 import { ContentIndex } from './content/content-index.ts';
-import { ImageIndex } from './content/image-index.ts';
-import { findContent, takeImages, takeReport } from './content/messages.ts';
+import { ImageReports } from './content/image-reports.ts';
+import { findContent, takeReport } from './content/messages.ts';
 import { DispatchError, toServiceError } from './dispatch-error.ts';
 import { nodeUser, requireMaster, requireNode } from './identity.ts';
 import { watchIsolation } from './isolation-watch.ts';
@@ -69,6 +70,8 @@ export interface DispatcherOptions {
   readonly peers?: (() => readonly LastSeenPeer[]) | undefined;
   /** The masters' addresses for agents, which are told every change. Absent: they keep to their configuration. */
   readonly masters?: MasterAddresses | undefined;
+  /** Agents are told every change. Absent: they keep what they know. */
+  readonly revocations?: RevocationSource | undefined;
   /** Whether this master has better things to do than to write events; default no. */
   readonly isBusy?: (() => boolean) | undefined;
   /** Told to every agent: `network.bgp` of the configuration as JSON; default none. */
@@ -126,7 +129,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const networkStreams = new Set<NetworkStream>();
   const byNode = new Map<string, Session>();
   const content = new ContentIndex(clock);
-  const images = new ImageIndex();
+  const images = new ImageReports(source, options.revocations);
   const suspicions = new Suspicions({
     clock,
     logger,
@@ -142,6 +145,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   network.start();
   masters?.onChange(() => {
     for (const session of all) session.tellMasters();
+  });
+  options.revocations?.onChange(() => {
+    for (const session of all) session.tellRevocations();
   });
   const closeAll = (why: string): void => {
     for (const stream of [...all, ...networkStreams]) stream.fail(new DispatchError(status.UNAVAILABLE, why));
@@ -257,6 +263,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
               isBusy: () => options.isBusy?.() ?? false,
               pace,
               masters: () => masters?.current() ?? [],
+              revocations: () => options.revocations?.current(),
               onClose: remove,
             });
             all.add(session);
@@ -268,13 +275,14 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
           try {
             const nodeName = requireNode(peerSubject(call));
             const reporter = content.reporter(nodeName);
+            const takeImages = images.reporter(nodeName);
             call.on('data', ({ unreachableNodes, volumeLease, content: report, images: known }) => {
               heard(nodeName);
               suspicions.reported(nodeName, unreachableNodes);
               call.write({});
               if (volumeLease) void answerLease(call, nodeName, volumeLease);
               if (report) takeReport(reporter, report, logger);
-              takeImages(images, known);
+              void takeImages(known);
             });
             call.on('end', () => call.end());
             // The stream is gone: nothing is left to answer, and silence is what tells.

@@ -35,6 +35,7 @@ import { createImageMounts } from './runtime/cri/image-mounts.ts';
 import { Delays } from './runtime/hollow/delays.ts';
 import { createHollowRuntime } from './runtime/hollow/hollow-runtime.ts';
 import { MasterList } from './session/master-list.ts';
+import { RevocationList } from './session/revocation-list.ts';
 import { stopPodsOnHostShutdown } from './shutdown/host-shutdown.ts';
 import { clientRenewalErrors, serverRenewalErrors } from './stats/agent-metrics.ts';
 import { RegistryForwarder } from './streaming/forward-registry.ts';
@@ -207,6 +208,7 @@ async function startReal(
   });
   await images.start();
   const registry = await startRegistryBlobs(config.registry ?? {}, dataDir, certificates, clock, logger);
+  const revocations = new RevocationList(paths.revocations, logger);
   const started = await startNodeAgent({
     identity: {
       name: nodeName,
@@ -219,6 +221,7 @@ async function startReal(
     },
     masters,
     credentials,
+    revocations,
     runtime: createCriRuntime(socket, logger),
     storage: createDiskStorage({
       root: paths.pods,
@@ -295,6 +298,7 @@ async function startReal(
     registry: registry?.server,
     forwarder: new RegistryForwarder(registries, certificates, clock),
     containerd: { socket },
+    revocations,
     tokens: new TokenCallers(nodeName, (resource, review) => started.api.create(resource, review), clock),
     restart,
     logger,
@@ -376,6 +380,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
   const clock = systemClock;
   const delays = new Delays(clock);
   const nodes: NodeAgent[] = [];
+  const revocations = new RevocationList(dataPaths(config.dataDir).revocations, logger);
   const identities: TlsFiles[] = [];
   const ofNodes: ReloadingCertificates[] = [];
   for (let number = 1; number <= count; number++) {
@@ -404,6 +409,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
         masters,
         credentials: reloadingClientCredentials(own, checkMasterIdentity),
         runtime,
+        revocations: number === 1 ? revocations : undefined,
         storage: createNoStorage(),
         onPodCidr: (podCidr) => runtime.setPodCidr(podCidr),
         facts: {
@@ -429,6 +435,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
     first &&
     (await startStreamingServer({
       ...{ address, port, certificates, pods: first.lookup, containerd: undefined, registry: registry?.server, logger },
+      revocations,
     }));
   const stopKeeping = keepCertificates({
     identities: count === 1 ? identities : [config.tls, ...identities],

@@ -20,6 +20,7 @@ export function dataPaths(dataDir: string) {
     /** What the next agent and a watchdog have to know of volumes that move when the node is lost. */
     volumeLease: join(dataDir, 'volume-lease'),
     masters: join(dataDir, 'masters.json'),
+    revocations: join(dataDir, 'revocations.json'),
     logs: join(dataDir, 'logs'),
   };
 }

@@ -55,6 +55,7 @@ import { ProbeManager } from './probes/probe-manager.ts';
 import type { Runtime, RuntimeHandler } from './runtime/runtime.ts';
 import type { MasterList } from './session/master-list.ts';
 import type { NodeApi } from './session/node-api.ts';
+import type { RevocationList } from './session/revocation-list.ts';
 import { Session } from './session/session.ts';
 import { WantedFiles } from './session/wanted-files.ts';
 import { type WantedChange, WantedSet } from './session/wanted-set.ts';
@@ -79,6 +80,8 @@ const STATUS_REPEAT_MS = 300_000;
 export interface NodeAgentOptions {
   readonly identity: Omit<NodeIdentity, 'runtimeVersion'>;
   readonly masters: readonly string[] | MasterList;
+  /** Takes what the session hears of revocations. */
+  readonly revocations?: RevocationList | undefined;
   readonly credentials: ChannelCredentials;
   readonly runtime: Runtime;
   readonly storage: PodStorage;
@@ -400,6 +403,7 @@ class RunningNode implements NodeAgent {
       masters,
       credentials,
       wanted: this.#wanted,
+      revocations: this.#options.revocations,
       volumeLeases: this.#options.volumeLeases,
       registryAnswers: () => this.#imageRecords.answers,
       clock,

@@ -32,7 +32,8 @@ import type { Blob } from '../../registry/sharing/index.ts';
 import type { PodLookup } from '../pod-lookup.ts';
 import type { VolumeJobs } from '../volume-jobs/index.ts';
 import type { Driver } from '../volumes/csi/driver.ts';
-import { authenticate } from './authenticate.ts';
+import { identify } from './authenticate.ts';
+import { Callers, type CallersOptions } from './callers.ts';
 import { closeWhenIdle } from './close-idle.ts';
 import { CriStreaming } from './cri-streaming.ts';
 import { ContainerdExecutor } from './exec.ts';
@@ -48,11 +49,8 @@ import { handleRemovedLogs } from './handle-removed-logs.ts';
 import { handleRestart } from './handle-restart.ts';
 import { handleUpgrade, type StreamingBackend } from './handle-upgrade.ts';
 import { type HostPage, parseRoute, type Route } from './routes.ts';
-import type { TokenCallers } from './token-callers.ts';
 import { refuseUpgrade } from './upgrade.ts';
 
-/** Logs being followed, commands, attachments and forwards at one time. */
-const maxExchanges = 500;
 const keepAliveMs = 30_000;
 /** Layers of images have many GiB. */
 const requestTimeoutMs = 24 * 3_600_000;
@@ -60,7 +58,7 @@ const requestTimeoutMs = 24 * 3_600_000;
 const endLimitMs = 3_000;
 const endPollMs = 20;
 
-export interface StreamingServerOptions {
+export interface StreamingServerOptions extends CallersOptions {
   readonly address: string;
   /** 0: any free one. */
   readonly port: number;
@@ -92,8 +90,6 @@ export interface StreamingServerOptions {
   readonly containerd: { readonly socket: string } | undefined;
   /** Instead of containerd; for tests and other runtimes. */
   readonly backend?: StreamingBackend | undefined;
-  /** Judges bearer tokens. Absent: only masters are served. */
-  readonly tokens?: TokenCallers | undefined;
   /** Ends this agent and begins it again, a moment later. Absent: it cannot. */
   readonly restart?: (() => void) | undefined;
   readonly logger: Logger;
@@ -112,7 +108,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
     options.containerd && !options.backend ? containerdBackend(options.containerd.socket, logger) : undefined;
   const backend = options.backend ?? ownBackend;
   const sockets = new Set<Duplex>();
-  let exchanges = 0;
+  const callers = new Callers(options);
 
   const server = createServer({
     ...options.certificates.current,
@@ -128,26 +124,23 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
 
   server.on('secureConnection', (socket: Duplex) => {
     sockets.add(socket);
+    callers.connected(socket);
     socket.once('close', () => sockets.delete(socket));
   });
 
   /** Runs one exchange within the limit, after authentication. */
   const admit = async (request: IncomingMessage, run: (route: Route) => Promise<void>): Promise<void> => {
-    const route = await authenticate(request, () => parseRoute(request.url ?? '/'), tokens);
-    if (exchanges >= maxExchanges) {
-      throw new ApiError('TooManyRequests', `this node carries ${maxExchanges} streams already`, {
-        retryAfterSeconds: 1,
-      });
-    }
-    exchanges++;
-    try {
-      await run(route);
-    } finally {
-      exchanges--;
-    }
+    const { route, caller } = await identify(request, () => parseRoute(request.url ?? '/'), tokens);
+    await callers.run(caller, request, () => run(route));
   };
 
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+    const refusal = callers.refusal(request.socket);
+    if (refusal) {
+      // A client shows a new certificate only on a new connection.
+      answerError(response.setHeader('connection', 'close'), refusal, logger);
+      return;
+    }
     if (options.forwarder && isForMasters(request)) {
       void options.forwarder.answer(request, response);
       return;
@@ -197,6 +190,11 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
     socket.on('error', (error) => logger.debug({ err: error }, 'streaming connection failed'));
     (socket as Socket).setKeepAlive(true, keepAliveMs);
     if (options.idleTimeoutMs !== undefined) closeWhenIdle(socket as Socket, options.idleTimeoutMs);
+    const refusal = callers.refusal(socket);
+    if (refusal) {
+      refuseUpgrade(socket, refusal);
+      return;
+    }
     admit(request, (route) => handleUpgrade(pods, backend, route, { request, socket, head }, logger)).catch(
       (error: unknown) => {
         refuseUpgrade(socket, asApiError(error, logger));
@@ -214,10 +212,11 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
     port,
     async close() {
       forgetCertificates();
+      callers.stop();
       await closeServer(server, sockets);
       // Commands whose clients are gone now are killed, which needs the runtime.
       const deadlineMs = performance.now() + endLimitMs;
-      while (exchanges > 0 && performance.now() < deadlineMs) await delay(endPollMs);
+      while (callers.streams > 0 && performance.now() < deadlineMs) await delay(endPollMs);
       ownBackend?.close();
     },
   };

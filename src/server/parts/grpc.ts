@@ -47,7 +47,7 @@ export async function startGrpc(
   { store, raft }: Consensus,
   { objects, encryption }: ReadableStore,
   certificates: Certificates,
-  { registry, directory, membership, hashWatch, level }: Members,
+  { registry, directory, membership, hashWatch, level, revoked }: Members,
   { api, client, clientFor, remoteClientFor, gate }: Api,
   { office }: CertificateCare,
   snapshotSource: SnapshotSource,
@@ -76,6 +76,7 @@ export async function startGrpc(
       current: () => servingMembers(directory, 'grpcAddress').map(({ address }) => address),
       onChange: (listener) => directory.onChange(listener),
     },
+    revocations: revoked,
     isBusy: () => load.isBusy,
     get bgp() {
       const { bgp } = settings.current.network;
