@@ -14,6 +14,7 @@ import {
   type Scalar,
 } from 'yaml';
 import { explainError } from './explain-error.ts';
+import { restoreSeparators, withLineFeeds } from './line-separators.ts';
 import { resolveScalar } from './resolve-scalar.ts';
 import { indentWrapped } from './wrapped-text.ts';
 
@@ -35,7 +36,7 @@ export function readDocuments(text: string): YamlDocument[] {
   const documents: YamlDocument[] = [];
   // A carriage return alone ends a line, too; the package knows it only before a line feed.
   const lines = text.replace(/\r(?!\n)/g, '\n');
-  for (const document of parse(lines)) {
+  for (const document of parseWithSeparators(lines) ?? parse(lines).documents) {
     const error = document.errors[0];
     if (error) throw new Error(`yaml: ${explainError(lines) ?? error.message}`, { cause: error });
     const value = new Reader(document as Document).read();
@@ -44,12 +45,24 @@ export function readDocuments(text: string): YamlDocument[] {
   return documents;
 }
 
-function parse(text: string): Parsed {
+/** Undefined if the text has no Unicode line separators, or is only valid where they are ordinary characters. */
+function parseWithSeparators(text: string): Parsed | undefined {
+  const lines = withLineFeeds(text);
+  if (lines === text) return undefined;
+  const { documents, source } = parse(lines);
+  if (documents.some(({ errors }) => errors.length > 0)) return undefined;
+  return restoreSeparators(documents as Document[], source, text) ? documents : undefined;
+}
+
+/** `source`: the text after repairs, which the documents' ranges refer to. */
+function parse(text: string): { documents: Parsed; source: string } {
+  let source = text;
   let documents: Parsed;
   let read = 0;
   for (let repaired: string | undefined = text; repaired !== undefined; ) {
     const lines: string = repaired;
     documents = parseAllDocuments(lines, { schema: 'failsafe', uniqueKeys: false, prettyErrors: true });
+    source = lines;
     read += lines.length;
     repaired = undefined;
     if (read + lines.length > maxRead) break;
@@ -57,7 +70,7 @@ function parse(text: string): Parsed {
     for (const { errors } of documents.toReversed())
       for (const error of errors.slice(0, 1)) repaired = indentWrapped(repaired ?? lines, error) ?? repaired;
   }
-  return documents!;
+  return { documents: documents!, source };
 }
 
 /** The first document; null where there is none. @throws Error with a message that tells line and column */

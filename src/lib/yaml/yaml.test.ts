@@ -155,3 +155,12 @@ test('what is written is read as the same values', () => {
     { seed: 7, numRuns: 500 },
   );
 });
+
+test('Unicode line separators are read as kubectl writes them', () => {
+  expect(readYaml("data:\n  a: 'x\u2028    y'\n  b: 'x\u2029    ''\u2028'\n")).toEqual({
+    data: { a: 'x\u2028y', b: "x\u2029'\u2028" },
+  });
+  expect(readYaml('a: |\n  x\n\u2028  y\u2028b: 1\n')).toEqual({ a: 'x\n\u2028y\u2028', b: 1 });
+  const json = { 'k\u2028': 'x \u2028 y' };
+  expect(readYaml(JSON.stringify(json))).toEqual(json);
+});
