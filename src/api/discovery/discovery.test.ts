@@ -58,7 +58,7 @@ test('kinds that are off by default are told once they are on, and change nothin
   );
 });
 
-/** What Kubernetes 1.35 serves by default and we do not, or not in this way. */
+/** What Kubernetes serves by default and we do not, or not in this way. */
 const missing = [
   // Access reviews, tokens and bindings are no stored kinds: src/apiserver/virtual.
   'core/v1 bindings',
@@ -66,8 +66,8 @@ const missing = [
   'authorization.k8s.io/v1',
 ];
 
-test('resources, names, verbs and subresources are those of Kubernetes 1.35, in its order', () => {
-  const wanted = readFileSync(new URL('testdata/kubernetes-1.35.txt', import.meta.url), 'utf8')
+test('resources, names, verbs and subresources are those of the generated release, in its order', () => {
+  const wanted = readFileSync(new URL('testdata/kubernetes.txt', import.meta.url), 'utf8')
     .trimEnd()
     .split('\n');
   const lines = groupVersions(resources).flatMap(({ apiVersion, resources }) =>

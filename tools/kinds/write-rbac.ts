@@ -1,16 +1,8 @@
-/**
- * Turns Kubernetes' published list of default roles and bindings into the data that `src/apiserver/authorization/rbac` starts a cluster with.
- *
- *   node tools/kinds/generate-rbac.ts FOLDER
- *
- * FOLDER holds the release's default policy as YAML lists (cluster-roles.yaml, cluster-role-bindings.yaml, controller-roles.yaml,
- * controller-role-bindings.yaml, namespace-roles.yaml, namespace-role-bindings.yaml). Output, committed:
- *
- *   src/apiserver/authorization/rbac/default-policy.json     the objects without what all have in common
- */
+/** Writes the default roles and bindings of a release to `src/apiserver/authorization/rbac/default-policy.json`. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import type { Release } from './release.ts';
 
 interface PolicyObject {
   readonly kind: string;
@@ -32,7 +24,8 @@ const files = [
 const bootstrapLabel = 'kubernetes.io/bootstrapping';
 const output = new URL('../../src/apiserver/authorization/rbac/default-policy.json', import.meta.url);
 
-function main(folder: string): void {
+export function writeRbac(release: Release): void {
+  const folder = join(release.module('kubernetes'), 'plugin/pkg/auth/authorizer/rbac/bootstrappolicy/testdata');
   const objects = files.flatMap((file) => {
     const list = parse(readFileSync(join(folder, `${file}.yaml`), 'utf8')) as { items: PolicyObject[] };
     return list.items.map(compact);
@@ -54,12 +47,3 @@ function compact({ kind, metadata, rules, aggregationRule, roleRef, subjects }: 
     ...(subjects && { subjects }),
   };
 }
-
-const folder = process.argv[2];
-if (folder === undefined) {
-  console.error(
-    'usage: node tools/kinds/generate-rbac.ts FOLDER   (the default policy of a Kubernetes release, as YAML)',
-  );
-  process.exit(2);
-}
-main(folder);

@@ -1,20 +1,21 @@
 /**
- * Turns the struct declarations of Kubernetes' published Go API modules into the data that `src/api/codec/protobuf` decodes with.
- *
- *   node tools/kinds/generate-protobuf.ts FOLDER VERSION
- *
- * FOLDER holds the unpacked modules `k8s.io/api@VERSION`, `k8s.io/apimachinery@VERSION`, `k8s.io/apiextensions-apiserver@VERSION` and
- * `k8s.io/kube-aggregator@VERSION`. Only facts are taken: field numbers, JSON names, wire types, and whether a field is a pointer (so that an
- * explicit zero is told from an absent value). Output: `src/api/generated/protobuf.json`, whose form `src/api/codec/protobuf/messages.ts` describes.
+ * The protobuf messages of a release, from the struct declarations of its Go API modules. Only facts are taken: field
+ * numbers, JSON names, wire types, and whether a field is a pointer, so that an explicit zero differs from absence.
  */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Schemas } from './read-schemas.ts';
+import { apiModules, type Release } from './release.ts';
+
+/** By definition and field number. `src/api/codec/protobuf/messages.ts` describes the values. */
+export type Messages = Record<string, Record<string, [jsonName: string, type: string, flags: string]>>;
 
 interface GoField {
   readonly jsonName: string;
   readonly inline: boolean;
   readonly goType: string;
   readonly number: number;
+  readonly gates: readonly string[];
 }
 
 interface GoType {
@@ -39,31 +40,28 @@ const special: Record<string, string> = {
   'k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1.JSONSchemaPropsOrStringArray': 'schemaOrStrings',
 };
 
-const generated = join(import.meta.dirname, '../../src/api/generated');
-const schemas: object = JSON.parse(readFileSync(join(generated, 'schemas.json'), 'utf8'));
 const types = new Map<string, GoType>();
 
-function main(folder: string, version: string): void {
-  const modules = ['api', 'apimachinery', 'apiextensions-apiserver', 'kube-aggregator'];
-  for (const module of modules) {
-    const root = join(folder, `${module}@${version}`);
-    if (!existsSync(root)) throw new Error(`no such module: ${root}`);
-    walk(root, `k8s.io/${module}`);
-  }
-  const messages: Record<string, Record<string, unknown>> = {};
-  for (const [name, type] of [...types].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    if (!type.fields || !isServed(name) || special[name]) continue;
+/** By definition and field name: the feature gates that the field's comment names. */
+export type FieldGates = Record<string, Record<string, readonly string[]>>;
+
+export function readMessages(release: Release, schemas: Schemas): { messages: Messages; fieldGates: FieldGates } {
+  types.clear();
+  for (const module of apiModules) walk(release.module(module), `k8s.io/${module}`);
+  const messages: Messages = {};
+  const fieldGates: FieldGates = {};
+  for (const [name, type] of types) {
+    if (!type.fields || !isServed(name, schemas) || special[name]) continue;
     messages[definitionName(name)] = Object.fromEntries(
       type.fields.map((field) => [field.number, render(type, field)]),
     );
+    fieldGates[definitionName(name)] = Object.fromEntries(type.fields.map(({ jsonName, gates }) => [jsonName, gates]));
   }
-  const lines = Object.entries(messages).map(([name, fields]) => ` ${JSON.stringify(name)}: ${JSON.stringify(fields)}`);
-  writeFileSync(join(generated, 'protobuf.json'), `{\n${lines.join(',\n')}\n}\n`);
-  console.log(`${lines.length} messages`);
+  return { messages, fieldGates };
 }
 
-/** Of alpha and beta versions only what `generate.ts` has taken. */
-function isServed(name: string): boolean {
+/** Of alpha and beta versions only the types that have a schema. */
+function isServed(name: string, schemas: Schemas): boolean {
   if (/\/v\d+(alpha|beta)\d+\.\w+$/.test(name)) return Object.hasOwn(schemas, definitionName(name));
   return /\/v\d+\.\w+$/.test(name) && !/testapigroup|imagepolicy|\/examples?\//.test(name);
 }
@@ -95,7 +93,14 @@ function parse(file: string, path: string): void {
 
 function parseFields(body: string): GoField[] {
   const fields: GoField[] = [];
+  let marked: string[] = [];
   for (const line of body.split('\n')) {
+    if (/^\s*(\/\/|$)/.test(line)) {
+      marked.push(...(/\+featureGate=([\w,]+)/i.exec(line)?.[1]?.split(',') ?? []));
+      continue;
+    }
+    const gates = marked;
+    marked = [];
     const match = /^\t(?:(\w+)\s+)?([\w.*[\]]+)\s+`(.*)`/.exec(line);
     const number = /protobuf:"\w+,(\d+),/.exec(match?.[3] ?? '')?.[1];
     const json = /json:"([^"]*)"/.exec(match?.[3] ?? '')?.[1];
@@ -106,6 +111,7 @@ function parseFields(body: string): GoField[] {
       inline: flags.includes('inline') || jsonName === '',
       goType: match[2]!,
       number: Number(number),
+      gates,
     });
   }
   return fields;
@@ -165,12 +171,3 @@ function resolveNamed(owner: GoType, goType: string): { type: string; flags: str
 function definitionName(name: string): string {
   return name.replace('k8s.io/', 'io.k8s.').replaceAll('/', '.');
 }
-
-const [folder, version] = process.argv.slice(2);
-if (!folder || !version) {
-  console.error(
-    'usage: node tools/kinds/generate-protobuf.ts FOLDER VERSION   (FOLDER has api@VERSION, apimachinery@VERSION, …)',
-  );
-  process.exit(2);
-}
-main(folder, version);

@@ -1,0 +1,59 @@
+/**
+ * Merges a release into what Trimast has served. Types and fields that upstream removed are kept, because stored
+ * objects and released gRPC clients still have them. Pure.
+ */
+import type { Generated } from './files.ts';
+import type { Messages } from './read-messages.ts';
+import { type Schemas, withKindsOf } from './read-schemas.ts';
+
+export interface Upstream {
+  readonly version: string;
+  readonly minor: string;
+  readonly schemas: Schemas;
+  readonly messages: Messages;
+}
+
+/** @throws Error if the release changes the wire format of a served field */
+export function mergeRelease(served: Generated, upstream: Upstream): Generated {
+  const schemas = { ...served.schemas, ...upstream.schemas };
+  const added = { ...served.release.addedFields[upstream.minor] };
+  for (const [name, before] of Object.entries(served.schemas)) {
+    const after = upstream.schemas[name];
+    if (!before.properties || !after?.properties) continue;
+    // `required` stays as it is: the codecs derive from it which empty values are stored, and the types are released.
+    const properties = sorted({ ...before.properties, ...after.properties });
+    const { required: _, ...rest } = after;
+    const merged = { ...(before.required ? { ...after, required: before.required } : rest), properties };
+    schemas[name] = withKindsOf(merged, before);
+    const fields = Object.keys(after.properties).filter((field) => !Object.hasOwn(before.properties!, field));
+    if (fields.length > 0) added[name] = [...(added[name] ?? []), ...fields];
+  }
+  const addedFields = { ...served.release.addedFields };
+  if (Object.keys(added).length > 0) addedFields[upstream.minor] = sorted(added);
+  return {
+    schemas: sorted(schemas),
+    messages: mergeMessages(served.messages, upstream.messages),
+    release: { version: upstream.version, addedFields },
+  };
+}
+
+function mergeMessages(served: Messages, upstream: Messages): Messages {
+  const messages = { ...served };
+  for (const [name, fields] of Object.entries(upstream)) {
+    for (const [number, field] of Object.entries(fields)) {
+      const before = served[name]?.[number];
+      if (before && String(before) !== String(field)) {
+        throw new Error(
+          `field ${number} of ${name} is ${JSON.stringify(field)} in this release, but is served as ` +
+            `${JSON.stringify(before)}: see "When a field changes" in docs/internals/following-upstream.md`,
+        );
+      }
+    }
+    messages[name] = { ...served[name], ...fields };
+  }
+  return sorted(messages);
+}
+
+function sorted<T>(record: Record<string, T>): Record<string, T> {
+  return Object.fromEntries(Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

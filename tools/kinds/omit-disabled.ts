@@ -1,0 +1,59 @@
+/**
+ * Leaves out the new fields whose feature gate is off by default, and the types that only they use. Kubernetes drops
+ * such fields on write and may still change them, whereas a field in Trimast's gRPC contracts stays for good. Pure.
+ */
+import type { FieldGates, Messages } from './read-messages.ts';
+import type { Gate } from './read-resources.ts';
+import type { Schema, Schemas } from './read-schemas.ts';
+
+interface Definitions {
+  readonly schemas: Schemas;
+  readonly messages: Messages;
+}
+
+/** Gated fields whose comments lack the `+featureGate` marker. */
+const unmarked: FieldGates = {
+  'io.k8s.api.authentication.v1.TokenRequestSpec': { attestations: ['APIServerWebhookAuthenticationToken'] },
+  'io.k8s.api.core.v1.VolumeMountStatus': { volumeStatus: ['ImageVolumeWithDigest'] },
+};
+
+export function omitDisabled(
+  upstream: Definitions & { readonly fieldGates: FieldGates; readonly gates: Readonly<Record<string, Gate>> },
+  served: Schemas,
+): Definitions & { omitted: string[] } {
+  const { schemas, messages } = structuredClone({ schemas: upstream.schemas, messages: upstream.messages });
+  const omitted: string[] = [];
+  for (const [name, { properties = {} }] of Object.entries(schemas)) {
+    for (const field of Object.keys(properties)) {
+      const gates = unmarked[name]?.[field] ?? upstream.fieldGates[name]?.[field] ?? [];
+      const isOff = gates.length > 0 && gates.every((gate) => upstream.gates[gate]?.default === false);
+      if (!isOff || served[name]?.properties?.[field]) continue;
+      omitted.push(`${name}.${field} (${gates.join(', ')})`);
+      delete properties[field];
+      for (const [number, [jsonName]] of Object.entries(messages[name] ?? {})) {
+        if (jsonName === field) delete messages[name]![number];
+      }
+    }
+  }
+  const used = reachable(schemas, served);
+  for (const name of Object.keys(schemas)) {
+    if (used.has(name)) continue;
+    delete schemas[name];
+    delete messages[name];
+  }
+  return { schemas, messages, omitted };
+}
+
+/** The definitions that a kind, or a type that is already served, refers to. */
+function reachable(schemas: Schemas, served: Schemas): Set<string> {
+  const isRoot = (name: string) => name in served || 'x-kubernetes-group-version-kind' in schemas[name]!;
+  const names = new Set(Object.keys(schemas).filter(isRoot));
+  const visit = (schema: Schema | undefined): void => {
+    if (!schema) return;
+    if (schema.$ref) names.add(schema.$ref);
+    [schema.items, schema.additionalProperties, ...Object.values(schema.properties ?? {})].forEach(visit);
+  };
+  // A set's iterator also visits what is added meanwhile.
+  for (const name of names) visit(schemas[name]);
+  return names;
+}

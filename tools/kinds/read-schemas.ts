@@ -1,0 +1,93 @@
+/**
+ * The schemas of a release, from its OpenAPI v3 documents. Only facts are taken: names, types, formats, defaults,
+ * required fields, list types and keys, patch strategies and group-version-kinds. Descriptions are dropped.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Release } from './release.ts';
+
+export interface Schema {
+  [key: string]: unknown;
+  type?: string;
+  format?: string;
+  /** A bare definition name. */
+  $ref?: string;
+  allOf?: Schema[];
+  oneOf?: Schema[];
+  items?: Schema;
+  properties?: Record<string, Schema>;
+  additionalProperties?: Schema;
+  required?: string[];
+  enum?: string[];
+}
+
+export type Schemas = Record<string, Schema>;
+
+const refPrefix = '#/components/schemas/';
+/** Alpha and beta versions are off by default upstream. One of them can be enabled here. */
+const servedVersion = /(__v\d+|__admissionregistration\.k8s\.io__v1beta1|^version)_openapi\.json$/;
+
+export function readSchemas(release: Release): Schemas {
+  const root = release.module('kubernetes');
+  const folder = join(root, 'api/openapi-spec/v3');
+  const schemas: Schemas = {};
+  for (const file of readdirSync(folder).sort()) {
+    if (!servedVersion.test(file)) continue;
+    const document = JSON.parse(readFileSync(join(folder, file), 'utf8'));
+    for (const [name, schema] of Object.entries<Schema>(document.components?.schemas ?? {})) {
+      schemas[name] = withKindsOf(schemas[name] ?? compact(schema), schema);
+    }
+  }
+  addEnums(schemas, readFileSync(join(root, 'pkg/generated/openapi/zz_generated.openapi.go'), 'utf8'));
+  return schemas;
+}
+
+/** A type that every group has, such as DeleteOptions, names in each document only that document's group. */
+export function withKindsOf(schema: Schema, other: Schema): Schema {
+  const key = 'x-kubernetes-group-version-kind';
+  const kinds = [schema[key], other[key]].flatMap((list) => (list as object[] | undefined) ?? []);
+  const byText = new Map(kinds.map((kind) => [JSON.stringify(kind), kind]));
+  return kinds.length === 0 ? schema : { ...schema, [key]: [...byText.keys()].sort().map((text) => byText.get(text)) };
+}
+
+/** Drops descriptions, unwraps `allOf` of one, and removes the reference prefix. */
+function compact(schema: Schema): Schema {
+  if (schema.allOf?.length === 1) {
+    const { allOf, description, ...rest } = schema;
+    return { ...compact(allOf[0]!), ...rest };
+  }
+  const result: Schema = {};
+  for (const [key, value] of Object.entries(schema)) {
+    if (key === 'description') continue;
+    if (key === '$ref') result.$ref = (value as string).slice(refPrefix.length);
+    else if (key === 'items' || key === 'additionalProperties') result[key] = compact(value as Schema);
+    else if (key === 'oneOf') result.oneOf = (value as Schema[]).map(compact);
+    else if (key === 'properties') {
+      result.properties = Object.fromEntries(
+        Object.entries(value as Schemas).map(([name, inner]) => [name, compact(inner)]),
+      );
+    } else result[key] = value;
+  }
+  return result;
+}
+
+/** A running API server publishes enumerations, but the documents in the source tree lack them. */
+export function addEnums(schemas: Schemas, goSource: string): void {
+  // Go names its functions by the end of the package path: `schema_k8sio_api_core_v1_Pod`, `schema_pkg_apis_meta_v1_Status`.
+  const suffixOf = (name: string) => name.split(/[._]/).slice(-3).join('.');
+  const bySuffix = new Map(Object.entries(schemas).map(([name, schema]) => [suffixOf(name), schema]));
+  let definition: Schema | undefined;
+  let property: Schema | undefined;
+  for (const line of goSource.split('\n')) {
+    const name = /^func schema_(\w+)\(/.exec(line)?.[1];
+    if (name) {
+      definition = bySuffix.get(suffixOf(name));
+      property = undefined;
+    }
+    const field = /^\t{5}"([^"]+)": \{$/.exec(line)?.[1];
+    if (field) property = definition?.properties?.[field];
+    const values = /^\t+Enum: +\[\]interface\{\}\{(.*)\},$/.exec(line)?.[1];
+    if (values && property)
+      (property.items ?? property.additionalProperties ?? property).enum = JSON.parse(`[${values}]`);
+  }
+}
