@@ -24,7 +24,7 @@ export function settingsRoutes({
   return createSettingsRoutes({
     ...options,
     logger: options.logger.child({ part: 'settings' }),
-    masters: () => directory.list(),
+    masters: () => directory.list().toSorted((a, b) => a.name.localeCompare(b.name)),
     isSupported: () => level.current >= levels.clusterSettings,
     pending() {
       const { shared, retired } = certificateNames(options.settings);
