@@ -9,7 +9,6 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod, Service } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
-import { ask } from '../support/http-load.ts';
 import type { ConnectionReport } from '../support/steady-connection.ts';
 
 const run = promisify(execFile);
@@ -57,8 +56,8 @@ const items = [
   service('host-web', 8090),
 ];
 
-/** The network namespace file of `client` and of each worker. */
-const namespaces: Record<string, string> = {};
+/** The network namespace file of `client`, of each worker, and of this host. */
+const namespaces: Record<string, string> = { outside: `/proc/${process.pid}/ns/net` };
 const inside = async (place: string, ...command: string[]) =>
   (await run('nsenter', [`--net=${namespaces[place]}`, ...command], { maxBuffer: 2 * bigBytes })).stdout;
 const get = (place: string, url: string) => inside(place, 'timeout', '10', 'busybox', 'wget', '-q', '-O', '-', url);
@@ -134,7 +133,7 @@ async function useEveryPath(): Promise<string[]> {
     for (const [name, [from, target]] of Object.entries(paths)) {
       const text = `planted-${name}-${family}`;
       const request = `${target}?${text}`;
-      const reply = await waitFor(text, () => (from === 'outside' ? ask(request) : get(from, request)), 30_000);
+      const reply = await waitFor(text, () => get(from, request), 30_000);
       expect(reply.trim()).toBe('planted-reply');
       planted.push(text);
     }
@@ -273,6 +272,38 @@ test('nothing is sent in clear when the device is lost while the agent is down',
   expect((await plantedTexts('worker-1', sendToSecondWorker))[0]).toMatch(/^planted-datagram/);
   await cluster.must('start', 'worker-1');
   await reachesWeb();
+});
+
+async function setEncryption(encryption: 'wireguard' | 'none'): Promise<void> {
+  await cluster.must('config', 'set', `network.encryption=${encryption}`);
+  for (const worker of ['worker-1', 'worker-2'])
+    await waitFor(`${worker} to switch`, async () => ((await keyOf(worker)) === undefined) === (encryption === 'none'));
+  await reachesWeb();
+}
+
+test('with encryption turned off, every path shows its planted text', async () => {
+  const report = await withConnection(() => setEncryption('none'));
+  expect(report.ended).toBeUndefined();
+  let planted: string[] = [];
+  const seen = await plantedTexts('worker-2', async () => {
+    planted = await useEveryPath();
+  });
+  expect(seen).toEqual(expect.arrayContaining(planted));
+  expect(await deviceOf('worker-1')).toBeUndefined();
+});
+
+test('turned on in a running cluster, it covers open connections and pods with the full MTU', async () => {
+  const older = [pod('old-client', 'worker-1', 'exec sleep 3600'), pod('old-web', 'worker-2', serve(8080))];
+  await cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: older }));
+  await cluster.kubectl('wait --for=condition=Ready pod --all --timeout=90s');
+  expect(await cluster.kubectl('exec old-web -- ip link show eth0')).toContain('mtu 1500');
+  const report = await withConnection(() => setEncryption('wireguard'));
+  expect(report.ended).toBeUndefined();
+  expect(await plantedTexts('worker-2', useEveryPath)).toEqual([]);
+  for (const address of await podIps('old-web'))
+    expect(await cluster.kubectl(`exec old-client -- timeout 30 wget -q -O - ${url(address, 8080)}big`)).toHaveLength(
+      bigBytes,
+    );
 });
 
 test('down leaves no wireguard-go behind', async () => {

@@ -62,6 +62,7 @@ export class Encryption {
   #error: string | undefined;
   #problems: readonly string[] = [];
   #cancelTimer: (() => void) | undefined;
+  #stopWaiting: (() => void) | undefined;
 
   constructor(options: EncryptionOptions) {
     this.#options = options;
@@ -99,7 +100,13 @@ export class Encryption {
     const ownRanges = mergeRanges(podRanges(view.nodes.get(nodeName)));
     const routing = { device, ownRanges, nodeAddresses: otherNodeAddresses(nodeName, nodes, reserved) };
     this.#isRemoved = false;
-    await nftables.set(guardTable({ ...routing, protectedRanges: reserved }));
+    await new Promise<void>((resolve) => {
+      // A table that the kernel refuses is retried without end, which must not keep the agent from stopping.
+      this.#stopWaiting = resolve;
+      if (this.#isStopped) resolve();
+      else void nftables.set(guardTable({ ...routing, protectedRanges: reserved })).then(resolve);
+    });
+    if (this.#isStopped) throw new Error('the agent stops');
     this.#guarded.resolve();
     if (!plan) return;
     const link = links.find(({ ifname }) => ifname === device);
@@ -137,6 +144,7 @@ export class Encryption {
   /** The device, its sessions and the guard stay. */
   stop(): void {
     this.#isStopped = true;
+    this.#stopWaiting?.();
     this.#cancelTimer?.();
   }
 

@@ -1,0 +1,17 @@
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { copyMissingPlugins, stockCniDirectory } from './cni-plugins.ts';
+
+test("finds Fedora's plugins, and copies them beside another network's without replacing any", () => {
+  const root = mkdtempSync(join(tmpdir(), 'trimast-cni-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const [stock, standard] = [join(root, 'usr/libexec/cni'), join(root, 'opt/cni/bin')];
+  for (const directory of [stock, standard]) mkdirSync(directory, { recursive: true });
+  for (const name of ['ptp', 'portmap']) writeFileSync(join(stock, name), 'stock');
+  writeFileSync(join(standard, 'portmap'), 'theirs');
+  expect(stockCniDirectory(root)).toBe('/usr/libexec/cni');
+  copyMissingPlugins(stock, standard);
+  expect(readdirSync(standard).map((name) => readFileSync(join(standard, name), 'utf8'))).toEqual(['theirs', 'stock']);
+});
