@@ -32,6 +32,10 @@ const guides = {
 const notRun: Readonly<Record<string, string>> = {
   './trimast package': 'support/packages.ts runs it, with a version and a directory for tests',
   'trimast package': 'the same',
+  './trimast package --format rpm,image': 'these hosts need neither',
+  'dnf install ./trimast-0.2.0-1.x86_64.rpm': 'these hosts run Debian',
+  'docker load -i trimast-0.2.0-linux-x64.image.tar': 'these hosts have no Docker',
+  'trimast master-user root': 'install/master-user.full.e2e.ts runs it',
   'npm install -g': 'needs a registry for the dependencies',
   'npm pack': 'only makes the file for "npm install -g"',
   'trimast run': 'for hosts without systemd; ha/lost-machines.full.e2e.ts runs it',
@@ -159,7 +163,7 @@ afterAll(async () => {
 describe('the guides', { timeout: 900_000 }, () => {
   procedure('install the packages', async () => {
     const archive = built(/\.tar\.gz$/);
-    const unpack = guides.packages.script('Install the packages', 3, {
+    const unpack = guides.packages.script('Install the packages', 4, {
       'trimast-0.2.0-linux-x64.tar.gz': archive,
       '/opt/trimast-0.2.0-linux-x64': `/opt/${archive.slice(shared.length + 1, -'.tar.gz'.length)}`,
     });

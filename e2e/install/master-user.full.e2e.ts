@@ -155,9 +155,22 @@ test(
 );
 
 test(
+  'a virtual address from "config set" outlives the change of the user',
+  async () => {
+    const { virtualAddress, ...network } = JSON.parse(await sh(`cat ${config}`)).network;
+    await editConfig({ network });
+    await sh('systemctl start trimast-master');
+    await hasData();
+    await trimast('config', 'set', `network.virtualAddress=${virtualAddress}`);
+    await trimast('master-user', 'trimast');
+    expect(await masterProcess(machine)).toEqual({ user: 'trimast', capabilities: '1000' });
+  },
+  slowMs,
+);
+
+test(
   'removing the master leaves nothing to its user',
   async () => {
-    await trimast('master-user', 'trimast');
     await trimast('reset', '--master-only', '--force');
     expect(await sh('find /etc/trimast /var/lib/trimast -xdev -user trimast -o -group trimast')).toBe('');
   },

@@ -8,7 +8,16 @@ import { must } from './run.ts';
 
 export const rpmArchitectures: Readonly<Record<Architecture, string>> = { x64: 'x86_64', arm64: 'aarch64' };
 
-const requires = ['glibc >= 2.34', 'libstdc++', 'libgcc', 'libatomic', 'iproute', 'e2fsprogs', 'util-linux'];
+const requires = [
+  'glibc >= 2.34',
+  'libstdc++',
+  'libgcc',
+  'libatomic',
+  'iproute',
+  'e2fsprogs',
+  'util-linux',
+  'shadow-utils',
+];
 /** RHEL has some of these only in EPEL or in Docker's repository, so none of them may block the installation. */
 const recommends = [
   '(containerd or containerd.io)',

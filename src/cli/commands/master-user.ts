@@ -1,7 +1,9 @@
 /** `trimast master-user [USER]`: shows or changes the account that this host's master runs as. */
+
 import { masterAccountName } from '../../lib/fs/master-account.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import type { MasterConfig } from '../../server/config.ts';
+import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import { CliError, describeError } from '../cli-error.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { refuse } from '../install/prepare.ts';
@@ -34,7 +36,7 @@ export async function masterUser(user: User | undefined, options: { readonly for
     if (!options.force) await requireOtherMasters(reached);
     const before = configured();
     if (user !== 'root') {
-      const problems = await accountProblems(paths, needsOf(reached.config, paths.masterConfig));
+      const problems = await accountProblems(paths, needsOf(withLocalCopy(reached.config), paths.masterConfig));
       if (problems.length > 0 && before === 'root') await returnFilesToRoot(paths, reached.config.dataDir);
       refuse(problems.length > 0 ? `the master was not restarted: ${problems.join('; ')}` : undefined);
     }
@@ -64,7 +66,10 @@ async function requireOtherMasters(reached: MachineCluster): Promise<void> {
 
 async function restartAs(user: User, { paths, config, identity }: MachineCluster, services: Services): Promise<void> {
   await services.end('master');
-  const changed = { ...readUnchecked(paths.masterConfig), user };
+  const present = readUnchecked(paths.masterConfig);
+  // Capabilities follow this file, not what `config set` has stored: the master itself writes the copy of that.
+  const { virtualAddress } = user === 'root' ? present.network : withLocalCopy(config).network;
+  const changed = { ...present, network: { ...(virtualAddress && { virtualAddress }), ...present.network }, user };
   writeAtomically(paths.masterConfig, `${JSON.stringify(changed, undefined, 2)}\n`, 0o600);
   if (user === 'root') await returnFilesToRoot(paths, config.dataDir);
   await services.start('master');

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { MasterConfig } from '../config.ts';
-import { sharedConfiguration } from './shared-configuration.ts';
+import { sharedConfiguration, withHostNeeds } from './shared-configuration.ts';
 
 test('a new master finds what every master needs in its usual place, wherever this one has it', () => {
   const root = mkdtempSync(join(tmpdir(), 'trimast-shared-'));
@@ -36,4 +36,15 @@ test('a new master finds what every master needs in its usual place, wherever th
   } finally {
     rmSync(root, { recursive: true });
   }
+});
+
+test("a new master's file names the stored virtual address and backup directory, but no stored bucket", () => {
+  const file = {
+    network: { podCidr: '10.128.0.0/16' },
+    backup: { schedule: '12h', to: '/a', keep: 3 },
+  } as MasterConfig;
+  const network = { ...file.network, virtualAddress: '10.0.0.9' };
+  const stored = (to: string) => ({ ...file, network, backup: { schedule: '1h', to } });
+  expect(withHostNeeds(file, stored('/b'))).toEqual({ network, backup: { schedule: '1h', to: '/b', keep: 3 } });
+  expect(withHostNeeds(file, stored('s3://b')).backup).toEqual(file.backup);
 });

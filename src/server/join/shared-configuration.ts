@@ -44,6 +44,20 @@ export function sharedConfiguration(config: MasterConfig): Pick<MasterAnswer, 'c
   return { config: walk(shared) as MasterAnswer['config'], files: [...files.values()], elsewhere: [...elsewhere] };
 }
 
+/**
+ * `config` with those stored settings of `current` that a new master's host must prepare for. Root grants a capability
+ * or a directory only for what the master's file names.
+ */
+export function withHostNeeds(config: MasterConfig, current: MasterConfig): MasterConfig {
+  const { virtualAddress } = current.network;
+  const { schedule, to } = current.backup ?? {};
+  return {
+    ...config,
+    network: { ...config.network, ...(virtualAddress !== undefined && { virtualAddress }) },
+    ...(schedule && to?.startsWith('/') && { backup: { ...(config.backup ?? { keepManual: true }), schedule, to } }),
+  };
+}
+
 /** Without these nobody is a master: wherever they lie here, a new one has them where it looks for them. */
 function usualPlaces({ tls, signing, serviceAccountKeyFile, frontProxy }: MasterConfig): ReadonlyMap<string, string> {
   return new Map([
