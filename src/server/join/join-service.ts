@@ -32,7 +32,7 @@ import { addressProblem, nameProblem, workerProblem } from './judge-machine.ts';
 import { masterMember } from './machine-ports.ts';
 import { nextMemberId } from './member-ids.ts';
 import { answers, isMachinePort, portProblem } from './reach.ts';
-import { sharedConfiguration } from './shared-configuration.ts';
+import { sharedConfiguration, withHostNeeds } from './shared-configuration.ts';
 import { TokenRegistry } from './token-registry.ts';
 import {
   type Introduction,
@@ -257,7 +257,7 @@ class Joining {
       ...other,
       ...(etcdAddress !== '' && { etcdAddress }),
     }));
-    const shared = sharedConfiguration(config);
+    const shared = sharedConfiguration(withHostNeeds(config, this.#options.current?.() ?? config));
     return { ...shared, config: { ...shared.config, members: [...others, member] }, member };
   }
 
