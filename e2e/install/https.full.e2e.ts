@@ -110,13 +110,14 @@ test('one command per machine, one for certificates and one kubectl apply publis
 
 test('the certificate is renewed before it expires, without a failed request', slow, async () => {
   const old = await visit();
-  const report = await underHttpsLoad(machines, site, async () => {
+  const report = await underHttpsLoad(machines, { ...site, address: machines.get('m2').address }, async () => {
     expect((await renewalOf(old)).validFromDate.getTime()).toBeLessThan(old.validToDate.getTime());
   });
-  expect(report.failures).toEqual([]);
+  expect(report.requests).toBeGreaterThan(0);
+  expect(report.failures.slice(0, 10)).toEqual([]);
 });
 
-test('an unreachable ACME server gives one message, and the site stays up', slow, async () => {
+test('an unreachable or untrusted ACME server gives one message, and the site stays up', slow, async () => {
   const server = pebble.directoryUrl.replace('14000', '14001');
   const message = `cannot reach the ACME server ${server} (dial tcp`;
   const failed = await machines
@@ -125,12 +126,19 @@ test('an unreachable ACME server gives one message, and the site stays up', slow
   expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining(message) });
   const rows = (await trimast('addon', 'list')).split('\n').filter((row) => row.includes(message));
   expect(rows).toEqual([expect.stringMatching(/^certificates +built-in +Failed /)]);
-  console.log(rows[0]);
   await visit();
+  const untrusted = await machines.get('m1').run('trimast', ...enable().slice(0, -2), '--set', 'ca=');
+  expect(untrusted.stderr).toMatch(/is not trusted .*x509.*--set-file ca=FILE/);
   expect(await trimast(...enable())).toContain('certificates is ready');
 });
 
-test('an annotated Gateway gets a certificate', slow, async () => {
+test('an annotated Gateway gets a certificate, although HTTP is redirected', slow, async () => {
+  const redirect = '--entryPoints.web.http.redirections.entryPoint.to=websecure --entryPoints.web.allowACMEByPass=true';
+  await trimast('addon', 'enable', 'ingress', '--set', `args=${redirect}`);
+  const plain = ['--noproxy', '*', '--resolve', `${site.host}:80:${site.address}`, `http://${site.host}/`];
+  expect(await client('curl', '-sS', '-o', '/dev/null', '-w', '%{redirect_url}', ...plain)).toBe(
+    `https://${site.host}/`,
+  );
   await trimast(...enable('--set', 'gateway-api=true'));
   await pebble.publish('shop.example.test', site.address);
   await kubectl(`apply -f ${join(repository, 'examples/https-gateway.yaml')}`);

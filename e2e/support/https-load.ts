@@ -12,8 +12,6 @@ export interface HttpsReport {
   requests: number;
   /** When the request started, in milliseconds since the start of the load, and its error. */
   failures: { atMs: number; error: string }[];
-  /** The longest time in which no response with status 200 arrived. */
-  longestGapMs: number;
 }
 
 const intervalMs = 40;
@@ -52,25 +50,19 @@ async function load(address: string, host: string): Promise<HttpsReport> {
   const agents = [true, false].map((keepAlive) => new Agent({ keepAlive, rejectUnauthorized: false }));
   await request(address, host, agents[0]!);
   process.send?.('started', () => process.disconnect?.());
-  const report: HttpsReport = { requests: 0, failures: [], longestGapMs: 0 };
+  const report: HttpsReport = { requests: 0, failures: [] };
   const startedMs = performance.now();
   const elapsedMs = () => Math.round(performance.now() - startedMs);
-  let lastSuccessMs = 0;
-  const noteGap = () => {
-    report.longestGapMs = Math.max(report.longestGapMs, elapsedMs() - lastSuccessMs);
-    lastSuccessMs = elapsedMs();
-  };
   const running = new Set<Promise<unknown>>();
   const timer = setInterval(() => {
     const atMs = elapsedMs();
     const one: Promise<unknown> = request(address, host, agents[report.requests++ % 2]!)
-      .then(noteGap, (error: Error) => report.failures.push({ atMs, error: error.message }))
+      .catch((error: Error) => report.failures.push({ atMs, error: error.message }))
       .finally(() => running.delete(one));
     running.add(one);
   }, intervalMs);
   await text(process.stdin);
   clearInterval(timer);
-  noteGap();
   await Promise.all(running);
   for (const agent of agents) agent.destroy();
   return report;
