@@ -80,6 +80,11 @@ describe('selection', () => {
     expect(plan([widgets, ...items], scene).copies).toHaveLength(21);
   });
 
+  test('a kind that an add-on provides names the add-on', () => {
+    const result = plan([item('middlewares.traefik.io/shop/auth')], { lacking: ['middlewares.traefik.io'] });
+    expect(findingsOf(result)).toContain('Run "trimast addon enable ingress"');
+  });
+
   test("the target's own objects are kept, and its Helm releases are not mixed with others", () => {
     const release = (revision: number) =>
       item(`secrets/shop/web.v${revision}`, { metadata: { labels: { owner: 'helm', name: 'web' } } });

@@ -3,10 +3,17 @@ import type { CustomResourceDefinition } from '../../api/generated/types/apiexte
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
-import { claimType, crdType, type Inventory, type Item, jobType } from '../model.ts';
+import { claimType, crdType, type Inventory, type Item, jobType, labelOf } from '../model.ts';
 import { isOurs, type PlanContext } from './context.ts';
 import { isSystemObject, systemNamespaces } from './system-objects.ts';
 import { isJobFinished, isPodFinished } from './workloads.ts';
+
+/** What k3s has built in is an add-on here. */
+const addonOfGroup = new Map([
+  ['helm.cattle.io', 'helm'],
+  ['traefik.io', 'ingress'],
+  ['gateway.networking.k8s.io', 'ingress'],
+]);
 
 /** `*` stands for any text. A pattern also matches all that is below it: `secrets`, `secrets/shop`. */
 export function matcherOf(pattern: string): (id: string) => boolean {
@@ -50,7 +57,9 @@ export function selectItems(context: PlanContext): Item[] {
     const { type, resource } = item;
     if (served.has(`${type} ${resource.version}`)) return true;
     const missing = `The target lacks the kind ${resource.kind} (${type}, ${resource.version})`;
-    findings.add('left', `${missing}. Install what provides it and migrate again, or pass --exclude ${type}`, item.id);
+    const addon = addonOfGroup.get(resource.group);
+    const remedy = addon ? `Run "trimast addon enable ${addon}"` : 'Install what provides it';
+    findings.add('left', `${missing}. ${remedy} and migrate again, or pass --exclude ${type}`, item.id);
     return false;
   });
 }
@@ -92,6 +101,11 @@ function checkSelection({ source, target, options, findings }: PlanContext): voi
 function isTransient(item: Item, { source, findings }: PlanContext): boolean {
   const { id, type, resource, object } = item;
   const warn = (text: string) => findings.add('warning', text, id);
+  const addon = labelOf(object, 'addons.trimast.io/name');
+  if (addon && type !== 'namespaces' && type !== claimType) {
+    findings.add('warning', `The objects of the add-on ${addon} are not copied. Enable it in the target`);
+    return true;
+  }
   const controller = object.metadata?.ownerReferences?.find((owner) => owner.controller);
   const namespace = source.get(`namespaces/${item.namespace ?? ''}`);
   if (type === 'pods') {

@@ -29,7 +29,6 @@ export const systemNamespaces: ReadonlySet<string> = new Set([
   'calico-system',
   'calico-apiserver',
   'tigera-operator',
-  'trimast-system',
 ]);
 
 /** The manifests that k3s writes itself. Those that users put beside them have other names. */

@@ -69,7 +69,7 @@ export function renameClass(name: string, { options }: Pick<PlanContext, 'option
 
 function copyMetadata({ name, namespace, labels, annotations, finalizers }: ObjectMeta, sourceId: string): ObjectMeta {
   const unmarked = (map: Record<string, string> = {}) =>
-    Object.fromEntries(Object.entries(map).filter(([key]) => !key.startsWith('migrate.trimast.io/')));
+    Object.fromEntries(Object.entries(map).filter(([key]) => !/^(migrate|addons)\.trimast\.io\//.test(key)));
   return {
     name,
     namespace,
