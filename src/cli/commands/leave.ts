@@ -2,6 +2,7 @@
 import { readFileSync, renameSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import { settleOutcome } from '../../lib/async/settle-outcome.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
 import { MasterList } from '../../node-agent/session/master-list.ts';
@@ -16,7 +17,6 @@ import { MachinePaths } from '../install/machine-paths.ts';
 import { refuse } from '../install/prepare.ts';
 import { nodeCertificateName } from '../install/render-machine.ts';
 import { machineServices } from '../install/services.ts';
-import { settleOutcome } from '../install/settle-outcome.ts';
 import { parseLife } from '../install/token-life.ts';
 import { describeUserData, findUserData, hasVolumes } from '../install/user-data.ts';
 import { withLock } from '../local-cluster/lock.ts';

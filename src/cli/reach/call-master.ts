@@ -12,7 +12,8 @@ const callTimeoutMs = 30_000;
 const keepalive = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 10_000 };
 
 export type ClusterClient = GrpcClient<typeof ClusterService>;
-export type Preference = 'leader' | 'follower';
+/** `except`: the leader, or another master if the leader has this member id. */
+export type Preference = 'leader' | 'follower' | { readonly except: number };
 
 /** Runs `action` against one master that is up. @throws CliError with the reason that the master gave */
 export async function callMaster<T>(
@@ -49,7 +50,9 @@ export type MembershipChange =
 
 /** @throws CliError with the reason of a refusal */
 export async function changeMembership(reached: ReachedCluster, change: MembershipChange): Promise<void> {
-  await callMaster(reached, 'leader', async (client) => {
+  // A master that removes itself stops before it has deleted its record and answered.
+  const preference = change.case === 'remove' ? { except: Number(change.value) } : 'leader';
+  await callMaster(reached, preference, async (client) => {
     const request = { change } as object;
     await client.unary(ClusterService.method.changeMembership, request, { deadline: Date.now() + callTimeoutMs });
   });
@@ -78,10 +81,11 @@ async function chooseMaster(reached: ReachedCluster, preference: Preference): Pr
     // A follower that is up to date spares the leader the work.
     const candidates = [...answers.values()].filter((status) => status.role !== 'learner');
     candidates.sort((a, b) => b.appliedIndex - a.appliedIndex);
-    const chosen =
-      preference === 'leader'
-        ? (candidates.find(leading) ?? candidates[0])
-        : (candidates.find((status) => !leading(status)) ?? candidates[0]);
+    const isPreferred = (status: MasterStatus) => (preference === 'follower' ? !leading(status) : leading(status));
+    const allowed = candidates.filter(
+      ({ memberId }) => typeof preference === 'string' || memberId !== preference.except,
+    );
+    const chosen = allowed.find(isPreferred) ?? allowed[0] ?? candidates[0];
     if (!chosen) throw noAnswer(reached, questions.failures);
     return masters.find(({ name }) => name === chosen.name)!;
   } finally {
