@@ -147,6 +147,9 @@ describe('add-ons', { timeout: 60_000 }, () => {
     const containerStatuses = [{ name: 'web', image: 'web:1', imageID: '', ready: false, restartCount: 0, state }];
     await client.update(resources.pods, { ...pod, status: { containerStatuses } }, 'status');
     await until('mine', /^Failed: Deployment default\/web: node n1 cannot pull web:1 .*: no such host$/);
+    const corrected = { ...template, spec: { containers: [{ name: 'web', image: 'web:2' }] } };
+    const spec = { selector: { matchLabels: labels }, template: corrected };
+    expect((await enable([object('apps/v1', 'Deployment', 'web', { spec })], /./)).phase).toBe('Progressing');
   });
 
   it('follows the revision of a built-in add-on upwards only', async () => {

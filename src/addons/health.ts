@@ -2,12 +2,10 @@
 import type { DaemonSet, Deployment } from '../api/generated/types/apps-v1.ts';
 import type { Pod, Service } from '../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../api/types.ts';
+import { imagesOf } from './plan.ts';
+import type { Problem } from './types.ts';
 
-export interface Problem {
-  readonly message: string;
-  /** Waiting alone is unlikely to resolve it. */
-  readonly isFailure: boolean;
-}
+export type { Problem };
 
 interface Condition {
   readonly type: string;
@@ -63,13 +61,16 @@ export function objectProblem(
   podsOf: () => readonly Pod[],
 ): Problem | undefined {
   if (object.metadata?.deletionTimestamp) return waiting('it is being deleted');
+  const { status } = object as { status?: { observedGeneration?: number } };
+  const reportsGeneration = kind === 'HelmChart' || status?.observedGeneration !== undefined;
+  // Its conditions describe an older spec.
+  if (isCustom && reportsGeneration && !isObserved(object))
+    return waiting('its controller has not seen the change yet');
   const failed = findCondition(object, 'Failed', 'True');
   if (failed) return failure(textOf(failed));
   if (isCustom) {
     const notReady = findCondition(object, 'Ready', 'False');
-    if (notReady) return waiting(textOf(notReady));
-    const isUnseen = kind === 'HelmChart' && !isObserved(object);
-    return isUnseen ? waiting('Helm has not run yet') : undefined;
+    return notReady && waiting(textOf(notReady));
   }
   if (kind === 'Service') return serviceProblem(object as Service);
   if (kind === 'CustomResourceDefinition')
@@ -77,7 +78,14 @@ export function objectProblem(
   const progress = rolloutProgress(kind, object);
   if (progress === undefined) return undefined;
   const refused = findCondition(object, 'ReplicaFailure', 'True');
-  const problems = podsOf().flatMap((pod) => podProblem(pod) ?? []);
+  const images = imagesOf((object as Deployment).spec);
+  const problems = podsOf().flatMap((pod) => {
+    const problem = podProblem(pod);
+    // The rollout may be about to replace this pod with one whose image is correct.
+    return problem
+      ? [imagesOf(pod.spec).every((image) => images.includes(image)) ? problem : waiting(problem.message)]
+      : [];
+  });
   return problems.find((one) => one.isFailure) ?? problems[0] ?? waiting(refused ? textOf(refused) : progress);
 }
 

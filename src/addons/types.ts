@@ -1,6 +1,5 @@
 /** The `Addon` kind, and what a built-in add-on provides. */
 import type { TypedObject } from '../api/types.ts';
-import type { Problem } from './health.ts';
 
 export const addonGroup = 'addons.trimast.io';
 export const addonApiVersion = `${addonGroup}/v1`;
@@ -24,6 +23,13 @@ export interface Manifest {
     readonly annotations?: Readonly<Record<string, string>> | undefined;
   };
   readonly [field: string]: unknown;
+}
+
+/** Why an object is not ready. */
+export interface Problem {
+  readonly message: string;
+  /** Waiting alone is unlikely to resolve it. */
+  readonly isFailure: boolean;
 }
 
 export type OptionValues = Readonly<Record<string, string>>;

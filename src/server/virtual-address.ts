@@ -7,7 +7,7 @@ import { createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { delay } from '../client/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { deviceFor, ip, tellNeighbours } from '../node-agent/network/ip.ts';
+import { deviceFor, ip, ipJson, tellNeighbours } from '../node-agent/network/ip.ts';
 
 const lifeSeconds = 2;
 const renewMs = 500;
@@ -40,7 +40,7 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
   let round = 0;
   while (!signal.aborted) {
     try {
-      dev ??= await deviceFor(address);
+      dev ??= await linkFor(address);
       await ip('address', ...renewal(address, dev));
       if (signal.aborted) break;
       if (options.accept) server ??= await listen(options, options.accept);
@@ -58,6 +58,14 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
   await ip('address', 'del', `${address}/${length}`, 'dev', dev).catch((error: unknown) =>
     logger.debug({ address, err: error }, 'the virtual address was gone already'),
   );
+}
+
+/** After a quick re-election this host still has the address, and the route to it then names the loopback link. */
+async function linkFor(address: string): Promise<string> {
+  const routed = await deviceFor(address);
+  if (routed !== 'lo') return routed;
+  const links = await ipJson<{ ifname?: string }>('address', 'show', 'to', address);
+  return links.find(({ ifname }) => ifname !== undefined)?.ifname ?? deviceFor(address);
 }
 
 function listen({ address, port, logger }: VirtualAddressOptions, accept: (socket: Socket) => void): Promise<Server> {

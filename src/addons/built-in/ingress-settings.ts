@@ -47,7 +47,7 @@ export function traefikArguments(
     `--serversTransport.forwardingTimeouts.dialTimeout=${dialTimeout}`,
     `--serversTransport.forwardingTimeouts.idleConnTimeout=${idleBackendTimeout}`,
     '--providers.providersThrottleDuration=300ms',
-    `--providers.file.directory=${configDirectory}`,
+    `--providers.file.filename=${configDirectory}/trimast.yaml`,
     // Without endpoints, a route answers 503 instead of falling through to another route.
     '--providers.kubernetesCRD.allowEmptyServices=true',
     '--providers.kubernetesIngress.allowEmptyServices=true',

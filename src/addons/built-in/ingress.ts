@@ -148,7 +148,7 @@ function daemonSet({ image, nodes, args = '' }: OptionValues): Manifest {
       timeoutSeconds: 5,
       failureThreshold: 9,
     },
-    resources: { requests: { cpu: '50m', memory: '64Mi' } },
+    resources: { requests: { cpu: '100m', memory: '64Mi' } },
     securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [
