@@ -24,7 +24,7 @@ test('every command in the manual is accepted by the CLI', () => {
   const lines = new Set(globSync(['*.md', 'docs/**/*.md'], { cwd: root }).flatMap(commandsIn));
   expect(lines.size).toBeGreaterThan(50);
   for (const line of lines) {
-    const args = line.match(/'[^']*'|\S+/g) ?? [];
+    const args = line.match(/(?:'[^']*'|\S)+/g) ?? [];
     expect(() => withoutActions(createProgram()).parse(args, { from: 'user' }), line).not.toThrow();
   }
 });
