@@ -43,8 +43,8 @@ export class PodManager {
   readonly #successors = new Map<string, WantedPod>();
   /** See {@link mayMeetStranger}. They are found when the agent's record of its pods is missing or outdated. */
   #strangers: Map<string, string> | undefined;
-  /** Pods with a container that ran when this agent started. */
-  #foundRunning: ReadonlySet<string> = new Set();
+  /** Pods that have run since before this agent started. They already write to their volumes, so they do not wait. */
+  #foundRunning = new Set<string>();
   #pressure: Pressure = NO_PRESSURE;
   readonly #abort = new AbortController();
   readonly #listeners = new Map<string, Set<() => void>>();
@@ -238,6 +238,7 @@ export class PodManager {
       if (this.workers.get(uid) === worker) this.workers.delete(uid);
       this.#deferred.delete(uid);
       this.#strangers?.delete(uid);
+      this.#foundRunning.delete(uid);
       this.changed(uid);
       this.#startSuccessors();
       if (!isStatic(worker.pod)) return;
@@ -308,6 +309,7 @@ export class PodManager {
       for (const { podUid, id, state } of listing.containers) note(podUid, `${id} ${state}`);
       this.#foundFirst ??= new Set(now.keys());
       const running = runningPods(listing);
+      this.#foundRunning = this.#foundRunning.intersection(running);
       for (const uid of this.#strangers?.keys() ?? []) if (!running.has(uid)) this.#strangers?.delete(uid);
       this.#startSuccessors();
       if (this.#isConfirmed && [...now.keys()].some((uid) => !this.workers.has(uid))) void this.#removeOrphans();

@@ -15,12 +15,7 @@ const podOf = (name: string, uid: string, claimName: string) =>
     { name, uid },
   );
 
-test.each([
-  ['db', 'runs'],
-  ['renamed', 'runs'],
-  ['db', 'restarts without its record'],
-  ['renamed', 'restarts without its record'],
-])('pod %s starts only when the removed pod on its claim has stopped, while the agent %s', async (name, course) => {
+async function startNode() {
   const master = new FakeDispatcher();
   await master.start();
   master.set({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'node-1' } });
@@ -40,24 +35,58 @@ test.each([
     });
   let agent = await start();
   onTestFinished(async () => {
-    runtime.kill('old');
+    for (const name of runtime.stubborn) runtime.kill(name);
     await agent.stop();
     master.stop();
   });
   const running = () => [...runtime.containers.values()].flatMap((one) => (one.state === 'running' ? one.name : []));
+  const restartAgent = async (meanwhile: () => void = () => undefined) => {
+    await agent.stop();
+    meanwhile();
+    agent = await start();
+  };
+  return { master, runtime, running, restartAgent };
+}
+
+test.each([
+  ['db', 'runs'],
+  ['renamed', 'runs'],
+  ['db', 'restarts without its record'],
+  ['renamed', 'restarts without its record'],
+])('pod %s starts only when the removed pod on its claim has stopped, while the agent %s', async (name, course) => {
+  const { master, runtime, running, restartAgent } = await startNode();
   const old = podOf('db', 'old', 'data');
   master.set(old);
   await expect.poll(running).toEqual(['old']);
-  if (course !== 'runs') await agent.stop();
-  if (name !== 'db') master.remove(old);
-  master.set(podOf(name, 'new', 'data'));
-  // A pod whose specification is lost may use any claim of its namespace.
-  const unrelated = podOf('unrelated', 'unrelated', 'other');
-  master.set(course === 'runs' ? unrelated : { ...unrelated, metadata: { ...unrelated.metadata, namespace: 'b' } });
-  if (course !== 'runs') agent = await start();
+  const replace = () => {
+    if (name !== 'db') master.remove(old);
+    master.set(podOf(name, 'new', 'data'));
+    // A pod whose specification is lost may use any claim of its namespace.
+    const unrelated = podOf('unrelated', 'unrelated', 'other');
+    master.set(course === 'runs' ? unrelated : { ...unrelated, metadata: { ...unrelated.metadata, namespace: 'b' } });
+  };
+  if (course === 'runs') replace();
+  else await restartAgent(replace);
   await expect.poll(running).toContain('unrelated');
   expect(running()).toEqual(['old', 'unrelated']);
   await expect.poll(() => runtime.calls.join()).toContain('stop old');
   runtime.kill('old');
   await expect.poll(running).toEqual(['unrelated', 'new']);
+});
+
+test('a pod that ran when the agent started waits too, when a restore brings it back', async () => {
+  const { master, runtime, running, restartAgent } = await startNode();
+  const first = podOf('db', 'first', 'data');
+  master.set(first);
+  await expect.poll(running).toEqual(['first']);
+  await restartAgent();
+  master.set(podOf('db', 'old', 'data'));
+  await expect.poll(running).toEqual(['old']);
+  master.set(first);
+  master.set(podOf('unrelated', 'unrelated', 'other'));
+  await expect.poll(running).toContain('unrelated');
+  expect(running()).toEqual(['old', 'unrelated']);
+  await expect.poll(() => runtime.calls.join()).toContain('stop old');
+  runtime.kill('old');
+  await expect.poll(running).toEqual(['unrelated', 'first']);
 });
