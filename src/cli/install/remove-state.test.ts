@@ -65,3 +65,9 @@ it('keeps a link that leads to volumes', () => {
   removeState(paths);
   expect(existsSync(at('agent/disk/volumes/a/image'))).toBe(true);
 });
+
+it('leaves no backup directory that never got a backup', () => {
+  mkdirSync(at('backups'), { recursive: true });
+  removeState(paths);
+  expect(existsSync(paths.stateDir)).toBe(false);
+});

@@ -1,6 +1,6 @@
 /** Empties a machine's state directory, except for backups and users' data. Nothing of pods is mounted any more. */
 
-import { existsSync, lstatSync, readdirSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, rmdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { writeKept } from '../../lib/fs/state-file.ts';
 import { holdsVolumes, readUsedDisks, usedDisksFile } from '../../storage/local/used-disks.ts';
@@ -21,6 +21,7 @@ export function removeState(
 ): string[] {
   if (!existsSync(paths.stateDir)) return [];
   if (deleteData) for (const part of findUserData(paths).flatMap(({ parts }) => parts)) removeTree(part);
+  removeIfEmpty(paths.backupsDir);
   const spared = new Set([paths.backupsDir, ...(options.spared ?? [])]);
   for (const { directory } of findUserData(paths)) {
     spared.add(directory);
@@ -42,4 +43,13 @@ export function removeState(
     .flatMap((directory) => (spared.has(directory) ? [] : removeTree(directory, undefined, spared)));
   if (!existsSync(paths.backupsDir)) kept.push(...removeTree(paths.stateDir, undefined, spared));
   return [...new Set(kept)];
+}
+
+/** A master with its own user gets its backup directory before the first backup. */
+function removeIfEmpty(directory: string): void {
+  try {
+    rmdirSync(directory);
+  } catch {
+    // It is missing, holds backups, or is a link or a mount point.
+  }
 }
