@@ -84,7 +84,9 @@ test('a worker in the container runs real pods', async () => {
     try {
       writeFileSync('kubeconfig', cluster.getKubeConfig());
       const kubectl = (...args) => String(execFileSync('kubectl', ['--kubeconfig=kubeconfig', ...args]));
-      kubectl('run', 'one', '--image=trimast.local/busybox', '--image-pull-policy=Never', '--', 'sleep', '1000');
+      kubectl('run', 'one', '--image=trimast.local/busybox', '--image-pull-policy=Never',
+        '--overrides={"spec":{"containers":[{"name":"one","ports":[{"containerPort":80,"hostPort":8080}]}]}}', '--override-type=strategic',
+        '--', 'sleep', '1000');
       kubectl('wait', 'pod/one', '--for=condition=Ready', '--timeout=120s');
       console.log(kubectl('exec', 'one', '--', 'hostname').trim(), cluster.getId());
     } finally {

@@ -1,5 +1,5 @@
 /** LoadBalancer Services on machines without a pool or a cloud: on their own addresses and on the virtual address. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -67,6 +67,8 @@ beforeAll(async () => {
   await buildProgram();
   const root = join(folder, 'root');
   await makeWorkerRoot(root, ['iptables']);
+  // Debian makes this link when it configures the package. Host ports need it.
+  symlinkSync('xtables-nft-multi', join(root, 'usr/sbin/iptables'));
   const hostFolders = [resolve(import.meta.dirname, '../..')];
   machines = await MachineSet.create(join(folder, 'set'), { names, root, hostFolders });
   await run('m1', 'init', '--worker', '--virtual-address', virtual);

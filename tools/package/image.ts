@@ -74,6 +74,8 @@ async function unpackDebian(root: string, { architecture }: PackageOptions): Pro
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/bash\nnobody:x:65534:65534::/:/bin/sh\n');
   writeFileSync(join(root, 'etc/group'), 'root:x:0:\nnogroup:x:65534:\n');
   symlinkSync('mawk', join(root, 'usr/bin/awk'));
+  // The CNI plugin for host ports runs these.
+  for (const name of ['iptables', 'ip6tables']) symlinkSync('xtables-nft-multi', join(root, 'usr/sbin', name));
   const certificates = globSync(join(root, 'usr/share/ca-certificates/mozilla/*.crt')).sort();
   const bundle = certificates.map((path) => `${readFileSync(path, 'utf8').trim()}\n`).join('');
   writeFileSync(join(root, 'etc/ssl/certs/ca-certificates.crt'), bundle);
