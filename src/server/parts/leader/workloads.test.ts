@@ -35,7 +35,9 @@ test('controllers of a new leader know what its watches had not told it while it
     { dispatcher },
     {},
   ];
-  const loops = workloads(...(parts as unknown as Parameters<typeof workloads>));
+  const all = workloads(...(parts as unknown as Parameters<typeof workloads>));
+  // The parts above are only what these two loops need.
+  const loops = all.filter(({ name }) => name === 'scheduler' || name === 'controllers');
   for (const loop of loops) loop.prepare?.(signal);
   await expect.poll(() => lagging, patience).toContain('poddisruptionbudgets');
 
