@@ -1,5 +1,6 @@
 /** The client of one stream, against our own server and against grpc-js. */
 import { createServer, type Socket } from 'node:net';
+import { setTimeout } from 'node:timers/promises';
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, expect, test } from 'vitest';
 import { freePort } from '../testing/free-port.ts';
@@ -55,7 +56,7 @@ function open(port: number, path: string, host = '127.0.0.1'): TestStream {
   };
 }
 
-async function leanServer(maxMessageBytes?: number): Promise<number> {
+async function leanServer(maxMessageBytes?: number, seen?: string[]): Promise<number> {
   const server = new LeanServer({
     methods: new Map([
       [
@@ -63,8 +64,21 @@ async function leanServer(maxMessageBytes?: number): Promise<number> {
         {
           kind: 'stream',
           handle(call) {
-            call.onMessage = (message) => void call.send(Buffer.from(message.subarray(0, 100_000)));
+            call.onMessage = (message) => {
+              seen?.push(Buffer.from(message).toString());
+              call.send(Buffer.from(message.subarray(0, 100_000)));
+            };
             call.onHalfClose = () => call.end();
+          },
+        },
+      ],
+      [
+        '/test.Test/Last',
+        {
+          kind: 'stream',
+          handle(call) {
+            for (const text of ['one', 'two']) call.send(Buffer.from(text));
+            call.end();
           },
         },
       ],
@@ -142,6 +156,31 @@ test('the status of the server, with its message', async () => {
   expect((await unknown.ended).status).toBe(grpcStatus.unimplemented);
 });
 
+test('messages that arrive together with the status are delivered first', async () => {
+  const { received, ended } = open(await leanServer(), '/test.Test/Last');
+  expect((await ended).status).toBe(grpcStatus.ok);
+  expect(received.map(String)).toEqual(['one', 'two']);
+});
+
+test('a message that is flushed just before close still arrives', async () => {
+  const seen: string[] = [];
+  const { stream, until } = open(await leanServer(undefined, seen), '/test.Test/Echo');
+  stream.write(Buffer.from('first'));
+  await until(1);
+  stream.write(Buffer.from('last'));
+  stream.flush();
+  stream.close();
+  await expect.poll(() => seen).toEqual(['first', 'last']);
+});
+
+test('an idle connection stays open', async () => {
+  const { stream, until, ended } = open(await leanServer(), '/test.Test/Echo');
+  await setTimeout(4_500);
+  stream.write(Buffer.from('still here'));
+  stream.flush();
+  expect(await Promise.race([until(1), ended])).toBeUndefined();
+});
+
 test('nobody listens, the connection breaks, garbage comes', async () => {
   const raw = (talk: (socket: Socket) => void): Promise<number> =>
     new Promise((resolve) => {
@@ -155,7 +194,7 @@ test('nobody listens, the connection breaks, garbage comes', async () => {
   const closing = await raw((socket) => socket.destroy());
   expect((await open(closing, '/test.Test/Echo').ended).status).toBe(grpcStatus.unavailable);
   const babbling = await raw((socket) => socket.write(Buffer.alloc(100, 0xff)));
-  expect((await open(babbling, '/test.Test/Echo').ended).status).toBe(grpcStatus.internal);
+  expect((await open(babbling, '/test.Test/Echo').ended).status).toBe(grpcStatus.unavailable);
   expect(await open(await freePort(), '/test.Test/Echo', ownHost).ended).toMatchObject({
     status: grpcStatus.unavailable,
     message: expect.stringContaining('ECONNREFUSED'),

@@ -1,10 +1,16 @@
 /**
- * One gRPC call with messages in both directions, on an HTTP/2 connection of its own: the client's side, for streams that live long and
- * where the cost of a message matters. It dials once; when it breaks, the owner makes another.
+ * The client of one long-lived bidirectional gRPC call, on a `node:http2` connection of its own. It dials once; if the
+ * connection breaks, the owner creates another.
  *
- * What is written leaves with {@link ClientStream.flush}, in one piece. Messages beyond what the other side takes wait here, so the owner asks
+ * Written messages are sent together by {@link ClientStream.flush}. The buffer is not bounded, so the owner checks
  * {@link ClientStream.writable} before it writes more.
  */
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect as connectHttp2,
+  type IncomingHttpHeaders,
+} from 'node:http2';
 import { connect as connectTcp, type Socket } from 'node:net';
 import {
   type ConnectionOptions,
@@ -15,30 +21,16 @@ import {
   TLSSocket,
 } from 'node:tls';
 import { serverProblem } from '../tls/explain-connection.ts';
-import {
-  defaultWindowBytes,
-  FrameWriter,
-  flag,
-  frameHeaderBytes,
-  frameType,
-  maxFrameBytes,
-  maxWindowBytes,
-  messagePrefixBytes,
-  preface,
-  setting,
-} from './frames.ts';
-import { encodeLiteral, type Header, HpackDecoder, HpackError } from './hpack.ts';
+import { messagePrefixBytes } from './frames.ts';
 import { maxHeaderBytes } from './limits.ts';
 import type { TlsPems } from './server.ts';
 import { GrpcError, type GrpcStatus, grpcStatus } from './status.ts';
 
-/** A silent connection is asked for a sign of life after this time, and given up when none comes within as much again. */
+/** A silent connection is pinged after this time, and closed if it stays silent for as long again. */
 const keepaliveMs = 1_000;
-/** Of what the server says. */
-const maxAnswerBytes = 1 << 20;
-const windowBytes = maxAnswerBytes + (64 << 10);
-const stream = 1;
-const pingPayload = Buffer.from('trimast!', 'latin1');
+const maxResponseBytes = 1 << 20;
+/** With this many bytes unsent, the stream is not writable. */
+const highWaterBytes = 256 << 10;
 
 export interface ClientStreamOptions {
   /** `host:port`, `[address]:port`. */
@@ -62,300 +54,144 @@ export interface ClientTls extends TlsPems {
 export class ClientStream {
   readonly #options: ClientStreamOptions;
   readonly #socket: Socket;
-  readonly #out = new FrameWriter();
-  readonly #decoder = new HpackDecoder(interpret);
-  #connected = false;
+  #session: ClientHttp2Session | undefined;
+  #call: ClientHttp2Stream | undefined;
+  #keepalive: NodeJS.Timeout | undefined;
   #ended = false;
-  #networkFull = false;
-  #windowConnection = defaultWindowBytes;
-  #windowStream = defaultWindowBytes;
-  #initialWindow = defaultWindowBytes;
-  #maxFrameBytes = maxFrameBytes;
-  /** Framed messages that wait for a window or the network. */
-  readonly #waiting: Buffer[] = [];
-  #rest: Buffer | undefined;
-  #partial: Buffer[] = [];
-  #partialBytes = 0;
-  #unacknowledged = 0;
-  #headerBlock: Buffer[] | undefined;
-  #headerFlags = 0;
-  #heard = true;
-  #asked = false;
-  readonly #keepalive: NodeJS.Timeout;
+  #unflushed: Buffer[] = [];
+  /** Written by the owner and not yet accepted by the socket. */
+  #unsentBytes = 0;
+  #partialResponse: Buffer | undefined;
 
   constructor(options: ClientStreamOptions) {
     this.#options = options;
     const { host, port } = splitTarget(options.address);
     this.#socket = options.tls ? connectTls(tlsOptions(host, port, options.tls)) : connectTcp({ host, port });
-    const socket = this.#socket;
-    socket.setNoDelay(true);
-    socket.once(options.tls ? 'secureConnect' : 'connect', () => this.#begin());
-    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
-    socket.on('drain', () => {
-      this.#networkFull = false;
-      this.#pump();
-    });
-    socket.on('error', (error) => this.#end(grpcStatus.unavailable, error.message, error));
-    socket.on('end', () => this.#end(grpcStatus.unavailable, 'the other side closed the connection'));
-    socket.on('close', () => this.#end(grpcStatus.unavailable, 'the connection was closed'));
-    this.#keepalive = setInterval(() => this.#checkAlive(), keepaliveMs);
-    this.#out.settings([
-      [setting.enablePush, 0],
-      [setting.initialWindowSize, windowBytes],
-      [setting.maxHeaderListSize, maxHeaderBytes],
-    ]);
-    this.#out.headers(stream, requestHead(options.path, options.address, options.tls !== undefined), false);
+    this.#socket.setNoDelay(true);
+    this.#socket.once(options.tls ? 'secureConnect' : 'connect', () => this.#begin());
+    this.#socket.on('error', (error) => this.#end(grpcStatus.unavailable, error.message, error));
+    this.#socket.on('close', () => this.#end(grpcStatus.unavailable, 'the connection was closed'));
   }
 
-  /** False: more waits here than the other side takes; `onDrain` follows. */
+  /** If this is false, `onDrain` follows. */
   get writable(): boolean {
-    return !this.#networkFull && this.#waiting.length === 0;
+    return this.#unsentBytes < highWaterBytes;
   }
 
   /** The message is copied. */
   write(message: Uint8Array): void {
     if (this.#ended) return;
-    const bytes = messagePrefixBytes + message.length;
-    if (this.writable && bytes <= this.#room()) {
-      this.#out.message(stream, message);
-      this.#take(bytes);
-      return;
-    }
-    const framed = Buffer.allocUnsafe(bytes);
+    const framed = Buffer.allocUnsafe(messagePrefixBytes + message.length);
     framed[0] = 0;
     framed.writeUInt32BE(message.length, 1);
     framed.set(message, messagePrefixBytes);
-    if (this.writable) {
-      const next = Math.min(bytes, highWaterBytes);
-      this.#out.reserve(next + Math.ceil(next / this.#maxFrameBytes) * frameHeaderBytes);
-    }
-    this.#waiting.push(framed);
-    this.#fill();
+    this.#unflushed.push(framed);
+    this.#unsentBytes += framed.length;
   }
 
   flush(): void {
-    if (!this.#connected || this.#ended) return;
-    while (this.#out.length > 0) {
-      if (!this.#socket.write(this.#out.take())) this.#networkFull = true;
-      this.#fill();
-    }
+    if (!this.#call || this.#ended || this.#unflushed.length === 0) return;
+    const bytes = this.#unflushed.length === 1 ? this.#unflushed[0]! : Buffer.concat(this.#unflushed);
+    this.#unflushed = [];
+    this.#call.write(bytes, (error) => {
+      if (error || this.#ended) return;
+      const wasFull = !this.writable;
+      this.#unsentBytes -= bytes.length;
+      if (wasFull && this.writable) this.#options.onDrain();
+    });
   }
 
-  /** Nothing is called any more. */
+  /** No callback is called after this. */
   close(): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#stop();
+    clearInterval(this.#keepalive);
+    this.#unflushed = [];
+    // node:http2 writes at the end of the turn. The last flush may hold a leader's request to take over.
+    setImmediate(() => {
+      this.#session?.destroy();
+      this.#socket.destroy();
+    });
   }
-
-  // --- out ---
 
   #begin(): void {
     if (this.#ended) return;
-    const { tls } = this.#options;
+    const { tls, address, path } = this.#options;
     const problem = tls && this.#socket instanceof TLSSocket ? serverProblem(this.#socket, tls.ca) : undefined;
     if (problem !== undefined) {
       this.#end(grpcStatus.unavailable, `the server is not accepted: ${problem}`);
       return;
     }
-    this.#socket.write(preface);
-    this.#connected = true;
+    const session = connectHttp2(tls ? 'https://peer' : 'http://peer', {
+      createConnection: () => this.#socket,
+      settings: { enablePush: false, maxHeaderListSize: maxHeaderBytes },
+    });
+    const onError = (error: Error) => this.#end(grpcStatus.unavailable, error.message, error);
+    session.on('error', onError);
+    session.on('goaway', (_code, _lastStream, reason?: Buffer) =>
+      this.#end(grpcStatus.unavailable, `the other side goes away: ${reason?.toString('latin1') || 'no reason'}`),
+    );
+    const head = { ':method': 'POST', ':path': path, ':authority': address };
+    const call = session.request({ ...head, 'content-type': 'application/grpc', te: 'trailers' });
+    call.on('response', (headers) => this.#onHeaders(headers));
+    call.on('trailers', (headers) => this.#onHeaders(headers));
+    call.on('data', (chunk: Buffer) => this.#onData(chunk));
+    call.on('error', onError);
+    call.on('end', () => this.#end(grpcStatus.unavailable, 'the other side ended the call without a status'));
+    call.on('close', () => this.#end(grpcStatus.unavailable, 'the other side closed the connection'));
+    [this.#session, this.#call] = [session, call];
+    this.#watchLiveness(session);
     this.flush();
   }
 
-  #room(): number {
-    return Math.min(this.#maxFrameBytes, this.#windowConnection, this.#windowStream);
+  #onHeaders(headers: IncomingHttpHeaders): void {
+    const { 'grpc-status': status, 'grpc-message': message = '', ':status': httpStatus = 200 } = headers;
+    if (status !== undefined) {
+      // Messages that arrived before the status are still in the stream's buffer.
+      while (this.#call!.readableLength > 0 && !this.#ended) this.#call!.read();
+      this.#end(Number(status) as GrpcStatus, decodeMessage(String(message)));
+    } else if (Number(httpStatus) !== 200) this.#end(grpcStatus.unavailable, `HTTP status ${httpStatus}`);
   }
 
-  #take(bytes: number): void {
-    this.#windowConnection -= bytes;
-    this.#windowStream -= bytes;
-  }
-
-  /** Frames what the windows allow, and not more than the network takes at once. */
-  #fill(): void {
-    while (this.#waiting.length > 0 && !this.#networkFull && this.#out.length < highWaterBytes) {
-      const bytes = this.#waiting[0]!;
-      const size = Math.min(bytes.length, this.#room());
-      if (size <= 0) return;
-      this.#out.data(stream, bytes.subarray(0, size));
-      this.#take(size);
-      if (size === bytes.length) this.#waiting.shift();
-      else this.#waiting[0] = bytes.subarray(size);
-    }
-  }
-
-  #pump(): void {
-    if (this.#ended) return;
-    this.#fill();
-    this.flush();
-    if (this.writable) this.#options.onDrain();
-  }
-
-  // --- in ---
-
-  #receive(chunk: Buffer): void {
-    if (this.#ended) return;
-    this.#heard = true;
-    const buffer = this.#rest ? Buffer.concat([this.#rest, chunk]) : chunk;
-    this.#rest = undefined;
-    let position = 0;
-    while (buffer.length - position >= frameHeaderBytes && !this.#ended) {
-      const length = buffer.readUIntBE(position, 3);
-      if (length > maxFrameBytes) {
-        this.#end(grpcStatus.internal, `a frame of ${length} bytes`);
+  #onData(chunk: Buffer): void {
+    let bytes = this.#partialResponse ? Buffer.concat([this.#partialResponse, chunk]) : chunk;
+    while (bytes.length >= messagePrefixBytes && !this.#ended) {
+      const end = messagePrefixBytes + bytes.readUInt32BE(1);
+      if (bytes[0] !== 0 || end > maxResponseBytes) {
+        this.#end(grpcStatus.internal, 'a response is compressed or too long');
         return;
       }
-      const end = position + frameHeaderBytes + length;
-      if (end > buffer.length) break;
-      const id = buffer.readUInt32BE(position + 5) & maxWindowBytes;
-      this.#frame(buffer[position + 3]!, buffer[position + 4]!, id, buffer.subarray(position + frameHeaderBytes, end));
-      position = end;
+      if (bytes.length < end) break;
+      this.#options.onMessage(bytes.subarray(messagePrefixBytes, end));
+      bytes = bytes.subarray(end);
     }
-    if (position < buffer.length) this.#rest = Buffer.from(buffer.subarray(position));
-    this.flush();
+    this.#partialResponse = bytes.length > 0 ? bytes : undefined;
   }
 
-  #frame(type: number, flags: number, id: number, payload: Buffer): void {
-    switch (type) {
-      case frameType.data:
-        this.#data(flags, payload);
-        break;
-      case frameType.headers:
-        this.#headerFlags = flags;
-        this.#headerBlock = [unpadded(flags, payload)];
-        this.#headers(flags);
-        break;
-      case frameType.continuation:
-        this.#headerBlock?.push(Buffer.from(payload));
-        if ((this.#headerBlock?.length ?? 0) > 8) this.#end(grpcStatus.internal, 'headers without end');
-        else this.#headers(flags);
-        break;
-      case frameType.settings:
-        if (!(flags & flag.ack)) this.#settings(payload);
-        break;
-      case frameType.windowUpdate:
-        if (payload.length !== 4) break;
-        if (id === 0) this.#windowConnection += payload.readUInt32BE(0) & maxWindowBytes;
-        else this.#windowStream += payload.readUInt32BE(0) & maxWindowBytes;
-        if (this.#waiting.length > 0) this.#pump();
-        break;
-      case frameType.ping:
-        if (!(flags & flag.ack) && payload.length === 8) this.#out.ping(payload, true);
-        break;
-      case frameType.reset:
-        this.#end(
-          grpcStatus.unavailable,
-          `the stream was reset, code ${payload.length === 4 ? payload.readUInt32BE(0) : '?'}`,
-        );
-        break;
-      case frameType.goAway:
-        this.#end(grpcStatus.unavailable, `the other side goes away: ${payload.toString('latin1', 8) || 'no reason'}`);
-        break;
-      default:
-        break;
-    }
-  }
-
-  #settings(payload: Buffer): void {
-    for (let position = 0; position + 6 <= payload.length; position += 6) {
-      const id = payload.readUInt16BE(position);
-      const value = payload.readUInt32BE(position + 2);
-      if (id !== setting.initialWindowSize) continue;
-      this.#windowStream += value - this.#initialWindow;
-      this.#initialWindow = value;
-    }
-    this.#out.settingsAck();
-    if (this.#waiting.length > 0) this.#pump();
-  }
-
-  #headers(flags: number): void {
-    if (!(flags & flag.endHeaders)) return;
-    const block = Buffer.concat(this.#headerBlock ?? []);
-    this.#headerBlock = undefined;
-    try {
-      const { httpStatus, status, message } = this.#decoder.decode(block);
-      if (status !== undefined) this.#end(status, message);
-      else if (httpStatus !== undefined && httpStatus !== '200')
-        this.#end(grpcStatus.unavailable, `HTTP status ${httpStatus}`);
-      else if (this.#headerFlags & flag.endStream) this.#end(grpcStatus.unknown, 'the call ended without a status');
-    } catch (error) {
-      if (!(error instanceof HpackError)) throw error;
-      this.#end(grpcStatus.internal, error.message);
-    }
-  }
-
-  #data(flags: number, payload: Buffer): void {
-    this.#unacknowledged += payload.length;
-    if (this.#unacknowledged >= defaultWindowBytes / 2) {
-      this.#out.windowUpdate(0, this.#unacknowledged);
-      this.#out.windowUpdate(stream, this.#unacknowledged);
-      this.#unacknowledged = 0;
-    }
-    const bytes = unpadded(flags, payload);
-    this.#partial.push(bytes);
-    this.#partialBytes += bytes.length;
-    while (this.#partialBytes >= messagePrefixBytes && !this.#ended) {
-      const joined = this.#partial.length === 1 ? this.#partial[0]! : Buffer.concat(this.#partial);
-      this.#partial = [joined];
-      const end = messagePrefixBytes + joined.readUInt32BE(1);
-      if (joined[0] !== 0 || end > maxAnswerBytes) {
-        this.#end(grpcStatus.internal, 'an answer that is compressed or too long');
-        return;
+  /** Any received byte counts, because on a slow link a ping waits behind the data that was sent before it. */
+  #watchLiveness(session: ClientHttp2Session): void {
+    let lastBytesRead = -1;
+    let wasSilent = false;
+    let isPingPending = false;
+    this.#keepalive = setInterval(() => {
+      const isSilent = this.#socket.bytesRead === lastBytesRead;
+      lastBytesRead = this.#socket.bytesRead;
+      if (isSilent && wasSilent) this.#end(grpcStatus.unavailable, `no sign of life for ${2 * keepaliveMs} ms`);
+      else if (isSilent && !isPingPending && !session.destroyed) {
+        isPingPending = true;
+        session.ping(() => {
+          isPingPending = false;
+        });
       }
-      if (joined.length < end) return;
-      this.#partial = end < joined.length ? [joined.subarray(end)] : [];
-      this.#partialBytes = joined.length - end;
-      this.#options.onMessage(joined.subarray(messagePrefixBytes, end));
-    }
-  }
-
-  #checkAlive(): void {
-    if (!this.#connected) return;
-    if (this.#heard) this.#asked = false;
-    else if (this.#asked) {
-      this.#end(grpcStatus.unavailable, `no sign of life for ${2 * keepaliveMs} ms`);
-      return;
-    } else {
-      this.#asked = true;
-      this.#out.ping(pingPayload, false);
-      this.flush();
-    }
-    this.#heard = false;
+      wasSilent = isSilent;
+    }, keepaliveMs);
   }
 
   #end(status: GrpcStatus, message: string, cause?: Error): void {
     if (this.#ended) return;
-    this.#ended = true;
-    this.#stop();
+    this.close();
     this.#options.onEnd(new GrpcError(status, message, { cause }));
   }
-
-  #stop(): void {
-    clearInterval(this.#keepalive);
-    this.#waiting.length = 0;
-    this.#partial = [];
-    this.#socket.destroy();
-  }
-}
-
-/** Framed and not written: about what a socket takes in one go. */
-const highWaterBytes = 256 << 10;
-
-interface Answer {
-  readonly httpStatus: string | undefined;
-  readonly status: GrpcStatus | undefined;
-  readonly message: string;
-}
-
-function interpret(headers: readonly Header[]): Answer {
-  const value = (name: string) => headers.find((header) => header[0] === name)?.[1];
-  const status = value('grpc-status');
-  return {
-    httpStatus: value(':status'),
-    status: status === undefined ? undefined : (Number(status) as GrpcStatus),
-    message: decodeMessage(value('grpc-message') ?? ''),
-  };
 }
 
 function decodeMessage(text: string): string {
@@ -364,25 +200,6 @@ function decodeMessage(text: string): string {
   } catch {
     return text;
   }
-}
-
-function unpadded(flags: number, payload: Buffer): Buffer {
-  let start = 0;
-  let end = payload.length;
-  if (flags & flag.padded) end -= payload[start++] ?? 0;
-  if (flags & flag.priority) start += 5;
-  return payload.subarray(start, Math.max(start, end));
-}
-
-/** `:method: POST` and `:scheme` from the static table, everything else as literals that nobody remembers. */
-function requestHead(path: string, authority: string, secure: boolean): Buffer {
-  return Buffer.concat([
-    Buffer.from([0x80 | 3, 0x80 | (secure ? 7 : 6)]),
-    encodeLiteral(':path', path),
-    encodeLiteral(':authority', authority),
-    encodeLiteral('content-type', 'application/grpc'),
-    encodeLiteral('te', 'trailers'),
-  ]);
 }
 
 /** `host:port`, `[address]:port`. */
