@@ -123,21 +123,68 @@ test('init enables the ingress, which waits for its image and then serves the si
   expect(await run(alive(), 'get', 'ingress', 'web')).toContain(virtual);
 }, 900_000);
 
-test('the site is back after a machine without the virtual address loses power', async () => {
-  const holding = await holder();
-  const lost = machines.machines.findLast((one) => one !== holding)!;
-  let [offMs, noticedMs] = [0, 0];
-  const { requests, failures, slowestMs } = await underLoad(async () => {
-    // The cable goes first: the kernel would otherwise close the killed processes' connections.
-    offMs = Date.now();
-    await lost.unplug();
-    await lost.powerOff();
-    await expect.poll(() => run(alive(), 'get', 'node', lost.name), slowly).toContain('NotReady');
-    await delay(3_000);
-    noticedMs = Date.now();
+async function expectNoFailure(action: () => Promise<unknown>): Promise<SiteReport> {
+  const report = await underLoad(action);
+  console.log(`${report.failures.length} of ${report.requests} failed, the slowest took ${report.slowestMs} ms`);
+  expect(report.failures).toEqual([]);
+  return report;
+}
+
+test('no request fails during a rolling update of the site', async () => {
+  const { answers } = await expectNoFailure(async () => {
+    await deploy('two');
+    await expect.poll(() => run(alive(), 'get', 'deployment', 'web', '-o', 'json'), slowly).toContain('echo two');
+    await delay(2_000);
+    await settle();
+  });
+  expect(Object.keys(answers)).toEqual(['one', 'two']);
+}, 900_000);
+
+test('no request fails during a rolling update of Traefik', async () => {
+  await expectNoFailure(async () => {
+    await run(alive(), 'addon', 'enable', 'ingress', '--set', 'args=--log.level=WARN');
+    const updated = async () => {
+      const pods: Pod[] = JSON.parse(await run(alive(), 'get', 'pods', '-n', 'trimast-ingress', '-o', 'json')).items;
+      return pods.map(({ spec }) => spec!.containers[0]!.args!.includes('--log.level=WARN'));
+    };
+    await expect.poll(updated, slowly).toEqual([true, true, true]);
+    await settle();
+  });
+}, 900_000);
+
+test('no request fails during trimast upgrade, which moves the virtual address', async () => {
+  const first = await holder();
+  await expectNoFailure(async () => {
+    await run(alive(), 'upgrade', '--all');
     await delay(5_000);
   });
-  const backMs = Math.max(offMs, ...failures.map(({ beganMs }) => beganMs)) - offMs;
-  console.log(`back after ${backMs} ms; ${failures.length} of ${requests} failed, the slowest took ${slowestMs} ms`);
-  expect(failures.filter(({ beganMs }) => beganMs > noticedMs)).toEqual([]);
+  expect((await holder()).name).not.toBe(first.name);
 }, 900_000);
+
+test.each(['another machine', 'the holder of the virtual address'])(
+  'the site is back after %s loses power',
+  async (which) => {
+    const holding = await holder();
+    const lost = which === 'another machine' ? machines.machines.findLast((one) => one !== holding)! : holding;
+    let [offMs, noticedMs] = [0, 0];
+    const { requests, failures, slowestMs } = await underLoad(async () => {
+      // The cable goes first: the kernel would otherwise close the killed processes' connections.
+      offMs = Date.now();
+      await lost.unplug();
+      await lost.powerOff();
+      await expect.poll(() => run(alive(), 'get', 'node', lost.name).catch(String), slowly).toContain('NotReady');
+      await delay(3_000);
+      noticedMs = Date.now();
+      await delay(5_000);
+    });
+    const backMs = Math.max(offMs, ...failures.map(({ beganMs }) => beganMs)) - offMs;
+    console.log(`back after ${backMs} ms; ${failures.length} of ${requests} failed, the slowest took ${slowestMs} ms`);
+    expect(failures.filter(({ beganMs }) => beganMs > noticedMs)).toEqual([]);
+    if (lost === holding) return;
+    await lost.powerOn();
+    await lost.daemon('trimast', ...trimastCommand, 'run');
+    await expect.poll(() => run(alive(), 'get', 'node', lost.name), slowly).toMatch(/ Ready/);
+    await settle();
+  },
+  900_000,
+);

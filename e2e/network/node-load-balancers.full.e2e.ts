@@ -1,7 +1,10 @@
 /** LoadBalancer Services on machines without a pool or a cloud: on their own addresses and on the virtual address. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { EventList, Service } from '../../src/api/generated/types/core-v1.ts';
 import { waitFor } from '../support/cluster.ts';
@@ -144,12 +147,33 @@ test('trimast config turns the feature off and on, and its routers reach the age
   expect(await answers(addresses.m2, 8000)).toMatch(/^pod@/);
 }, 600_000);
 
-test('the virtual address answers again after its holder loses power', async () => {
+function holderOtherThan(excluded?: Name): Promise<Name> {
   const holds = async (name: Name) => (await machines.get(name).must('ip', 'address')).includes(`${virtual}/`);
-  const holder = await waitFor('a holder', async () => {
-    for (const name of names) if (await holds(name)) return name;
+  return waitFor('a holder', async () => {
+    for (const name of names) if (name !== excluded && (await holds(name))) return name;
     return undefined;
   });
+}
+
+test('a connection to the virtual address stays open when the address moves', async () => {
+  // The request is sent in two parts, before and after the move.
+  const script = `exec 3<>/dev/tcp/${virtual}/8000; printf 'GET /cgi-bin/who HTTP/1.0\\r\\n' >&3; echo open
+    read -r; printf '\\r\\n' >&3; timeout 20 cat <&3`;
+  const first = await holderOtherThan();
+  const [program, ...args] = machines.asClient(['bash', '-c', script]);
+  const client = spawn(program!, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  await once(client.stdout, 'data');
+  const response = text(client.stdout);
+  await machines.get(first).must('sh', '-c', `kill -9 $(grep -sla 'master[.]json' /proc/[0-9]*/cmdline | cut -d/ -f3)`);
+  await holderOtherThan(first);
+  const isGone = async () => !(await machines.get(first).must('ip', 'address')).includes(`${virtual}/`);
+  await waitFor('the address to expire on its first holder', async () => (await isGone()) || undefined);
+  client.stdin.end('\n');
+  expect(await response).toContain('pod@m');
+}, 600_000);
+
+test('the virtual address answers again after its holder loses power', async () => {
+  const holder = await holderOtherThan();
   await machines.get(holder).powerOff();
   const beganMs = performance.now();
   for (const port of [8000, 8001]) expect(await answers(virtual, port)).toMatch(/^pod@/);

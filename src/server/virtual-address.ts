@@ -8,6 +8,7 @@ import { delay } from '../client/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { deviceFor, ip, ipJson, tellNeighbours } from '../node-agent/network/ip.ts';
+import { type Handover, takeOverConnections } from './connection-handover.ts';
 
 const lifeSeconds = 2;
 const renewMs = 500;
@@ -19,6 +20,8 @@ export interface VirtualAddressOptions {
   readonly port: number;
   /** Takes connections over. Undefined: somebody listens there already, as at every address. */
   readonly accept: ((socket: Socket) => void) | undefined;
+  /** Undefined if Services are not served on the address. */
+  readonly handover?: Omit<Handover, 'address'> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Ends with the leadership. */
@@ -38,6 +41,8 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
   let server: Server | undefined;
   let dev: string | undefined;
   let round = 0;
+  // Before the first segment can arrive, which would be answered with a reset.
+  if (options.handover) await takeOverConnections({ address, ...options.handover }, options);
   while (!signal.aborted) {
     try {
       dev ??= await linkFor(address);

@@ -5,7 +5,10 @@ import { countedClient } from '../../../client/counted-client.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
 import { type LeaderLoop, runLeaderLoops } from '../../leader-loops.ts';
+import { LeadershipHistory } from '../../leadership-history.ts';
 import { isEverywhere, listeningAt } from '../../listening.ts';
+import { splitAddress } from '../../load-config.ts';
+import { nodeBalancerSettings } from '../../node-balancer-settings.ts';
 import { restartingLoop } from '../../settings/restarting-loop.ts';
 import { holdVirtualAddress } from '../../virtual-address.ts';
 import { type Api, controllerUser, systemUser } from '../api.ts';
@@ -42,6 +45,11 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
   const { consensus, encryption, members, api, https, grpc, certificates, care } = parts;
   const { raft } = consensus;
   const containment = startContainment(context, api, members);
+  const leaders = new LeadershipHistory(raft, systemClock);
+  const previousLeader = () => {
+    const id = leaders.read().reigns.findLast(({ leaderId }) => leaderId !== context.self.id)?.leaderId;
+    return members.directory.others().find((member) => member.id === id)?.apiAddress;
+  };
   const leading = runLeaderLoops({
     proposer: raft,
     // They call this very process.
@@ -53,7 +61,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
         name: 'virtual-address',
         urgent: true,
         select: ({ current }) => current.network.virtualAddress,
-        create: (config) => virtualAddress({ ...context, config }, https),
+        create: (config) => virtualAddress({ ...context, config }, https, previousLeader()),
       }),
       bootstrap(context, members),
       ...workloads(context, api, https, grpc, certificates, containment.guard).map(containment.whenReady),
@@ -78,17 +86,25 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
 }
 
 /** None without an address in the configuration. */
-function virtualAddress({ config, self, clusterLogger: logger }: MasterContext, { server }: Https): LeaderLoop[] {
+function virtualAddress(
+  { config, self, clusterLogger: logger }: MasterContext,
+  { server }: Https,
+  previousApiAddress: string | undefined,
+): LeaderLoop[] {
   const address = config.network.virtualAddress;
   if (address === undefined) return [];
   const listening = listeningAt(config.listen, self.apiAddress);
   const { port } = listening;
   const accept = isEverywhere(listening) ? undefined : (socket: Socket) => server.accept(socket);
+  const { isEnabled, reservedPorts: ownPorts } = nodeBalancerSettings(config)!;
+  const previous = previousApiAddress ? splitAddress(previousApiAddress) : undefined;
+  const handover = isEnabled ? { previous, ownPorts } : undefined;
   return [
     {
       name: 'virtual-address',
       urgent: true,
-      start: ({ signal }) => void holdVirtualAddress({ address, port, accept, clock: systemClock, logger, signal }),
+      start: ({ signal }) =>
+        void holdVirtualAddress({ address, port, accept, handover, clock: systemClock, logger, signal }),
     },
   ];
 }

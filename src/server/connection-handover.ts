@@ -1,0 +1,103 @@
+/**
+ * Keeps Service connections open when the virtual address moves.
+ *
+ * Only the previous holder has the conntrack entries that lead those connections to their pods, and it goes on
+ * translating them without the address. So the new holder sends it every TCP segment that belongs to no connection of
+ * its own. Replies go from there straight to the client. Once the previous holder's machine stops answering, the rule
+ * is removed, and clients get a reset instead of a timeout.
+ */
+import { lookup } from 'node:dns/promises';
+import { connect, isIPv6 } from 'node:net';
+import { delay } from '../client/backoff.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import { runTool } from '../lib/process/run-tool.ts';
+
+const table = 'trimast-handover';
+const handoverMs = 10 * 60_000;
+const probeIntervalMs = 1_000;
+const probeTimeoutMs = 700;
+/**
+ * The previous holder routes a segment that it does not know back to the address. Segments are passed on with this
+ * hop limit and only if they had a higher one, so that such a segment gets its reset here instead of circling.
+ */
+const hopLimit = 8;
+
+export interface Handover {
+  /** The virtual address. */
+  readonly address: string;
+  /** The previous holder's API listener. Undefined if no other master is known to have led. */
+  readonly previous: { readonly host: string; readonly port: number } | undefined;
+  /** The masters' own ports. Their clients must reconnect at once, because the process there may be gone or frozen. */
+  readonly ownPorts: readonly number[];
+}
+
+export interface HandoverContext {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+}
+
+/** An `nft` script that replaces the table. Without `to`, it only removes it. */
+export function handoverScript({ address, ownPorts }: Omit<Handover, 'previous'>, to?: string): string {
+  const [ip, hops] = isIPv6(address) ? ['ip6', 'ip6 hoplimit'] : ['ip', 'ip ttl'];
+  const remove = `add table ${ip} ${table}\ndelete table ${ip} ${table}\n`;
+  if (to === undefined) return remove;
+  // With `fib`, the table that a killed master leaves behind does nothing.
+  const isOurs = `${ip} daddr ${address} fib daddr type local tcp dport != { ${[...new Set(ownPorts)].join(', ')} }`;
+  const isUnknown = 'tcp flags & syn == 0 ct state { new, invalid }';
+  return `${remove}table ${ip} ${table} {
+  chain prerouting {
+    type filter hook prerouting priority mangle;
+    ${isOurs} ${isUnknown} ${hops} > ${hopLimit} ${hops} set ${hopLimit} dup to ${to} drop
+  }
+}
+`;
+}
+
+/** Resolves when the rule is in place, and removes it in the background. Never rejects: the address matters more. */
+export async function takeOverConnections(handover: Handover, context: HandoverContext): Promise<void> {
+  const { address, previous } = handover;
+  const apply = (to?: string) => runTool('nft', ['-f', '-'], handoverScript(handover, to));
+  const warn = (error: unknown) =>
+    context.logger.warn({ address, error: String(error) }, 'open connections to the virtual address are not kept');
+  try {
+    const to = previous && (await resolve(previous.host, isIPv6(address) ? 6 : 4, context));
+    await apply(to);
+    if (to === undefined) return;
+    void whileAnswering(to, previous!.port, context)
+      .then(() => apply())
+      .catch(warn);
+  } catch (error) {
+    warn(error);
+  }
+}
+
+/** Undefined if the host has no address of that family, or DNS is slow. */
+async function resolve(host: string, family: 4 | 6, { clock, signal }: HandoverContext): Promise<string | undefined> {
+  const found = await Promise.race([lookup(host, { family }).catch(() => undefined), delay(clock, 200, signal)]);
+  return found && found.family === family ? found.address : undefined;
+}
+
+async function whileAnswering(host: string, port: number, { clock, signal }: HandoverContext): Promise<void> {
+  for (let waitedMs = 0; waitedMs < handoverMs && !signal.aborted; waitedMs += probeIntervalMs) {
+    if (!(await isMachineUp(host, port))) return;
+    await delay(clock, probeIntervalMs, signal);
+  }
+}
+
+/** A refusal counts: the kernel translates the connections, whether or not the master runs. */
+function isMachineUp(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port });
+    const end = (isUp: boolean) => {
+      clearTimeout(timer);
+      socket.destroy();
+      resolve(isUp);
+    };
+    // After a long task of this thread, an answer that has arrived must be seen before the timeout.
+    const timer = setTimeout(() => setImmediate(end, false), probeTimeoutMs);
+    socket.once('connect', () => end(true));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => end(code === 'ECONNREFUSED' || code === 'ECONNRESET'));
+  });
+}
