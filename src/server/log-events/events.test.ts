@@ -44,10 +44,11 @@ test('Events are handed over from when a pipeline wants them, and a new leader g
     sendEvents({ client, signal: leading.signal }, { handOver, clock: systemClock, logger: silentLogger });
   };
   const texts = () => taken.map(({ text }) => text);
-  await happen(client, 'long-ago', new Date(Date.now() - 3_600_000));
-  lead();
+  await happen(client, 'before-the-pipeline');
   await client.create<LogPipeline & TypedObject>(logPipelines, pipeline);
-  const first = await happen(client, 'first');
+  // The reporter's clock is behind, and the leader hears of the pipeline only afterwards.
+  const first = await happen(client, 'first', new Date(Date.now() - 60_000));
+  lead();
   isAway = false;
   await expect.poll(texts, { timeout: waitMs }).toEqual(['first']);
   expect(taken[0]).toMatchObject({

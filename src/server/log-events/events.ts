@@ -38,12 +38,12 @@ export function sendEvents(
   options: LogEventsOptions,
 ): void {
   let ended = new AbortController();
-  followSource('events', { client, signal, logger: options.logger }, (isWanted) => {
+  followSource('events', { client, signal, logger: options.logger }, (isWanted, revision) => {
     ended.abort();
     ended = new AbortController();
     const until = AbortSignal.any([signal, ended.signal]);
     const onFailure = (error: unknown) => options.logger.warn({ err: error }, 'Events are not sent to log pipelines');
-    if (isWanted) void follow(client, until, options).catch(onFailure);
+    if (isWanted) void follow(client, revision, until, options).catch(onFailure);
     // Who wants them next gets those from then on.
     else void client.delete(leases, noteKey).catch(() => undefined);
   });
@@ -51,18 +51,19 @@ export function sendEvents(
 
 async function follow(
   client: ApiClient,
+  pipelineRevision: number,
   signal: AbortSignal,
   { handOver, clock, logger, maxWaiting = usualMaxWaiting }: LogEventsOptions,
 ): Promise<void> {
-  const began = await sentUpTo(client);
-  const beganMs = clock.nowMs();
+  // Revisions decide, not times: this leader may hear of the pipeline late, and an Event has its reporter's clock.
+  const began = (await sentUpTo(client)) ?? pipelineRevision;
   const waiting: Event[] = [];
   const queue = new WorkQueue({ clock, baseDelayMs: retryMs, maxDelayMs: retryMs });
   const informer = new Informer<Event & TypedObject>({
     ...{ client, resource: resources.events, logger, keep: withoutManagedFields },
   });
   const add = (event: Event): void => {
-    if (began === undefined ? timeOf(event) < beganMs - gatherMs : revisionOf(event) <= began) return;
+    if (revisionOf(event) <= began) return;
     waiting.push(event);
     if (waiting.length > maxWaiting) waiting.shift();
     queue.addAfter(everything, gatherMs);

@@ -11,17 +11,22 @@ export interface WantedSourceOptions {
   readonly signal: AbortSignal;
 }
 
-/** `changed` is told each time that the first one wants it, and when nobody does any more. */
+/**
+ * Calls `changed` when the first pipeline wants the source, and when none does any more. `revision` is the oldest
+ * resource version of the pipelines that want it.
+ */
 export function followSource(
   source: LogSourceName,
   { client, logger, signal }: WantedSourceOptions,
-  changed: (isWanted: boolean) => void,
+  changed: (isWanted: boolean, revision: number) => void,
 ): void {
   const informer = new Informer<LogPipeline & TypedObject>({ client, resource: logPipelines, logger });
   let wasWanted = false;
   const look = (): void => {
-    const isWanted = informer.list().some(({ spec }) => spec.sources?.includes(source));
-    if (isWanted !== wasWanted) changed(isWanted);
+    const wanting = informer.list().filter(({ spec }) => spec.sources?.includes(source));
+    const isWanted = wanting.length > 0;
+    if (isWanted !== wasWanted)
+      changed(isWanted, Math.min(...wanting.map(({ metadata }) => Number(metadata?.resourceVersion ?? 0))));
     wasWanted = isWanted;
   };
   informer.addHandler({ add: look, update: look, delete: look });
