@@ -206,6 +206,15 @@ test('a command runs with input, output and exit code, for those who may', async
   eve.close();
 });
 
+test('a log that cannot be read fails with its own code', async () => {
+  const read = (as: TypedClient) =>
+    as.stream('core.v1.CoreService', 'ReadPodLog', { namespace: 'default', name: 'absent' }).toArray();
+  await expect(read(client)).rejects.toMatchObject({ code: grpc.status.NOT_FOUND });
+  const eve = new TypedClient(http, 'eve');
+  await expect(read(eve)).rejects.toMatchObject({ code: grpc.status.PERMISSION_DENIED });
+  eve.close();
+});
+
 test('the audit log says the same of a call as of the REST request that it stands for', async () => {
   const path = '/api/v1/namespaces/default/configmaps';
   const object = (name: string) => ({ metadata: { name, namespace: 'default' } });

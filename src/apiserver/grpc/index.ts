@@ -206,6 +206,9 @@ export class GrpcCalls {
   }
 }
 
+/** A request for a log accepts any type, so its failure comes as JSON. */
 function failureOf(body: Buffer | Uint8Array): ApiError {
-  return ApiError.fromStatus(decodeProtobuf(builtInSchemas(), body) as Status);
+  const isJson = body[0] === '{'.charCodeAt(0);
+  const status = isJson ? JSON.parse(Buffer.from(body).toString()) : decodeProtobuf(builtInSchemas(), body);
+  return ApiError.fromStatus(status as Status);
 }
