@@ -96,6 +96,7 @@ export async function handleResource(
     case 'attach':
     case 'portforward':
       if (!options.api.definition(named)?.subresources.some((one) => one.name === subresource)) break;
+      await options.api.authorize(exchange.context, named, 'create');
       throw new ApiError(
         'BadRequest',
         'you must specify at least 1 of stdin, stdout, stderr, and upgrade the connection',
