@@ -50,6 +50,16 @@ it.each<[RegExp, Partial<TimedReport>]>([
   expect(problems(facts)).toEqual([expect.stringMatching(expected)]);
 });
 
+it("diagnose takes the firewall from a host's agent when its master cannot read it", () => {
+  const ufw = { kind: 'ufw', name: 'ufw', filters: ['input'], closed: [], hasOwnRules: false } as const;
+  const findings = diagnose([
+    report(1, { paths: [{ ...path, error: 'timeout' }] }),
+    report(2, { firewall: { firewalls: [], ranges: [] } }),
+    report(2, { role: 'node', firewall: { firewalls: [ufw], ranges: [] } }),
+  ]);
+  expect(findings.map(({ remedy }) => remedy).join()).toContain('ufw allow proto tcp from 192.0.2.1 to any port 6445');
+});
+
 it('diagnose accepts healthy hosts, and a recent backup on any one master', () => {
   expect(problems({ disk, ...valid('2030-01-01', '2031-01-01'), ...backup(5, '6h') }, backup(99, '6h'))).toEqual([]);
 });

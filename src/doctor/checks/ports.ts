@@ -26,7 +26,9 @@ export function checkPorts(reports: readonly HostReport[]): Finding[] {
   return [...groups.values()].map((group) => {
     const { host, port: tcpPort, tunnelAddress, tunnelPort: udpPort = tunnelPort, error = '', from } = group[0]!;
     const [protocol, port] = tunnelAddress ? (['udp', udpPort] as const) : (['tcp', tcpPort] as const);
-    const target = reports.find(({ address }) => address === host);
+    const members = reports.filter(({ address }) => address === host);
+    // A master that runs as its own user cannot read the firewall's rules; the agent beside it can.
+    const target = members.find(({ firewall }) => firewall?.firewalls.length) ?? members[0];
     const sources = group
       .slice(0, maxNamedSources)
       .map((probe) => label(probe.from))
