@@ -9,10 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { create, type DescMessage, toBinary } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createKindRegistry } from '../../src/api/registry.ts';
+import { type Method, methodsOf } from '../../src/apiserver/grpc/methods.ts';
 import * as etcd from '../../src/gen/etcd/etcdserverpb/rpc_pb.ts';
 import { Election } from '../../src/gen/etcd/v3electionpb/v3election_pb.ts';
 import { Lock } from '../../src/gen/etcd/v3lockpb/v3lock_pb.ts';
-import { GetRequestSchema } from '../../src/gen/trimast/call/v1/call_pb.ts';
 import { KvService } from '../../src/gen/trimast/kv/v1/kv_pb.ts';
 import { ResourceService } from '../../src/gen/trimast/resource/v1/resource_pb.ts';
 import * as certificates from '../../src/pki/identities.ts';
@@ -73,6 +74,8 @@ interface Outcome {
   readonly detail: string;
   /** Absent: the TLS handshake has failed, so there was no call. */
   readonly isEvent?: ((event: AuditEvent) => boolean) | undefined;
+  /** If the call had one of its own. */
+  readonly userAgent?: string;
 }
 
 interface Route {
@@ -83,6 +86,7 @@ interface Route {
 
 const credentials = { anonymous: {} } as Record<Identity, Credential>;
 const malformed = Buffer.from([0xff]);
+const allowed = new Map<string, Identity[]>();
 let master: Member;
 let calls = 0;
 
@@ -121,6 +125,8 @@ afterAll(async () => {
 });
 
 const isRefusal = (code: number | undefined) => code === 401 || code === 403;
+/** The authorizer's words. What admission refuses has passed the entrance. */
+const isDenial = /is forbidden: User .* cannot /;
 
 function httpRoute(name: string, who: readonly Identity[], port = 'api'): Route {
   const [method = '', path = ''] = name.replace('*', 'x').split(' ');
@@ -131,12 +137,10 @@ function httpRoute(name: string, who: readonly Identity[], port = 'api'): Route 
       const as = credentials[identity];
       const userAgent = `cell-${++calls}`;
       const headers = { ...as.headers, ...ownPage, 'user-agent': userAgent };
-      const asked = ports.ask(master, port, path, {
-        ...as,
-        method,
-        headers,
-        body: method === 'POST' ? '{' : undefined,
-      });
+      const call = { ...as, method, headers, body: ['POST', 'PUT', 'PATCH'].includes(method) ? '{' : undefined };
+      const asked = path.includes('?watch')
+        ? ports.open(master, port, path, call).then((response) => ({ code: response.destroy().statusCode!, text: '' }))
+        : ports.ask(master, port, path, call);
       if (port !== 'api' && !as.cert)
         return {
           isServed: await asked.then(
@@ -147,10 +151,8 @@ function httpRoute(name: string, who: readonly Identity[], port = 'api'): Route 
         };
       const { code, text } = await asked;
       const isEvent = (event: AuditEvent) =>
-        event.userAgent === userAgent &&
-        event.responseStatus?.code === code &&
-        (event.user.username === users[identity] || code === 401);
-      return { isServed: !isRefusal(code), detail: `${code} ${text.slice(0, 200)}`, isEvent };
+        event.responseStatus?.code === code && (event.user.username === users[identity] || code === 401);
+      return { isServed: !isRefusal(code), detail: `${code} ${text.slice(0, 200)}`, isEvent, userAgent };
     },
   };
 }
@@ -165,7 +167,7 @@ function grpcRoute(
 ): Route {
   return {
     name: path,
-    served: who.filter((identity) => port === 'api' || certified.includes(identity)),
+    served: who.filter((identity) => certified.includes(identity)),
     async call(identity) {
       const as = credentials[identity];
       const { status, message: said, isClosed } = await ports.grpc(master, port, path, message, as);
@@ -175,33 +177,36 @@ function grpcRoute(
       const isEvent = ({ user, verb, requestURI, responseStatus }: AuditEvent) => {
         const asked = `${verb} ${requestURI.split('?')[0]}`;
         if (isRefusal(responseStatus?.code) === isServed) return false;
-        if (port === 'api') return (user.username ?? '') === users[identity] && asked === audited;
         if (identity === 'revoked') return user.username === 'revoked' && (isScreened || requestURI === path);
         return (
           user.username === users[identity] && asked === (isScreened ? 'connect /etcd' : (audited ?? `post ${path}`))
         );
       };
-      return { isServed, detail: `${status} ${said}`, isEvent: port === 'api' || as.cert ? isEvent : undefined };
+      return { isServed, detail: `${status} ${said}`, isEvent: as.cert ? isEvent : undefined };
     },
   };
 }
 
 async function expectTable(routes: readonly Route[]): Promise<void> {
   const wrong: string[] = [];
-  const awaited = new Map<string, NonNullable<Outcome['isEvent']>>();
+  const awaited = new Map<string, Outcome>();
   for (const route of routes) {
     const outcomes = await Promise.all(identities.map((identity) => route.call(identity)));
-    for (const [index, { isServed, detail, isEvent }] of outcomes.entries()) {
+    for (const [index, outcome] of outcomes.entries()) {
+      const { isServed, detail, isEvent } = outcome;
       const cell = `${identities[index]} at ${route.name}`;
       if (isServed !== route.served.includes(identities[index]!)) wrong.push(`${cell}: ${detail}`);
-      if (isEvent) awaited.set(cell, isEvent);
+      if (isEvent) awaited.set(cell, outcome);
     }
   }
   expect.soft(wrong).toEqual([]);
   const notAudited = () => {
     const lines = readFileSync(join(folder, 'audit.log'), 'utf8').split('\n').slice(0, -1);
     const events = lines.map((line): AuditEvent => JSON.parse(line));
-    return [...awaited].filter(([, isEvent]) => !events.some(isEvent)).map(([cell]) => cell);
+    const byAgent = Map.groupBy(events, ({ userAgent }) => userAgent);
+    const isAudited = ({ isEvent, userAgent }: Outcome) =>
+      (userAgent ? byAgent.get(userAgent) : events)?.some(isEvent!);
+    return [...awaited].filter(([, outcome]) => !isAudited(outcome)).map(([cell]) => cell);
   };
   await expect.poll(notAudited, { interval: 1_000, timeout: 15_000 }).toEqual([]);
   console.log(`${routes.length} routes, ${routes.length * identities.length} cells, ${awaited.size} audit events`);
@@ -249,55 +254,152 @@ test('methods of the etcd port', async () => {
   await expectTable(paths.map((path) => grpcRoute('etcd', path, served[ruleOf(path)]!)));
 });
 
-test('every resource of the REST API, where RBAC and the node authorizer decide', async () => {
+/** Whom the authorizers allow this, by their own account. */
+async function whoMay(resourceAttributes: object): Promise<Identity[]> {
+  const key = JSON.stringify(resourceAttributes);
+  const body = JSON.stringify({ kind: 'SelfSubjectAccessReview', spec: { resourceAttributes } });
+  const ask = async (identity: Identity) => {
+    const as = credentials[identity];
+    const asked = { ...as, method: 'POST', body, headers: { ...as.headers, 'content-type': 'application/json' } };
+    const { text } = await ports.ask(master, 'api', '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', asked);
+    return JSON.parse(text).status.allowed === true ? [identity] : [];
+  };
+  if (!allowed.has(key)) allowed.set(key, (await Promise.all(signedIn.map(ask))).flat());
+  return allowed.get(key)!;
+}
+
+/** No object has this name, and few kinds accept it. */
+const absent = '-absent-';
+const restCalls: Readonly<Record<string, string>> = {
+  get: 'GET',
+  list: 'GET ?limit=1',
+  watch: 'GET ?watch=1',
+  create: 'POST',
+  update: 'PUT',
+  patch: 'PATCH',
+  delete: 'DELETE',
+  deletecollection: 'DELETE ?labelSelector=absent',
+};
+
+function attributesOf(
+  group: string,
+  resource: string,
+  subresource: string | undefined,
+  verb: string,
+  namespaced: boolean,
+) {
+  const hasName = subresource !== undefined || ['get', 'update', 'patch', 'delete'].includes(verb);
+  const name = hasName ? absent : undefined;
+  return {
+    verb,
+    group,
+    resource,
+    subresource,
+    name,
+    namespace: namespaced ? 'default' : resource === 'namespaces' ? name : undefined,
+  };
+}
+
+test('every verb of every resource and subresource of the REST API', async () => {
   const get = async (path: string) => JSON.parse((await ports.ask(master, 'api', path, credentials.admin)).text);
   const { groups } = await get('/apis');
-  const roots = ['/api/v1', ...groups.map((one: Group) => `/apis/${one.preferredVersion.groupVersion}`)];
+  const roots = ['/api/v1', ...groups.flatMap((one: Group) => one.versions.map((at) => `/apis/${at.groupVersion}`))];
+  const listing = (resource: string) => whoMay(attributesOf('', resource, undefined, 'list', true));
+  expect([await listing('pods'), await listing('secrets')]).toEqual([readers, writers]);
   const routes: Route[] = [];
   for (const root of roots) {
     const group = root === '/api/v1' ? '' : root.split('/')[2];
-    for (const { name: resource, namespaced, verbs } of (await get(root)).resources) {
-      if (!verbs.includes('list')) continue;
-      const resourceAttributes = { verb: 'list', group, resource, ...(namespaced && { namespace: 'default' }) };
-      const body = JSON.stringify({ kind: 'SelfSubjectAccessReview', spec: { resourceAttributes } });
-      const mayList = async (identity: Identity) => {
-        const as = credentials[identity];
-        const asked = { ...as, method: 'POST', body, headers: { ...as.headers, 'content-type': 'application/json' } };
-        const { text } = await ports.ask(
-          master,
-          'api',
-          '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
-          asked,
-        );
-        return JSON.parse(text).status.allowed === true ? [identity] : [];
-      };
-      const who = (await Promise.all(signedIn.map(mayList))).flat();
-      routes.push(httpRoute(`GET ${root}${namespaced ? '/namespaces/default' : ''}/${resource}?limit=1`, who));
+    for (const { name: full, namespaced, verbs } of (await get(root)).resources) {
+      const [resource, subresource] = full.split('/');
+      for (const verb of verbs) {
+        const isStream = ['exec', 'attach', 'portforward'].includes(subresource);
+        const attributes = attributesOf(group, resource, subresource, isStream ? 'create' : verb, namespaced);
+        const [method, query = ''] = restCalls[verb]!.split(' ');
+        const path = [root, namespaced && 'namespaces/default', resource, attributes.name, subresource].filter(Boolean);
+        routes.push(httpRoute(`${method} ${path.join('/')}${query}`, await whoMay(attributes)));
+      }
     }
   }
-  const whoLists = (resource: string) => routes.find(({ name }) => name.includes(`/${resource}?`))!.served;
-  expect([whoLists('pods'), whoLists('secrets')]).toEqual([readers, writers]);
   await expectTable(routes);
-}, 900_000);
+}, 1_800_000);
 
-test('typed gRPC, the dashboard and the registry', async () => {
-  const key = encode(GetRequestSchema, { namespace: 'default', name: 'typed' });
-  const typed = (kind: string, who: readonly Identity[]) => {
-    const audited = `get /api/v1/namespaces/default/${kind.toLowerCase()}s/typed`;
-    return grpcRoute('api', `/trimast.api.core.v1.CoreService/Get${kind}`, who, key, audited);
+/** The smallest request that reaches authorization. Fields 1 and 2 of the request messages are namespace and name. */
+function typedRequest({ verb, sends, definition }: Method): Uint8Array {
+  const field = (number: number, value: string | Uint8Array) =>
+    Buffer.concat([Buffer.from([(number << 3) | 2, value.length]), Buffer.from(value)]);
+  const namespace = definition.namespaced ? 'default' : '';
+  if (sends) return field(1, Buffer.concat([field(1, absent), field(3, namespace)]));
+  if (verb === 'list' || verb === 'watch') return field(1, namespace);
+  const key = Buffer.concat([field(1, namespace), field(2, absent)]);
+  if (verb === 'patch') return Buffer.concat([key, Buffer.from([3 << 3, 2]), field(4, '{}')]);
+  if (verb === 'process') return field(1, Buffer.concat([key, field(4, 'true')]));
+  return verb === 'port' ? field(1, Buffer.concat([key, Buffer.from([3 << 3, 80])])) : key;
+}
+
+test('every method of typed gRPC', async () => {
+  const restVerbs: Readonly<Record<string, string>> = {
+    'create-many': 'create',
+    apply: 'patch',
+    act: 'create',
+    log: 'get',
+    process: 'create',
+    port: 'create',
   };
+  const routes: Route[] = [];
+  for (const method of createKindRegistry({}).definitions.flatMap(methodsOf)) {
+    const { group, resource, namespaced } = method.definition;
+    const verb = restVerbs[method.verb] ?? method.verb;
+    const who = await whoMay(attributesOf(group, resource, method.subresource, verb, namespaced));
+    routes.push(typedRoute(method, who));
+  }
+  await expectTable(routes);
+}, 1_800_000);
+
+function typedRoute(method: Method, who: readonly Identity[]): Route {
+  return {
+    name: method.path,
+    served: who,
+    async call(identity) {
+      const userAgent = `cell-${++calls}`;
+      const as = credentials[identity];
+      const headers = { ...as.headers, 'user-agent': userAgent, 'field-manager': 'test' };
+      const { status, message, data } = await ports.grpc(master, 'api', method.path, typedRequest(method), {
+        ...as,
+        headers,
+      });
+      // A bulk creation reports each object's failure in a message.
+      const said = method.verb === 'create-many' && data ? data.toString() : message;
+      const isServed = status !== 16 && !isDenial.test(said) && !said.includes('"reason":"Unauthorized"');
+      const isEvent = ({ user }: AuditEvent) => (user.username ?? '') === users[identity];
+      return { isServed, detail: `${status} ${said}`, isEvent, userAgent };
+    },
+  };
+}
+
+test('the dashboard and the registry', async () => {
   const dashboard = ['POST /ui/codes', 'GET /ui/session', 'GET /ui/objects?name=x', 'GET /ui/glance', 'POST /ui/reach'];
+  const digest = `sha256:${'0'.repeat(64)}`;
+  const repository = (calls: string[], who: readonly Identity[]) =>
+    calls.map((call) => httpRoute(call.replace(' ', ' /v2/default/app/'), who));
+  const content = ['manifests/1', `blobs/${digest}`];
   await expectTable([
-    typed('ConfigMap', readers),
-    typed('Secret', writers),
     ...[...dashboard, 'GET /v2/', 'GET /v2/token', 'GET /v2/_catalog'].map((name) => httpRoute(name, signedIn)),
-    ...['tags/list', 'manifests/1'].map((rest) => httpRoute(`GET /v2/default/app/${rest}`, ['account', ...readers])),
-    httpRoute('POST /v2/default/app/blobs/uploads/', writers),
+    ...repository(
+      ['GET tags/list', `GET referrers/${digest}`, ...content.flatMap((path) => [`GET ${path}`, `HEAD ${path}`])],
+      ['account', ...readers],
+    ),
+    ...repository(
+      [
+        ...['POST blobs/uploads/', 'PUT manifests/1', ...content.map((path) => `DELETE ${path}`)],
+        ...['GET', 'PATCH', 'PUT', 'DELETE'].map((method) => `${method} blobs/uploads/x`),
+      ],
+      writers,
+    ),
   ]);
 });
 
 interface Group {
-  readonly preferredVersion: { readonly groupVersion: string };
+  readonly versions: readonly { readonly groupVersion: string }[];
 }
 
 function encode(schema: DescMessage, fields: object): Uint8Array {

@@ -24,6 +24,8 @@ export interface GrpcResult {
   readonly status: number | undefined;
   readonly message: string;
   readonly isClosed: boolean;
+  /** The start of the first message. */
+  readonly data?: Buffer;
 }
 
 export const ownPage = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'empty' };
@@ -98,7 +100,7 @@ export class Entrances {
       const head = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' };
       const stream = session.request({ ...head, ...headers });
       stream.on('error', onClosed).on('close', onClosed).on('response', onStatus).on('trailers', onStatus);
-      stream.on('data', () => resolve({ status: undefined, message: '', isClosed: false }));
+      stream.on('data', (data: Buffer) => resolve({ status: undefined, message: '', isClosed: false, data }));
       const prefix = Buffer.alloc(5);
       prefix.writeUInt32BE(message.length, 1);
       stream.end(Buffer.concat([prefix, message]));

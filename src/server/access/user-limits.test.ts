@@ -2,13 +2,16 @@
  * One user at the limit of an entrance is refused, and another is served. Watches and other calls on the gRPC port are
  * in `entrances.test.ts`, the registry in `registry-server.test.ts`, and the agent's port in `callers.test.ts`.
  */
-import { once } from 'node:events';
+import { X509Certificate } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect as connectTls } from 'node:tls';
 import type { DescService } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { resources } from '../../api/types.ts';
+import { Aggregator } from '../../apiserver/aggregation/aggregator.ts';
 import { ensureDefaultConfig } from '../../apiserver/fairness/default-config.ts';
 import { type Admission, Fairness } from '../../apiserver/fairness/index.ts';
 import { infoOf } from '../../apiserver/gate/gated-client.ts';
@@ -19,7 +22,8 @@ import { KV, Watch } from '../../gen/etcd/etcdserverpb/rpc_pb.ts';
 import { ResourceService } from '../../gen/trimast/resource/v1/resource_pb.ts';
 import { ManualClock } from '../../lib/clock.ts';
 import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
-import { userCertificate } from '../../pki/identities.ts';
+import { agentCertificate, userCertificate } from '../../pki/identities.ts';
+import { enterMachineRoute } from './machine-routes.ts';
 import { startEntrances } from './testing/entrances.ts';
 
 let e: Awaited<ReturnType<typeof startEntrances>>;
@@ -61,10 +65,13 @@ async function typedList(as: string): Promise<number> {
   return Number(head['grpc-status'] ?? (await once(stream, 'trailers'))[0]['grpc-status']);
 }
 
-test('requests: REST, the dashboard, and typed and generic gRPC', async () => {
+test('requests: REST, the dashboard, join, renewal, and typed and generic gRPC', async () => {
   const askEverywhere = (as: string) =>
     Promise.all([
       ...['/api/v1/namespaces', '/ui/session'].map(async (path) => (await e.http.call('GET', path, { as })).status),
+      ...['join/worker', 'certificates/renew'].map(
+        async (path) => (await e.http.call('POST', `/trimast/${path}`, { as })).status === 429,
+      ),
       typedList(as),
       connect(ResourceService, as, e.grpcAddress)
         .unary(ResourceService.method.get, { resource: resources.namespaces, key: { name: 'default' } })
@@ -85,7 +92,14 @@ test('requests: REST, the dashboard, and typed and generic gRPC', async () => {
         () => undefined,
       );
   for (let count = 0; count < 1_500; count++) void send();
-  expect(await askEverywhere('busy')).toEqual([429, 429, status.RESOURCE_EXHAUSTED, status.RESOURCE_EXHAUSTED]);
+  expect(await askEverywhere('busy')).toEqual([
+    429,
+    429,
+    true,
+    true,
+    status.RESOURCE_EXHAUSTED,
+    status.RESOURCE_EXHAUSTED,
+  ]);
 
   const flood = setInterval(() => {
     running.shift()?.release();
@@ -95,7 +109,7 @@ test('requests: REST, the dashboard, and typed and generic gRPC', async () => {
     clearInterval(flood);
     ending.abort();
   });
-  expect(await askEverywhere('calm')).toEqual([200, 200, status.OK, status.OK]);
+  expect(await askEverywhere('calm')).toEqual([200, 200, false, false, status.OK, status.OK]);
 });
 
 async function etcdWatches(as: string, count: number) {
@@ -190,4 +204,42 @@ test('proxy subresources', async () => {
   end();
   const refusal = expect.stringContaining('user "busy" has 1 open proxied requests');
   expect(await messages).toEqual(['reached the lookup', refusal, 'reached the lookup']);
+});
+
+test('aggregated APIs', async () => {
+  const { lookUp, end } = stalledLookup();
+  const aggregator = new Aggregator({
+    services: unused,
+    connectService: lookUp,
+    frontCertificates: { current: unused },
+  });
+  const remote = { available: true, object: {} } as never;
+  const ask = (name: string) => aggregator.handleUpgrade(remote, { name, groups: [] }, request, unused, unused);
+  const messages = messagesOf([...Array.from({ length: 2_001 }, () => ask('busy')), ask('calm')]);
+  end();
+  const refusal = expect.stringContaining('user "busy" has 2000 open aggregated requests');
+  expect((await messages).slice(-3)).toEqual(['reached the lookup', refusal, 'reached the lookup']);
+});
+
+test('renewal at the gRPC port', async () => {
+  const renew = async (node: string) => {
+    await e.http.pki.ensure(node, agentCertificate(node, ['127.0.0.1']));
+    const certificate = new X509Certificate(readFileSync(e.http.pki.files(node).certFile));
+    const socket = Object.assign(new EventEmitter(), {
+      authorized: true,
+      getPeerCertificate: () => certificate.toLegacyObject(),
+      getPeerX509Certificate: () => certificate,
+    });
+    return enterMachineRoute(e.gate, {
+      method: 'POST',
+      url: '/trimast/certificates/renew',
+      headers: {},
+      socket,
+    } as never);
+  };
+  const [endFirst] = [await renew('busy-node'), await renew('busy-node')];
+  await expect(renew('busy-node')).rejects.toThrow('user "system:node:busy-node" has 2 open calls');
+  await renew('calm-node');
+  endFirst(200);
+  await renew('busy-node');
 });
