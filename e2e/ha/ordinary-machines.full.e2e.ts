@@ -61,7 +61,7 @@ async function scale(from: Machine, replicas: number): Promise<void> {
 
 beforeAll(async () => {
   const root = join(work, 'root');
-  await makeHostRoot(root, [...workerPackages, 'iptables', 'systemd', 'systemd-sysv', 'dbus']);
+  await makeHostRoot(root, [...workerPackages, 'iptables', 'restic', 'systemd', 'systemd-sysv', 'dbus']);
   symlinkSync('iptables-nft', join(root, 'usr/sbin/iptables'));
   await must(launcher, ['package', '--quick', '--version', '1.0', '--out', shared]);
   await buildTool('faults', shared);

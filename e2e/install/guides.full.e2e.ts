@@ -79,6 +79,14 @@ function joinOf(output: string, role: 'master' | 'worker') {
   return { '10.0.0.11': address!, [role === 'master' ? 'master.7dwq2c5e....' : 'worker.k2fq7xa4....']: token! };
 }
 
+const s3Endpoint = () => s3.endpoint.replace('127.0.0.1', gateway);
+
+function writeS3Credentials(name: string) {
+  const { AWS_ENDPOINT_URL: _, ...credentials } = s3.environment;
+  const lines = Object.entries(credentials).map((pair) => pair.join('='));
+  return machines.get(name).writeFile('/root/s3-credentials', lines.join('\n'));
+}
+
 const importPostgres = () =>
   shell('m2', `ctr -a /run/trimast/containerd.sock -n k8s.io images import ${join(shared, 'postgres.tar')}`);
 
@@ -179,15 +187,19 @@ describe('the guides', { timeout: 900_000 }, () => {
     const { backup } = JSON.parse(await machines.get('spare').readFile('/etc/trimast/master.json'));
     expect.soft(backup).toMatchObject({ schedule: '12h', to: '/var/lib/trimast/backups' });
     expect.soft(await trimast('spare', 'backup', 'create')).toContain('needs the keys');
+    await writeS3Credentials('spare');
+    const destination = { 's3://bucket/prefix': `s3://bucket/spare backup.s3.endpoint=${s3Endpoint()}` };
+    await shell('spare', guides.backup.script('Schedule', 0, destination));
+    await expect
+      .poll(() => [...s3.objects.keys()], slowly)
+      .toContainEqual(expect.stringMatching(/^bucket\/spare\/.*\.backup$/));
     await trimast('spare', 'reset', '--force');
     expect.soft(await shell('spare', 'ls /var/lib/trimast/backups')).toMatch(/\.backup\n.*\.keys\n/);
   });
 
   procedure('create the cluster, and start the database', async () => {
-    const { AWS_ENDPOINT_URL: endpoint, ...credentials } = s3.environment;
-    const lines = Object.entries(credentials).map((pair) => pair.join('='));
-    await machines.get('m1').writeFile('/root/s3-credentials', lines.join('\n'));
-    const places = { '10.0.0.100': virtualAddress, 'https://s3.example.com': endpoint!.replace('127.0.0.1', gateway) };
+    await writeS3Credentials('m1');
+    const places = { '10.0.0.100': virtualAddress, 'https://s3.example.com': s3Endpoint() };
     const output = await shell('m1', guides.start.script('1. Create the first master', 1, places));
     expect.soft(output).toMatch(/--token master\.\S+ --worker\n/);
     const joinAs = (role: 'master' | 'worker') =>

@@ -2,7 +2,7 @@
  * What befalls a node, and what it makes of it: memory, processes or disk that run out, folders that somebody removes, a containerd that hangs. The worker's
  * data lie on a small file system of their own; of memory and processes the node is told to keep most.
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -148,21 +148,22 @@ describe('a node in trouble', () => {
   });
 
   test('memory that runs out: who took it goes', async () => {
-    const greedy = pod('hungry', spare.memoryBytes / 2 ** 20, 1);
+    const greedy = pod('hungry', (spare.memoryBytes + gibibyte) / 2 ** 20, 1);
     Object.assign(greedy.spec.volumes[0]!, { emptyDir: { medium: 'Memory' } });
     await expectEviction(greedy, 'hungry', { type: 'MemoryPressure', taint: 'memory-pressure', resource: 'memory' });
   });
 
   test('process ids that run out: who took them goes', async () => {
     const greedy = pod('fertile', 1, 1);
-    const command = `i=0; while [ $i -lt ${spare.processes} ]; do sleep 1000 & i=$((i+1)); done; wait`;
+    const command = `i=0; while [ $i -lt ${spare.processes + 500} ]; do sleep 1000 & i=$((i+1)); done; wait`;
     greedy.spec.containers[0]!.command = ['sh', '-c', command];
     await expectEviction(greedy, 'fertile', { type: 'PIDPressure', taint: 'pid-pressure', resource: 'pids' });
   });
 
   test('folders that somebody removes: what runs runs on, what starts finds volumes and an address as they should be', async () => {
     const before = await get('within');
-    for (const name of readdirSync(data)) rmSync(join(data, name), { recursive: true, force: true });
+    // It fails on mount points, and removes all the rest.
+    spawnSync('rm', ['-rf', ...readdirSync(data).map((name) => join(data, name))]);
     await apply(pod('next', 1, 1));
     await ready('next');
     const [within, next] = [await get('within'), await get('next')];

@@ -62,6 +62,9 @@ export function installTestTools(full: boolean): void {
 
 function installFullTools(): void {
   installDebian(fullTools);
+  // Patroni's etcd client needs these, but its package does not depend on them.
+  if (spawnSync('/usr/bin/python3', ['-c', 'import etcd, idna']).status !== 0)
+    installPackages(['python3-etcd', 'python3-idna']);
   if (isOnPath('mvn')) process.env.TRIMAST_MAVEN ??= 'mvn';
   const go = isOnPath('go') ? undefined : installConda('go-nocgo', goVersion);
   if (go) process.env.PATH += `:${go}`;
