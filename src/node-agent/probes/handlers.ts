@@ -1,12 +1,11 @@
 /** What probes and lifecycle hooks do to a container: run a command, ask over HTTP or gRPC, open a TCP connection. */
-import { request as httpsRequest } from 'node:https';
 import { connect, isIPv6 } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import type { Container, GRPCAction, HTTPGetAction, TCPSocketAction } from '../../api/generated/types/core-v1.ts';
 import { Health, HealthCheckResponse_ServingStatus } from '../../gen/grpc/health/v1/health_pb.ts';
 import { GrpcClient } from '../../lib/grpc/service.ts';
 import { type Runtime, RuntimeError } from '../runtime/runtime.ts';
-import { type HttpQuestion, httpStatus } from './http-status.ts';
+import { probeHttp } from './http-probe.ts';
 
 /** Of an answer's body or a command's output this much is kept for messages. */
 const MAX_OUTPUT_BYTES = 10 * 1024;
@@ -67,7 +66,6 @@ export function resolvePort(port: string | number, container: Container): number
 }
 
 async function runHttp(action: HTTPGetAction, target: HandlerTarget, timeoutMs: number): Promise<HandlerResult> {
-  const isHttps = action.scheme === 'HTTPS';
   const headers: Record<string, string> = { 'user-agent': 'kube-probe/1.35', accept: '*/*', connection: 'close' };
   for (const { name, value } of action.httpHeaders ?? []) headers[name.toLowerCase()] = value;
   const path = action.path ?? '/';
@@ -77,29 +75,8 @@ async function runHttp(action: HTTPGetAction, target: HandlerTarget, timeoutMs: 
     path: path.startsWith('/') ? path : `/${path}`,
     headers,
   };
-  try {
-    const status = await (isHttps ? httpsStatus : httpStatus)(question, timeoutMs);
-    return { ok: status >= 200 && status < 400, message: `HTTP probe failed with statuscode: ${status}` };
-  } catch (error) {
-    const url = `${isHttps ? 'https' : 'http'}://${question.host}:${question.port}${question.path}`;
-    return { ok: false, message: `Get "${url}": ${error instanceof Error ? error.message : String(error)}` };
-  }
-}
-
-function httpsStatus(question: HttpQuestion, timeoutMs: number): Promise<number> {
-  // A probe asks whether the server answers, not who it is.
-  const options = { rejectUnauthorized: false, agent: false as const, signal: AbortSignal.timeout(timeoutMs) };
-  return new Promise((resolve, reject) => {
-    const request = httpsRequest({ ...question, ...options }, (response) => {
-      resolve(response.statusCode ?? 0);
-      response.destroy();
-    });
-    request.on('error', (error) => {
-      const isLate = error.name === 'AbortError' || error.name === 'TimeoutError';
-      reject(isLate ? new Error('context deadline exceeded') : error);
-    });
-    request.end();
-  });
+  const status = await probeHttp(question, action.scheme === 'HTTPS', timeoutMs);
+  return { ok: status >= 200 && status < 400, message: `HTTP probe failed with statuscode: ${status}` };
 }
 
 function runTcp(host: string, port: number, timeoutMs: number): Promise<HandlerResult> {

@@ -12,29 +12,43 @@ export interface HttpQuestion {
   readonly headers: Readonly<Record<string, string>>;
 }
 
+export interface HttpAnswer {
+  readonly status: number;
+  /** Only of a redirect. */
+  readonly location?: string | undefined;
+}
+
 /** A status line and the head of an interim answer are far shorter. */
 const MAX_HEAD_CHARS = 16 * 1024;
 const NOT_IN_PATHS = /[^\x21-\xff]/;
 
-/** @throws Error for a question that is none, when there is no answer in time, or when it is not HTTP */
+export function isRedirect(status: number): boolean {
+  return [301, 302, 303, 307, 308].includes(status);
+}
+
 export async function httpStatus(question: HttpQuestion, timeoutMs: number): Promise<number> {
+  return (await httpAnswer(question, timeoutMs)).status;
+}
+
+/** @throws Error for a question that is none, when there is no answer in time, or when it is not HTTP */
+export async function httpAnswer(question: HttpQuestion, timeoutMs: number): Promise<HttpAnswer> {
   const { host, port } = question;
   const head = headOf(question);
   return new Promise((resolve, reject) => {
     let answer = '';
     const socket = connect({ host, port });
     const timer = setTimeout(() => end(new Error('context deadline exceeded')), timeoutMs);
-    const end = (outcome: number | Error) => {
+    const end = (outcome: HttpAnswer | Error) => {
       clearTimeout(timer);
       socket.destroy();
-      if (typeof outcome === 'number') resolve(outcome);
-      else reject(outcome);
+      if (outcome instanceof Error) reject(outcome);
+      else resolve(outcome);
     };
     socket.on('connect', () => socket.write(head, 'latin1'));
     socket.on('data', (chunk) => {
       answer += chunk.toString('latin1');
-      const status = statusIn(answer);
-      if (status !== undefined) end(status === 0 ? new Error('malformed HTTP response') : status);
+      const parsed = parseAnswer(answer);
+      if (parsed) end(parsed.status === 0 ? new Error('malformed HTTP response') : parsed);
       else if (answer.length > MAX_HEAD_CHARS) end(new Error('malformed HTTP response'));
     });
     socket.on('error', end);
@@ -54,15 +68,17 @@ function headOf({ host, port, path, headers }: HttpQuestion): string {
   return `GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`;
 }
 
-/** Undefined: not there yet; 0: this is no HTTP. Interim answers (1xx) are passed over. */
-function statusIn(answer: string): number | undefined {
+/** Undefined: not there yet; status 0: this is no HTTP. Interim answers (1xx) are passed over. */
+function parseAnswer(answer: string): HttpAnswer | undefined {
   for (let from = 0; ; ) {
     const lineEnd = answer.indexOf('\n', from);
     if (lineEnd === -1) return undefined;
     const status = Number(/^HTTP\/\d\.\d (\d{3})\b/.exec(answer.slice(from, lineEnd))?.[1] ?? 0);
-    if (status < 100 || status > 199) return status;
-    const next = answer.indexOf('\r\n\r\n', from);
-    if (next === -1) return undefined;
-    from = next + 4;
+    if ((status < 100 || status > 199) && !isRedirect(status)) return { status };
+    const headEnd = /\n\r?\n/.exec(answer.slice(from));
+    if (!headEnd) return undefined;
+    const head = answer.slice(from, from + headEnd.index);
+    if (isRedirect(status)) return { status, location: /^location:(.*)/im.exec(head)?.[1]?.trim() };
+    from += headEnd.index + headEnd[0].length;
   }
 }

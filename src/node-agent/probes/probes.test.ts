@@ -18,7 +18,9 @@ describe('runHandler', () => {
   let port: number;
   beforeEach(async () => {
     server = createServer((request, response) => {
-      response.statusCode = request.url === '/ok' && request.headers['x-test'] === 'yes' ? 204 : 500;
+      const location = request.url === '/loop' ? '/loop' : /^\/go\?to=(.*)/.exec(request.url!)?.[1];
+      if (location) response.writeHead(302, { location });
+      else response.statusCode = request.url === '/ok' && request.headers['x-test'] === 'yes' ? 204 : 500;
       response.end();
     });
     port = await freePort();
@@ -40,6 +42,15 @@ describe('runHandler', () => {
       ok: false,
       message: 'HTTP probe failed with statuscode: 500',
     });
+  });
+
+  it('follows redirects on the same host only', async () => {
+    const get = (path: string) => run({ httpGet: { port, path, httpHeaders: [{ name: 'X-Test', value: 'yes' }] } });
+    expect(await get('/go?to=/ok')).toMatchObject({ ok: true, message: expect.stringContaining('204') });
+    expect(await get('/go?to=/broken')).toEqual({ ok: false, message: 'HTTP probe failed with statuscode: 500' });
+    expect(await get(`/go?to=http://${ownHost}:${port}/broken`)).toMatchObject({ ok: false });
+    expect(await get(`/go?to=http://other.invalid:${port}/broken`)).toMatchObject({ ok: true });
+    expect(await get('/loop')).toEqual({ ok: false, message: expect.stringContaining('stopped after 10 redirects') });
   });
 
   it('opens TCP connections', async () => {
