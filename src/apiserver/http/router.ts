@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
+import { parseDurationMs } from '../../lib/duration.ts';
 import { metrics, textContentType } from '../../lib/metrics/registry.ts';
 import type { RemoteService } from '../aggregation/remote-services.ts';
 import { resourceNotServed } from '../errors.ts';
@@ -60,6 +61,7 @@ export class Router {
 
   /** Resolves when it is answered. @throws ApiError */
   answer(exchange: Exchange, info: RequestInfo): Promise<void> {
+    if (!isLongRunning(info)) checkTimeout(exchange.query.get('timeout'));
     const widthOf = () => this.#widthOf(info, exchange.query);
     return this.#seated(exchange.context, info, widthOf, (admission) => {
       const headers = exchange.response as ServerResponse;
@@ -174,6 +176,11 @@ export class Router {
       this.#inFlight--;
     }
   }
+}
+
+function checkTimeout(text: string | null): void {
+  if (text && parseDurationMs(text) === undefined)
+    throw new ApiError('BadRequest', `invalid timeout specified in the request URL - "${text}" is not a duration`);
 }
 
 /** Of `/apis/GROUP/VERSION` and of its OpenAPI document. */

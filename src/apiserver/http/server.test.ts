@@ -476,6 +476,11 @@ test('a client that stalls in its handshake, before it or in the middle of it, i
   await other.stop();
 });
 
+test('a timeout in the URL must be a duration', async () => {
+  const statusOf = async (timeout: string) => (await http.call('GET', `/version?timeout=${timeout}`)).status;
+  expect(await Promise.all(['32s', '1m30s', '0', '', 'soon'].map(statusOf))).toEqual([200, 200, 200, 200, 400]);
+});
+
 test('a header that is too large is refused', async () => {
   const refused = http.call('GET', '/version', { headers: { x: 'a'.repeat(100_000) } });
   expect((await refused).status).toBe(400);
