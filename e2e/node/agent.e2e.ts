@@ -57,6 +57,25 @@ test('a pod is resized in place: same container, other limits in the kernel', as
   expect((await get('sized')).status!.containerStatuses![0]).toMatchObject({ containerID: container, restartCount: 0 });
 });
 
+test('an exec may have a long command', async () => {
+  const word = 'a'.repeat(40_000);
+  expect(await cluster.kubectl(`exec sized -- echo ${word}`)).toBe(`${word}\n`);
+});
+
+test('hostnameOverride names a pod, and hostAliases apply on the host network too', async () => {
+  const sleeping = 'command: [sleep, infinity]';
+  const aliases = '  hostNetwork: true\n  hostAliases: [{ ip: 192.0.2.9, hostnames: [x, z] }]';
+  const override = '  hostnameOverride: db.example.org\n  hostname: other\n  subdomain: sub';
+  await cluster.kubectl('apply -f -', `${pod('named', sleeping, override)}\n---${pod('aliased', sleeping, aliases)}`);
+  await Promise.all(['named', 'aliased'].map(ready));
+  expect(await cluster.kubectl('exec named -- hostname')).toBe('db.example.org\n');
+  expect(await cluster.kubectl('exec named -- cat /etc/hosts')).toMatch(/^[\d.]+\tdb\.example\.org$/m);
+  const hosts = await cluster.kubectl('exec aliased -- cat /etc/hosts');
+  expect(hosts).toContain(readFileSync('/etc/hosts', 'utf8').trimEnd());
+  expect(hosts).toContain('192.0.2.9\tx\tz\n');
+  await cluster.kubectl('delete pod named aliased');
+});
+
 test('an exec may ask for standard error alone', async () => {
   const config = new KubeConfig();
   config.loadFromFile(cluster.kubeconfig);

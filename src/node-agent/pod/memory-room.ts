@@ -24,7 +24,7 @@ export async function checkMemoryRoom(
     if (wanted === 0 || wanted >= ((await cgroups.memoryLimit(given, id)) ?? Number.POSITIVE_INFINITY)) return;
     const usage = await cgroups.usage(given, id);
     if (usage && usage.memoryBytes >= wanted)
-      problems.push(`memory limit of ${what} (${wanted}) would be below its current usage (${usage.memoryBytes})`);
+      problems.push(`${what}: memory limit (${wanted}) below current usage (${usage.memoryBytes})`);
   };
   await check('the pod', podLimitsOf(given, 0).memoryBytes);
   for (const { id, name, bytes } of containers) await check(`container "${name}"`, bytes, id);

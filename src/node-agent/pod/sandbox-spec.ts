@@ -16,14 +16,15 @@ export interface SandboxContext extends DnsContext {
 const MAX_HOSTNAME = 63;
 
 export function podHostname(pod: WantedPod): string {
-  const name = pod.spec.hostname ?? pod.metadata.name;
+  const name = pod.spec.hostnameOverride || pod.spec.hostname || pod.metadata.name;
   return name.slice(0, MAX_HOSTNAME).replace(/[-.]+$/, '');
 }
 
 /** The name under which the pod finds itself in its hosts file, when it has a subdomain. */
 export function podFqdn(pod: WantedPod, clusterDomain: string): string | undefined {
-  const { subdomain } = pod.spec;
-  return subdomain ? `${podHostname(pod)}.${subdomain}.${pod.metadata.namespace}.svc.${clusterDomain}` : undefined;
+  const { subdomain, hostnameOverride } = pod.spec;
+  if (!subdomain || hostnameOverride) return undefined;
+  return `${podHostname(pod)}.${subdomain}.${pod.metadata.namespace}.svc.${clusterDomain}`;
 }
 
 export function sandboxSpec(pod: WantedPod, context: SandboxContext): SandboxSpec {

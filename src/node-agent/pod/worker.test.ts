@@ -172,7 +172,7 @@ describe('PodWorker', () => {
     worker.update(withMemory('200'));
     await until(() => resizing()?.reason === 'Error');
     await settle();
-    expect(resizing()?.message).toContain('container "app" (200) would be below its current usage (300)');
+    expect(resizing()?.message).toContain('container "app": memory limit (200) below current usage (300)');
     expect(runtime.calls.filter((call) => call.startsWith('update-resources'))).toEqual([]);
     expect(new Set(applied)).toEqual(new Set(['1000']));
 

@@ -58,6 +58,9 @@ const requestTimeoutMs = 24 * 3_600_000;
 const endLimitMs = 3_000;
 const endPollMs = 20;
 
+/** The command of an exec is part of the URL. Masters accept half of this, and add headers of their own. */
+const maxHeaderBytes = 128 * 1024;
+
 export interface StreamingServerOptions extends CallersOptions {
   readonly address: string;
   /** 0: any free one. */
@@ -117,6 +120,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
     rejectUnauthorized: false,
     ...serverTls(),
     requestTimeout: requestTimeoutMs,
+    maxHeaderSize: maxHeaderBytes,
   });
   const forgetCertificates = options.certificates.onChange((pems) =>
     server.setSecureContext({ ...pems, ...serverTls() }),

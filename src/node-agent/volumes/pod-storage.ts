@@ -14,11 +14,11 @@ import { terminationMessagePath } from '../pod/container-spec.ts';
 import { expandReferences, type PodObjects } from '../pod/env.ts';
 import type { FieldContext } from '../pod/fields.ts';
 import { isRecursivelyReadOnly } from '../pod/read-only-mounts.ts';
-import { podFqdn, podHostname } from '../pod/sandbox-spec.ts';
 import type { WantedPod } from '../pod/types.ts';
 import type { Device, Mount, PodRef } from '../runtime/runtime.ts';
 import { type Run, wasInterrupted } from '../shutdown/interrupted.ts';
 import { expectAnswer } from './answering.ts';
+import { hostNetworkHostsFile, hostsFile } from './hosts-file.ts';
 import { makeFolder } from './make-folder.ts';
 import { MemoryFolder } from './memory-folder.ts';
 import { createMounter, type Mounter } from './mounts.ts';
@@ -31,6 +31,8 @@ import { type DriverVolumes, sourceOf, volumeSources } from './sources/index.ts'
 import type { VolumeSource } from './sources/source.ts';
 import type { SecretName, Texts } from './volume-secret.ts';
 import type { VolumeState } from './volume-state.ts';
+
+export { hostsFile };
 
 export interface MountRequest {
   readonly pod: WantedPod;
@@ -189,7 +191,9 @@ class DiskStorage implements PodStorage {
       mounts.push(await this.#volumeMount(request, volume, mount, mounts.length));
     }
     const taken = new Set(mounts.map(({ containerPath }) => containerPath));
-    if (!pod.spec.hostNetwork && !taken.has('/etc/hosts')) mounts.push(await this.#hostsMount(request));
+    // Without a file of ours, the runtime shows a copy of the node's.
+    const hasOwnHosts = !pod.spec.hostNetwork || (pod.spec.hostAliases?.length ?? 0) > 0;
+    if (hasOwnHosts && !taken.has('/etc/hosts')) mounts.push(await this.#hostsMount(request));
     const messagePath = terminationMessagePath(container);
     if (!taken.has(messagePath)) {
       const hostPath = this.#messageFile(pod.metadata.uid, container.name, request.attempt);
@@ -357,7 +361,10 @@ class DiskStorage implements PodStorage {
 
   async #hostsMount({ pod, podIps }: MountRequest): Promise<Mount> {
     const hostPath = join(this.#options.root, pod.metadata.uid, 'etc-hosts');
-    await writeFile(hostPath, hostsFile(pod, podIps, this.#options.clusterDomain));
+    const text = pod.spec.hostNetwork
+      ? hostNetworkHostsFile(pod, await readFile('/etc/hosts', 'utf8'))
+      : hostsFile(pod, podIps, this.#options.clusterDomain);
+    await writeFile(hostPath, text);
     await chmod(hostPath, 0o644);
     return { containerPath: '/etc/hosts', hostPath, readOnly: false, propagation: 'private' };
   }
@@ -365,21 +372,4 @@ class DiskStorage implements PodStorage {
   #messageFile(podUid: string, container: string, attempt: number): string {
     return join(this.#options.root, podUid, 'termination', container, String(attempt));
   }
-}
-
-export function hostsFile(pod: WantedPod, podIps: readonly string[], clusterDomain: string): string {
-  const names = [podFqdn(pod, clusterDomain), podHostname(pod)].filter((name) => name !== undefined).join('\t');
-  const aliases = (pod.spec.hostAliases ?? []).map(({ ip, hostnames = [] }) => `${ip}\t${hostnames.join('\t')}`);
-  return [
-    '# Kubernetes-managed hosts file.',
-    '127.0.0.1\tlocalhost',
-    '::1\tlocalhost ip6-localhost ip6-loopback',
-    'fe00::0\tip6-localnet',
-    'fe00::0\tip6-mcastprefix',
-    'fe00::1\tip6-allnodes',
-    'fe00::2\tip6-allrouters',
-    ...podIps.map((ip) => `${ip}\t${names}`),
-    ...(aliases.length > 0 ? ['', '# Entries added by HostAliases.', ...aliases] : []),
-    '',
-  ].join('\n');
 }

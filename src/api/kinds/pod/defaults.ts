@@ -21,6 +21,7 @@ export function setPodDefaults(pod: Pod): void {
   if (!spec) return;
   setPodSpecDefaults(spec);
   spec.enableServiceLinks ??= true;
+  if (spec.terminationGracePeriodSeconds! < 0) spec.terminationGracePeriodSeconds = 1;
   for (const container of [...(spec.initContainers ?? []), ...(spec.containers ?? [])]) {
     requestLimits(container);
     if (spec.hostNetwork) for (const port of container.ports ?? []) port.hostPort ||= port.containerPort;

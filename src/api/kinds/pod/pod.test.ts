@@ -28,7 +28,21 @@ function findings(spec: Partial<PodSpec>, container: Partial<Container> = {}): s
   return (strategy.validate?.(pod) ?? []).map((error) => `${error.field}: ${error.message}`);
 }
 
+test('hostnameOverride is a DNS name, and excludes the other ways to name the host', () => {
+  const errors = (spec: Partial<PodSpec>) => strategy.validateCreate!(created(spec)).map(({ message }) => message);
+  expect(errors({ hostnameOverride: 'db.example.org', hostname: 'h' })).toEqual([]);
+  expect(errors({ hostnameOverride: 'Not-RFC1123' })).toEqual([expect.stringContaining('RFC 1123 subdomain')]);
+  expect(errors({ hostnameOverride: `${'a.'.repeat(32)}a` })).toEqual([expect.stringContaining('64 bytes')]);
+  for (const other of ['setHostnameAsFQDN', 'hostNetwork'])
+    expect(errors({ hostnameOverride: 'db', [other]: true })).toEqual([expect.stringContaining(`${other} is true`)]);
+});
+
 describe('defaults', () => {
+  test('turn a negative grace period into one second', () => {
+    expect(created({ terminationGracePeriodSeconds: -5 }).spec?.terminationGracePeriodSeconds).toBe(1);
+    expect(findings({ terminationGracePeriodSeconds: -5 })).toEqual([]);
+  });
+
   test('fill what upstream fills, once and for all', () => {
     const pod = created();
     expect(pod.spec).toMatchObject({

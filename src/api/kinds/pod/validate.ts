@@ -2,9 +2,9 @@
 import { isIP } from 'node:net';
 import type { FieldError } from '../../definition.ts';
 import type { Pod, PodSpec } from '../../generated/types/core-v1.ts';
-import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
+import { fieldForbidden, fieldInvalid, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
 import { dns1123Label, dns1123Subdomain, validQualifiedName } from '../../meta/names.ts';
-import { each, inRange, matches, notNegative, oneOf, required, requiredName } from '../checks.ts';
+import { each, inRange, matches, oneOf, required, requiredName } from '../checks.ts';
 import { validateContainers } from './validate-containers.ts';
 import { validateScheduling } from './validate-scheduling.ts';
 import { validatePodSecurity } from './validate-security.ts';
@@ -12,6 +12,7 @@ import { validateVolumeSources } from './validate-volume-sources.ts';
 import { validateVolumes } from './validate-volumes.ts';
 
 const maxNameservers = 3;
+const maxHostnameBytes = 64;
 const maxDeadlineSeconds = 2_147_483_647;
 
 export function validatePod(pod: Pod): FieldError[] {
@@ -26,7 +27,6 @@ export function validatePodSpec(spec: PodSpec, field: string): FieldError[] {
     ...validateContainers(spec, field),
     ...oneOf(`${field}.restartPolicy`, spec.restartPolicy, ['Always', 'OnFailure', 'Never'], 'listed'),
     ...validateDns(spec, field),
-    ...notNegative(`${field}.terminationGracePeriodSeconds`, spec.terminationGracePeriodSeconds),
     ...inRange(`${field}.activeDeadlineSeconds`, spec.activeDeadlineSeconds, 1, maxDeadlineSeconds),
     ...matches(`${field}.nodeName`, spec.nodeName, dns1123Subdomain),
     ...matches(`${field}.serviceAccountName`, spec.serviceAccountName, dns1123Subdomain),
@@ -66,10 +66,24 @@ function validateAddress(field: string, address: string | undefined): FieldError
   return required(field, address).length > 0 ? required(field, address) : [fieldInvalid(field, address, problem)];
 }
 
+/** Checked on creation only: earlier releases stored any value, and such pods must remain updatable. */
+function validateHostnameOverride(spec: PodSpec | undefined): FieldError[] {
+  const name = spec?.hostnameOverride;
+  if (name === undefined) return [];
+  const field = 'spec.hostnameOverride';
+  const conflicts = (['setHostnameAsFQDN', 'hostNetwork'] as const).filter((other) => spec?.[other]);
+  return [
+    ...conflicts.map((other) => fieldForbidden(field, `may not be specified when ${other} is true`)),
+    ...(name.length > maxHostnameBytes ? [fieldTooLong(field, maxHostnameBytes)] : []),
+    ...matches(field, name, dns1123Subdomain),
+  ];
+}
+
 /** What only a pod being created may not have. */
 export function validateNewPod(pod: Pod): FieldError[] {
   const field = 'spec.volumes';
   const errors = [
+    ...validateHostnameOverride(pod.spec),
     ...validateVolumeSources(pod.spec?.volumes, field),
     // A template may leave it to whoever completes its pods.
     ...each(field, pod.spec?.volumes, ({ image }, here) =>
