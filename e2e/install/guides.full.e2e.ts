@@ -188,7 +188,8 @@ describe('the guides', { timeout: 900_000 }, () => {
     expect.soft(backup).toMatchObject({ schedule: '12h', to: '/var/lib/trimast/backups' });
     expect.soft(await trimast('spare', 'backup', 'create')).toContain('needs the keys');
     await writeS3Credentials('spare');
-    const destination = { 's3://bucket/prefix': `s3://bucket/spare backup.s3.endpoint=${s3Endpoint()}` };
+    const service = `backup.s3.endpoint=${s3Endpoint()} backup.s3.region=${s3.region}`;
+    const destination = { 's3://bucket/prefix': `s3://bucket/spare ${service}` };
     await shell('spare', guides.backup.script('Schedule', 0, destination));
     await expect
       .poll(() => [...s3.objects.keys()], slowly)
