@@ -85,9 +85,10 @@ afterAll(async () => {
 test('doctor finds the slow disks, the distance and the firewall, and no failure', async () => {
   const { reports } = JSON.parse(await machines.get('m1').must('trimast', 'doctor', '-o', 'json'));
   expect(reports).toHaveLength(6);
-  for (const { address, disk, paths, firewall } of reports) {
+  for (const { role, address, disk, paths, firewall } of reports) {
     expect(disk.medianSyncMs).toBeGreaterThanOrEqual(syncMs);
-    expect(firewall.firewalls).toMatchObject([{ filters: ['forward'], closed: [] }]);
+    // A master runs as its own user, which may not read the rules.
+    if (role === 'node') expect(firewall.firewalls).toMatchObject([{ filters: ['forward'], closed: [] }]);
     for (const path of paths) if (path.host !== address) expect(path.roundTripMs).toBeGreaterThanOrEqual(roundTripMs);
   }
 });

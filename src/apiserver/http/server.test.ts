@@ -495,7 +495,7 @@ test('log and exec without a streaming proxy are a 503, and exec of a pod that d
   expect((await http.call('GET', `${pods}/${name}/exec?command=ls`, { headers: upgrade })).status).toBe(503);
   expect((await http.call('GET', `${pods}/gone/exec?command=ls`, { headers: upgrade })).status).toBe(404);
   expect((await http.call('GET', `${pods}/${name}/exec`, { headers: upgrade, as: 'eve' })).status).toBe(403);
-  expect((await http.call('GET', `${pods}/${name}/exec`, { headers: upgrade, upgrade, as: 'none' })).status).toBe(403);
+  expect((await http.call('GET', `${pods}/${name}/exec`, { headers: upgrade, as: 'none' })).status).toBe(403);
   expect((await http.call('POST', `${pods}/${name}/exec`)).status).toBe(400);
   expect((await http.call('POST', `${pods}/${name}/exec`, { as: 'eve' })).status).toBe(403);
 });
