@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Secret } from '../../api/generated/types/core-v1.ts';
-import { resources } from '../../api/types.ts';
+import type { Node, Secret } from '../../api/generated/types/core-v1.ts';
+import { resources, type TypedObject } from '../../api/types.ts';
 import {
   backupApiVersion,
   backupResources,
@@ -14,6 +14,7 @@ import {
 import { resolveS3Settings, type S3Settings } from '../../backup/s3/credentials.ts';
 import { readSchedule } from '../../backup/volumes/backup-plan.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
+import { canHoldVolumes } from '../../backup/volumes/local-volume.ts';
 import { caKey, passwordKey, readRepository } from '../../backup/volumes/repository.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
@@ -32,6 +33,8 @@ interface EnableOptions extends ApiOptions, PlaceOptions {
   readonly passwordFile?: string;
 }
 
+/** On a new node, the volume driver registers a moment after the node is Ready. */
+const driverWaitMs = 15_000;
 const policyKey = { name: policyName };
 const isBucket = (place: string | undefined): place is string => place?.startsWith('s3://') === true;
 
@@ -67,6 +70,8 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
       },
     };
     if (policy.spec.keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
+    const hasDriver = (nodes: readonly Node[]) => nodes.some(canHoldVolumes);
+    await watchUntil<Node & TypedObject>(client, resources.nodes, hasDriver, AbortSignal.timeout(driverWaitMs));
     await writeSecret(client, s3, options.passwordFile);
     const { metadata } = old
       ? await client.patch(backupResources.policies, policyKey, 'json', [
