@@ -23,6 +23,7 @@ import type { WantedPod } from '../node-agent/pod/types.ts';
 import { Session } from '../node-agent/session/session.ts';
 import { WantedSet } from '../node-agent/session/wanted-set.ts';
 import { type StreamingServer, startStreamingServer } from '../node-agent/streaming/index.ts';
+import { unmountAll } from '../node-agent/testing/unmount-all.ts';
 import { CsiVolumes } from '../node-agent/volumes/csi/index.ts';
 import { FakeDriver } from '../node-agent/volumes/csi/testing/fake-driver.ts';
 import { KubeletFolder } from '../node-agent/volumes/kubelet-folder.ts';
@@ -124,7 +125,7 @@ afterAll(async () => {
   master?.forceShutdown();
   // The folder's mounts are shared, so they are busy for a moment when another process copies this machine's mounts.
   await eventually(async () => {
-    for (const target of await mounter.below(folder)) await mounter.unmount(target);
+    await unmountAll(mounter, folder);
   });
   rmSync(folder, { recursive: true });
 });

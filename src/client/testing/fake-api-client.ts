@@ -93,6 +93,7 @@ export class FakeApiClient implements ApiClient {
   #compactedRevision = 0;
   #nextId = 1;
   #held = new Set<string>();
+  #nextCall = Promise.withResolvers<void>();
   #listeners = new Set<() => void>();
 
   constructor(clock: Clock = systemClock) {
@@ -149,9 +150,9 @@ export class FakeApiClient implements ApiClient {
     this.#notify();
   }
 
-  /** Resolves as soon as `check` holds; it is looked at after every write. */
+  /** Resolves as soon as `check` holds; it is looked at after every write and every call. */
   async until(check: () => boolean): Promise<void> {
-    while (!check()) await this.#nextChange();
+    while (!check()) await Promise.race([this.#nextChange(), this.#nextCall.promise]);
   }
 
   /** Lets everything that is runnable run, a few turns of the event loop. */
@@ -322,6 +323,8 @@ export class FakeApiClient implements ApiClient {
 
   async #call(call: FakeCall): Promise<void> {
     this.calls.push(call);
+    this.#nextCall.resolve();
+    this.#nextCall = Promise.withResolvers();
     await this.intercept?.(call);
   }
 

@@ -15,6 +15,7 @@ import type { AgentConfig } from '../config.ts';
 import type { PodObjects } from '../pod/env.ts';
 import type { NodeApi } from '../session/node-api.ts';
 import { testContainer, testPod } from '../testing/pods.ts';
+import { unmountAll } from '../testing/unmount-all.ts';
 import { CsiVolumes } from './csi/index.ts';
 import { startDisks } from './disks.ts';
 import { KubeletFolder } from './kubelet-folder.ts';
@@ -98,7 +99,7 @@ it.skipIf(!canMount)('a pod writes to a volume on the disk of its node', async (
   } finally {
     drivers.stop();
     disks.stop();
-    for (const target of await mounter.below(dataDir)) await mounter.unmount(target);
+    await unmountAll(mounter, dataDir);
     await rm(dataDir, { recursive: true });
   }
 });

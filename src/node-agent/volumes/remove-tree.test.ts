@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { diskUsage } from '../stats/disk-usage.ts';
+import { unmountAll } from '../testing/unmount-all.ts';
 import { createMounter } from './mounts.ts';
 import { giveToGroup } from './owner-group.ts';
 import { removeTree } from './remove-tree.ts';
@@ -24,7 +25,7 @@ beforeEach(async () => {
   await fill(data);
 });
 afterEach(async () => {
-  for (const target of await mounter.below(folder)) await mounter.unmount(target);
+  await unmountAll(mounter, folder);
   await rm(folder, { recursive: true });
 });
 

@@ -21,6 +21,7 @@ import type { PodObjects } from '../../pod/env.ts';
 import type { WantedPod } from '../../pod/types.ts';
 import type { NodeApi } from '../../session/node-api.ts';
 import { testContainer, testPod } from '../../testing/pods.ts';
+import { unmountAll } from '../../testing/unmount-all.ts';
 import { KubeletFolder } from '../kubelet-folder.ts';
 import { createMounter } from '../mounts.ts';
 import { createDiskStorage, type PodStorage } from '../pod-storage.ts';
@@ -69,7 +70,7 @@ afterEach(async () => {
   for (const one of running.splice(0)) one.stop();
   // Connections that end keep their folder busy for a moment.
   await eventually(async () => {
-    for (const target of await mounter.below(folder)) await mounter.unmount(target);
+    await unmountAll(mounter, folder);
   });
   await rm(folder, { recursive: true });
 });

@@ -8,6 +8,7 @@ import type { Container, PersistentVolumeSpec, PodSpec, Volume } from '../../../
 import type { PodObjects } from '../../pod/env.ts';
 import type { WantedPod } from '../../pod/types.ts';
 import { testContainer, testPod } from '../../testing/pods.ts';
+import { unmountAll } from '../../testing/unmount-all.ts';
 import { createMounter, type MountRequest } from '../mounts.ts';
 import { createDiskStorage } from '../pod-storage.ts';
 import { FakeMounter } from '../testing/fake-mounter.ts';
@@ -26,7 +27,7 @@ beforeEach(async () => {
   await writeFile(join(data, 'deep/file'), 'kept', { mode: 0o600 });
 });
 afterEach(async () => {
-  for (const target of await mounter.below(folder)) await mounter.unmount(target);
+  await unmountAll(mounter, folder);
   for (const one of undo.splice(0)) one();
   await rm(folder, { recursive: true });
 });
