@@ -31,6 +31,7 @@ function findings(spec: Partial<PodSpec>, container: Partial<Container> = {}): s
 test('hostnameOverride is a DNS name, and excludes the other ways to name the host', () => {
   const errors = (spec: Partial<PodSpec>) => strategy.validateCreate!(created(spec)).map(({ message }) => message);
   expect(errors({ hostnameOverride: 'db.example.org', hostname: 'h' })).toEqual([]);
+  expect(errors({ hostnameOverride: '', hostNetwork: true })).toEqual([]);
   expect(errors({ hostnameOverride: 'Not-RFC1123' })).toEqual([expect.stringContaining('RFC 1123 subdomain')]);
   expect(errors({ hostnameOverride: `${'a.'.repeat(32)}a` })).toEqual([expect.stringContaining('64 bytes')]);
   for (const other of ['setHostnameAsFQDN', 'hostNetwork'])

@@ -69,7 +69,7 @@ function validateAddress(field: string, address: string | undefined): FieldError
 /** Checked on creation only: earlier releases stored any value, and such pods must remain updatable. */
 function validateHostnameOverride(spec: PodSpec | undefined): FieldError[] {
   const name = spec?.hostnameOverride;
-  if (name === undefined) return [];
+  if (!name) return [];
   const field = 'spec.hostnameOverride';
   const conflicts = (['setHostnameAsFQDN', 'hostNetwork'] as const).filter((other) => spec?.[other]);
   return [
