@@ -72,7 +72,7 @@ export interface Strategy {
   validateCreate?(object: KubernetesObject): FieldError[];
   validateUpdate?(object: KubernetesObject, old: KubernetesObject): FieldError[];
   /** Of a change through the status subresource. Absent: `validate` and `validateUpdate`. */
-  validateStatusUpdate?(object: KubernetesObject, old: KubernetesObject): FieldError[];
+  validateStatusUpdate?(object: KubernetesObject, old: KubernetesObject, context?: StrategyContext): FieldError[];
   /** What a client should hear of (`Warning:` headers) about a valid object; `old` is absent for a new one. */
   warnings?(object: KubernetesObject, old: KubernetesObject | undefined): string[];
   /** Subresources that are views of the object, beside `status`. */

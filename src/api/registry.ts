@@ -3,6 +3,7 @@ import { assert } from '../lib/assert.ts';
 import type { KindRegistry, ResourceDefinition } from './definition.ts';
 import { apiServiceDefinition } from './kinds/api-service/definition.ts';
 import { certificateSigningRequestDefinition } from './kinds/certificate-signing-request/definition.ts';
+import { clusterTrustBundleDefinition } from './kinds/cluster-trust-bundle/definition.ts';
 import { componentStatusDefinition } from './kinds/component-status/definition.ts';
 import { configMapDefinition } from './kinds/config-map/definition.ts';
 import { controllerRevisionDefinition } from './kinds/controller-revision/definition.ts';
@@ -14,6 +15,7 @@ import { customResourceDefinitionDefinition } from './kinds/custom-resource-defi
 import { daemonSetDefinition } from './kinds/daemon-set/definition.ts';
 import { deploymentDefinition } from './kinds/deployment/definition.ts';
 import { deviceClassDefinition } from './kinds/device-class/definition.ts';
+import { deviceTaintRuleDefinition } from './kinds/device-taint-rule/definition.ts';
 import { endpointSliceDefinition, endpointsDefinition } from './kinds/endpoints/definition.ts';
 import { eventDefinition } from './kinds/event/definition.ts';
 import { eventsV1Definition } from './kinds/event/events-v1.ts';
@@ -26,13 +28,17 @@ import { ipAddressDefinition } from './kinds/ip-address/definition.ts';
 import { jobDefinition } from './kinds/job/definition.ts';
 import { leaseDefinition } from './kinds/lease/definition.ts';
 import { limitRangeDefinition } from './kinds/limit-range/definition.ts';
-import { mutatingAdmissionPolicyDefinitions } from './kinds/mutating-admission-policy/definition.ts';
+import {
+  mutatingAdmissionPolicyDefinitions,
+  mutatingAdmissionPolicyV1Definitions,
+} from './kinds/mutating-admission-policy/definition.ts';
 import { namespaceDefinition } from './kinds/namespace/definition.ts';
 import { networkPolicyDefinition } from './kinds/network-policy/definition.ts';
 import { nodeDefinition } from './kinds/node/definition.ts';
 import { persistentVolumeDefinition } from './kinds/persistent-volume/definition.ts';
 import { persistentVolumeClaimDefinition } from './kinds/persistent-volume-claim/definition.ts';
 import { podDefinition } from './kinds/pod/definition.ts';
+import { podCertificateRequestDefinition } from './kinds/pod-certificate-request/definition.ts';
 import { podDisruptionBudgetDefinition } from './kinds/pod-disruption-budget/definition.ts';
 import { podTemplateDefinition } from './kinds/pod-template/definition.ts';
 import { priorityClassDefinition } from './kinds/priority-class/definition.ts';
@@ -55,6 +61,7 @@ import { serviceAccountDefinition } from './kinds/service-account/definition.ts'
 import { serviceCidrDefinition } from './kinds/service-cidr/definition.ts';
 import { statefulSetDefinition } from './kinds/stateful-set/definition.ts';
 import { storageClassDefinition } from './kinds/storage-class/definition.ts';
+import { storageVersionMigrationDefinition } from './kinds/storage-version-migration/definition.ts';
 import {
   validatingAdmissionPolicyBindingDefinition,
   validatingAdmissionPolicyDefinition,
@@ -72,6 +79,7 @@ const builtIn: readonly ResourceDefinition[] = [
   certificateSigningRequestDefinition,
   clusterRoleBindingDefinition,
   clusterRoleDefinition,
+  clusterTrustBundleDefinition,
   componentStatusDefinition,
   configMapDefinition,
   controllerRevisionDefinition,
@@ -83,6 +91,7 @@ const builtIn: readonly ResourceDefinition[] = [
   daemonSetDefinition,
   deploymentDefinition,
   deviceClassDefinition,
+  deviceTaintRuleDefinition,
   endpointSliceDefinition,
   endpointsDefinition,
   eventDefinition,
@@ -96,12 +105,14 @@ const builtIn: readonly ResourceDefinition[] = [
   jobDefinition,
   leaseDefinition,
   limitRangeDefinition,
+  ...mutatingAdmissionPolicyV1Definitions,
   mutatingWebhookConfigurationDefinition,
   namespaceDefinition,
   networkPolicyDefinition,
   nodeDefinition,
   persistentVolumeClaimDefinition,
   persistentVolumeDefinition,
+  podCertificateRequestDefinition,
   podDefinition,
   podDisruptionBudgetDefinition,
   podTemplateDefinition,
@@ -122,6 +133,7 @@ const builtIn: readonly ResourceDefinition[] = [
   serviceDefinition,
   statefulSetDefinition,
   storageClassDefinition,
+  storageVersionMigrationDefinition,
   validatingAdmissionPolicyBindingDefinition,
   validatingAdmissionPolicyDefinition,
   validatingWebhookConfigurationDefinition,
@@ -131,7 +143,7 @@ const builtIn: readonly ResourceDefinition[] = [
 
 /** Kinds that are off until a cluster's owner wants them, as they are in Kubernetes. */
 export interface OptionalKinds {
-  /** MutatingAdmissionPolicy and its binding, `admissionregistration.k8s.io/v1beta1`. */
+  /** The `v1beta1` version of MutatingAdmissionPolicy and its binding. `v1` is always served. */
   readonly mutatingAdmissionPolicies?: boolean | undefined;
 }
 

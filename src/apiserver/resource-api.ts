@@ -149,7 +149,6 @@ export class ResourceApi {
       clock: options.clock ?? systemClock,
       config: options.admissionConfig,
       others: [escalationCheck(policy, rbac)],
-      mutatingAdmissionPolicies: options.mutatingAdmissionPolicies,
     });
     this.#core = {
       store,

@@ -1,5 +1,5 @@
 /** The last step before a write: metadata by the common rules, the rest by the kind's. */
-import type { FieldError, ResourceDefinition } from '../api/definition.ts';
+import type { FieldError, ResourceDefinition, StrategyContext } from '../api/definition.ts';
 import { invalid } from '../api/meta/field-error.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../api/meta/object-meta.ts';
 import type { KubernetesObject } from '../api/types.ts';
@@ -21,10 +21,11 @@ export function validateChanged(
   object: KubernetesObject,
   old: KubernetesObject,
   subresource?: string,
+  context?: StrategyContext,
 ): void {
   const errors = [
     ...validateObjectMetaUpdate(definition, object, old),
-    ...changeErrors(definition, object, old, subresource),
+    ...changeErrors(definition, object, old, subresource, context),
   ];
   if (errors.length > 0) throw invalid(definition, object.metadata?.name ?? '', errors);
 }
@@ -34,9 +35,11 @@ function changeErrors(
   object: KubernetesObject,
   old: KubernetesObject,
   subresource: string | undefined,
+  context: StrategyContext | undefined,
 ): FieldError[] {
   const { strategy } = definition;
-  if (subresource === 'status' && strategy.validateStatusUpdate) return strategy.validateStatusUpdate(object, old);
+  if (subresource === 'status' && strategy.validateStatusUpdate)
+    return strategy.validateStatusUpdate(object, old, context);
   const own = subresource === undefined ? undefined : strategy.subresources?.[subresource];
   if (own) return own.validateUpdate(object, old);
   return [...newErrors(definition, object, old), ...(strategy.validateUpdate?.(object, old) ?? [])];

@@ -1,5 +1,6 @@
 /** What a master tells of its store and its place in the cluster, when somebody asks. */
 import type { KindRegistry } from '../api/definition.ts';
+import { versionInfo } from '../apiserver/http/discovery-routes.ts';
 import { resourcePrefix } from '../apiserver/keys.ts';
 import { addProcessMetrics } from '../lib/metrics/process-metrics.ts';
 import type { MetricsRegistry } from '../lib/metrics/registry.ts';
@@ -31,7 +32,7 @@ export function addMasterMetrics(metrics: MetricsRegistry, options: MasterMetric
   gauge('trimast_store_revision', 'Revision of the state here.', () => store.revision);
   gauge('trimast_store_compacted_revision', 'History up to here is gone.', () => store.compactedRevision);
   const build = { name: 'kubernetes_build_info', help: 'What runs here.', type: 'gauge' as const };
-  metrics.sampled({ ...build, labels: ['git_version', 'major', 'minor'] }, () => [[[version, '1', '35'], 1]]);
+  metrics.sampled({ ...build, labels: ['git_version', 'major', 'minor'] }, () => [[[version, versionInfo.major, versionInfo.minor], 1]]);
   const size = { name: 'apiserver_storage_size_bytes', help: 'What the store takes.', type: 'gauge' as const };
   metrics.sampled({ ...size, labels: ['storage_cluster_id'] }, () => {
     const { allocatedBytes, bytes } = store.usage();

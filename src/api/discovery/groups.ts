@@ -53,6 +53,7 @@ const groupOrder = [
   'discovery.k8s.io',
   'resource.k8s.io',
   'flowcontrol.apiserver.k8s.io',
+  'storagemigration.k8s.io',
 ];
 
 function compareGroups(a: string, b: string): number {

@@ -12,7 +12,7 @@ export interface TypedStrategy<T> {
   validate?(object: T): FieldError[];
   validateCreate?(object: T): FieldError[];
   validateUpdate?(object: T, old: T): FieldError[];
-  validateStatusUpdate?(object: T, old: T): FieldError[];
+  validateStatusUpdate?(object: T, old: T, context?: StrategyContext): FieldError[];
   warnings?(object: T, old: T | undefined): string[];
   readonly subresources?: Readonly<
     Record<

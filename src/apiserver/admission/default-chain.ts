@@ -66,7 +66,7 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     paramAccess(options),
     addonEscalation(authorizer),
     ...others,
-    ...(options.mutatingAdmissionPolicies ? [mutatingPolicies(options)] : []),
+    mutatingPolicies(options),
     mutatingWebhooks(options),
     validatingPolicies(options),
     validatingWebhooks(options),

@@ -38,6 +38,7 @@ const priorities: Readonly<Record<string, readonly [group: number, version: numb
   'resource.k8s.io/v1': [16_200, 21],
   'scheduling.k8s.io/v1': [16_600, 15],
   'storage.k8s.io/v1': [16_800, 15],
+  'storagemigration.k8s.io/v1': [15_800, 15],
 };
 const customPriorities = [1_000, 100] as const;
 /** The API's own machinery, which upstream does not register either. */

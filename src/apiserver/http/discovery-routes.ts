@@ -26,15 +26,15 @@ import { parseAccept } from './negotiate.ts';
 import { encodeOpenApiV2, openApiV2ContentType, openApiV2MediaType } from './openapi-v2.ts';
 
 /** The Kubernetes version that this server speaks. */
-export const kubernetesVersion = 'v1.35.4+trimast';
+export const kubernetesVersion = 'v1.37.3+trimast';
 
 export const versionInfo = {
   major: '1',
-  minor: '35',
+  minor: '37',
   emulationMajor: '1',
-  emulationMinor: '35',
+  emulationMinor: '37',
   minCompatibilityMajor: '1',
-  minCompatibilityMinor: '34',
+  minCompatibilityMinor: '36',
   gitVersion: kubernetesVersion,
   gitCommit: '',
   gitTreeState: 'clean',

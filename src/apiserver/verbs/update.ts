@@ -141,10 +141,11 @@ export async function replaceObject(
     await core.admission.mutate(request);
     if (view) view.put(request.object!, object);
     const leavesOld = definition.strategy.leavesOld && (subresource === undefined || subresource === 'status');
-    prepare?.(object, leavesOld ? old : structuredClone(old), { user: context.user, nowMs: core.clock.nowMs() });
+    const by = { user: context.user, nowMs: core.clock.nowMs() };
+    prepare?.(object, leavesOld ? old : structuredClone(old), by);
     const late = !management.applied && subresource !== undefined;
     setManagedFields(object, old, late ? track() : early);
-    validateChanged(definition, object, old, subresource);
+    validateChanged(definition, object, old, subresource, by);
     if (subresource === undefined && context.warn) {
       for (const warning of definition.strategy.warnings?.(object, old) ?? []) context.warn(warning);
     }

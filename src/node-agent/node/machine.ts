@@ -5,7 +5,7 @@ import type { NodeSystemInfo } from '../../api/generated/types/core-v1.ts';
 import type { Reserved } from './reserved.ts';
 
 /** The Kubernetes release whose behaviour the agent follows. */
-export const KUBELET_VERSION = 'v1.35.4';
+export const KUBELET_VERSION = 'v1.37.3';
 /** As many pods as a kubelet takes by default. */
 export const MAX_PODS = 110;
 

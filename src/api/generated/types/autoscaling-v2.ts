@@ -59,6 +59,7 @@ export interface HorizontalPodAutoscalerBehavior {
 export interface HorizontalPodAutoscalerCondition {
   lastTransitionTime?: Time | undefined;
   message?: string | undefined;
+  observedGeneration?: number | undefined;
   reason?: string | undefined;
   status: string;
   type: string;

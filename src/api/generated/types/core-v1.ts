@@ -816,6 +816,7 @@ export interface NodeSystemInfo {
   machineID: string;
   operatingSystem: string;
   osImage: string;
+  runningInUserNamespace?: boolean | undefined;
   swap?: NodeSwapStatus | undefined;
   systemUUID: string;
 }
@@ -1271,6 +1272,7 @@ export interface ResourceFieldSelector {
 
 export interface ResourceHealth {
   health?: string | undefined;
+  message?: string | undefined;
   resourceID: string;
 }
 

@@ -49,6 +49,11 @@ export interface FieldSelectorRequirement {
 
 export type FieldsV1 = Record<string, unknown>;
 
+export interface GroupResource {
+  group: string;
+  resource: string;
+}
+
 export interface LabelSelector {
   matchExpressions?: Array<LabelSelectorRequirement> | undefined;
   matchLabels?: Record<string, string> | undefined;

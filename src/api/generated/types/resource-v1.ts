@@ -172,6 +172,36 @@ export interface DeviceTaint {
   value?: string | undefined;
 }
 
+export interface DeviceTaintRule {
+  apiVersion?: string | undefined;
+  kind?: string | undefined;
+  metadata?: ObjectMeta | undefined;
+  spec: DeviceTaintRuleSpec;
+  status?: DeviceTaintRuleStatus | undefined;
+}
+
+export interface DeviceTaintRuleList {
+  apiVersion?: string | undefined;
+  items: Array<DeviceTaintRule>;
+  kind?: string | undefined;
+  metadata?: ListMeta | undefined;
+}
+
+export interface DeviceTaintRuleSpec {
+  deviceSelector?: DeviceTaintSelector | undefined;
+  taint: DeviceTaint;
+}
+
+export interface DeviceTaintRuleStatus {
+  conditions?: Array<Condition> | undefined;
+}
+
+export interface DeviceTaintSelector {
+  device?: string | undefined;
+  driver?: string | undefined;
+  pool?: string | undefined;
+}
+
 export interface DeviceToleration {
   effect?: string | undefined;
   key?: string | undefined;

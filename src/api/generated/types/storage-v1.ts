@@ -22,6 +22,7 @@ export interface CSIDriverSpec {
   fsGroupPolicy?: string | undefined;
   nodeAllocatableUpdatePeriodSeconds?: number | undefined;
   podInfoOnMount?: boolean | undefined;
+  preventPodSchedulingIfMissing?: boolean | undefined;
   requiresRepublish?: boolean | undefined;
   seLinuxMount?: boolean | undefined;
   serviceAccountTokenInSecrets?: boolean | undefined;
@@ -35,6 +36,7 @@ export interface CSINode {
   kind?: string | undefined;
   metadata?: ObjectMeta | undefined;
   spec: CSINodeSpec;
+  status?: CSINodeStatus | undefined;
 }
 
 export interface CSINodeDriver {
@@ -53,6 +55,9 @@ export interface CSINodeList {
 
 export interface CSINodeSpec {
   drivers: Array<CSINodeDriver>;
+}
+
+export interface CSINodeStatus {
 }
 
 export interface CSIStorageCapacity {

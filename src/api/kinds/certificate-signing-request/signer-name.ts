@@ -29,3 +29,9 @@ export function signerNameProblems(field: string, name: string): FieldError[] {
   }
   return errors;
 }
+
+/** Signers below `kubernetes.io` are reserved, and have stricter limits. */
+export function isKubernetesSigner(name: string): boolean {
+  const [domain = ''] = name.split('/');
+  return domain === 'kubernetes.io' || domain.endsWith('.kubernetes.io');
+}

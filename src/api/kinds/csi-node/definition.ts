@@ -5,25 +5,31 @@ import { fieldDuplicate, fieldInvalid, fieldRequired } from '../../meta/field-er
 import { validQualifiedName } from '../../meta/names.ts';
 import { column } from '../../table/column.ts';
 import { each, immutable, matches, notNegative, required, unique } from '../checks.ts';
-import { defineKind } from '../define.ts';
+import { defineKind, statusSubresource } from '../define.ts';
 import { validateDriverName } from '../persistent-volume/validate-source.ts';
-import { typedStrategy } from '../strategy.ts';
+import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
 
 const maxNodeIdLength = 256;
 
+const kind = { group: 'storage.k8s.io', version: 'v1', kind: 'CSINode' } as const;
+
 export const csiNodeDefinition = defineKind({
-  group: 'storage.k8s.io',
-  version: 'v1',
-  kind: 'CSINode',
+  ...kind,
   resource: 'csinodes',
   namespaced: false,
   needsResourceVersion: true,
+  subresources: [statusSubresource(kind)],
   columns: [
     column<CSINode>('Drivers', 'How many drivers it has.', ({ spec }) => spec?.drivers?.length ?? 0, {
       type: 'integer',
     }),
   ],
   strategy: typedStrategy<CSINode>({
+    prepareForCreate(node) {
+      delete node.status;
+    },
+    prepareForUpdate: keepStatus,
+    prepareForStatusUpdate: keepAllButStatus,
     validate: ({ spec }) => [
       ...each('spec.drivers', spec?.drivers, validateDriver),
       ...unique(

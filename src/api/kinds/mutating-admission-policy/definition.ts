@@ -1,4 +1,8 @@
-/** admissionregistration.k8s.io/v1beta1 MutatingAdmissionPolicy and MutatingAdmissionPolicyBinding. */
+/**
+ * MutatingAdmissionPolicy and its binding. admissionregistration.k8s.io/v1 and v1beta1 have the same fields. Objects
+ * are stored as v1beta1, which released clusters hold.
+ */
+import type { ResourceDefinition } from '../../definition.ts';
 import type {
   MutatingAdmissionPolicy,
   MutatingAdmissionPolicyBinding,
@@ -57,3 +61,22 @@ const bindingDefinition = defineKind({
 });
 
 export const mutatingAdmissionPolicyDefinitions = [policyDefinition, bindingDefinition] as const;
+
+export const mutatingAdmissionPolicyV1Definitions = mutatingAdmissionPolicyDefinitions.map(asV1);
+
+function asV1(beta: ResourceDefinition): ResourceDefinition {
+  const { group, version, kind, resource } = beta;
+  return {
+    ...beta,
+    version: 'v1',
+    schema: beta.schema.replace(`.${version}.`, '.v1.'),
+    stored: {
+      group,
+      version,
+      kind,
+      resource,
+      toStored: (object) => ({ ...object, apiVersion: `${group}/${version}` }),
+      fromStored: (object) => ({ ...object, apiVersion: `${group}/v1` }),
+    },
+  };
+}

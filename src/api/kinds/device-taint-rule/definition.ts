@@ -1,0 +1,68 @@
+/** resource.k8s.io/v1 DeviceTaintRule: taints the devices that it selects, as if their driver had. */
+import type { FieldError } from '../../definition.ts';
+import type { DeviceTaintRule } from '../../generated/types/resource-v1.ts';
+import { validateConditions } from '../../meta/conditions.ts';
+import { fieldRequired } from '../../meta/field-error.ts';
+import { dns1123Label, dns1123Subdomain, validLabelValue, validQualifiedName } from '../../meta/names.ts';
+import { timestampOf } from '../../meta/timestamp.ts';
+import { column } from '../../table/column.ts';
+import { ageOf } from '../../table/duration.ts';
+import { atMost, matches, requiredName, requiredOneOf } from '../checks.ts';
+import { defineKind, statusSubresource } from '../define.ts';
+import { validateDriverName } from '../persistent-volume/validate-source.ts';
+import { firstGeneration, keepAllButStatus, keepStatus, moveGeneration, typedStrategy } from '../strategy.ts';
+
+const kind = { group: 'resource.k8s.io', version: 'v1', kind: 'DeviceTaintRule' } as const;
+const maxConditions = 8;
+const text = column<DeviceTaintRule>;
+
+export const deviceTaintRuleDefinition = defineKind({
+  ...kind,
+  resource: 'devicetaintrules',
+  namespaced: false,
+  needsResourceVersion: true,
+  subresources: [statusSubresource(kind)],
+  columns: [
+    text('Key', 'The key of the taint.', ({ spec }) => spec?.taint?.key ?? ''),
+    text('Value', 'The value of the taint.', ({ spec }) => spec?.taint?.value ?? ''),
+    text('Effect', 'The effect on claims that do not tolerate it.', ({ spec }) => spec?.taint?.effect ?? ''),
+    text('TimeAdded', 'Time since the taint was added.', ({ spec }) => ageOf(spec?.taint?.timeAdded)),
+  ],
+  strategy: typedStrategy<DeviceTaintRule>({
+    prepareForCreate(rule, { nowMs }) {
+      rule.status = {};
+      firstGeneration(rule);
+      if (rule.spec?.taint) rule.spec.taint.timeAdded ??= timestampOf(nowMs);
+    },
+    prepareForUpdate(rule, old, { nowMs }) {
+      keepStatus(rule, old);
+      const [taint, before] = [rule.spec?.taint, old.spec?.taint];
+      // Toleration periods count from the change of effect.
+      const isRestarted = taint?.effect !== before?.effect && taint?.timeAdded === before?.timeAdded;
+      if (taint && (isRestarted || !taint.timeAdded)) taint.timeAdded = timestampOf(nowMs);
+      moveGeneration(rule, old);
+    },
+    prepareForStatusUpdate: keepAllButStatus,
+    validate: validateRule,
+    validateStatusUpdate: ({ status }) => [
+      ...validateConditions(status?.conditions, 'status.conditions'),
+      ...atMost('status.conditions', status?.conditions, maxConditions),
+    ],
+  }),
+});
+
+function validateRule({ spec }: DeviceTaintRule): FieldError[] {
+  const { driver, pool, device } = spec?.deviceSelector ?? {};
+  const field = 'spec.deviceSelector';
+  // An empty value must not pass for an absent one, which would select every device.
+  const empty = Object.entries({ driver, pool, device }).filter(([, value]) => value === '');
+  return [
+    ...empty.map(([name]) => fieldRequired(`${field}.${name}`)),
+    ...validateDriverName(`${field}.driver`, driver),
+    ...(pool ? pool.split('/').flatMap((part) => requiredName(`${field}.pool`, part, dns1123Subdomain)) : []),
+    ...matches(`${field}.device`, device, dns1123Label),
+    ...requiredName('spec.taint.key', spec?.taint?.key, validQualifiedName),
+    ...matches('spec.taint.value', spec?.taint?.value, validLabelValue),
+    ...requiredOneOf('spec.taint.effect', spec?.taint?.effect, ['NoExecute', 'NoSchedule', 'None']),
+  ];
+}

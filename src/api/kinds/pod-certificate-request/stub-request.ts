@@ -1,0 +1,43 @@
+/** The stub PKCS #10 request (RFC 2986) of a PodCertificateRequest: a public key, and proof of the private one. */
+import { constants, createPublicKey, type KeyObject, verify } from 'node:crypto';
+import { derElements, type SignedParts, signedParts } from '../../meta/der.ts';
+
+export interface StubRequest extends SignedParts {
+  readonly publicKey: KeyObject;
+}
+
+const rsaPss = '2a864886f70d01010a';
+/** Digests by the encoded identifier of the signature algorithm. Ed25519 takes none. */
+const digests = new Map<string, readonly (string | null)[]>([
+  ['2b6570', [null]],
+  ['2a8648ce3d040302', ['sha256']],
+  ['2a8648ce3d040303', ['sha384']],
+  ['2a8648ce3d040304', ['sha512']],
+  ['2a864886f70d01010b', ['sha256']],
+  ['2a864886f70d01010c', ['sha384']],
+  ['2a864886f70d01010d', ['sha512']],
+  [rsaPss, ['sha256', 'sha384', 'sha512']],
+]);
+
+/** Undefined if the bytes are not a request. */
+export function parseStubRequest(der: Buffer): StubRequest | undefined {
+  const parts = signedParts(der);
+  const [, , key] = (parts && derElements(parts.signed.content)) ?? [];
+  if (!parts || !key) return undefined;
+  try {
+    return { ...parts, publicKey: createPublicKey({ key: key.bytes, format: 'der', type: 'spki' }) };
+  } catch {
+    return undefined;
+  }
+}
+
+export function hasValidSignature({ signed, algorithm, signature, publicKey }: StubRequest): boolean {
+  const id = derElements(algorithm.content)?.[0]?.content.toString('hex') ?? '';
+  const key = id === rsaPss ? { key: publicKey, padding: constants.RSA_PKCS1_PSS_PADDING } : publicKey;
+  try {
+    return digests.get(id)?.some((digest) => verify(digest, signed.bytes, key, signature)) ?? false;
+  } catch {
+    // The algorithm does not fit the key.
+    return false;
+  }
+}
