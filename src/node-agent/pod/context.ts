@@ -3,6 +3,7 @@ import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { PodCgroups } from '../cgroups/cgroups.ts';
+import type { PodDevices } from '../devices/types.ts';
 import type { ProbeManager } from '../probes/probe-manager.ts';
 import type { DnsConfig, Runtime, RuntimeHandler } from '../runtime/runtime.ts';
 import type { VolumeLeases } from '../volumes/lease/volume-leases.ts';
@@ -48,6 +49,8 @@ export interface WorkerContext {
   readonly tokens?: PodTokens | undefined;
   /** Which of the runtime's handlers runs the pod; absent: the default one. @throws Error when there is none that could. */
   runtimeHandler?(pod: WantedPod): RuntimeHandler;
+  /** Absent on hollow nodes. */
+  readonly devices?: PodDevices | undefined;
   readonly userIds: UserIds;
   /** Of this pod among those that the node has admitted: whether it may start, and whether it may have other amounts. */
   admit(pod: WantedPod): Rejection | undefined;

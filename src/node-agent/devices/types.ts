@@ -1,0 +1,45 @@
+/** What pod workers need of the node's devices, whether a device plugin or a DRA driver provides them. */
+import type { Container, ResourceStatus } from '../../api/generated/types/core-v1.ts';
+import type { Resources } from '../../api/meta/pod-resources.ts';
+import type { WantedPod } from '../pod/types.ts';
+import type { Device, Mount } from '../runtime/runtime.ts';
+
+/** What is added to a container so that it can use its devices. */
+export interface ContainerEdits {
+  readonly env: Readonly<Record<string, string>>;
+  readonly mounts: readonly Mount[];
+  readonly devices: readonly (Device & { readonly permissions: string })[];
+  readonly annotations: Readonly<Record<string, string>>;
+  /** Fully qualified CDI names, such as `vendor.com/gpu=0`. */
+  readonly cdiDevices: readonly string[];
+}
+
+/** A pod cannot have its devices yet. The step is retried. */
+export class DeviceError extends Error {
+  override readonly name = 'DeviceError';
+  /** The reason of the pod's event. */
+  readonly reason: 'FailedAllocateDevices' | 'FailedPrepareDynamicResources';
+
+  constructor(reason: DeviceError['reason'], cause: unknown) {
+    super(cause instanceof Error ? cause.message : String(cause), { cause });
+    this.reason = reason;
+  }
+}
+
+/** The calls for one pod must not overlap. Each is idempotent, and returns at once for a pod without devices. */
+export interface PodDevices {
+  /** Call before each sandbox is created, when no container of the pod runs. @throws DeviceError */
+  prepare(pod: WantedPod): Promise<void>;
+  /** Call before each container is created. @throws Error when the container would run without a device */
+  editsFor(pod: WantedPod, container: Container): Promise<ContainerEdits | undefined>;
+  /** Call when no container of the pod runs or will run again. @throws Error when a driver has not released them */
+  release(podUid: string): Promise<void>;
+  /** True until {@link release} has succeeded. */
+  holds(podUid: string): boolean;
+  /** The UIDs of all pods that hold devices. */
+  holders(): string[];
+  /** The container's `allocatedResourcesStatus`. */
+  healthOf(pod: WantedPod, container: Container): ResourceStatus[];
+  /** For admission: the devices that are healthy or in use, for each resource whose plugin is connected. */
+  usable(): Resources;
+}
