@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
+import type { ClusterRole, PolicyRule } from '../api/generated/types/rbac-v1.ts';
 import { logPipelineDefinition } from '../api/log-pipelines/definition.ts';
 import { resources } from '../api/types.ts';
 import { snapshotDefinitions } from '../api/volume-snapshots/definitions.ts';
 import { snapshotResources, type VolumeSnapshot } from '../api/volume-snapshots/types.ts';
+import { rbacResources } from './authorization/rbac/policy.ts';
 import { ensureBootstrapObjects } from './bootstrap.ts';
 import { createTestApi } from './testing/test-api.ts';
 
@@ -75,4 +77,16 @@ test('the kind LogPipeline of an earlier version learns new fields, once', async
   await client.update(definitions, earlier);
   await ensureBootstrapObjects(client);
   expect((await read()).spec).toEqual(made.spec);
+});
+
+test('default roles of an older release gain the rules and bindings of this one', async () => {
+  const { client } = await createTestApi({ policy: true });
+  const [scheduler, discovery] = [{ name: 'system:kube-scheduler' }, { name: 'system:cluster-trust-bundle-discovery' }];
+  const role = await client.get<ClusterRole>(rbacResources.clusterRoles, scheduler);
+  const isNew = (rule: PolicyRule) => rule.resources?.includes('resourceclaims/binding');
+  await client.update(rbacResources.clusterRoles, { ...role, rules: role.rules!.filter((rule) => !isNew(rule)) });
+  await client.delete(rbacResources.clusterRoleBindings, discovery);
+  await ensureBootstrapObjects(client);
+  expect((await client.get<ClusterRole>(rbacResources.clusterRoles, scheduler)).rules?.some(isNew)).toBe(true);
+  await client.get(rbacResources.clusterRoleBindings, discovery);
 });

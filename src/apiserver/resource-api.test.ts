@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Deployment } from '../api/generated/types/apps-v1.ts';
 import type { ConfigMap, Pod, Service } from '../api/generated/types/core-v1.ts';
 import type { ApiError } from '../api/status.ts';
-import { resources } from '../api/types.ts';
+import { type KubernetesObject, resources } from '../api/types.ts';
 import { Informer } from '../client/informer.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { createLocalClient } from './local-client.ts';
@@ -427,6 +427,8 @@ test('amounts of CPU and memory are changed through the resize subresource, and 
   const { client } = await createTestApi();
   const amounts = (cpu: string) => ({ requests: { cpu, memory: '1Mi' }, limits: { cpu, memory: '1Mi' } });
   const containers = [{ name: 'app', image: 'app:1', resources: amounts('1') }];
+  const status = { allocatable: { cpu: '4', memory: '1Gi' } };
+  await client.create<KubernetesObject>(resources.nodes, { metadata: { name: 'n1' }, status });
   await client.create(resources.pods, { ...pod('a'), spec: { nodeName: 'n1', containers } });
   const resize = (list: object[]) =>
     client.patch<Pod>(resources.pods, key, 'strategic', { spec: { containers: list } }, 'resize');

@@ -6,7 +6,7 @@ import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource } from '../api/types.ts';
 import type { ApiCore } from './core.ts';
 import { forbidden, methodNotAllowed, resourceNotServed } from './errors.ts';
-import type { RequestContext } from './types.ts';
+import type { Attributes, RequestContext } from './types.ts';
 
 export interface Target {
   readonly resource: GroupVersionResource;
@@ -82,15 +82,18 @@ export async function authorize(
     path: '',
   });
   if (decision.allowed) return;
+  throw forbidden(resource, target.name ?? '', denial({ ...target, user: context.user, verb }, decision.reason));
+}
+
+/** Upstream's sentence for a refused request. `reason` is the authorizer's. */
+export function denial(
+  { user, verb, resource, subresource, namespace }: Target & Pick<Attributes, 'user' | 'verb'>,
+  reason: string,
+): string {
   const full = subresource === undefined ? resource.resource : `${resource.resource}/${subresource}`;
-  const scope =
-    namespace === undefined || namespace === '' ? 'at the cluster scope' : `in the namespace "${namespace}"`;
-  const why = decision.reason === '' ? '' : `: ${decision.reason}`;
-  throw forbidden(
-    resource,
-    target.name ?? '',
-    `User "${context.user.name}" cannot ${verb} resource "${full}" in API group "${resource.group}" ${scope}${why}`,
-  );
+  const scope = namespace ? `in the namespace "${namespace}"` : 'at the cluster scope';
+  const why = reason === '' ? '' : `: ${reason}`;
+  return `User "${user.name}" cannot ${verb} resource "${full}" in API group "${resource.group}" ${scope}${why}`;
 }
 
 /** A collection of one, by field selector, is that one: rules with resource names count. */

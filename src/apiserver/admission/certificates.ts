@@ -5,6 +5,7 @@ import { forbidden } from '../errors.ts';
 import { type Authorizer, identities } from '../types.ts';
 import { requestedSubject } from './requested-subject.ts';
 import { concerns, isAbout, objectOf } from './scope.ts';
+import { mayUseSigner } from './signers.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './types.ts';
 
 const requests = { group: 'certificates.k8s.io', resource: 'certificatesigningrequests' };
@@ -63,16 +64,10 @@ function statusOf(object: AdmissionRequest['object']) {
   return (object as CertificateSigningRequest | undefined)?.status;
 }
 
-/** By the name of the signer, or of all signers of its domain. */
 async function checkSigner(authorizer: Authorizer, request: AdmissionRequest, verb: 'approve' | 'sign'): Promise<void> {
   // What the requester claims now must not open a way.
   const { signerName } = (request.oldObject as unknown as CertificateSigningRequest).spec;
-  const domain = signerName.slice(0, signerName.indexOf('/'));
-  for (const name of [signerName, `${domain}/*`]) {
-    const resource = { group: 'certificates.k8s.io', version: '*', resource: 'signers' };
-    const decision = await authorizer.authorize({ user: request.user, verb, resource, name, path: '' });
-    if (decision.allowed) return;
-  }
+  if (await mayUseSigner(authorizer, request.user, verb, signerName)) return;
   const why = `user not permitted to ${verb} requests with signerName ${JSON.stringify(signerName)}`;
   throw forbidden(request.definition, request.name, why);
 }

@@ -8,15 +8,18 @@ import { addonEscalation } from './addon-escalation.ts';
 import { alwaysPullChangedImages, alwaysPullImages } from './always-pull-images.ts';
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
 import { claimResize } from './claim-resize.ts';
+import { claimStatusAccess } from './claim-status-access.ts';
 import type { AdmissionConfig } from './config.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
 import { defaultTolerations } from './default-tolerations.ts';
 import { denyServiceExternalIps } from './deny-external-ips.ts';
+import { deviceAdminAccess } from './device-admin-access.ts';
 import { eventRateLimit } from './event-rate-limit.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeRestriction } from './node-restriction.ts';
 import { nodeTaint } from './node-taint.ts';
+import { podResize } from './pod-resize.ts';
 import { podSecurity } from './pod-security.ts';
 import { mutatingPolicies } from './policies/mutating-policies.ts';
 import { paramAccess } from './policies/param-access.ts';
@@ -25,6 +28,7 @@ import { priority } from './priority.ts';
 import { resourceQuota } from './resource-quota.ts';
 import { runtimeClass } from './runtime-class.ts';
 import { serviceAccount } from './service-account.ts';
+import { podCertificateSigning, trustBundleAttest } from './signers.ts';
 import { storageProtection } from './storage-protection.ts';
 import { topologyLabels } from './topology-labels.ts';
 import type { AdmissionPlugin } from './types.ts';
@@ -59,10 +63,15 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     runtimeClass(store),
     certificateApproval(authorizer),
     certificateSigning(authorizer),
+    trustBundleAttest(authorizer),
+    podCertificateSigning(authorizer),
     certificateSubjectRestriction,
     defaultIngressClass(store),
     ...(config.denyServiceExternalIPs ? [denyServiceExternalIps] : []),
     topologyLabels(store, options.held),
+    podResize(store),
+    deviceAdminAccess(store),
+    claimStatusAccess(authorizer),
     paramAccess(options),
     addonEscalation(authorizer),
     ...others,

@@ -129,7 +129,7 @@ describe('a token', () => {
   test('has an audience that the pod, its drivers or a role name', async () => {
     for (const audience of ['vault', 'of-claim', 'inline', 'registry.trimast.io']) await token([audience]);
     await expect(token(['vault', 'inline'])).rejects.toThrow('0 or 1 audiences');
-    await expect(token(['unused'])).rejects.toThrow('audience "unused" not found in pod spec');
+    await expect(token(['unused'])).rejects.toThrow('not authorized to request tokens for audience "unused"');
     const rbac = 'rbac.authorization.k8s.io';
     const rules = [{ verbs: ['request-serviceaccounts-token-audience'], apiGroups: [''], resources: ['unused'] }];
     await add(of(rbac, 'roles'), 'Role', key('audience'), { rules });

@@ -9,6 +9,7 @@ import { forbidden } from '../errors.ts';
 import { type Authorizer, identities } from '../types.ts';
 import { admitNode } from './node-rules/nodes.ts';
 import { admitCsiNode, admitLease, admitSigningRequest, admitSlice } from './node-rules/own-objects.ts';
+import { admitPodCertificateRequest } from './node-rules/pod-certificates.ts';
 import { admitPod } from './node-rules/pods.ts';
 import type { NodeRule } from './node-rules/rule.ts';
 import { admitClaim, admitPipelineStatus } from './node-rules/statuses.ts';
@@ -21,6 +22,7 @@ const rules: Readonly<Record<string, NodeRule>> = {
   '/persistentvolumeclaims': admitClaim,
   '/serviceaccounts': admitToken,
   'certificates.k8s.io/certificatesigningrequests': admitSigningRequest,
+  'certificates.k8s.io/podcertificaterequests': admitPodCertificateRequest,
   'coordination.k8s.io/leases': admitLease,
   'storage.k8s.io/csinodes': admitCsiNode,
   'resource.k8s.io/resourceslices': admitSlice,
@@ -29,7 +31,7 @@ const rules: Readonly<Record<string, NodeRule>> = {
 
 const grantsNothing: Authorizer = { authorize: () => ({ allowed: false, reason: '' }) };
 
-/** `authorizer` decides on token audiences that a pod does not name. */
+/** `authorizer` decides on token audiences and signers that a pod does not name. */
 export function nodeRestriction(store: Pick<Store, 'get'>, authorizer: Authorizer = grantsNothing): AdmissionPlugin {
   return {
     name: 'NodeRestriction',

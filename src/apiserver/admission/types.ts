@@ -29,6 +29,8 @@ export interface AdmissionRequest {
   readonly oldObject?: KubernetesObject | undefined;
   /** Of `object`, where it is not the definition's. */
   readonly kind?: GroupVersionKind | undefined;
+  /** An UPDATE that was authorized with the verb `patch`. */
+  readonly isPatch?: boolean | undefined;
   /** How the client wants it done. */
   readonly options?: WriteRequestOptions | DeleteRequest | undefined;
   readonly signal?: AbortSignal | undefined;

@@ -86,6 +86,7 @@ test.each<[verb: string, what: string, name?: string | undefined, fieldSelector?
   ['get', 'volumeattachments.storage.k8s.io', 'none'],
   ['get', 'resourceclaims.resource.k8s.io', 'other-claim-device'],
   ['patch', 'csinodes.storage.k8s.io', 'n2'],
+  ['patch', 'csinodes.storage.k8s.io/status', 'n1'],
   ['update', 'certificatesigningrequests.certificates.k8s.io/approval', 'x'],
   ['watch', 'resourceslices.resource.k8s.io'],
   ['get', 'pods', 'other'],

@@ -55,6 +55,7 @@ const judges: Readonly<Record<string, Judge>> = {
   persistentvolumes: gettable((store, _namespace, name, node) => usesVolume(store, name, node)),
   'volumeattachments.storage.k8s.io': gettable((store, _namespace, name, node) => isAttachedTo(store, name, node)),
   'resourceclaims.resource.k8s.io': gettable(usesResourceClaim),
+  'podcertificaterequests.certificates.k8s.io': podCertificateRequests,
   [`${logPipelines.resource}.${logPipelines.group}`]: pipelines,
 };
 
@@ -210,6 +211,8 @@ function leases({ verb, namespace, name }: Attributes, node: string): Decision {
 }
 
 function csiNodes({ verb, subresource, name }: Attributes, node: string): Decision {
+  // It holds only volume health, which is alpha and off.
+  if (subresource === 'status') return deny('CSINode status access requires CSIVolumeHealth feature');
   if (!ownVerbs.has(verb)) return deny('can only get, create, update, patch, or delete a CSINode');
   if (subresource !== undefined) return deny('cannot authorize CSINode subresources');
   if (verb === 'create' || name === node) return allowed;
@@ -226,7 +229,7 @@ function resourceSlices(attributes: Attributes, node: string, store: ObjectStore
     case 'update':
     case 'patch':
     case 'delete':
-      return related(isSliceOf, attributes, node, store);
+      return related(namesNode(sliceResource), attributes, node, store);
     case 'list':
     case 'watch':
     case 'deletecollection':
@@ -239,12 +242,30 @@ function resourceSlices(attributes: Attributes, node: string, store: ObjectStore
   }
 }
 
-const sliceResource = { group: 'resource.k8s.io', version: 'v1', resource: 'resourceslices' } as const;
+function podCertificateRequests(attributes: Attributes, node: string, store: ObjectStore): Decision {
+  const { verb, subresource, fieldSelector } = attributes;
+  if (subresource !== undefined) return deny('nodes may not access the status subresource of PodCertificateRequests');
+  if (verb === 'create') return allowed;
+  if (verb === 'get') return related(namesNode(certificateRequestResource), attributes, node, store);
+  if (!readVerbs.has(verb)) return deny(`nodes may not ${verb} podcertificaterequests`);
+  if (selects(fieldSelector, 'spec.nodeName', node)) return allowed;
+  return deny('can only list/watch podcertificaterequests with nodeName field selector');
+}
 
-function isSliceOf(store: ObjectStore, _namespace: string, name: string, node: string): boolean {
-  const item = store.get(objectKey(sliceResource, undefined, name));
-  const spec = item && (decodeLean(recordOf(item)).spec as { nodeName?: string } | undefined);
-  return spec?.nodeName === node;
+const sliceResource = { group: 'resource.k8s.io', resource: 'resourceslices', namespaced: false };
+const certificateRequestResource = {
+  group: 'certificates.k8s.io',
+  resource: 'podcertificaterequests',
+  namespaced: true,
+};
+
+/** The stored object has the node in `spec.nodeName`. */
+function namesNode(resource: typeof sliceResource): Relation {
+  return (store, namespace, name, node) => {
+    const item = store.get(objectKey(resource, resource.namespaced ? namespace : undefined, name));
+    const spec = item && (decodeLean(recordOf(item)).spec as { nodeName?: string } | undefined);
+    return spec?.nodeName === node;
+  };
 }
 
 function selects(fieldSelector: string | undefined, field: string, value: string): boolean {

@@ -7,6 +7,8 @@ import { createServiceAccountKey } from '../../pki/service-account-key.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { parseServiceAccountKeys } from '../authentication/service-account-keys.ts';
 import { ServiceAccountTokens } from '../authentication/service-account-tokens.ts';
+import { rbacGroup, rbacResources } from '../authorization/rbac/policy.ts';
+import type { PolicyRule } from '../authorization/rbac/rules.ts';
 import { ensureBootstrapObjects } from '../bootstrap.ts';
 import { createLocalClient, findObject } from '../local-client.ts';
 import { ResourceApi, type ResourceApiOptions } from '../resource-api.ts';
@@ -55,4 +57,14 @@ export function configMap(name: string, data: Record<string, string> = {}, label
 export function pod(name: string, nodeName?: string): KubernetesObject {
   const containers = [{ name: 'main', image: 'busybox' }];
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace: 'default' }, spec: { containers, nodeName } };
+}
+
+/** Gives a user the rule in the whole cluster. */
+export async function grant(client: ApiClient, name: string, rule: PolicyRule): Promise<UserInfo> {
+  const metadata = { generateName: 'granted-' };
+  const role = await client.create<KubernetesObject>(rbacResources.clusterRoles, { metadata, rules: [rule] });
+  const roleRef = { apiGroup: rbacGroup, kind: 'ClusterRole', name: role.metadata?.name };
+  const subjects = [{ kind: 'User', name }];
+  await client.create<KubernetesObject>(rbacResources.clusterRoleBindings, { metadata, roleRef, subjects });
+  return { name, groups: ['system:authenticated'] };
 }

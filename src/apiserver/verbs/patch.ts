@@ -23,9 +23,8 @@ export async function patchObject(
   if (kindOf(body) === 'apply') return applyObject(core, context, target, definition, body, options);
   checkPatchOptions(options);
   const patch = decodePatch(core, definition, body, context);
-  return replaceObject(core, context, target, definition, options, (current) =>
-    toStored(definition, patch(fromStored(definition, decodeFresh(current)))),
-  );
+  const derive = (current: ObjectRecord) => toStored(definition, patch(fromStored(definition, decodeFresh(current))));
+  return replaceObject(core, context, target, definition, options, derive, { patched: true });
 }
 
 /** Of a patch that is no apply. @throws ApiError Invalid */

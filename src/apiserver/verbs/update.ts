@@ -81,6 +81,8 @@ export interface Management {
   readonly through?: string | undefined;
   /** An apply: what `derive` gives has its managed fields already. */
   readonly applied?: boolean | undefined;
+  /** Any other kind of patch. */
+  readonly patched?: boolean | undefined;
   /** What the client sees of the object, if that is something else: admission sees it too. */
   readonly view?: ObjectView | undefined;
 }
@@ -136,6 +138,7 @@ export async function replaceObject(
       object: view ? view.of(object) : object,
       oldObject: view ? view.of(old) : old,
       kind: view?.kind,
+      isPatch: management.applied || management.patched,
       options,
     });
     await core.admission.mutate(request);

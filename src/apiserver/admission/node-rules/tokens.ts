@@ -56,7 +56,5 @@ async function requireGrant({ request, authorizer, refuse }: NodeRequest, audien
   const verb = 'request-serviceaccounts-token-audience';
   const resource = { group: '', version: 'v1', resource: audience };
   if ((await authorizer.authorize({ user, verb, resource, namespace, name, path: '' })).allowed) return;
-  refuse(
-    `audience "${audience}" not found in pod spec volume, ${user.name} is not authorized to request tokens for this audience`,
-  );
+  refuse(`${user.name} is not authorized to request tokens for audience "${audience}"`);
 }

@@ -191,7 +191,13 @@ test('a device that was given for a binding that failed is taken back when its n
 test('what a pod lacks is said, and it goes on when that is there', async () => {
   const world = await setUp({ a: ['x'] });
   const request = { deviceClassName: 'later', adminAccess: true };
+  const allowAdmin = (value: string) => {
+    const labels = { 'resource.kubernetes.io/admin-access': value };
+    return world.client.patch(resources.namespaces, { name: namespace }, 'merge', { metadata: { labels } });
+  };
+  await allowAdmin('true');
   await world.client.create(resources.resourceClaims, claimOf('watcher', { all: request }));
+  await allowAdmin('false');
   await world.run('p', sharing('watcher'));
   await expect
     .poll(world.places, patience)
@@ -200,8 +206,7 @@ test('what a pod lacks is said, and it goes on when that is there', async () => 
   await expect
     .poll(world.places, patience)
     .toEqual([expect.stringContaining('admin access to devices requires the label')]);
-  const labels = { 'resource.kubernetes.io/admin-access': 'true' };
-  await world.client.patch(resources.namespaces, { name: namespace }, 'merge', { metadata: { labels } });
+  await allowAdmin('true');
   await expect.poll(world.places, patience).toEqual(['a']);
 });
 
