@@ -1,0 +1,8 @@
+/** Extended resources: those with a domain outside `kubernetes.io`, which device plugins or administrators advertise. */
+
+/** Requests one device of the DeviceClass that follows the prefix. */
+export const deviceClassResourcePrefix = 'deviceclass.resource.kubernetes.io/';
+
+export function isExtendedResource(name: string): boolean {
+  return name.includes('/') && !name.includes('kubernetes.io/') && !name.startsWith('requests.');
+}
