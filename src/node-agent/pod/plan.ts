@@ -43,6 +43,7 @@ export type Step =
       readonly sandbox: Sandbox;
     }
   | { readonly do: 'remove-volumes' }
+  | { readonly do: 'release-devices' }
   /** Of containers that run and need no restart for it. */
   | { readonly do: 'resize'; readonly containers: readonly { readonly id: string; readonly container: Container }[] }
   | { readonly do: 'stop-containers'; readonly stops: readonly Stop[] }
@@ -73,6 +74,8 @@ export interface PlanInput {
   readonly hasData: boolean;
   /** The same of volumes, which go once the pod is over: what it wrote is no use to anybody, and the node may need the room. */
   readonly hasVolumes: boolean;
+  /** The pod holds devices. They are released once its sandbox has stopped for good. */
+  readonly hasDevices?: boolean;
   readonly nowMs: number;
   /** The fingerprint of a container's spec, as in its annotation. */
   readonly hashOf: (container: Container) => string;
@@ -145,6 +148,7 @@ function planComplete(input: PlanInput): Step {
   }
   const live = observed.sandboxes.find((sandbox) => sandbox.ready);
   if (live) return { do: 'stop-sandbox', id: live.id };
+  if (input.hasDevices) return { do: 'release-devices' };
   return planGarbage(observed) ?? planVolumesEnd(input);
 }
 
@@ -162,6 +166,8 @@ function planEnding(input: PlanInput, ending: Ending): Step {
   }
   const live = observed.sandboxes.find((sandbox) => sandbox.ready);
   if (live) return { do: 'stop-sandbox', id: live.id };
+  // A pod that has only lost its lease starts again, and its volumes must not wait for a device driver.
+  if (input.hasDevices && ending.kind !== 'no-lease') return { do: 'release-devices' };
   if (ending.kind !== 'gone') return planVolumesEnd(input);
   if (observed.containers.length > 0) {
     return { do: 'remove-containers', ids: observed.containers.map(({ id }) => id) };

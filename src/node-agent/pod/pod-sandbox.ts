@@ -1,4 +1,5 @@
 /** The sandbox of one pod: its network, its cgroup and the users that it runs as. */
+import { DeviceError } from '../devices/types.ts';
 import type { SandboxSpec } from '../runtime/runtime.ts';
 import type { CurrentPod } from './current-pod.ts';
 import { podDns } from './pod-dns.ts';
@@ -31,11 +32,19 @@ export class PodSandbox {
     }
   }
 
+  /** A sandbox that waits for devices is tried again at once. */
+  devicesChanged(): void {
+    if (this.#failure && this.#failure.reason !== 'FailedCreatePodSandBox')
+      this.#failure = { ...this.#failure, retryAtMs: 0 };
+  }
+
   /** Its id; undefined when it could not be made. */
   async create(attempt: number): Promise<string | undefined> {
     const { context, wanted, given } = this.#pod;
     const { runtime, userIds, node } = context;
     try {
+      // First: network drivers act on a prepared claim while the sandbox is created.
+      await context.devices?.prepare(wanted);
       await context.cgroups?.apply(given);
       const handler = context.runtimeHandler?.(wanted).name;
       for (const omission of podDns(wanted, node).omissions) this.#pod.event('Warning', 'DNSConfigForming', omission);
@@ -46,9 +55,12 @@ export class PodSandbox {
       this.#failure = undefined;
       return id;
     } catch (error) {
-      this.#failure = this.#pod.failure(this.#failure, 'FailedCreatePodSandBox', error);
-      const message = `Failed to create pod sandbox: ${this.#failure.message}`;
-      this.#pod.event('Warning', 'FailedCreatePodSandBox', message);
+      const [reason, what] =
+        error instanceof DeviceError
+          ? [error.reason, 'prepare devices']
+          : ['FailedCreatePodSandBox', 'create pod sandbox'];
+      this.#failure = this.#pod.failure(this.#failure, reason, error);
+      this.#pod.event('Warning', reason, `Failed to ${what}: ${this.#failure.message}`);
       return undefined;
     }
   }

@@ -27,8 +27,6 @@ import { allContainers, type Ending, type ObservedPod, type WantedPod } from './
 const MAX_SLEEP_MS = 3_600_000;
 /** For containers to end by themselves before the lease for their volumes is over. */
 const LEASE_GRACE_MS = 2_500;
-const DEVICES_NOT_PREPARED =
-  "This node's agent does not call drivers of devices: the pod runs without what its ResourceClaims were given. Such pods need a node with a kubelet.";
 
 export class PodWorker {
   readonly #context: WorkerContext;
@@ -144,6 +142,13 @@ export class PodWorker {
     this.wake();
   }
 
+  /** A device plugin or driver has come or gone, or the health of a device has changed. */
+  devicesChanged(): void {
+    this.#sandbox.devicesChanged();
+    this.#starts.objectsChanged();
+    this.wake();
+  }
+
   /** Look again. */
   wake(): void {
     this.#woken = true;
@@ -205,6 +210,7 @@ export class PodWorker {
       ending,
       hasData: this.#hasData,
       hasVolumes: this.#hasVolumes,
+      hasDevices: this.#context.devices?.holds(pod.uid) === true,
       nowMs: this.#context.clock.nowMs(),
       hashOf: containerHash,
     };
@@ -258,8 +264,6 @@ export class PodWorker {
     const rejection = this.seen.sandboxes.length === 0 ? this.#context.admit(this.pod) : undefined;
     if (rejection) this.#ending.rejected(rejection);
     else this.#isAdmitted = true;
-    if (this.#isAdmitted && this.pod.spec.resourceClaims?.length && this.#context.runtime.kind !== 'hollow')
-      this.#pod.event('Warning', 'DevicesNotPrepared', DEVICES_NOT_PREPARED);
   }
 
   #syncProbes(): void {
@@ -309,6 +313,8 @@ export class PodWorker {
         return runtime.stopSandbox(step.id);
       case 'remove-sandbox':
         return runtime.removeSandbox(step.id);
+      case 'release-devices':
+        return this.#releaseDevices();
       case 'remove-volumes':
         await this.#tellFailure(storage.removeVolumes(this.#pod.uid));
         volumeLeases?.released(this.#pod.uid);
@@ -324,6 +330,15 @@ export class PodWorker {
       case 'wait':
       case 'finished':
         return;
+    }
+  }
+
+  async #releaseDevices(): Promise<void> {
+    try {
+      await this.#context.devices?.release(this.#pod.uid);
+    } catch (error) {
+      this.#pod.event('Warning', 'FailedReleaseDevices', `Failed to release devices: ${(error as Error).message}`);
+      throw error;
     }
   }
 

@@ -83,6 +83,8 @@ export interface Device {
   readonly containerPath: string;
   readonly hostPath: string;
   readonly readOnly: boolean;
+  /** Cgroup permissions (`r`, `w`, `m`), which take precedence over `readOnly`. */
+  readonly permissions?: string;
 }
 
 export interface Mount {
@@ -157,6 +159,8 @@ export interface ContainerSpec {
   readonly stopSignal?: string;
   /** Absent: none. */
   readonly devices?: readonly Device[];
+  /** Fully qualified CDI names. A runtime without CDI silently ignores them. */
+  readonly cdiDevices?: readonly string[];
   readonly resources: ContainerResources;
   readonly security: ContainerSecurity;
 }

@@ -173,11 +173,12 @@ export function containerConfig(
       gidMappings: mappings,
       propagation: PROPAGATION[mount.propagation],
     })),
-    devices: (spec.devices ?? []).map(({ containerPath, hostPath, readOnly }) => ({
+    devices: (spec.devices ?? []).map(({ containerPath, hostPath, readOnly, permissions }) => ({
       containerPath,
       hostPath,
-      permissions: readOnly ? 'r' : 'mrw',
+      permissions: permissions ?? (readOnly ? 'r' : 'mrw'),
     })),
+    cdiDevices: (spec.cdiDevices ?? []).map((name) => ({ name })),
     labels: { ...spec.labels },
     annotations: { ...spec.annotations },
     logPath: spec.logPath,
