@@ -113,7 +113,8 @@ describe('Service', () => {
       "spec.ports[0].nodePort: Forbidden: may not be used when `type` is 'ClusterIP'",
     ]);
     expect(findings('Service', { spec: { type: 'Tunnel', ports: [{ port: 80 }] } })[0]).toContain('Unsupported value');
-    expect(kind('Service').strategy.validateName?.('1web')).toContain('DNS-1035');
+    expect(kind('Service').strategy.validateName?.('1web')).toBeUndefined();
+    expect(kind('Service').strategy.validateName?.('a.b')).toContain('RFC 1123 label');
   });
 
   test('an address stays: kept when left out, refused when changed', () => {

@@ -8,6 +8,18 @@ export function validIp(text: string): string | undefined {
   return isIP(text) > 0 && !text.includes('%') ? undefined : notAnIp;
 }
 
+const ipv4Mapped = new BlockList();
+ipv4Mapped.addSubnet('::ffff:0:0', 96, 'ipv6');
+
+function isIpv4Mapped(address: string): boolean {
+  return isIP(address) === 6 && ipv4Mapped.check(address, 'ipv6');
+}
+
+/** Also refuses IPv4 in IPv6 form, which programs assign to different families. */
+export function strictIpProblem(text: string): string | undefined {
+  return validIp(text) ?? (isIpv4Mapped(text) ? 'must not be an IPv4-mapped IPv6 address' : undefined);
+}
+
 export interface Cidr {
   readonly address: string;
   readonly bits: number;

@@ -27,10 +27,20 @@ function validateCompletions(spec: Partial<JobSpec>, before: Partial<JobSpec>): 
   return [fieldInvalid(field, spec.completions, 'can only be modified in tandem with spec.parallelism')];
 }
 
-/** The old template, with what may change before a suspended Job has ever started taken from the new one. */
+function hasSuspendedCondition({ status }: Job, value: 'True' | 'False'): boolean {
+  return status?.conditions?.some((one) => one.type === 'Suspended' && one.status === value) ?? false;
+}
+
+/** A suspended Job that has not started, or whose pods the controller has stopped. */
+function isIdle(job: Job): boolean {
+  if (!job.spec?.suspend) return false;
+  return !job.status?.startTime || (hasSuspendedCondition(job, 'True') && !job.status.active);
+}
+
+/** The old template. For an idle Job, it takes the new one's metadata, scheduling directives and container resources. */
 function comparableTemplate(old: Job, wanted: PodTemplateSpec | undefined): PodTemplateSpec | undefined {
   const template = old.spec?.template;
-  if (!old.spec?.suspend || old.status?.startTime || !template) return template;
+  if (!isIdle(old) || !template) return template;
   const result = structuredClone(template);
   result.spec ??= { containers: [] };
   const copy = <T extends object, K extends keyof T>(target: T, source: T | undefined, field: K) => {
@@ -40,6 +50,11 @@ function comparableTemplate(old: Job, wanted: PodTemplateSpec | undefined): PodT
   };
   for (const field of ['nodeSelector', 'tolerations', 'schedulingGates'] as const) {
     copy(result.spec, wanted?.spec, field);
+  }
+  for (const list of ['initContainers', 'containers'] as const) {
+    for (const [index, container] of (result.spec[list] ?? []).entries()) {
+      copy(container, wanted?.spec?.[list]?.[index], 'resources');
+    }
   }
   const affinity = { ...result.spec.affinity };
   copy(affinity, wanted?.spec?.affinity, 'nodeAffinity');
@@ -82,7 +97,9 @@ export function validateJobStatusUpdate(job: Job, old: Job): FieldError[] {
   if (finished) {
     wrong((status.active ?? 0) > 0, 'active>0 is invalid for finished job', 'status.active');
     wrong((status.terminating ?? 0) > 0, 'terminating>0 is invalid for finished job', 'status.terminating');
-    if (!status.startTime) errors.push(fieldRequired('status.startTime', 'startTime is required for finished job'));
+    const neverRan = job.spec?.suspend === true && job.spec.completions === 0;
+    if (!status.startTime && !neverRan)
+      errors.push(fieldRequired('status.startTime', 'startTime is required for finished job'));
     const { failed = [], succeeded = [] } = status.uncountedTerminatedPods ?? {};
     wrong(failed.length + succeeded.length > 0, 'must be empty for finished job', 'status.uncountedTerminatedPods');
   }
@@ -105,8 +122,9 @@ export function validateJobStatusUpdate(job: Job, old: Job): FieldError[] {
   if (before.completionTime && status.completionTime) {
     errors.push(...immutable('status.completionTime', status.completionTime, before.completionTime));
   }
-  if (before.startTime && before.startTime !== status.startTime && !job.spec?.suspend) {
-    errors.push(fieldRequired('status.startTime', 'startTime cannot be removed for unsuspended job'));
+  const isResuming = hasSuspendedCondition(old, 'True') && hasSuspendedCondition(job, 'False');
+  if (before.startTime && before.startTime !== status.startTime && !job.spec?.suspend && !isResuming) {
+    errors.push(fieldInvalid('status.startTime', status.startTime, 'field is immutable for unsuspended job once set'));
   }
   return [...errors, ...validateIndexLists(job)];
 }

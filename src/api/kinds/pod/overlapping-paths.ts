@@ -1,5 +1,6 @@
 /** Two keys of one volume under the same path, or one below the other: the later one hides the earlier, or the volume cannot be made. */
 import type { Volume, VolumeProjection } from '../../generated/types/core-v1.ts';
+import { certificatePaths } from './validate-certificate-sources.ts';
 
 interface PlacedPath {
   readonly path: string;
@@ -34,6 +35,10 @@ function projectedPaths(source: VolumeProjection): PlacedPath[] {
     ...placed(downwardAPI?.items, 'DownwardAPI'),
     ...placed(serviceAccountToken && [serviceAccountToken], 'ServiceAccountToken'),
     ...placed(bundle && [bundle], `ClusterTrustBundle "${bundle?.name ?? bundle?.signerName ?? ''}"`),
+    ...placed(
+      certificatePaths(source.podCertificate).map((path) => ({ path })),
+      'PodCertificate',
+    ),
   ];
 }
 

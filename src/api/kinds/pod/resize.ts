@@ -1,13 +1,13 @@
-/** PUT or PATCH of `pods/NAME/resize`: other amounts of CPU and memory for containers that exist; everything else stays. */
+/** PUT or PATCH of `pods/NAME/resize`: other amounts of CPU and memory for the pod and its containers; everything else stays. */
 import type { FieldError } from '../../definition.ts';
-import type { Container, Pod, ResourceRequirements } from '../../generated/types/core-v1.ts';
+import type { Container, Pod, PodSpec, ResourceRequirements } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid } from '../../meta/field-error.ts';
 import { keepAllButStatus, keepField, moveGeneration, sameJson } from '../strategy.ts';
+import { hasAmounts, setPodLevelDefaults, validatePodLevelResources } from './pod-level-resources.ts';
 import { qosClass } from './qos.ts';
 import { validatePod } from './validate.ts';
 
 const mirrorAnnotation = 'kubernetes.io/config.mirror';
-const onlyAmounts = 'only cpu and memory resources are mutable';
 
 type Lists = 'containers' | 'initContainers';
 
@@ -22,6 +22,8 @@ export function prepareResize(pod: Pod, old: Pod): void {
   pod.spec = { ...old.spec, containers: mergeAmounts(wanted.containers, old.spec?.containers) ?? [] };
   const initContainers = mergeAmounts(wanted.initContainers, old.spec?.initContainers);
   if (initContainers) pod.spec.initContainers = initContainers;
+  if (spec?.resources) pod.spec.resources = spec.resources;
+  setPodLevelDefaults(pod.spec);
   moveGeneration(pod, old);
 }
 
@@ -53,11 +55,7 @@ export function validateResize(pod: Pod, old: Pod): FieldError[] {
   if (running && !running.resources) {
     errors.push(fieldForbidden('spec', 'Pod running on node without support for resize'));
   }
-  if (hasAmounts(pod.spec.resources) || hasAmounts(old.spec.resources)) {
-    const why =
-      'resize of pods with pod-level resources is forbidden when InPlacePodLevelResourcesVerticalScalingEnabled feature gate is disabled';
-    return [...errors, fieldForbidden('', why)];
-  }
+  errors.push(...validatePodLevel(pod.spec, old.spec));
   for (const list of ['initContainers', 'containers'] as const) {
     const order = validateOrder(pod, old, list);
     if (order.length > 0) return [...errors, ...order];
@@ -66,8 +64,14 @@ export function validateResize(pod: Pod, old: Pod): FieldError[] {
   return errors;
 }
 
-function hasAmounts(resources: ResourceRequirements | undefined): boolean {
-  return Object.keys({ ...resources?.requests, ...resources?.limits }).length > 0;
+function validatePodLevel(spec: PodSpec, old: PodSpec): FieldError[] {
+  if (!hasAmounts(spec.resources) && !hasAmounts(old.resources)) return [];
+  const errors = [
+    ...validatePodLevelResources(spec, 'spec'),
+    ...validateNoneRemoved(spec.resources, old.resources, 'spec.resources', 'pod-level resource'),
+  ];
+  if (sameJson(fixedResources(spec.resources), fixedResources(old.resources))) return errors;
+  return [...errors, fieldForbidden('spec', 'only cpu and memory resources are mutable at pod-level')];
 }
 
 function validateOrder(pod: Pod, old: Pod, list: Lists): FieldError[] {
@@ -84,28 +88,39 @@ function validateOrder(pod: Pod, old: Pod, list: Lists): FieldError[] {
 function validateList(pod: Pod, old: Pod, list: Lists): FieldError[] {
   return (pod.spec?.[list] ?? []).flatMap((container, i) => {
     const before = old.spec![list]![i]!;
-    const isSidecar = list === 'initContainers' && container.restartPolicy === 'Always';
-    if (list === 'initContainers' && !isSidecar) {
-      if (sameJson(container, before)) return [];
-      return [fieldForbidden('spec', 'resources for non-sidecar init containers are immutable')];
+    const field = `spec.${list}[${i}]`;
+    const errors = validateNoneRemoved(container.resources, before.resources, `${field}.resources`, 'resource');
+    if (!sameJson(fixedResources(container.resources), fixedResources(before.resources))) {
+      errors.push(
+        list === 'containers'
+          ? fieldForbidden('spec', 'only cpu and memory resources are mutable')
+          : fieldForbidden(field, 'only cpu and memory resources for init or sidecar containers are mutable'),
+      );
     }
-    const errors = (['requests', 'limits'] as const).flatMap((amounts) => {
-      const now = container.resources?.[amounts] ?? {};
-      const removed = Object.keys(before.resources?.[amounts] ?? {}).some((name) => now[name] === undefined);
-      const why = `resource ${amounts} cannot be removed`;
-      return removed ? [fieldForbidden(`spec.${list}[${i}].resources.${amounts}`, why)] : [];
-    });
-    if (sameJson(otherAmounts(container), otherAmounts(before))) return errors;
-    return [
-      ...errors,
-      fieldForbidden('spec', isSidecar ? `${onlyAmounts.replace(' are', ' for sidecar containers are')}` : onlyAmounts),
-    ];
+    const runsOnce = list === 'initContainers' && container.restartPolicy !== 'Always';
+    const restarts = container.resizePolicy?.some(({ restartPolicy }) => restartPolicy === 'RestartContainer');
+    if (runsOnce && restarts && !sameJson(container, before)) {
+      const detail = 'non-sidecar init containers with a resize policy of RestartContainer cannot be resized';
+      errors.push(fieldForbidden(field, detail));
+    }
+    return errors;
   });
 }
 
-/** The container without what a resize may change. */
-function otherAmounts({ resources, resizePolicy: _, ...rest }: Container): object {
+function validateNoneRemoved(
+  resources: ResourceRequirements | undefined,
+  old: ResourceRequirements | undefined,
+  field: string,
+  subject: string,
+): FieldError[] {
+  return (['requests', 'limits'] as const)
+    .filter((list) => Object.keys(old?.[list] ?? {}).some((name) => resources?.[list]?.[name] === undefined))
+    .map((list) => fieldForbidden(`${field}.${list}`, `${subject} ${list} cannot be removed`));
+}
+
+/** The part that a resize may not change. */
+function fixedResources({ requests, limits, claims }: ResourceRequirements = {}): object {
   const other = (list: Readonly<Record<string, string | number>> | undefined) =>
     Object.fromEntries(Object.entries(list ?? {}).filter(([name]) => name !== 'cpu' && name !== 'memory'));
-  return { ...rest, requests: other(resources?.requests), limits: other(resources?.limits) };
+  return { requests: other(requests), limits: other(limits), claims };
 }

@@ -13,6 +13,7 @@ import {
 import { nameWarnings } from '../workload/name-warnings.ts';
 import { takeAppArmorAnnotations } from './app-armor.ts';
 import { setPodDefaults } from './defaults.ts';
+import { setPodLevelDefaults } from './pod-level-resources.ts';
 import { qosClass } from './qos.ts';
 import { prepareResize, validateResize } from './resize.ts';
 import { validateNewPod, validatePod } from './validate.ts';
@@ -29,6 +30,7 @@ export const podStrategy = typedStrategy<Pod>({
   prepareForCreate(pod) {
     takeAppArmorAnnotations(pod);
     firstGeneration(pod);
+    if (pod.spec) setPodLevelDefaults(pod.spec);
     pod.status = { phase: 'Pending', qosClass: qosClass(pod) };
     if ((pod.spec?.schedulingGates?.length ?? 0) > 0) {
       const message = 'Scheduling is blocked due to non-empty scheduling gates';
@@ -40,6 +42,8 @@ export const podStrategy = typedStrategy<Pod>({
     keepStatus(pod, old);
     // Ephemeral containers have an endpoint of their own.
     if (pod.spec && old.spec) keepField(pod.spec, old.spec, 'ephemeralContainers');
+    // A client that does not know the field must not clear it.
+    if (pod.spec && old.spec && !pod.spec.resources) keepField(pod.spec, old.spec, 'resources');
     moveGeneration(pod, old);
   },
 
@@ -47,6 +51,10 @@ export const podStrategy = typedStrategy<Pod>({
     keepAllButStatus(pod, old);
     const qos = old.status?.qosClass;
     if (pod.status && !pod.status.qosClass && qos) pod.status.qosClass = qos;
+    // The scheduler and the claim controller write these, and older clients would drop them.
+    for (const field of ['resourceClaimStatuses', 'extendedResourceClaimStatus'] as const) {
+      if (pod.status && old.status && !pod.status[field]) keepField(pod.status, old.status, field);
+    }
   },
 
   leavesOld: true,

@@ -4,7 +4,7 @@ import type { Container, ContainerPort, PodSpec, VolumeMount } from '../../gener
 import { fieldDuplicate, fieldForbidden, fieldInvalid, fieldNotFound, fieldRequired } from '../../meta/field-error.ts';
 import { dns1123Label, validPortName } from '../../meta/names.ts';
 import { each, matches, oneOf, portNumber, required, requiredName, unique } from '../checks.ts';
-import { validateEnv } from './validate-env.ts';
+import { validateEnv, validateEnvFiles } from './validate-env.ts';
 import { validateHook, validateProbe } from './validate-probes.ts';
 import { validateResources } from './validate-resources.ts';
 import { validateContainerSecurity } from './validate-security.ts';
@@ -43,6 +43,7 @@ function validateContainer(container: Container, spec: PodSpec, field: string): 
     ]),
     ...validatePorts(container.ports, spec.hostNetwork === true, `${field}.ports`),
     ...validateEnv(container, field),
+    ...validateEnvFiles(container, spec.volumes, field),
     ...validateMounts(container.volumeMounts, spec, `${field}.volumeMounts`),
     ...validateProbe(container.livenessProbe, `${field}.livenessProbe`, true),
     ...validateProbe(container.readinessProbe, `${field}.readinessProbe`, false),

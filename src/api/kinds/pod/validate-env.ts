@@ -1,7 +1,7 @@
 /** Environment variables of a container. */
 import type { FieldError } from '../../definition.ts';
-import type { Container, EnvFromSource, EnvVar, EnvVarSource } from '../../generated/types/core-v1.ts';
-import { fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
+import type { Container, EnvFromSource, EnvVar, EnvVarSource, Volume } from '../../generated/types/core-v1.ts';
+import { fieldInvalid, fieldNotFound, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
 import { validConfigMapKey, validEnvVarName, validQualifiedName } from '../../meta/names.ts';
 import { each, matches, present, required, requiredName } from '../checks.ts';
 
@@ -25,6 +25,25 @@ export function validateEnv(container: Pick<Container, 'env' | 'envFrom'>, field
     ...each(`${field}.env`, container.env, validateVariable),
     ...each(`${field}.envFrom`, container.envFrom, validateEnvFrom),
   ];
+}
+
+/** A `fileKeyRef` must name a volume of the pod. */
+export function validateEnvFiles(
+  { env }: Container,
+  volumes: readonly Volume[] | undefined,
+  field: string,
+): FieldError[] {
+  return each(`${field}.env`, env, ({ valueFrom }, here) => {
+    if (!valueFrom?.fileKeyRef) return [];
+    const { volumeName = '', key, path } = valueFrom.fileKeyRef;
+    const at = `${here}.valueFrom.fileKeyRef`;
+    const isKnown = volumes?.some(({ name }) => name === volumeName);
+    return [
+      ...required(`${at}.key`, key),
+      ...(isKnown ? [] : [fieldNotFound(`${at}.volumeName`, volumeName)]),
+      ...required(`${at}.path`, path),
+    ];
+  });
 }
 
 function validateVariable(variable: EnvVar, field: string): FieldError[] {

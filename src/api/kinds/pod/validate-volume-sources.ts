@@ -9,6 +9,7 @@ import { each, required } from '../checks.ts';
 import { validateIscsi } from '../persistent-volume/validate-iscsi.ts';
 import { requiredParts, validateDriverName } from '../persistent-volume/validate-source.ts';
 import { validateClaimSpec } from '../persistent-volume-claim/validate.ts';
+import { validateCertificateSources } from './validate-certificate-sources.ts';
 import { localPath } from './validate-containers.ts';
 
 /** Those whose fields `validateVolumes` looks at. */
@@ -40,13 +41,13 @@ export function validateVolumeSources(volumes: readonly Volume[] | undefined, fi
 }
 
 function validateProjected({ sources }: ProjectedVolumeSource, field: string): FieldError[] {
-  return each(`${field}.sources`, sources, (source, here) => {
-    const errors = validateProjection(source, here, field);
-    if (Object.keys(source).length > 1) {
-      errors.push(fieldForbidden(here, 'may not specify more than 1 volume type per source'));
-    }
-    return errors;
-  });
+  const errors = each(`${field}.sources`, sources, (source, here) => [
+    ...validateProjection(source, here, field),
+    ...(Object.keys(source).length > 1
+      ? [fieldForbidden(here, 'may not specify more than 1 volume type per source')]
+      : []),
+  ]);
+  return [...errors, ...validateCertificateSources(sources ?? [], field)];
 }
 
 /** `volume`: where Kubernetes says that a token has no path. */

@@ -18,6 +18,8 @@ import { deprecatedNodeLabel, nodeTermWarnings } from '../node-label-warnings.ts
 import { claimSpecWarnings, fractionWarnings, oldVolumeWarnings } from '../volume/warnings.ts';
 import { takenAnnotationWarnings, templateAppArmorWarnings } from './app-armor.ts';
 import { overlappingPathWarnings } from './overlapping-paths.ts';
+import { containersOf, type PlacedContainer } from './placed-containers.ts';
+import { toleratedErrorWarnings } from './tolerated-errors.ts';
 
 type Warnings = string[];
 
@@ -93,21 +95,8 @@ function warningsOf(meta: ObjectMeta | undefined, spec: PodSpec | undefined, pla
       ipWarnings(`${place.spec}.dnsConfig.nameservers[${index}]`, address),
     ),
     ...(spec.hostAliases ?? []).flatMap(({ ip }, index) => ipWarnings(`${place.spec}.hostAliases[${index}].ip`, ip)),
+    ...toleratedErrorWarnings(spec, place.spec),
   ];
-}
-
-interface PlacedContainer {
-  readonly container: Container;
-  readonly field: string;
-}
-
-function containersOf(spec: PodSpec, field: string): PlacedContainer[] {
-  return (['initContainers', 'containers', 'ephemeralContainers'] as const).flatMap((list) =>
-    (spec[list] ?? []).map((container, index) => ({
-      container: container as Container,
-      field: `${field}.${list}[${index}]`,
-    })),
-  );
 }
 
 function placementWarnings(spec: PodSpec, field: string): Warnings {

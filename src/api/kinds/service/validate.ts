@@ -4,7 +4,7 @@ import type { FieldError } from '../../definition.ts';
 import type { Service, ServicePort, ServiceSpec } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { parseCidr } from '../../meta/ip.ts';
-import { dns1035Label, dns1123Label, dns1123Subdomain, validQualifiedName } from '../../meta/names.ts';
+import { dns1123Label, dns1123Subdomain, validQualifiedName } from '../../meta/names.ts';
 import { validateLabels } from '../../meta/object-meta.ts';
 import { cidrWarnings, ipWarnings } from '../address-warnings.ts';
 import { each, matches, oneOf, portNumber, portNumberOrName, requiredName, unique } from '../checks.ts';
@@ -14,7 +14,7 @@ import { headless } from './defaults.ts';
 const types = ['ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort'];
 const nodePortRange = { low: 30_000, high: 32_767 };
 
-export const validateServiceName = dns1035Label;
+export const validateServiceName = dns1123Label;
 
 export function validateService({ spec }: Service): FieldError[] {
   if (!spec) return [fieldRequired('spec.ports')];
@@ -206,6 +206,8 @@ export function serviceWarnings({ metadata, spec = {} }: Service): string[] {
   if (isHeadless && spec.sessionAffinity !== 'None')
     warnings.push('spec.SessionAffinity is ignored for headless services');
   warnings.push(...(spec.externalIPs ?? []).flatMap((ip, index) => ipWarnings(`spec.externalIPs[${index}]`, ip)));
+  if (hasExternalIps && !isHeadless && !isName)
+    warnings.push('spec.externalIPs is deprecated and may no longer be implemented in some clusters');
   warnings.push(...ipWarnings('spec.loadBalancerIP', spec.loadBalancerIP));
   for (const [index, range] of (spec.loadBalancerSourceRanges ?? []).entries())
     warnings.push(...cidrWarnings(`spec.loadBalancerSourceRanges[${index}]`, range));

@@ -2,12 +2,11 @@
 import type { FieldError } from '../../definition.ts';
 import type { StatefulSet, StatefulSetSpec } from '../../generated/types/apps-v1.ts';
 import type { PodTemplateSpec } from '../../generated/types/core-v1.ts';
-import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
+import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { isZeroShare } from '../../meta/int-or-string.ts';
 import { dns1123Label } from '../../meta/names.ts';
-import { countOrPercent, each, matches, notMoreThanAll, notNegative, oneOf } from '../checks.ts';
+import { countOrPercent, each, immutable, matches, notMoreThanAll, notNegative, oneOf } from '../checks.ts';
 import { validateClaimSpec } from '../persistent-volume-claim/validate.ts';
-import { sameJson } from '../strategy.ts';
 import { validateSelector, validateTemplate } from '../workload/validate-template.ts';
 
 const retention = ['Retain', 'Delete'];
@@ -76,24 +75,7 @@ function validateUpdateStrategy({ updateStrategy }: StatefulSetSpec): FieldError
   ];
 }
 
-const mutable = [
-  'replicas',
-  'ordinals',
-  'template',
-  'updateStrategy',
-  'revisionHistoryLimit',
-  'persistentVolumeClaimRetentionPolicy',
-  'minReadySeconds',
-] as const;
-
-export function validateStatefulSetUpdate(set: StatefulSet, old: StatefulSet): FieldError[] {
-  const fixed = (spec: StatefulSetSpec | undefined) => {
-    const rest: Record<string, unknown> = { ...spec };
-    for (const field of mutable) delete rest[field];
-    return rest;
-  };
-  if (sameJson(fixed(set.spec), fixed(old.spec))) return [];
-  const names = mutable.map((name) => `'${name}'`);
-  const list = `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-  return [fieldForbidden('spec', `updates to statefulset spec for fields other than ${list} are forbidden`)];
+export function validateStatefulSetUpdate({ spec }: StatefulSet, old: StatefulSet): FieldError[] {
+  const fixed = ['selector', 'volumeClaimTemplates', 'serviceName', 'podManagementPolicy'] as const;
+  return fixed.flatMap((name) => immutable(`spec.${name}`, spec?.[name], old.spec?.[name]));
 }

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { create, findings, kind } from '../testing/harness.ts';
+
+const exitCodes = { operator: 'In', values: [1] };
+const env = [{ name: 'A', valueFrom: { fileKeyRef: { volumeName: 'v', path: 'vars', key: 'A' } } }];
+
+function check(container: object, spec: object = {}) {
+  const pod = { metadata: { name: 'a' }, spec: { containers: [{ name: 'a', image: 'b', ...container }], ...spec } };
+  return { errors: findings('Pod', pod), warnings: kind('Pod').strategy.warnings!(create('Pod', pod), undefined) };
+}
+
+test('valid rules, policies and env files cause no warning', () => {
+  const container = {
+    env,
+    restartPolicy: 'Never',
+    restartPolicyRules: [{ action: 'RestartAllContainers', exitCodes }],
+    resizePolicy: [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }],
+    lifecycle: { preStop: { sleep: { seconds: 30 } } },
+  };
+  expect(check(container, { volumes: [{ name: 'v' }] })).toEqual({ errors: [], warnings: [] });
+});
+
+test.each([
+  ['must specify restartPolicy', { restartPolicyRules: [{ action: 'Restart', exitCodes }] }, {}],
+  ['action: Unsupported', { restartPolicy: 'Never', restartPolicyRules: [{ action: 'Retry', exitCodes }] }, {}],
+  ['exitCodes: Required', { restartPolicy: 'Never', restartPolicyRules: [{ action: 'Restart' }] }, {}],
+  ['resourceName: Unsupported', { resizePolicy: [{ resourceName: 'disk', restartPolicy: 'NotRequired' }] }, {}],
+  ['terminationGracePeriodSeconds (30)', { lifecycle: { preStop: { sleep: { seconds: 31 } } } }, {}],
+  ['must be of type emptyDir', { env }, { volumes: [{ name: 'v', configMap: { name: 'c' } }] }],
+  [
+    'aggregate container requests',
+    { resources: { requests: { cpu: '2' } } },
+    { resources: { requests: { cpu: '1' } } },
+  ],
+  ['IPv4-mapped', {}, { hostAliases: [{ ip: '::ffff:10.0.0.1' }] }],
+])('"%s" is a warning', (message, container, spec) => {
+  const { errors, warnings } = check(container, spec);
+  expect(errors).toEqual([]);
+  expect(warnings).toContainEqual(expect.stringContaining(message));
+});
+
+test('a fileKeyRef to a missing volume is refused', () => {
+  expect(check({ env }).errors).toEqual(['spec.containers[0].env[0].valueFrom.fileKeyRef.volumeName: Not found: "v"']);
+});

@@ -1,0 +1,88 @@
+/**
+ * Errors for which Kubernetes rejects a pod, and Trimast only warns. Earlier releases ran such pods, so a refusal
+ * would keep a stored workload from replacing them.
+ */
+import type { FieldError } from '../../definition.ts';
+import type { PodSpec } from '../../generated/types/core-v1.ts';
+import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
+import { strictIpProblem, validIp } from '../../meta/ip.ts';
+import { atMost, each, matches, oneOf, requiredOneOf, unique } from '../checks.ts';
+import { containersOf, type PlacedContainer } from './placed-containers.ts';
+import { validatePodLevelResources } from './pod-level-resources.ts';
+
+const maxRestartRules = 20;
+const maxExitCodes = 255;
+
+export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
+  const ambiguousIp = (text: string) => (validIp(text) ? undefined : strictIpProblem(text));
+  const errors = [
+    ...containersOf(spec, field).flatMap((placed) => [
+      ...validateRestartRules(placed),
+      ...validateResizePolicy(placed, spec),
+      ...validateSleepHooks(placed, spec),
+      ...validateEnvFileVolumes(placed, spec),
+    ]),
+    ...validatePodLevelResources(spec, field),
+    ...each(`${field}.dnsConfig.nameservers`, spec.dnsConfig?.nameservers, (ip, at) => matches(at, ip, ambiguousIp)),
+    ...each(`${field}.hostAliases`, spec.hostAliases, ({ ip }, at) => matches(`${at}.ip`, ip, ambiguousIp)),
+  ];
+  return errors.map((error) => `${error.field}: ${error.message} (Kubernetes rejects this)`);
+}
+
+function validateRestartRules({ container, field }: PlacedContainer): FieldError[] {
+  const { restartPolicy, restartPolicyRules: rules = [] } = container;
+  return [
+    ...(rules.length > 0 && restartPolicy === undefined
+      ? [fieldRequired(`${field}.restartPolicy`, 'must specify restartPolicy when restart rules are used')]
+      : oneOf(`${field}.restartPolicy`, restartPolicy, ['Always', 'Never', 'OnFailure'])),
+    ...atMost(`${field}.restartPolicyRules`, rules, maxRestartRules),
+    ...each(`${field}.restartPolicyRules`, rules, ({ action = '', exitCodes }, here) => [
+      ...oneOf(`${here}.action`, action, ['Restart', 'RestartAllContainers']),
+      ...(exitCodes
+        ? oneOf(`${here}.exitCodes.operator`, exitCodes.operator ?? '', ['In', 'NotIn'])
+        : [fieldRequired(`${here}.exitCodes`, 'must be specified')]),
+      ...atMost(`${here}.exitCodes.values`, exitCodes?.values, maxExitCodes),
+    ]),
+  ];
+}
+
+function validateResizePolicy({ container, list, field }: PlacedContainer, spec: PodSpec): FieldError[] {
+  const path = `${field}.resizePolicy`;
+  const runsOnce = list === 'initContainers' && container.restartPolicy !== 'Always';
+  const noRestart = runsOnce
+    ? "must not be set to 'RestartContainer' for non-sidecar initContainers"
+    : spec.restartPolicy === 'Never' && "must be 'NotRequired' when pod `restartPolicy` is 'Never'";
+  return [
+    ...unique(
+      container.resizePolicy,
+      ({ resourceName }) => resourceName,
+      (index) => `${path}[${index}]`,
+    ),
+    ...each(path, container.resizePolicy, ({ resourceName, restartPolicy }, here) => [
+      ...requiredOneOf(`${here}.resourceName`, resourceName, ['cpu', 'memory']),
+      ...(noRestart && restartPolicy === 'RestartContainer'
+        ? [fieldInvalid(`${here}.restartPolicy`, restartPolicy, noRestart)]
+        : requiredOneOf(`${here}.restartPolicy`, restartPolicy, ['NotRequired', 'RestartContainer'])),
+    ]),
+  ];
+}
+
+function validateSleepHooks({ container, field }: PlacedContainer, spec: PodSpec): FieldError[] {
+  const grace = spec.terminationGracePeriodSeconds;
+  return (['postStart', 'preStop'] as const).flatMap((hook) => {
+    const seconds = container.lifecycle?.[hook]?.sleep?.seconds;
+    if (seconds === undefined || grace === undefined || (seconds >= 0 && seconds <= grace)) return [];
+    const detail = `must be non-negative and less than terminationGracePeriodSeconds (${grace})`;
+    return [fieldInvalid(`${field}.lifecycle.${hook}.sleep`, seconds, detail)];
+  });
+}
+
+function validateEnvFileVolumes({ container, field }: PlacedContainer, spec: PodSpec): FieldError[] {
+  return each(`${field}.env`, container.env, ({ valueFrom }, here) => {
+    const name = valueFrom?.fileKeyRef?.volumeName;
+    const volume = name === undefined ? undefined : spec.volumes?.find((one) => one.name === name);
+    if (!volume || volume.emptyDir) return [];
+    const detail = 'referenced volume must be of type emptyDir';
+    return [fieldInvalid(`${here}.valueFrom.fileKeyRef.volumeName`, name, detail)];
+  });
+}
