@@ -5,7 +5,7 @@
 
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { isMirrorPod } from '../api/meta/pod-references.ts';
-import { type Item, itemOf, parseItem } from './items.ts';
+import { type Item, isProjectionItem, itemOf, parseItem } from './items.ts';
 import { referencesOf } from './pod-references.ts';
 
 interface BoundPod {
@@ -27,6 +27,12 @@ export class AssignmentIndex {
   readonly #pods = new Map<Item, BoundPod>();
   readonly #nodes = new Map<string, NodeItems>();
   readonly #nodesByReference = new Map<Item, Set<string>>();
+  readonly #trustItems = new Set<Item>();
+
+  /** The `trustanchors` items that any pod refers to. */
+  get trustItems(): ReadonlySet<Item> {
+    return this.#trustItems;
+  }
 
   setPod(pod: Pod, onTouched: OnTouched): void {
     const item = itemOf('pods', pod);
@@ -72,6 +78,14 @@ export class AssignmentIndex {
     return items ? [...items.references.keys(), ...items.pods] : [];
   }
 
+  /** The node's projection items, and then the pods that refer to them. */
+  projectionsOf(node: string): Item[] {
+    const items = this.#nodes.get(node);
+    const projections = [...(items?.references.keys() ?? [])].filter(isProjectionItem);
+    if (!items || projections.length === 0) return [];
+    return [...projections, ...[...items.pods].filter((pod) => this.#pods.get(pod)?.references.some(isProjectionItem))];
+  }
+
   /** Those of the node's pods, except mirror pods: the node chooses their namespace itself. */
   namespacesOf(node: string): Set<string> {
     const pods = [...(this.#nodes.get(node)?.pods ?? [])].filter((item) => !this.#pods.get(item)?.isMirror);
@@ -94,6 +108,7 @@ export class AssignmentIndex {
     const nodes = this.#nodesByReference.get(reference);
     if (nodes) nodes.add(node);
     else this.#nodesByReference.set(reference, new Set([node]));
+    if (reference.startsWith('trustanchors/')) this.#trustItems.add(reference);
     onTouched(node, reference);
   }
 
@@ -106,7 +121,10 @@ export class AssignmentIndex {
     items.references.delete(reference);
     const nodes = this.#nodesByReference.get(reference)!;
     nodes.delete(node);
-    if (nodes.size === 0) this.#nodesByReference.delete(reference);
+    if (nodes.size === 0) {
+      this.#nodesByReference.delete(reference);
+      this.#trustItems.delete(reference);
+    }
     onTouched(node, reference);
   }
 }

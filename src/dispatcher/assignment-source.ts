@@ -26,10 +26,12 @@ import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { BufferArena } from '../lib/runtime-tuning/buffer-arena.ts';
 import { AssignmentIndex } from './assignment-index.ts';
-import { type AssignedResource, type Item, itemOf, parseItem } from './items.ts';
+import { type AssignedResource, type Item, isProjectionItem, itemOf, parseItem } from './items.ts';
 import { bookmarkIntervalMs, maxTouchedLogs, maxTouchedPerNode } from './limits.ts';
 import { LogPipelineItems } from './log-pipelines.ts';
 import { ownNode, sameOwnNode } from './own-node.ts';
+import { forOlderAgent } from './projections/older-agents.ts';
+import { ProjectionItems } from './projections/projection-items.ts';
 import { TouchedLog } from './touched-log.ts';
 
 /** How often a condition is looked at that no event announces. */
@@ -60,6 +62,7 @@ export class AssignmentSource {
   readonly #nodes: Informer<Node>;
   /** Not among those that {@link revision} waits for: who comes back is told of all of them anyway. */
   readonly #logPipelines: LogPipelineItems;
+  readonly #projections: ProjectionItems;
   readonly #index = new AssignmentIndex();
   readonly #touched = new Map<string, TouchedLog>();
   readonly #listeners = new Map<string, Set<ItemListener>>();
@@ -92,6 +95,13 @@ export class AssignmentSource {
     this.#logPipelines = new LogPipelineItems({ ...whole, keep: withoutManagedFields }, (namespace, items) => {
       for (const node of this.#listeners.keys())
         if (namespace === logSystemNamespace || this.#index.namespacesOf(node).has(namespace)) this.#tell(node, items);
+    });
+    this.#projections = new ProjectionItems({
+      client,
+      clock,
+      logger,
+      trustItems: () => this.#index.trustItems,
+      onChanged: (item) => this.#index.referenceChanged(item, (node) => this.#tell(node, [item])),
     });
     this.#informers = [
       this.#pods,
@@ -143,6 +153,7 @@ export class AssignmentSource {
       void informer.run(this.#options.signal);
     }
     this.#logPipelines.start(this.#options.signal);
+    this.#projections.start(this.#options.signal);
   }
 
   /** 0 while a list is under way. */
@@ -196,7 +207,7 @@ export class AssignmentSource {
     if (this.revision === 0 || revision > this.#latest || revision < this.#completeAfter) return undefined;
     const log = this.#touched.get(node);
     const touched = log ? log.since(revision) : [];
-    return touched && [...new Set([...touched, ...this.#logItemsOf(node)])];
+    return touched && [...new Set([...this.#index.projectionsOf(node), ...touched, ...this.#logItemsOf(node)])];
   }
 
   /**
@@ -215,6 +226,14 @@ export class AssignmentSource {
     return Math.max(...this.#informers.map((informer) => informer.revision));
   }
 
+  /** Like {@link resolve}, for an agent that does not project certificates. */
+  resolveForOlderAgent(node: string, item: Item): Uint8Array | undefined {
+    if (isProjectionItem(item)) return undefined;
+    if (!item.startsWith('pods/')) return this.resolve(node, item);
+    const pod = this.#index.wants(node, item) ? this.#pods.get(item.slice('pods/'.length)) : undefined;
+    return encode(pod && forOlderAgent(pod));
+  }
+
   /** The item's JSON as the node has to see it now; undefined: it must not have it. */
   resolve(node: string, item: Item): Uint8Array | undefined {
     const { resource, namespace, name } = parseItem(item);
@@ -222,6 +241,7 @@ export class AssignmentSource {
     if (resource === 'logpipelines') return this.#encode(this.#logPipelines.get(namespace, name));
     const isOfLogs = resource === 'secrets' && this.#logItemsOf(node).includes(item);
     if (!isOfLogs && !this.#index.wants(node, item)) return undefined;
+    if (isProjectionItem(item)) return this.#projections.resolve(node, item);
     const key = `${namespace}/${name}`;
     // Of one node alone, and mostly told once: it is not kept.
     if (resource === 'pods') return encode(this.#pods.get(key));
@@ -238,7 +258,11 @@ export class AssignmentSource {
 
   /** Resolves once every resource is in memory. */
   async ready(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.#logPipelines.ready, ...this.#informers.map((informer) => informer.synced)]);
+    await Promise.all([
+      this.#logPipelines.ready,
+      this.#projections.ready,
+      ...this.#informers.map((informer) => informer.synced),
+    ]);
     while (this.revision === 0 && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
   }
 

@@ -2,6 +2,7 @@ import { status as Code, Server } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Lease } from '../api/generated/types/coordination-v1.ts';
 import type { Event, Node, Pod, PodSpec } from '../api/generated/types/core-v1.ts';
+import { clusterTrustBundles, podCertificateRequests, trustQueryName } from '../api/meta/pod-projections.ts';
 import { ApiError } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import type { UserInfo } from '../apiserver/types.ts';
@@ -328,6 +329,51 @@ describe('assignments', () => {
     expect(agent.changes.slice(before).filter((change) => !change.endsWith('nodes//n1'))).toEqual([
       'SET pods/default/mine',
     ]);
+  });
+});
+
+describe('projected certificates', () => {
+  const clusterTrustBundle = { name: 'roots', path: 'ca' };
+  const podCertificate = { signerName: 'a.io/s', keyType: 'ED25519', keyPath: 'key' };
+  const volumes = [{ name: 'tls', projected: { sources: [{ clusterTrustBundle }, { podCertificate }] } }];
+  const anchors = `trustanchors/default/${trustQueryName(clusterTrustBundle)}`;
+  const request = (name: string, nodeName: string) => ({
+    metadata: { namespace: 'default', name },
+    spec: { podName: 'a', nodeName },
+  });
+
+  it('are sent with every change, and only while a pod of the node projects them', async () => {
+    const agent = await connect((await master()).address)
+      .hello()
+      .synced();
+    const has = (item: string, text: string) => JSON.stringify(agent.objects.get(item) ?? '').includes(text);
+    api.seed(resources.pods, pod('a', 'n1', { volumes }));
+    await agent.until(() => has(anchors, '"bundles":0'));
+    api.seed(clusterTrustBundles, { metadata: { name: 'roots' }, spec: { trustBundle: '' } });
+    api.seed(podCertificateRequests, request('foreign', 'other'));
+    api.seed(podCertificateRequests, request('own', 'n1'));
+    await agent.until(() => has(anchors, '"bundles":1') && has('podcertificates/default/a', 'own'));
+    expect(agent.objects.get('podcertificates/default/a')).toEqual({ requests: { own: {} } });
+    api.remove(resources.pods, key('a'));
+    await agent.until(() => !agent.objects.has(anchors) && !agent.objects.has('podcertificates/default/a'));
+  });
+
+  it('keep an older agent from starting the pod until it is upgraded, but leave it its running pods', async () => {
+    api.seed(resources.pods, pod('a', 'n1', { volumes }));
+    api.seed(resources.pods, { ...pod('running', 'n1', { volumes }), status: { phase: 'Running' } });
+    const { address } = await master();
+    const volumesOf = (agent: TestAgent, name: string) =>
+      (agent.objects.get(`pods/default/${name}`) as Pod).spec?.volumes;
+    const older = await connect(address).hello({ projectsCertificates: false }).synced();
+    expect([volumesOf(older, 'a'), volumesOf(older, 'running')]).toEqual([[{ name: 'tls' }], volumes]);
+    api.seed(resources.pods, pod('later', 'n1'));
+    await older.until(() => older.objects.has('pods/default/later'));
+    const upgraded = await connect(address)
+      .hello({ resumeRevision: Number(api.revision) })
+      .synced();
+    expect(upgraded.welcome?.full).toBe(false);
+    expect(volumesOf(upgraded, 'a')).toEqual(volumes);
+    expect(upgraded.objects.has(anchors)).toBe(true);
   });
 });
 

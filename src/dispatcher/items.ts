@@ -10,7 +10,9 @@ export type AssignedResource =
   | 'runtimeclasses'
   | 'persistentvolumeclaims'
   | 'persistentvolumes'
-  | 'logpipelines';
+  | 'logpipelines'
+  | 'trustanchors'
+  | 'podcertificates';
 
 /** What every node is told alike. */
 export type NetworkResource = 'services' | 'endpointslices' | 'networkpolicies' | 'namespaces' | 'nodes' | 'pods';
@@ -19,6 +21,11 @@ export type Item = `${AssignedResource | NetworkResource}/${string}/${string}`;
 
 export function itemOf(resource: AssignedResource | NetworkResource, object: TypedObject): Item {
   return `${resource}/${object.metadata?.namespace ?? ''}/${object.metadata?.name ?? ''}`;
+}
+
+/** See `projections/projection-items.ts`. */
+export function isProjectionItem(item: Item): boolean {
+  return item.startsWith('trustanchors/') || item.startsWith('podcertificates/');
 }
 
 export function parseItem(item: Item): {

@@ -19,6 +19,12 @@ export const helloTimeoutMs = 10_000;
 export const maxTouchedPerNode = 1_000;
 /** Nodes, present and past, whose changes are remembered. */
 export const maxTouchedLogs = 20_000;
+/** The certificates of one clusterTrustBundle source. They are sent in one message, which an agent limits to 64 MiB. */
+export const maxTrustAnchorBytes = 8 * 1024 * 1024;
+/** Answers to clusterTrustBundle sources that are kept encoded. */
+export const maxCachedTrustQueries = 100;
+/** The newest PodCertificateRequests of a pod that its node is sent. It reads older ones through the API. */
+export const maxRequestsPerPod = 64;
 /** Sessions at a time: more than the 5,000 nodes that a cluster is made for, so that reconnects have room. */
 export const maxSessions = 12_000;
 /** A busy master asks agents to keep back for so long what can wait. */

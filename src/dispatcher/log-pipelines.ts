@@ -5,11 +5,11 @@
 import { isOnEveryNode } from '../api/log-pipelines/scope.ts';
 import { secretsOf } from '../api/log-pipelines/secret-texts.ts';
 import { type LogPipeline, logPipelines, logSystemNamespace } from '../api/log-pipelines/types.ts';
-import { isReason } from '../api/status.ts';
 import type { TypedObject } from '../api/types.ts';
 import { Informer, type InformerOptions } from '../client/informer.ts';
 import type { ApiClient } from '../client/types.ts';
 import { type Item, itemOf, parseItem } from './items.ts';
+import { whenNotServed } from './not-served.ts';
 
 /** Deleted ones that agents who come back have to be told of. */
 const maxGone = 1_000;
@@ -48,7 +48,7 @@ export class LogPipelineItems {
       },
     });
     void this.#informer.run(signal);
-    this.ready = Promise.race([this.#informer.synced, this.#isMissing(signal)]);
+    this.ready = Promise.race([this.#informer.synced, whenNotServed(this.#client, logPipelines, signal)]);
   }
 
   /** There is nothing to tell any node. */
@@ -71,16 +71,6 @@ export class LogPipelineItems {
 
   get(namespace: string, name: string): TypedObject | undefined {
     return this.#informer.get(`${namespace}/${name}`);
-  }
-
-  /** Never resolves where the kind is there. */
-  async #isMissing(signal: AbortSignal): Promise<void> {
-    try {
-      await this.#client.list(logPipelines, { limit: 1, signal });
-    } catch (error) {
-      if (isReason(error, 'NotFound')) return;
-    }
-    await new Promise(() => undefined);
   }
 
   #changed(pipeline: Stored, old: Stored = pipeline): void {

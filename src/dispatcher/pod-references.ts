@@ -1,6 +1,7 @@
-/** What a pod needs on its node: its Secrets, ConfigMaps, claims with their volumes, and RuntimeClass. Pure. */
+/** What a pod needs on its node: its Secrets, ConfigMaps, claims with their volumes, certificates, and RuntimeClass. Pure. */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { claimNames } from '../api/meta/pod-claims.ts';
+import { trustQueryName } from '../api/meta/pod-projections.ts';
 import { isMirrorPod, referencedNamesOf } from '../api/meta/pod-references.ts';
 import type { Item } from './items.ts';
 
@@ -16,5 +17,16 @@ export function referencesOf(pod: Pod): Item[] {
   for (const name of configmaps) found.push(`configmaps/${namespace}/${name}`);
   for (const claim of new Set(claimNames(pod)))
     found.push(`persistentvolumeclaims/${namespace}/${claim}`, `persistentvolumes/${namespace}/${claim}`);
-  return found;
+  return [...found, ...projectionItems(pod, namespace)];
+}
+
+function projectionItems({ metadata, spec }: Pod, namespace: string): Set<Item> {
+  const items = new Set<Item>();
+  for (const { projected } of spec?.volumes ?? []) {
+    for (const { clusterTrustBundle, podCertificate } of projected?.sources ?? []) {
+      if (clusterTrustBundle) items.add(`trustanchors/${namespace}/${trustQueryName(clusterTrustBundle)}`);
+      if (podCertificate) items.add(`podcertificates/${namespace}/${metadata?.name ?? ''}`);
+    }
+  }
+  return items;
 }

@@ -66,6 +66,7 @@ export class Session {
   #unsubscribe: (() => void)[] = [];
   #cancelHelloTimer: () => void;
   #greeted = false;
+  #projectsCertificates = false;
   #isWelcome = false;
   #toldMasters = '';
   #toldRevocations: readonly RevokedIdentity[] | undefined;
@@ -81,7 +82,14 @@ export class Session {
     this.#writer = new StatusWriter({ ...writing, nodeStatus: this.#nodeStatus });
     this.#sender = new AssignmentSender({
       nodeName,
-      source,
+      source: {
+        get revision() {
+          return source.revision;
+        },
+        ready: (signal) => source.ready(signal),
+        resolve: (node, item) =>
+          this.#projectsCertificates ? source.resolve(node, item) : source.resolveForOlderAgent(node, item),
+      },
       signal,
       send: (changes, revision) =>
         this.#send({ message: { case: 'assignments', value: { changes, revision: BigInt(revision) } } }),
@@ -161,6 +169,7 @@ export class Session {
   async #hello(hello: Hello): Promise<void> {
     if (this.#greeted) throw new DispatchError(status.INVALID_ARGUMENT, 'a second Hello on one stream');
     this.#greeted = true;
+    this.#projectsCertificates = hello.projectsCertificates;
     this.#cancelHelloTimer();
     const { nodeName, logger, source, catchUp, masterName } = this.#options;
     const { signal } = this.#abort;

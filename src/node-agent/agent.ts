@@ -50,6 +50,7 @@ import { MemoryFolder } from './volumes/memory-folder.ts';
 import { createMounter } from './volumes/mounts.ts';
 import { createNoStorage } from './volumes/no-storage.ts';
 import { createDiskStorage } from './volumes/pod-storage.ts';
+import { Projections } from './volumes/projections/index.ts';
 import { readVolumeSecret } from './volumes/volume-secret.ts';
 
 /** Of one pod: enough for every honest one, and few beside what the kernel has. */
@@ -208,6 +209,7 @@ async function startReal(
   });
   await images.start();
   const registry = await startRegistryBlobs(config.registry ?? {}, dataDir, certificates, clock, logger);
+  const projections = new Projections({ node: begun.promise, memoryRoot: paths.secrets, clock });
   const revocations = new RevocationList(paths.revocations, logger);
   const started = await startNodeAgent({
     identity: {
@@ -232,6 +234,7 @@ async function startReal(
       mountImage: createImageMounts(socket),
       onNode: (path) => kubelet.onNode(config.podNetwork === false ? cniPathOnNode(path, cni) : path),
       drivers,
+      projections,
       mayMount: (podUid) => volumeLeases.check(podUid),
       volumeSecret: async (name) => readVolumeSecret((await begun.promise).api, name),
       logs,
@@ -328,6 +331,7 @@ async function startReal(
       images.stop();
       registry?.stop();
       await started.stop();
+      await projections.stop();
       const onShutdown = () => networking.withdrawRoutes();
       await stopPodsOnHostShutdown({ socket, podsRoot: paths.pods, nodeAddress: config.address, onShutdown, logger });
       await logReceiver?.close();

@@ -156,6 +156,8 @@ export interface NodeAgent {
   readonly pages: NodePages | undefined;
   /** @throws Error while the agent is starting */
   readonly api: NodeApi;
+  /** What the masters have assigned to this node. */
+  readonly wanted: WantedSet;
   /** @throws Error when no master gives one */
   issueToken(ask: TokenAsk): Promise<Token>;
   /** Ends the session and leaves every pod as it is. */
@@ -494,6 +496,10 @@ class RunningNode implements NodeAgent {
     await this.#pods.stop();
     await this.#cache?.flush();
     this.#options.runtime.close();
+  }
+
+  get wanted(): WantedSet {
+    return this.#wanted;
   }
 
   get api(): NodeApi {

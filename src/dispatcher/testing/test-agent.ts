@@ -19,6 +19,7 @@ export interface HelloOptions {
   readonly incarnation?: string;
   readonly node?: object;
   readonly resumeRevision?: number;
+  readonly projectsCertificates?: boolean;
 }
 
 export class TestAgent {
@@ -47,8 +48,13 @@ export class TestAgent {
   }
 
   hello(options: HelloOptions = {}): this {
-    const { incarnation = 'first', node = {}, resumeRevision = 0 } = options;
-    const value = { incarnation, node: Buffer.from(JSON.stringify(node)), resumeRevision: BigInt(resumeRevision) };
+    const { incarnation = 'first', node = {}, resumeRevision = 0, projectsCertificates = true } = options;
+    const value = {
+      incarnation,
+      node: Buffer.from(JSON.stringify(node)),
+      resumeRevision: BigInt(resumeRevision),
+      projectsCertificates,
+    };
     this.stream.write({ message: { case: 'hello', value } });
     return this;
   }

@@ -367,7 +367,12 @@ export class Session {
       }
     });
     const node = encode(this.#options.node());
-    const hello = { incarnation: this.incarnation, node, resumeRevision: this.#options.wanted.revision };
+    const hello = {
+      incarnation: this.incarnation,
+      node,
+      resumeRevision: this.#options.wanted.revision,
+      projectsCertificates: true,
+    };
     stream.write({ message: { case: 'hello', value: hello } });
     this.#watch(WELCOME_TIMEOUT_MS, 'no welcome');
   }

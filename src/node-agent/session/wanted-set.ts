@@ -28,6 +28,7 @@ export interface WantedState {
 
 export class WantedSet {
   readonly #objects = new Map<string, WantedObject>();
+  readonly #listeners = new Map<string, Set<() => void>>();
   #revision = 0n;
   #seenInFullSet: Set<string> | undefined;
 
@@ -50,6 +51,16 @@ export class WantedSet {
 
   get(resource: string, namespace: string, name: string): KubernetesObject | undefined {
     return this.#objects.get(keyOf({ resource, namespace, name }))?.object;
+  }
+
+  /** Calls back after each message that changed the object. Returns the function that unsubscribes. */
+  subscribe(object: Omit<WantedObject, 'object'>, listener: () => void): () => void {
+    const key = keyOf(object);
+    const listeners = this.#listeners.get(key) ?? new Set();
+    this.#listeners.set(key, listeners.add(listener));
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(key);
+    };
   }
 
   state(): WantedState {
@@ -80,6 +91,7 @@ export class WantedSet {
       changes.push(...this.#endFullSet());
       this.#revision = revision;
     }
+    for (const change of changes) for (const listener of this.#listeners.get(keyOf(change)) ?? []) listener();
     return changes;
   }
 

@@ -50,6 +50,18 @@ export async function writeAtomically(folder: string, payload: Payload, group?: 
   return true;
 }
 
+/** A reader of the folder's current files; undefined if it was never written. */
+export async function publishedIn(
+  folder: string,
+): Promise<((path: string) => Promise<string | undefined>) | undefined> {
+  if (!(await lstat(join(folder, DATA_LINK)).catch(() => undefined))) return undefined;
+  return (path) =>
+    readFile(join(folder, DATA_LINK, path), 'utf8').catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error;
+      return undefined;
+    });
+}
+
 async function writeFiles(folder: string, payload: Payload, group: number | undefined): Promise<void> {
   await mkdir(folder, { mode: 0o755 });
   await chmod(folder, 0o755);

@@ -20,11 +20,16 @@ export interface PayloadFile {
 
 export type Payload = Map<string, PayloadFile>;
 
+export interface VolumeObjects extends PodObjects {
+  /** The files of `clusterTrustBundle` and `podCertificate` sources. Absent on hollow nodes. */
+  readonly certificates?: ReadonlyMap<VolumeProjection, ReadonlyMap<string, string>> | undefined;
+}
+
 const DEFAULT_MODE = 0o644;
 const MAX_PATH_BYTES = 4096;
 
 /** Undefined for a volume of another kind. @throws MissingObjectError when an object or key is not there and not optional. */
-export function volumePayload(volume: Volume, context: FieldContext, objects: PodObjects): Payload | undefined {
+export function volumePayload(volume: Volume, context: FieldContext, objects: VolumeObjects): Payload | undefined {
   const { configMap, secret, downwardAPI, projected } = volume;
   if (configMap) return configMapFiles(configMap, configMap.defaultMode ?? DEFAULT_MODE, objects);
   if (secret) {
@@ -41,31 +46,31 @@ export function volumePayload(volume: Volume, context: FieldContext, objects: Po
   return all;
 }
 
-function projection(source: VolumeProjection, mode: number, context: FieldContext, objects: PodObjects): Payload {
+function projection(source: VolumeProjection, mode: number, context: FieldContext, objects: VolumeObjects): Payload {
   if (source.configMap) return configMapFiles(source.configMap, mode, objects);
   if (source.secret) return secretFiles(source.secret, mode, objects);
   if (source.downwardAPI) return downwardFiles(source.downwardAPI.items, mode, context);
   if (source.serviceAccountToken) return tokenFile(source.serviceAccountToken, mode, context, objects);
-  return new Map();
+  return credentialFiles(objects.certificates?.get(source) ?? [], mode, context);
 }
 
-/** Readable by its user only, where the pod says who that is (kubelet's rule). */
 function tokenFile(
   source: ServiceAccountTokenProjection,
   mode: number,
-  { pod }: FieldContext,
+  context: FieldContext,
   objects: PodObjects,
 ): Payload {
   const token = objects.token?.(source);
   if (token === undefined) throw new MissingObjectError('there is no token for the service account yet');
+  return credentialFiles([[source.path, token]], mode, context);
+}
+
+/** Readable by its user only, where the pod says who that is (kubelet's rule). */
+function credentialFiles(texts: Iterable<readonly [string, string]>, mode: number, { pod }: FieldContext): Payload {
   const owner = commonUser(pod);
   const isPrivate = owner !== undefined || pod.spec.securityContext?.fsGroup !== undefined;
-  return new Map([
-    [
-      checkPath(source.path),
-      { data: Buffer.from(token), mode: isPrivate ? 0o600 : mode, ...(owner !== undefined && { owner }) },
-    ],
-  ]);
+  const access = { mode: isPrivate ? 0o600 : mode, ...(owner !== undefined && { owner }) };
+  return new Map([...texts].map(([path, text]) => [checkPath(path), { data: Buffer.from(text), ...access }]));
 }
 
 /** The user that all containers run as, when the pod says so and it is one. */

@@ -11,7 +11,7 @@ import type { Container, Volume, VolumeMount } from '../../api/generated/types/c
 import { claimNameOf } from '../../api/meta/pod-claims.ts';
 import type { NodeLogs } from '../logs/node-logs.ts';
 import { terminationMessagePath } from '../pod/container-spec.ts';
-import { expandReferences, type PodObjects } from '../pod/env.ts';
+import { expandReferences, MissingObjectError, type PodObjects } from '../pod/env.ts';
 import type { FieldContext } from '../pod/fields.ts';
 import { isRecursivelyReadOnly } from '../pod/read-only-mounts.ts';
 import type { WantedPod } from '../pod/types.ts';
@@ -22,6 +22,7 @@ import { hostNetworkHostsFile, hostsFile } from './hosts-file.ts';
 import { makeFolder } from './make-folder.ts';
 import { MemoryFolder } from './memory-folder.ts';
 import { createMounter, type Mounter } from './mounts.ts';
+import type { Projections } from './projections/index.ts';
 import { removeTree } from './remove-tree.ts';
 import { descriptorPath, openInside, readInside } from './safe-open.ts';
 import { isShown } from './shown.ts';
@@ -104,6 +105,8 @@ export interface DiskStorageOptions {
   readonly onNode?: OnNode;
   /** Absent: there are no volumes of drivers. */
   readonly drivers?: DriverVolumes;
+  /** Absent: volumes cannot project trust bundles or pod certificates. */
+  readonly projections?: Projections;
   /** Throws when no PersistentVolume may be mounted for the pod now. */
   readonly mayMount?: (podUid: string) => void;
   /** The Secret that a PersistentVolume names. Absent: there is none. */
@@ -142,7 +145,12 @@ class DiskStorage implements PodStorage {
     const prepare = ({ volume, source }: (typeof all)[number]) =>
       source.prepare({ pod, volume, place: this.#placeOf(pod.metadata.uid, volume.name), context, objects });
     // What is missing in the cluster is told before anything is mounted; what has to be mounted does not wait for the others.
-    for (const one of all.filter(({ source }) => !source.outlivesPod)) await prepare(one);
+    const errors: unknown[] = [];
+    // A volume whose object was deleted must not keep the tokens and certificates in the others from being renewed.
+    for (const one of all.filter(({ source }) => !source.outlivesPod))
+      await prepare(one).catch((error: unknown) => errors.push(error));
+    // Only other errors are retried by a timer.
+    if (errors.length > 0) throw errors.find((error) => !(error instanceof MissingObjectError)) ?? errors[0];
     const mounted = await Promise.allSettled(all.filter(({ source }) => source.outlivesPod).map(prepare));
     const failed = mounted.find((one) => one.status === 'rejected');
     if (failed) throw failed.reason;

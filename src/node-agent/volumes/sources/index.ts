@@ -2,6 +2,7 @@
 import type { Volume } from '../../../api/generated/types/core-v1.ts';
 import type { MemoryFolder } from '../memory-folder.ts';
 import type { Mounter } from '../mounts.ts';
+import type { Projections } from '../projections/index.ts';
 import type { VolumeState } from '../volume-state.ts';
 import { claimSource } from './claim.ts';
 import { emptyDirSource } from './empty-dir.ts';
@@ -24,6 +25,7 @@ export interface SourceOptions {
   readonly onNode?: OnNode | undefined;
   /** Absent: there are no drivers. */
   readonly drivers?: DriverVolumes | undefined;
+  readonly projections?: Projections | undefined;
   readonly mayMount?: ((podUid: string) => void) | undefined;
   /** Of PersistentVolumes. Absent: there is none. */
   readonly volumeSecret?: IscsiOptions['secret'] | undefined;
@@ -48,6 +50,7 @@ export function volumeSources({
   podsRoot,
   onNode = (path) => path,
   drivers,
+  projections,
   mayMount,
   volumeSecret: secret = async () => ({}),
 }: SourceOptions): readonly VolumeSource[] {
@@ -60,7 +63,7 @@ export function volumeSources({
   ];
   return [
     emptyDirSource(mounter, drivers?.emptyDirsOf?.bind(drivers)),
-    filesSource(memory),
+    filesSource(memory, projections),
     hostPathSource(onNode),
     imageSource(mounter, mountImage),
     nfsSource(mounter),

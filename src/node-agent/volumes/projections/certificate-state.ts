@@ -1,0 +1,34 @@
+/** What the agent keeps of one `podCertificate` source. The file is on the node's tmpfs and outside of every volume. */
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { PodKey } from './pod-key.ts';
+
+export interface Credential {
+  readonly keyPem: string;
+  readonly chainPem: string;
+  readonly refreshAtMs: number;
+  readonly notAfterMs: number;
+}
+
+export interface CertificateState {
+  /** What the pod has. */
+  readonly current?: Credential | undefined;
+  /** Saved before its request is created, so that a restarted agent can use the answer. */
+  readonly pending?: PodKey | undefined;
+}
+
+/** A missing or damaged file is an empty state, which leads to a new request. */
+export async function loadState(file: string): Promise<CertificateState> {
+  try {
+    return JSON.parse(await readFile(file, 'utf8'));
+  } catch (error) {
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return {};
+    throw error;
+  }
+}
+
+export async function saveState(file: string, state: CertificateState): Promise<void> {
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await writeFile(`${file}.tmp`, JSON.stringify(state), { mode: 0o600 });
+  await rename(`${file}.tmp`, file);
+}
