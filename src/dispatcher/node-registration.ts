@@ -6,7 +6,7 @@ import { isReason } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
 import { type RetryOptions, retry } from './retry.ts';
-import { isJudgedLost, mergeNodeStatus } from './status-merge.ts';
+import { isJudgedLost, lacksAllocatable, mergeNodeStatus } from './status-merge.ts';
 
 /** Whether there is nothing to write of what the agent says: a fleet that changes masters must not be a storm of requests that change nothing. */
 export function isRegistered(current: Node | undefined, hello: Node): boolean {
@@ -48,10 +48,15 @@ export async function restoreNodeStatus(
     if (!due()) return false;
     const current = await client.get<Node>(resources.nodes, { name });
     const reported = due();
-    if (!reported || !isJudgedLost(current.status)) return false;
+    if (!reported || !needsRestore(current.status, reported)) return false;
     await writeStatus(client, current, reported);
     return true;
   });
+}
+
+/** Whether somebody else's write calls for the agent's last report to be written again. */
+export function needsRestore(current: NodeStatus | undefined, reported: NodeStatus): boolean {
+  return isJudgedLost(current) || lacksAllocatable(current, reported);
 }
 
 /** Whether the report changes more than the time at which something was last looked at. */

@@ -9,7 +9,7 @@
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { AssignmentSource } from './assignment-source.ts';
-import { isRegistered, registerNode, reportNodeStatus, restoreNodeStatus } from './node-registration.ts';
+import { isRegistered, needsRestore, registerNode, reportNodeStatus, restoreNodeStatus } from './node-registration.ts';
 import type { RetryOptions } from './retry.ts';
 import { isJudgedLost } from './status-merge.ts';
 
@@ -64,7 +64,7 @@ export class NodeStatusKeeper {
       if (!this.#isDue()) continue;
       try {
         const hasWritten = await restoreNodeStatus(client, nodeName, () => this.#due(), this.#options);
-        if (hasWritten) logger.info({ node: nodeName }, 'node is heard again: its status is restored');
+        if (hasWritten) logger.info({ node: nodeName }, 'node status restored from its last report');
       } catch (error) {
         if (!this.#options.signal.aborted) logger.warn({ node: nodeName, err: error }, 'node status not restored');
       }
@@ -74,7 +74,8 @@ export class NodeStatusKeeper {
 
   #isDue(): boolean {
     const { source, nodeName } = this.#options;
-    return this.#due() !== undefined && isJudgedLost(source.node(nodeName)?.status);
+    const due = this.#due();
+    return due !== undefined && needsRestore(source.node(nodeName)?.status, due);
   }
 
   /** What may be written now. */

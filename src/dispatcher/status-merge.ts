@@ -3,6 +3,7 @@
  * so that those of other owners (PodScheduled, readiness gates, NetworkUnavailable) stay. Pure.
  */
 import type { NodeStatus, PodStatus } from '../api/generated/types/core-v1.ts';
+import { isExtendedResource } from '../api/meta/extended-resources.ts';
 
 /** As the node lifecycle controller writes them, here and in Kubernetes. */
 const lostReasons: ReadonlySet<string> = new Set(['NodeStatusUnknown', 'NodeStatusNeverUpdated']);
@@ -21,7 +22,31 @@ export function mergePodStatus(current: PodStatus | undefined, reported: PodStat
 export function mergeNodeStatus(current: NodeStatus | undefined, reported: NodeStatus): NodeStatus {
   // An agent that names none has none.
   const { volumesInUse: _, ...kept } = current ?? {};
-  return { ...kept, ...reported, ...conditions(current, reported) };
+  const patched = patchedResources(current, reported);
+  const amounts = patched.length > 0 && {
+    capacity: { ...reported.capacity, ...Object.fromEntries(patched) },
+    allocatable: { ...reported.allocatable, ...Object.fromEntries(patched) },
+  };
+  return { ...kept, ...reported, ...amounts, ...conditions(current, reported) };
+}
+
+/** Whether an extended resource was patched into or out of `capacity`, and `allocatable` has not followed. */
+export function lacksAllocatable(current: NodeStatus | undefined, reported: NodeStatus): boolean {
+  const { capacity = {}, allocatable = {} } = current ?? {};
+  const lags = (name: string) => isPatched(name, reported) && capacity[name] !== allocatable[name];
+  return Object.keys(capacity).some(lags) || Object.keys(allocatable).some(lags);
+}
+
+/** An agent reports the resources of its device plugins even when they are gone, so any others are an administrator's. */
+function isPatched(name: string, { capacity }: NodeStatus): boolean {
+  return isExtendedResource(name) && capacity !== undefined && !(name in capacity);
+}
+
+function patchedResources(current: NodeStatus | undefined, reported: NodeStatus): [string, string | number][] {
+  const machine = current?.nodeInfo?.machineID;
+  // They may be the devices of the machine that had this name before.
+  if (machine && machine !== reported.nodeInfo?.machineID) return [];
+  return Object.entries(current?.capacity ?? {}).filter(([name]) => isPatched(name, reported));
 }
 
 /** Whether the status bears the mark of a node of which no master has heard for long. Agents never say that of themselves. */

@@ -18,6 +18,10 @@ export interface NodeApi {
   update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T>;
   /** RFC 7386. */
   merge<T extends TypedObject>(resource: GroupVersionResource, name: ObjectName, patch: object): Promise<T>;
+  /** Across all namespaces. */
+  list<T extends TypedObject>(resource: GroupVersionResource, fieldSelector: string): Promise<T[]>;
+  /** Only while the object has this UID. */
+  delete(resource: GroupVersionResource, name: ObjectName, uid: string): Promise<void>;
 }
 
 export type AskMasters = <T>(
@@ -45,6 +49,16 @@ export function createNodeApi(ask: AskMasters): NodeApi {
     merge: (resource, { namespace = '', name }, patch) => {
       const request = { resource, key: { namespace, name }, type: PatchType.MERGE, patch: bytes(patch) };
       return answer(ask((client, options) => client.unary(method.patch, request, options)));
+    },
+    list: <T>(resource: GroupVersionResource, fieldSelector: string) =>
+      ask(async (client, options) => {
+        const items: T[] = [];
+        for await (const page of client.serverStream(method.list, { resource, fieldSelector }, options))
+          for (const object of page.items) items.push(await answer<T>(Promise.resolve({ object })));
+        return items;
+      }),
+    async delete(resource, { namespace = '', name }, uid) {
+      await ask((client, options) => client.unary(method.delete, { resource, key: { namespace, name }, uid }, options));
     },
   };
 }

@@ -34,6 +34,8 @@ it.skipIf(!canMount)('a pod writes to a volume on the disk of its node', async (
   ]);
   const put = async <T>(resource: string, object: TypedObject) => objects.set(resource, object).get(resource) as T;
   const api: NodeApi = {
+    list: () => Promise.reject(new Error('not expected')),
+    delete: () => Promise.reject(new Error('not expected')),
     async get<T>({ resource }: { resource: string }) {
       if (!objects.has(resource)) throw new ApiError('NotFound', resource);
       return objects.get(resource) as T;

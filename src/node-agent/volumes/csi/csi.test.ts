@@ -86,6 +86,8 @@ function put(resource: string, object: TypedObject): void {
 
 /** Objects in memory. */
 const api: NodeApi = {
+  list: () => Promise.reject(new Error('not expected')),
+  delete: () => Promise.reject(new Error('not expected')),
   async get<T>({ resource }: GroupVersionResource, one: { namespace?: string | undefined; name: string }) {
     if (resource === 'volumeattachments') attachmentsRead++;
     const found = objects.get(keyOf(resource, one.namespace, one.name));
