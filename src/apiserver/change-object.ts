@@ -12,6 +12,7 @@ import type { Compare, KeyValue, Operation, TransactionResult } from '../store/t
 import type { Charge, TransactionPart } from './admission/types.ts';
 import type { ApiCore } from './core.ts';
 import { readable, storedBytes } from './custom-resources/stored-form.ts';
+import { isStale } from './encryption/encrypted-store.ts';
 import { notFound, objectModified } from './errors.ts';
 import { objectKey } from './keys.ts';
 import { timedTransact } from './metrics/store-metrics.ts';
@@ -98,7 +99,8 @@ async function tryChange(
       failure = error;
       change = undefined;
     }
-    const unchanged = change?.type === 'keep' || (change?.type === 'put' && sameBytes(value, record?.value));
+    const unchanged =
+      change?.type === 'keep' || (change?.type === 'put' && sameBytes(value, record?.value) && !isStale(current));
     if (!change || !current || !record || unchanged || options.dryRun) {
       // Nothing is written, so no transaction will tell whether what was read is current.
       if (!confirmed) {

@@ -107,7 +107,7 @@ export const apiServerFields = {
     type: 'boolean',
     default: 'false',
     meaning:
-      'Serves MutatingAdmissionPolicy and its binding, `admissionregistration.k8s.io/v1beta1`. The same on all masters.',
+      'Also serves MutatingAdmissionPolicy and its binding as `v1beta1`; `v1` is always served. The same on all masters.',
   },
   admission: {
     type: 'object',

@@ -21,6 +21,7 @@ import type { AdmissionConfig } from './admission/config.ts';
 import { defaultAdmission } from './admission/default-chain.ts';
 import { admissionRequest } from './admission/request.ts';
 import type { AdmissionPlugin } from './admission/types.ts';
+import type { UpgradeState } from './admission/upgrade/unfinished-upgrade.ts';
 import { type ConnectService, WebhookClient } from './admission/webhooks/client.ts';
 import { ServiceAllocator } from './allocation/service-allocator.ts';
 import type { Allocators } from './allocation/types.ts';
@@ -74,6 +75,8 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly anonymous?: AnonymousAccess | undefined;
   /** Settings of the built-in admission plugins. */
   readonly admissionConfig?: AdmissionConfig | undefined;
+  /** Absent: no master is older than this one. */
+  readonly upgrade?: UpgradeState | undefined;
   /** Absent: no token is revoked. */
   readonly revocations?: Revocations | undefined;
   /** Who else says what is allowed. */
@@ -148,6 +151,8 @@ export class ResourceApi {
       client: this.#webhooks,
       clock: options.clock ?? systemClock,
       config: options.admissionConfig,
+      upgrade: options.upgrade,
+      mutatingAdmissionPolicies: options.mutatingAdmissionPolicies,
       others: [escalationCheck(policy, rbac)],
     });
     this.#core = {

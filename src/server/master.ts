@@ -87,7 +87,7 @@ export async function startMaster(
   context.settings.follow(encryption.objects, ending.signal);
   const gate = startGate(context, encryption, members);
   parts.add(gate);
-  const api = createApi(context, encryption, certificates, gate.gate);
+  const api = createApi(context, encryption, certificates, gate.gate, members);
   const { store } = consensus;
   const snapshotSource: SnapshotSource = { store, takeSnapshot: () => store.snapshotStream(), identity: config };
 

@@ -32,6 +32,7 @@ import { podCertificateSigning, trustBundleAttest } from './signers.ts';
 import { storageProtection } from './storage-protection.ts';
 import { topologyLabels } from './topology-labels.ts';
 import type { AdmissionPlugin } from './types.ts';
+import { type UpgradeState, unfinishedUpgrade } from './upgrade/unfinished-upgrade.ts';
 import { mutatingWebhooks, type WebhookOptions } from './webhooks/mutating.ts';
 import { validatingWebhooks } from './webhooks/validating.ts';
 
@@ -40,12 +41,15 @@ export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
   readonly held?: HeldObjects | undefined;
   readonly clock: Clock;
   readonly config?: AdmissionConfig | undefined;
+  readonly upgrade?: UpgradeState | undefined;
   /** Judge after all built-in ones. */
   readonly others: readonly AdmissionPlugin[];
 }
 
 export function defaultAdmission(options: DefaultAdmissionOptions): readonly AdmissionPlugin[] {
-  const { store, others, clock, authorizer, config = {} } = options;
+  const { store, others, clock, authorizer, upgrade, config = {} } = options;
+  // An older master ignores the policies unless it serves their v1beta1, and all masters must admit alike.
+  const appliesPolicies = () => options.mutatingAdmissionPolicies === true || upgrade?.isFinished() !== false;
   return [
     namespaceLifecycle,
     limitRanger(store),
@@ -75,8 +79,10 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     paramAccess(options),
     addonEscalation(authorizer),
     ...others,
-    mutatingPolicies(options),
+    mutatingPolicies(options, appliesPolicies),
     mutatingWebhooks(options),
+    // After everything that mutates.
+    ...(upgrade ? [unfinishedUpgrade(upgrade, options)] : []),
     validatingPolicies(options),
     validatingWebhooks(options),
     // Last: what is refused for another reason must not be charged.

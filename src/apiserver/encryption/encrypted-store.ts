@@ -217,6 +217,11 @@ export class EncryptedStore implements ObjectStore {
   };
 }
 
+/** The item is stored in plain text or under an old key, so writing the same value again would change it. */
+export function isStale(item: KeyValue | undefined): boolean {
+  return item instanceof OpenedItem && item.isStale;
+}
+
 class OpenedItem implements KeyValue {
   readonly #item: KeyValue;
   readonly #ciphers: CipherList;
@@ -247,6 +252,10 @@ class OpenedItem implements KeyValue {
 
   get leaseId(): bigint | undefined {
     return this.#item.leaseId;
+  }
+
+  get isStale(): boolean {
+    return !this.#ciphers.isCurrent(this.#item.value);
   }
 
   get value(): Uint8Array {

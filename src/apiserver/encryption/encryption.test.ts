@@ -104,6 +104,19 @@ describe('Encryption', () => {
     expect(events).toEqual(['ADDED one', 'MODIFIED two', 'MODIFIED three', 'DELETED three']);
   });
 
+  it('rewrites a stale value on a write that changes nothing, and only a stale one', async () => {
+    const { state, client, stored } = await createCluster({ mayWrite: false });
+    const touch = async () =>
+      (await client.patch(resources.secrets, { namespace: 'default', name: 's' }, 'merge', {})).metadata
+        ?.resourceVersion;
+    const created = await client.create<Secret>(resources.secrets, secret('s'));
+    expect(await touch()).toBe(created.metadata?.resourceVersion);
+    state.mayWrite = true;
+    const rewritten = await touch();
+    expect(stored()).toMatch(/^k8s:enc:/);
+    expect(await touch()).toBe(rewritten);
+  });
+
   it('encrypts what is there once all masters can read it', async () => {
     const { state, client, lead, stored, read, encryption } = await createCluster({ mayWrite: false });
     await client.create(resources.secrets, secret('s'));

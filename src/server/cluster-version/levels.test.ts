@@ -3,6 +3,7 @@ import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { ClusterLevel, levelKey } from './cluster-level.ts';
 import { commonLevel, knownLevel } from './levels.ts';
 import { keepRaisingLevel } from './raise-level.ts';
+import { upgradeState } from './upgrade-state.ts';
 
 const quiet = { info() {}, warn() {} } as never;
 
@@ -47,4 +48,29 @@ test('a program that does not know the level of its cluster refuses to start, wi
   expect(() => level.check()).toThrow(/at level 99.*install the version that the other masters have/);
   await level.raise(1, 1);
   expect(level.current).toBe(99);
+});
+
+test('upgradeState waits for the level of a new cluster, but not while a master is known to be older', async () => {
+  const level = new ClusterLevel(createMemoryStore().store);
+  const stateWith = (other: number | undefined, waitMs: number) =>
+    upgradeState(knownLevel, { level, askOthers: async () => [other] }, waitMs);
+  const forEverMs = 3_600_000;
+  expect(await stateWith(knownLevel - 1, forEverMs).confirm()).toBe(false);
+  expect(await stateWith(undefined, 1).confirm()).toBe(false);
+  const starting = stateWith(undefined, forEverMs);
+  const confirmed = starting.confirm();
+  expect(starting.isFinished()).toBe(false);
+  await level.raise(knownLevel, 1);
+  expect([await confirmed, starting.isFinished()]).toEqual([true, true]);
+});
+
+test('the level does not rise until its preparation has succeeded', async () => {
+  const level = new ClusterLevel(createMemoryStore().store);
+  const seen: number[] = [];
+  const prepare = async () => {
+    if (seen.push(level.current) === 1) throw new Error('no leader');
+  };
+  const context = { term: 1, signal: new AbortController().signal };
+  await keepRaisingLevel(context, { level, logger: quiet, askOthers: async () => [], prepare });
+  expect([...seen, level.current]).toEqual([0, 0, knownLevel]);
 });

@@ -17,6 +17,8 @@ export const levels = {
   logLayout2: 4,
   /** Settings stored in the cluster override the masters' files. */
   clusterSettings: 5,
+  /** The kinds, fields and values that Kubernetes 1.36 and 1.37 added may be stored. */
+  kubernetes137: 6,
 } as const;
 
 /** The highest that this program knows. */

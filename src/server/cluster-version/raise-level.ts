@@ -12,17 +12,20 @@ export interface RaiseOptions {
   readonly level: ClusterLevel;
   /** What every other member knows now; undefined for one that does not answer. */
   readonly askOthers: () => Promise<readonly (number | undefined)[]>;
+  /** Runs before the cluster gets that level. If it throws, the level stays and it runs again. */
+  readonly prepare?: ((level: number) => Promise<void>) | undefined;
   readonly logger: Logger;
 }
 
 export async function keepRaisingLevel(
   { term, signal }: Pick<LeaderContext, 'term' | 'signal'>,
-  { level, askOthers, logger }: RaiseOptions,
+  { level, askOthers, prepare, logger }: RaiseOptions,
 ): Promise<void> {
   for (let pauseMs = firstPauseMs; !signal.aborted && level.current < knownLevel; ) {
     try {
       const common = commonLevel([knownLevel, ...(await askOthers())]);
       if (common !== undefined && common > level.current && !signal.aborted) {
+        await prepare?.(common);
         await level.raise(common, term);
         logger.info({ level: common }, 'all masters know this level: the cluster uses it');
         continue;

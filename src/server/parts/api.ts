@@ -17,10 +17,13 @@ import type { ApiClient } from '../../client/types.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { checkPipeline } from '../../log-agent/check-pipeline.ts';
 import { registryChecks } from '../../registry/catalog/check-objects.ts';
+import { levels } from '../cluster-version/levels.ts';
+import { upgradeState } from '../cluster-version/upgrade-state.ts';
 import { outsideAuthorities } from '../outside-authorities.ts';
 import { serviceFamilies } from '../service-ranges.ts';
 import type { Certificates } from './certificates.ts';
 import type { ReadableStore } from './encryption.ts';
+import type { Members } from './members.ts';
 import type { MasterContext, Part } from './part.ts';
 
 export interface Api extends Part {
@@ -47,6 +50,7 @@ export function createApi(
   { objects: store }: ReadableStore,
   certificates: Certificates,
   gate = new Gate(),
+  members?: Pick<Members, 'level' | 'askLevels'>,
 ): Api {
   const tokens = new ServiceAccountTokens({
     keys: readServiceAccountKeys(config.serviceAccountKeyFile),
@@ -68,6 +72,7 @@ export function createApi(
     admissionConfig: config.apiServer?.admission,
     ...outsideAuthorities(config.apiServer ?? {}, tokens.issuer, logger.child({ part: 'auth' })),
     connectService,
+    upgrade: members && upgradeState(levels.kubernetes137, { level: members.level, askOthers: members.askLevels }),
     customChecks: { [logPipelineDefinition.metadata!.name!]: checkPipeline, ...registryChecks },
     serviceFamilies: serviceFamilies(config.network.serviceCidr),
     mutatingAdmissionPolicies: config.apiServer?.mutatingAdmissionPolicies,

@@ -272,7 +272,7 @@ test('bindings narrow what a policy takes; subresources are taken by their names
   expect(labelsOf(await client.update(resources.namespaces, space, 'status'))).toMatchObject({ by: 'namespaces' });
 });
 
-test('kinds and policies are there only where they are switched on', async () => {
+test('v1beta1 is served only where it is switched on', async () => {
   const { client } = await createTestApi({ policy: true });
   await expect(client.list({ ...admission, resource: 'mutatingadmissionpolicies' })).rejects.toMatchObject({
     reason: 'NotFound',

@@ -8,6 +8,7 @@ import { isExempt } from '../matching/rules.ts';
 import { Reinvocations, type Round } from '../reinvocation.ts';
 import { deriveFrom } from '../stored-objects.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../types.ts';
+import { isActive } from '../upgrade/inactive-bindings.ts';
 import { compileMutations } from './compile-mutations.ts';
 import { costBudget } from './evaluator.ts';
 import {
@@ -22,12 +23,12 @@ import { matchBindings, PolicySet } from './policy-set.ts';
 const policies = { group: 'admissionregistration.k8s.io', resource: 'mutatingadmissionpolicies' };
 const bindings = { group: 'admissionregistration.k8s.io', resource: 'mutatingadmissionpolicybindings' };
 
-export function mutatingPolicies(options: MutatingPolicyOptions): AdmissionPlugin {
+export function mutatingPolicies(options: MutatingPolicyOptions, isOn = () => true): AdmissionPlugin {
   const { store, registry } = options;
   const set = deriveFrom(
     store,
     [policies, bindings],
-    (found = [], bound = []): MutatingPolicies => new PolicySet(found, bound, compileMutations),
+    (found = [], bound = []): MutatingPolicies => new PolicySet(found, bound.filter(isActive), compileMutations),
   );
   const reinvocations = new Reinvocations();
   return {
@@ -36,7 +37,7 @@ export function mutatingPolicies(options: MutatingPolicyOptions): AdmissionPlugi
     treatsAlike: (request) => set.current.for(registry, request).length === 0,
     mutate(request) {
       const concerned = set.current.for(registry, request);
-      if (concerned.length === 0) return undefined;
+      if (concerned.length === 0 || !isOn()) return undefined;
       return dispatch(options, concerned, request, reinvocations.enter(request));
     },
   };

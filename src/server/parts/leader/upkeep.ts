@@ -1,13 +1,17 @@
 /** The loops that keep the cluster itself in order. */
+
+import { deactivateBindings, inactiveAnnotation } from '../../../apiserver/admission/upgrade/inactive-bindings.ts';
 import { startAvailability } from '../../../apiserver/aggregation/availability.ts';
 import { startLocalServices } from '../../../apiserver/aggregation/local-services.ts';
 import { repairServiceAllocations } from '../../../apiserver/allocation/repair.ts';
 import { startKeepingConfig } from '../../../apiserver/fairness/keep-config.ts';
 import { openTarget } from '../../../backup/index.ts';
+import type { ApiClient } from '../../../client/types.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { Upkeep } from '../../../registry/index.ts';
 import { startBackupLoop } from '../../backup-loop.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
+import { levels } from '../../cluster-version/levels.ts';
 import { keepRaisingLevel } from '../../cluster-version/raise-level.ts';
 import { startCompaction } from '../../compaction.ts';
 import type { BackupConfig } from '../../config.ts';
@@ -25,7 +29,7 @@ import type { Members } from '../members.ts';
 import type { MasterContext } from '../part.ts';
 
 export function upkeep(
-  { settings, logger, clusterLogger }: MasterContext,
+  { config, settings, logger, clusterLogger }: MasterContext,
   { store, startLeaseKeeper }: Consensus,
   { objects, loop: encryption }: ReadableStore,
   { level, askLevels }: Members,
@@ -36,7 +40,10 @@ export function upkeep(
   return [
     {
       name: 'level',
-      start: (context) => void keepRaisingLevel(context, { level, askOthers: askLevels, logger: clusterLogger }),
+      start(context) {
+        const prepare = (next: number) => prepareLevel(context.client, next);
+        void keepRaisingLevel(context, { level, askOthers: askLevels, prepare, logger: clusterLogger });
+      },
     },
     {
       name: 'fairness',
@@ -98,6 +105,15 @@ export function upkeep(
       create: ({ backup }) => (backup ? [backups(backup)] : []),
     }),
   ];
+
+  async function prepareLevel(leaderClient: ApiClient, next: number): Promise<void> {
+    const isCrossed = level.current < levels.kubernetes137 && next >= levels.kubernetes137;
+    if (!isCrossed || config.apiServer?.mutatingAdmissionPolicies) return;
+    const bindings = await deactivateBindings(leaderClient);
+    if (bindings.length === 0) return;
+    const message = `mutating admission policies stay off: remove the annotation ${inactiveAnnotation} to apply a binding`;
+    clusterLogger.warn({ bindings }, message);
+  }
 
   function backups({ to, s3, ...schedule }: BackupConfig): LeaderLoop {
     const options = { ...schedule, target: openTarget(to, s3), source: snapshotSource, clock: systemClock };

@@ -1,0 +1,78 @@
+/**
+ * Until every master serves Kubernetes 1.37, nothing is stored that an older master would drop, misread or not enforce.
+ * New status fields are left out, so that agents and controllers keep working. Everything else that is new is refused.
+ */
+import type { ResourceDefinition } from '../../../api/definition.ts';
+import type { OptionalKinds } from '../../../api/registry.ts';
+import type { SchemaSet } from '../../../api/schema/schema.ts';
+import { forbidden } from '../../errors.ts';
+import type { AdmissionPlugin, AdmissionRequest } from '../types.ts';
+import { addedFieldsOf, type FieldPath, holdersOf, pathsOf } from './added-fields.ts';
+import { newValuesOf } from './new-values.ts';
+
+const release = '1.37';
+
+export interface UpgradeState {
+  /** Every master serves this release, as far as this replica knows. Once true it stays true. */
+  isFinished(): boolean;
+  /** Waits a moment if the cluster may be about to find that out, as a new cluster is. */
+  confirm(): Promise<boolean>;
+}
+
+interface GuardOptions extends OptionalKinds {
+  readonly schemas: SchemaSet;
+}
+
+export function unfinishedUpgrade(upgrade: UpgradeState, options: GuardOptions): AdmissionPlugin {
+  const added = addedFieldsOf(release);
+  const knownPaths = new Map<string, readonly FieldPath[]>();
+  const addedPaths = ({ schema, custom }: ResourceDefinition): readonly FieldPath[] => {
+    if (custom) return [];
+    if (!knownPaths.has(schema)) knownPaths.set(schema, pathsOf(options.schemas, schema, added));
+    return knownPaths.get(schema)!;
+  };
+  const newValues = (definition: ResourceDefinition) =>
+    definition.custom ? undefined : newValuesOf(definition, options.mutatingAdmissionPolicies === true);
+  /** A body of another kind, such as a Scale, carries none of it. */
+  const isGuarded = (request: AdmissionRequest) => !upgrade.isFinished() && !request.kind;
+  return {
+    name: 'UnfinishedUpgrade',
+    treatsAlike: () => true,
+    handles: ({ definition, operation }) =>
+      (operation === 'CREATE' || operation === 'UPDATE') &&
+      !upgrade.isFinished() &&
+      (newValues(definition) !== undefined || addedPaths(definition).length > 0),
+    // Before a status write's managed fields are recorded: else each repetition of it would count as a change.
+    mutate(request) {
+      if (!isGuarded(request)) return;
+      for (const path of addedPaths(request.definition).filter(([first]) => first === 'status'))
+        for (const holder of holdersOf(request.object, path)) delete holder[path.at(-1)!];
+    },
+    validate(request) {
+      if (!isGuarded(request)) return;
+      const { definition, object = {}, oldObject } = request;
+      const find = newValues(definition);
+      const stored = (oldObject && find?.(oldObject)) ?? [];
+      const found = find?.(object).filter((value) => !stored.includes(value)) ?? [];
+      for (const path of addedPaths(definition)) {
+        const field = path.at(-1)!;
+        for (const holder of holdersOf(object, path)) {
+          // `false` is the default of a new switch, and says what its absence says.
+          if (holder[field] === false || path[0] === 'status') delete holder[field];
+          else found.push(path.join('.'));
+        }
+      }
+      if (found.length > 0) return refuseUnlessFinished(upgrade, request, found);
+    },
+  };
+}
+
+async function refuseUnlessFinished(
+  upgrade: UpgradeState,
+  { definition, name }: AdmissionRequest,
+  found: readonly string[],
+): Promise<void> {
+  if (await upgrade.confirm()) return;
+  const why = `${found.join(' and ')} cannot be stored until every master runs a version that serves Kubernetes ${release}`;
+  throw forbidden(definition, name, `${why}: start all masters and finish the upgrade with "trimast upgrade"`);
+}

@@ -1,0 +1,33 @@
+/** Tells the API server whether the cluster has a level, and waits for one that the leader is about to record. */
+import type { UpgradeState } from '../../apiserver/admission/upgrade/unfinished-upgrade.ts';
+import type { RaiseOptions } from './raise-level.ts';
+
+/** Longer than the leader's pause between two attempts to raise the level. */
+const defaultWaitMs = 8_000;
+
+export function upgradeState(
+  wanted: number,
+  { level, askOthers }: Pick<RaiseOptions, 'level' | 'askOthers'>,
+  waitMs = defaultWaitMs,
+): UpgradeState {
+  let isReached = false;
+  /** Shared by all requests that wait. */
+  let confirming: Promise<boolean> | undefined;
+  const ask = async () => {
+    // A master that does not answer may be starting. One that answers with less settles the question.
+    if ((await askOthers()).some((known) => known !== undefined && known < wanted)) return false;
+    return level.reached(wanted, AbortSignal.timeout(waitMs));
+  };
+  return {
+    isFinished() {
+      isReached ||= level.current >= wanted;
+      return isReached;
+    },
+    confirm() {
+      confirming ??= ask().finally(() => {
+        confirming = undefined;
+      });
+      return confirming;
+    },
+  };
+}
