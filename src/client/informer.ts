@@ -17,6 +17,8 @@ import type { ApiClient, HeadSuffices, KnownObjects, ListOptions } from './types
 
 const backoffBaseMs = 50;
 const backoffMaxMs = 10_000;
+/** How often an optional resource that is not served is listed again. No event announces it. */
+const absentRetryMs = 60_000;
 /** Objects per page of a list. They are all in memory at once, of whatever size they are. */
 const pageSize = 1_000;
 
@@ -59,6 +61,7 @@ export class Informer<T extends TypedObject> {
   #revision = 0;
   #hasSynced = false;
   #hasEnded = false;
+  #isOptional = false;
   #synced = Promise.withResolvers<boolean>();
   /** Ends the list or watch that is under way. */
   #round = new AbortController();
@@ -120,6 +123,15 @@ export class Informer<T extends TypedObject> {
     for (const object of this.#cache.list()) this.#tell('add', object, undefined, [handler]);
   }
 
+  /**
+   * For a kind that older API servers lack: if it cannot be listed (404, or 403 because their roles do not name it), the
+   * cache counts as synced and empty until a later list succeeds.
+   */
+  optional(): this {
+    this.#isOptional = true;
+    return this;
+  }
+
   /** Lists anew: then the cache has every write that was acknowledged before, however far the watch is behind. */
   refresh(): void {
     if (this.#hasEnded) return;
@@ -158,6 +170,14 @@ export class Informer<T extends TypedObject> {
         if (this.#resourceVersion !== revisionBefore || round.aborted) continue;
       } catch (error) {
         if (round.aborted) continue;
+        if (this.#isAbsent(error)) {
+          const details = { resource: this.resource.resource, error: String(error) };
+          if (!this.#hasSynced) this.#options.logger.warn(details, 'cannot list an optional resource, assuming none');
+          this.#hasSynced = true;
+          this.#synced.resolve(true);
+          await delay(this.#clock, absentRetryMs, round);
+          continue;
+        }
         if (this.#resourceVersion !== revisionBefore) failures = 0;
         if (error instanceof ApiError && error.code === 410) {
           this.#reached('');
@@ -174,6 +194,12 @@ export class Informer<T extends TypedObject> {
       await delay(this.#clock, backoffMs(failures++, backoffBaseMs, backoffMaxMs), round);
     }
     signal.removeEventListener('abort', onAbort);
+  }
+
+  /** Never after objects were seen: a stale cache must not pass for a synced one. */
+  #isAbsent(error: unknown): boolean {
+    if (!this.#isOptional || this.#resourceVersion !== '' || this.#cache.size > 0) return false;
+    return error instanceof ApiError && (error.code === 404 || error.code === 403);
   }
 
   async #relist(signal: AbortSignal): Promise<void> {

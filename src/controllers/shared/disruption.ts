@@ -6,7 +6,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { timestamp } from './time.ts';
 
 export interface Disruption {
-  readonly reason: 'DeletionByTaintManager' | 'DeletionByPodGC';
+  readonly reason: 'DeletionByTaintManager' | 'DeletionByPodGC' | 'DeletionByDeviceTaintManager';
   readonly message: string;
 }
 
