@@ -141,7 +141,7 @@ export class GarbageCollector {
     const owner =
       this.#graph.owner(reference, namespace) ??
       (await this.#fetch(resource, reference, resource.namespaced ? namespace : undefined));
-    if (!owner) return 'absent';
+    if (typeof owner === 'string') return owner;
     return isDeleting(owner) && owner.metadata?.finalizers?.includes(foregroundFinalizer) ? 'waiting' : 'solid';
   }
 
@@ -149,17 +149,23 @@ export class GarbageCollector {
     resource: DeletableResource,
     reference: OwnerReference,
     namespace: string | undefined,
-  ): Promise<TypedObject | undefined> {
+  ): Promise<TypedObject | 'absent' | 'unknown'> {
+    // In the version that the reference names: one that is not served proves nothing, and keeps the dependent.
+    const version = reference.apiVersion.slice(reference.apiVersion.indexOf('/') + 1);
+    if (!/^[a-z0-9-]+$/.test(version)) return 'unknown';
     try {
-      const owner = await this.#context.client.get(resource, { namespace, name: reference.name });
+      const owner = await this.#context.client.get({ ...resource, version }, { namespace, name: reference.name });
       if (owner.metadata?.uid === reference.uid) return owner;
     } catch (error) {
       if (!isReason(error, 'NotFound')) throw error;
       // The kind may be gone for now, and the owner still be there.
-      if ((error as ApiError).details?.name !== reference.name) throw error;
+      if ((error as ApiError).details?.name !== reference.name) {
+        if (version === resource.version) throw error;
+        return 'unknown';
+      }
     }
     this.#noteAbsent(reference.uid);
-    return undefined;
+    return 'absent';
   }
 
   #noteAbsent(uid: string): void {

@@ -1,6 +1,6 @@
 /** All watched objects by uid, and who depends on whom: informers of every resource, indexed. */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
-import { apiVersionOf, type TypedObject } from '../../api/types.ts';
+import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -58,9 +58,10 @@ export class ObjectGraph {
     await Promise.all([...this.#informers.values()].map((informer) => informer.synced));
   }
 
-  /** What a reference means by its apiVersion and kind; undefined for kinds that are not watched. */
+  /** What a reference means by its group and kind, in the version that is watched; undefined for kinds that are not watched. */
   resourceOf(reference: OwnerReference): DeletableResource | undefined {
-    return this.#byKind.get(`${reference.apiVersion} ${reference.kind}`);
+    const group = reference.apiVersion.slice(0, Math.max(0, reference.apiVersion.indexOf('/')));
+    return this.#byKind.get(kindKey({ group, kind: reference.kind }));
   }
 
   find(uid: string): GraphNode | undefined {
@@ -88,6 +89,6 @@ export class ObjectGraph {
   }
 }
 
-function kindKey(resource: DeletableResource): string {
-  return `${apiVersionOf(resource)} ${resource.kind}`;
+function kindKey({ group, kind }: Pick<DeletableResource, 'group' | 'kind'>): string {
+  return `${group} ${kind}`;
 }
