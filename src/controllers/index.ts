@@ -1,5 +1,6 @@
 /** The controllers of a leading master. */
 import { createKindRegistry, type OptionalKinds } from '../api/registry.ts';
+import type { GroupVersionResource } from '../api/types.ts';
 import { snapshotResources } from '../api/volume-snapshots/types.ts';
 import { EventRecorder } from '../client/events.ts';
 import { InformerSet } from '../client/informer-set.ts';
@@ -26,6 +27,7 @@ import { jobController } from './job/controller.ts';
 import { namespaceController } from './namespace/controller.ts';
 import { type NodeIpamOptions, nodeIpamController } from './node-ipam/controller.ts';
 import { type NodeLifecycleOptions, nodeLifecycleController } from './node-lifecycle/controller.ts';
+import { podCertificateCleanerController, podCertificateRequests } from './pod-certificate-cleaner/controller.ts';
 import { podGcController } from './pod-gc/controller.ts';
 import { policyStatusController } from './policy-status/controller.ts';
 import { replicaSetController } from './replicaset/controller.ts';
@@ -36,11 +38,14 @@ import type { ControllerContext } from './runtime/context.ts';
 import type { Runnable } from './runtime/control-loop.ts';
 import { serviceAccountController } from './service-account/controller.ts';
 import { serviceCidrController } from './service-cidr/controller.ts';
+import { clusterTrustBundles, servingTrustBundleController } from './serving-trust-bundle/controller.ts';
+import { builtInResources } from './shared/built-in-resources.ts';
 import { CustomResources } from './shared/custom-resources.ts';
 import type { DeletableResource } from './shared/deletable-resource.ts';
 import { resourceOfKind } from './shared/resource-of-kind.ts';
 import { statefulSetController } from './stateful-set/controller.ts';
 import { storageProtectionController } from './storage-protection/controller.ts';
+import { storageVersionMigrationController, storageVersionMigrations } from './storage-version-migration/controller.ts';
 import { type IssueSecretToken, tokenSecretsController } from './token-secrets/controller.ts';
 import { volumeCapacityController } from './volume-capacity/controller.ts';
 import { attachedVolumesController } from './volumes/attachment/attached-volumes.ts';
@@ -86,13 +91,6 @@ export interface ControllerOptions {
   readonly disabled?: readonly string[] | undefined;
 }
 
-function builtInResources(optional: OptionalKinds | undefined): readonly DeletableResource[] {
-  const needed = ['list', 'watch', 'delete'];
-  return createKindRegistry(optional).definitions.filter(
-    ({ stored, verbs }) => !stored && needed.every((verb) => verbs.includes(verb)),
-  );
-}
-
 /** Owned by nobody, many, and gone within the hour: not worth a cache. */
 const unwatched = new Set(['events']);
 
@@ -105,6 +103,8 @@ const noMetrics: MetricsApi = {
 
 interface Environment {
   readonly options: ControllerOptions;
+  /** All that the API server serves, except custom resources. */
+  readonly served: readonly DeletableResource[];
   /** What namespaces hold. */
   readonly contents: readonly DeletableResource[];
   /** What is worth a cache. */
@@ -124,6 +124,9 @@ const accounts: Readonly<Record<string, string>> = {
   'endpointslice-mirroring': 'endpointslicemirroring-controller',
   certificates: 'certificate-controller',
   'cluster-role-aggregation': 'clusterrole-aggregation-controller',
+  'pod-certificate-cleaner': 'podcertificaterequestcleaner',
+  'serving-trust-bundle': 'kube-apiserver-serving-clustertrustbundle-publisher',
+  'storage-version-migration': 'storage-version-migrator-controller',
   'token-secrets': 'tokens-controller',
   'bootstrap-signer': 'bootstrap-signer',
   'token-cleaner': 'token-cleaner',
@@ -165,6 +168,12 @@ const controllers: Record<string, (context: ControllerContext, env: Environment)
   'endpointslice-mirroring': (its) => endpointSliceMirroringController(its),
   'cluster-role-aggregation': (its) => clusterRoleAggregationController(its),
   certificates: (its, { options }) => certificatesController(its, options.certificateSigner),
+  'pod-certificate-cleaner': (its, env) =>
+    ifServed(env, podCertificateRequests, () => podCertificateCleanerController(its)),
+  'serving-trust-bundle': (its, env) =>
+    ifServed(env, clusterTrustBundles, () => servingTrustBundleController(its, env.options)),
+  'storage-version-migration': (its, env) =>
+    ifServed(env, storageVersionMigrations, () => storageVersionMigrationController(its, env.served)),
   'token-secrets': (its, { options }) =>
     tokenSecretsController(its, {
       get caPem() {
@@ -205,6 +214,15 @@ function together(...parts: readonly Runnable[]): Runnable {
   return { run: async () => void (await Promise.all(parts.map((part) => part.run()))) };
 }
 
+/** An older API server lacks the newer kinds. */
+function ifServed({ served }: Environment, needed: GroupVersionResource, create: () => Runnable): Runnable {
+  const isServed = served.some(
+    ({ group, version, resource }) =>
+      group === needed.group && version === needed.version && resource === needed.resource,
+  );
+  return isServed ? create() : { run: async () => undefined };
+}
+
 function withDrivers({ callDriver }: ControllerOptions, create: (call: CallDriver) => Runnable): Runnable {
   return callDriver ? create(callDriver) : { run: async () => undefined };
 }
@@ -233,7 +251,8 @@ export async function startControllers(
   const { client, signal, isBusy } = context;
   const clock = options.clock ?? systemClock;
   const informers = options.informers ?? new InformerSet({ client, signal, logger, clock });
-  const deletable = options.deletableResources ?? builtInResources(options.optionalKinds);
+  const deletable =
+    options.deletableResources ?? builtInResources(createKindRegistry(options.optionalKinds).definitions);
   const of = (name: string): ControllerContext => {
     const clientOf = (account: string) => context.clientOf?.(account) ?? client;
     const its = clientOf(accounts[name] ?? `${name}-controller`);
@@ -251,6 +270,7 @@ export async function startControllers(
   const watched = deletable.filter(({ resource }) => !unwatched.has(resource));
   const env: Environment = {
     options,
+    served: deletable,
     contents: deletable.filter(isNamespaced),
     watched,
     custom: new CustomResources({ informers }),

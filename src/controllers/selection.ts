@@ -29,6 +29,9 @@ const theirNames: Readonly<Record<string, readonly string[]>> = {
     'certificatesigningrequest-approving-controller csrapproving',
     'certificatesigningrequest-cleaner-controller csrcleaner',
   ],
+  'pod-certificate-cleaner': ['podcertificaterequest-cleaner-controller'],
+  'serving-trust-bundle': ['kube-apiserver-serving-clustertrustbundle-publisher-controller'],
+  'storage-version-migration': ['storage-version-migrator-controller svm'],
   'token-secrets': ['serviceaccount-token-controller serviceaccount-token'],
   'bootstrap-signer': ['bootstrap-signer-controller bootstrapsigner'],
   'token-cleaner': ['token-cleaner-controller tokencleaner'],
@@ -53,12 +56,11 @@ const notHere: readonly string[] = [
   'persistentvolume-expander-controller persistentvolume-expander',
   'legacy-serviceaccount-token-cleaner-controller legacy-service-account-token-cleaner',
   'ttl-controller ttl',
-  'podcertificaterequest-cleaner-controller',
   'device-taint-eviction-controller',
-  'kube-apiserver-serving-clustertrustbundle-publisher-controller',
   'storageversion-garbage-collector-controller storage-version-gc',
-  'storage-version-migrator-controller svm',
   'selinux-warning-controller',
+  'podgroup-protection-controller',
+  'resourcepoolstatusrequest-controller',
 ];
 
 export interface Selection {

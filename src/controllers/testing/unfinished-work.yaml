@@ -130,3 +130,5 @@
 - kind: PersistentVolumeClaim
   metadata: { name: leaving, deletionTimestamp: *past, finalizers: [kubernetes.io/pvc-protection] }
   spec: {}
+- { kind: PodCertificateRequest, metadata: { name: stale, creationTimestamp: *past }, spec: {} }
+- { kind: StorageVersionMigration, metadata: { name: maps }, spec: { resource: { resource: configmaps } } }

@@ -1,0 +1,32 @@
+/** The ClusterTrustBundle that holds the API server's certificate authorities. Pure. */
+import { createHash } from 'node:crypto';
+import type { ClusterTrustBundle } from '../../api/generated/types/certificates-v1.ts';
+
+export const servingSigner = 'kubernetes.io/kube-apiserver-serving';
+/** Hexadecimal digits of the content's SHA-256 in the name, as in Kubernetes. */
+const hashLength = 24;
+
+/** In the order in which it has to be done, so that pods always find a bundle. */
+export interface BundlePlan {
+  readonly create: ClusterTrustBundle | undefined;
+  readonly update: ClusterTrustBundle | undefined;
+  readonly delete: readonly ClusterTrustBundle[];
+}
+
+export function planBundle(caPem: string, bundles: readonly ClusterTrustBundle[]): BundlePlan {
+  const hash = createHash('sha256').update(caPem).digest('hex').slice(0, hashLength);
+  const name = `${servingSigner.replace('/', ':')}:${hash}`;
+  const spec = { signerName: servingSigner, trustBundle: caPem };
+  const own = bundles.filter(isServingBundle);
+  const present = own.find(({ metadata }) => metadata?.name === name);
+  const wanted = { apiVersion: 'certificates.k8s.io/v1', kind: 'ClusterTrustBundle', metadata: { name }, spec };
+  return {
+    create: present ? undefined : wanted,
+    update: present && present.spec.trustBundle !== caPem ? { ...present, spec } : undefined,
+    delete: own.filter((bundle) => bundle !== present),
+  };
+}
+
+export function isServingBundle({ spec }: ClusterTrustBundle): boolean {
+  return spec.signerName === servingSigner;
+}
