@@ -11,7 +11,7 @@ import { harness, ManualClock } from '../testing/harness.ts';
 import { deploymentOf } from '../testing/objects.ts';
 import { horizontalPodAutoscalers as autoscalers, HorizontalPodAutoscalerController } from './controller.ts';
 import type { MetricsApi, PodMetrics } from './metrics-api.ts';
-import { autoscalerOf, nowMs, podsOf } from './testing.ts';
+import { autoscalerOf, nowMs, podsOf, queue } from './testing.ts';
 
 const served = [{ ...resources.deployments, kind: 'Deployment', namespaced: true }];
 const periodMs = 15_000;
@@ -20,7 +20,7 @@ afterEach(() => {
   for (const end of ends.splice(0)) end();
 });
 
-/** A controller on the API in memory, after its first pass; `usage`: of CPU, by name of the pod. */
+/** A controller on the API in memory, after its first pass; `usage`: of CPU by name of the pod, and the external metric `queue`. */
 async function start(usage: Record<string, string>) {
   const clock = new ManualClock(nowMs);
   const { client, context, stop } = harness(clock);
@@ -36,7 +36,10 @@ async function start(usage: Record<string, string>) {
         containers: [{ name: 'main', usage: { cpu, memory: '1Mi' } }],
       }));
     },
-    get: () => Promise.reject(new ApiError('NotFound', 'there are none')),
+    get: () =>
+      usage.queue
+        ? Promise.resolve({ items: [{ value: usage.queue }] })
+        : Promise.reject(new ApiError('NotFound', 'there are none')),
   };
   const resourceOf = (apiVersion: string | undefined, kind: string) => resourceOfKind(served, apiVersion, kind);
   void new HorizontalPodAutoscalerController(context, { metrics, resourceOf, synced: Promise.resolve() }).run();
@@ -51,9 +54,9 @@ async function start(usage: Record<string, string>) {
       client.find<Deployment>(resources.deployments, { namespace: 'default', name })?.spec?.replicas,
     reasonOf: (type: string, name?: string) => statusOf(name)?.conditions?.find((one) => one.type === type)?.reason,
     events: () => client.all<Event>(resources.events).map(({ reason, message }) => `${reason}: ${message}`),
-    async next() {
+    async next(ms = periodMs) {
       await client.idle();
-      clock.advance(periodMs);
+      clock.advance(ms);
       await client.idle();
     },
   };
@@ -84,6 +87,65 @@ it('scales by use, up at once and down after the window', async () => {
   expect([replicasOf(), reasonOf('AbleToScale')]).toEqual([4, 'ScaleDownStabilized']);
   for (let round = 0; round < 21; round++) await next();
   expect(replicasOf()).toBe(1);
+});
+
+const key = { namespace: 'default', name: 'web' };
+
+it('acts on a new or edited autoscaler within a second, and says for which generation', async () => {
+  const { client, next, replicasOf, statusOf } = await start({ p0: '1' });
+  client.seed(resources.deployments, deploymentOf('web', 1));
+  client.seed(resources.pods, podsOf(1)[0]!);
+  client.seed(autoscalers, named('web'));
+  await next(1_000);
+  expect(replicasOf()).toBe(2);
+  await client.patch(autoscalers, key, 'merge', { spec: { minReplicas: 5 } });
+  await next(1_000);
+  expect(replicasOf()).toBe(5);
+  expect(statusOf()?.conditions?.[0]).toMatchObject({ reason: 'SucceededRescale', observedGeneration: 2 });
+});
+
+/** One replica, and a queue that is empty. */
+async function startIdle() {
+  const usage = { queue: '0' };
+  const started = await start(usage);
+  const { client } = started;
+  const scaleDown = { stabilizationWindowSeconds: 0, policies: [{ type: 'Percent', value: 100, periodSeconds: 1 }] };
+  const scaleUp = { policies: [{ type: 'Pods', value: 4, periodSeconds: 1 }] };
+  const { spec } = autoscalerOf({
+    minReplicas: 0,
+    metrics: [queue({ averageValue: '10' })],
+    behavior: { scaleDown, scaleUp },
+  });
+  client.seed(resources.deployments, deploymentOf('web', 1));
+  client.seed(autoscalers, { ...named('web'), spec });
+  return { ...started, usage };
+}
+
+it('wakes a target that it scaled to zero, and leaves one that a user did', async () => {
+  const { client, usage, next, replicasOf, reasonOf } = await startIdle();
+  await next();
+  expect([replicasOf(), reasonOf('ScaledToZero')]).toEqual([0, 'ScaledToZero']);
+  usage.queue = '20';
+  await next();
+  expect([replicasOf(), reasonOf('ScaledToZero')]).toEqual([2, 'NotScaledToZero']);
+  await client.patch(resources.deployments, key, 'merge', { spec: { replicas: 0 } });
+  await next();
+  await next();
+  expect([replicasOf(), reasonOf('ScalingActive')]).toEqual([0, 'ScalingDisabled']);
+});
+
+it('wakes the target even if no status could be written after the scale', async () => {
+  const { client, usage, next, replicasOf } = await startIdle();
+  client.intercept = ({ verb, resource }) => {
+    if (verb === 'update' && resource.resource === autoscalers.resource && replicasOf() === 0)
+      throw new ApiError('ServiceUnavailable', 'no leader');
+    return undefined;
+  };
+  await next();
+  expect(replicasOf()).toBe(0);
+  usage.queue = '20';
+  await next();
+  expect(replicasOf()).toBe(2);
 });
 
 it('without metrics it says why, and changes nothing more', async () => {

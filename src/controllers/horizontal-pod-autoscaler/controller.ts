@@ -1,6 +1,7 @@
 /**
  * Scales targets by what their pods use, or by other metrics. Every 15 s all autoscalers are looked at together: they share one question about
- * usage in each namespace, and their writes share rounds of consensus. What is to be done says `plan.ts`.
+ * usage in each namespace, and their writes share rounds of consensus. A new or edited one does not wait for that.
+ * What is to be done says `plan.ts`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Scale } from '../../api/generated/types/autoscaling-v1.ts';
@@ -11,17 +12,20 @@ import { type GroupVersionResource, resources } from '../../api/types.ts';
 import { delay } from '../../client/backoff.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Informer } from '../../client/informer.ts';
+import { keyOf } from '../../client/object-cache.ts';
 import type { LoopGuard } from '../../client/object-guard.ts';
 import { Slices } from '../../lib/async/time-slices.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
+import { KeptStatuses } from '../runtime/kept-statuses.ts';
 import type { Past } from './behavior.ts';
 import type { MetricsApi } from './metrics-api.ts';
 import { type FindResource, MetricsReader } from './metrics-reader.ts';
 import { type ErrorLabel, observeMetric, observePass, tellAutoscalers } from './monitor.ts';
 import { followsMetrics, planAutoscaler, rescaled, unableToScale, type Warning } from './plan.ts';
 import { type Selecting, Selections } from './selections.ts';
-import type { Status } from './status.ts';
+import { type Status, statusOf } from './status.ts';
+import { zeroJudgement } from './zero.ts';
 
 export const horizontalPodAutoscalers = {
   group: 'autoscaling',
@@ -30,6 +34,8 @@ export const horizontalPodAutoscalers = {
 } as const;
 
 const periodMs = 15_000;
+/** New and edited autoscalers are collected for this long, because a pass reads every scale in their namespaces. */
+const collectMs = 1_000;
 /** What stays wrong is told again after this time, not in every pass. */
 const repeatMs = 5 * 60_000;
 /** Of a write of the scale that others got in the way of. */
@@ -60,6 +66,12 @@ export class HorizontalPodAutoscalerController implements Runnable {
   #pasts = new Map<string, Past>();
   /** By uid: the warnings that were told last. */
   #told = new Map<string, { readonly warnings: string; readonly atMs: number }>();
+  /** By key. An older API server drops the conditions' `observedGeneration`. */
+  readonly #kept = new KeptStatuses();
+  /** Keys of those whose spec no pass has seen. */
+  #edited = new Set<string>();
+  /** Ends the wait for the next period. */
+  #wake = new AbortController();
 
   constructor(context: ControllerContext, options: AutoscalerOptions) {
     this.#context = context;
@@ -79,16 +91,36 @@ export class HorizontalPodAutoscalerController implements Runnable {
     const { clock, signal } = this.#context;
     await Promise.all([this.#autoscalers.synced, this.#pods.synced, this.#options.synced]);
     tellAutoscalers(() => (signal.aborted ? [] : this.#autoscalers.list()));
+    const edited = (autoscaler: HorizontalPodAutoscaler) => {
+      this.#edited.add(keyOf(autoscaler));
+      this.#wake.abort();
+    };
+    this.#autoscalers.addHandler({
+      add: edited,
+      update: (autoscaler, old) => isDeepStrictEqual(autoscaler.spec, old.spec) || edited(autoscaler),
+      delete: (autoscaler) => this.#kept.forget(keyOf(autoscaler)),
+    });
+    signal.addEventListener('abort', () => this.#wake.abort(), { once: true });
+    let dueMs = clock.monotonicMs();
     while (!signal.aborted) {
-      const startedMs = clock.monotonicMs();
-      await this.#pass();
-      await delay(clock, Math.max(0, startedMs + periodMs - clock.monotonicMs()), signal);
+      const keys = this.#edited;
+      this.#edited = new Set();
+      this.#wake = new AbortController();
+      const isDue = clock.monotonicMs() >= dueMs;
+      if (isDue) dueMs = clock.monotonicMs() + periodMs;
+      await this.#pass((autoscaler) => isDue || keys.has(keyOf(autoscaler)));
+      const leftMs = () => Math.max(0, dueMs - clock.monotonicMs());
+      await delay(clock, leftMs(), this.#wake.signal);
+      if (leftMs() > 0) await delay(clock, Math.min(collectMs, leftMs()), signal);
     }
   }
 
-  async #pass(): Promise<void> {
-    const autoscalers = this.#autoscalers.list();
-    const uids = new Set(autoscalers.map(uidOf));
+  async #pass(isMeant: (autoscaler: HorizontalPodAutoscaler) => boolean): Promise<void> {
+    const all = this.#autoscalers.list();
+    // Their neighbors may select the same pods.
+    const namespaces = new Set(all.filter(isMeant).map(({ metadata }) => metadata?.namespace));
+    const autoscalers = all.filter(({ metadata }) => namespaces.has(metadata?.namespace));
+    const uids = new Set(all.map(uidOf));
     this.#pasts = new Map([...this.#pasts].filter(([uid]) => uids.has(uid)));
     this.#told = new Map([...this.#told].filter(([uid]) => uids.has(uid)));
     const found = await Promise.all(
@@ -103,7 +135,9 @@ export class HorizontalPodAutoscalerController implements Runnable {
     }
     const reader = new MetricsReader(this.#options.metrics, this.#options.resourceOf);
     await Promise.all(
-      targets.map((target) => this.#guard(target.autoscaler, () => this.#adjust(target, selections, reader))),
+      targets
+        .filter(({ autoscaler }) => isMeant(autoscaler))
+        .map((target) => this.#guard(target.autoscaler, () => this.#adjust(target, selections, reader))),
     );
   }
 
@@ -163,26 +197,36 @@ export class HorizontalPodAutoscalerController implements Runnable {
     if (!plan.rescale) {
       ended(0, error);
       this.#warn(autoscaler, plan.warnings);
-      return this.#writeStatus(autoscaler, plan.status);
+      await this.#writeStatus(autoscaler, plan.status);
+      return;
     }
 
     const { replicas, reason } = plan.rescale;
     const said = `New size: ${replicas}; reason: ${reason}`;
+    // The condition comes first. If it were lost with this leader, the next one would take the zero for a pause.
+    const latest = replicas === 0 ? await this.#markZero(autoscaler, plan.status) : autoscaler;
+    if (!latest) return;
     try {
       await this.#write(target, replicas);
     } catch (cause) {
       ended(0, 'internal');
       const message = messageOf(cause);
       this.#warn(autoscaler, [...plan.warnings, { reason: 'FailedRescale', message: `${said}; error: ${message}` }]);
-      const failed = unableToScale({ ...autoscaler, status: plan.status }, 'write', message, this.#nowMs);
-      return this.#writeStatus(autoscaler, failed);
+      // The write may have been applied all the same, so the condition stays.
+      const status = replicas === 0 ? latest.status : plan.status;
+      await this.#writeStatus(latest, unableToScale({ ...latest, status }, 'write', message, this.#nowMs));
+      return;
     }
     ended(replicas - current, error);
     this.#warn(autoscaler, plan.warnings);
     this.#recorder.record(autoscaler, 'Normal', 'SuccessfulRescale', said);
     const { status, past } = rescaled(view, plan, replicas);
     this.#pasts.set(uid, past);
-    return this.#writeStatus(autoscaler, status);
+    await this.#writeStatus(latest, status);
+  }
+
+  #markZero(autoscaler: HorizontalPodAutoscaler, status: Status): Promise<HorizontalPodAutoscaler | undefined> {
+    return this.#writeStatus(autoscaler, statusOf({ ...autoscaler, status }, {}, [zeroJudgement(true)], this.#nowMs));
   }
 
   #warn(autoscaler: HorizontalPodAutoscaler, all: readonly Warning[]): void {
@@ -209,13 +253,20 @@ export class HorizontalPodAutoscalerController implements Runnable {
     }
   }
 
-  async #writeStatus(autoscaler: HorizontalPodAutoscaler, status: Status): Promise<void> {
-    if (isDeepStrictEqual(autoscaler.status, status)) return;
+  /** Resolves with the autoscaler as it is stored; undefined if the status was not written. */
+  async #writeStatus(
+    autoscaler: HorizontalPodAutoscaler,
+    status: Status,
+  ): Promise<HorizontalPodAutoscaler | undefined> {
+    const key = keyOf(autoscaler);
+    if (this.#kept.isKept(key, status, autoscaler.status)) return autoscaler;
     try {
-      await this.#context.client.update(horizontalPodAutoscalers, { ...autoscaler, status }, 'status');
+      const written = await this.#context.client.update(horizontalPodAutoscalers, { ...autoscaler, status }, 'status');
+      this.#kept.written(key, status, written.status);
+      return written;
     } catch (error) {
       // Gone, or changed meanwhile: the next pass goes by what it is then.
-      if (isReason(error, 'NotFound') || isReason(error, 'Conflict')) return;
+      if (isReason(error, 'NotFound') || isReason(error, 'Conflict')) return undefined;
       this.#recorder.record(autoscaler, 'Warning', 'FailedUpdateStatus', messageOf(error));
       throw error;
     }

@@ -122,7 +122,7 @@ it('scales custom resources to zero and back', async () => {
   const patch = { spec: { metrics: [external] } };
   await client.patch(horizontalPodAutoscalers, metadata, 'merge', patch);
   await rest();
-  expect(await pass()).toEqual(['Scale', 'HorizontalPodAutoscaler']);
+  expect(await pass()).toEqual(['HorizontalPodAutoscaler', 'Scale', 'HorizontalPodAutoscaler']);
   expect(await countOf()).toEqual({ count: 0 });
   await show(0);
   expect(await pass()).toEqual(['HorizontalPodAutoscaler']);

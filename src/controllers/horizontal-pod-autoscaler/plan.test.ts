@@ -207,6 +207,15 @@ describe('limits', () => {
       expect(woken.rescale?.replicas).toBe(2);
     }
   });
+
+  it.each([
+    [0, 2],
+    [3, 3],
+  ])('with minReplicas %i, wakes a target that an older version scaled to zero', (minReplicas, replicas) => {
+    const status = { desiredReplicas: 0, lastScaleTime: '1970-01-01T00:00:00Z' };
+    const autoscaler = { ...autoscalerOf({ minReplicas, metrics: [queue({ value: '10' })] }), status };
+    expect(planAutoscaler(viewOf(0, { autoscaler, readings: [{ total: 12_000 }] })).rescale?.replicas).toBe(replicas);
+  });
 });
 
 describe('behavior', () => {

@@ -7,6 +7,7 @@ import { type Past, remember, restrain } from './behavior.ts';
 import { type Proposal, propose, type Refusal } from './proposals.ts';
 import type { Reading } from './readings.ts';
 import { type Judgement, type Status, statusOf } from './status.ts';
+import { isMarkedZero, ownsZero, zeroJudgement } from './zero.ts';
 
 export interface AutoscalerView {
   readonly autoscaler: HorizontalPodAutoscaler;
@@ -53,13 +54,23 @@ const gotScale: Judgement = {
   message: "the HPA controller was able to get the target's current scale",
 };
 
-/** Otherwise its limits alone say what to do, or a target of zero is left at that. */
-export function followsMetrics({ spec }: HorizontalPodAutoscaler, scale: Scale): boolean {
+/** Otherwise its limits alone say what to do, or a user has paused it by scaling the target to zero. */
+export function followsMetrics(autoscaler: HorizontalPodAutoscaler, scale: Scale): boolean {
+  const { spec } = autoscaler;
   const current = scale.spec?.replicas ?? 0;
+  if (current === 0 && !ownsZero(autoscaler)) return false;
   return current >= (spec?.minReplicas ?? 1) && current <= (spec?.maxReplicas ?? 0);
 }
 
 export function planAutoscaler(view: AutoscalerView): AutoscalerPlan {
+  const { autoscaler, scale, nowMs } = view;
+  const plan = planSize(view);
+  if (!isMarkedZero(autoscaler) || (scale.spec?.replicas ?? 0) === 0) return plan;
+  // Someone else has scaled the target up, or the write of zero failed.
+  return { ...plan, status: statusOf({ ...autoscaler, status: plan.status }, {}, [zeroJudgement(false)], nowMs) };
+}
+
+function planSize(view: AutoscalerView): AutoscalerPlan {
   const { autoscaler, scale, nowMs } = view;
   const { minReplicas = 1, maxReplicas = 0 } = autoscaler.spec ?? {};
   const current = scale.spec?.replicas ?? 0;
@@ -69,7 +80,7 @@ export function planAutoscaler(view: AutoscalerView): AutoscalerPlan {
 
   const settled = (desiredReplicas: number, judgements: readonly Judgement[]): Status =>
     statusOf(autoscaler, { currentReplicas: current, desiredReplicas, currentMetrics: undefined }, judgements, nowMs);
-  if (current === 0) {
+  if (current === 0 && !ownsZero(autoscaler)) {
     const disabled: Judgement = {
       type: 'ScalingActive',
       isTrue: false,
@@ -189,7 +200,7 @@ export function rescaled(
     status: statusOf(
       { ...autoscaler, status },
       { desiredReplicas: replicas, lastScaleTime: timestamp(nowMs) },
-      [done],
+      [done, zeroJudgement(replicas === 0)],
       nowMs,
     ),
     past: remember(autoscaler.spec?.behavior, past, { changes: [{ atMs: nowMs, by }] }, nowMs),

@@ -4,12 +4,12 @@ import type {
   HorizontalPodAutoscalerCondition,
   HorizontalPodAutoscalerStatus,
 } from '../../api/generated/types/autoscaling-v2.ts';
-import { timestamp } from '../shared/time.ts';
+import { withCondition } from '../shared/conditions.ts';
 
 export type Status = HorizontalPodAutoscalerStatus;
 
 export interface Judgement {
-  readonly type: 'AbleToScale' | 'ScalingActive' | 'ScalingLimited';
+  readonly type: 'AbleToScale' | 'ScalingActive' | 'ScalingLimited' | 'ScaledToZero';
   readonly isTrue: boolean;
   readonly reason: string;
   readonly message: string;
@@ -27,7 +27,10 @@ export function statusOf(
     desiredReplicas: status?.desiredReplicas ?? 0,
     ...changes,
     observedGeneration: metadata?.generation,
-    conditions: judgements.reduce((conditions, one) => judged(conditions, one, nowMs), status?.conditions ?? []),
+    conditions: judgements.reduce(
+      (conditions, one) => judged(conditions, one, metadata?.generation, nowMs),
+      status?.conditions ?? [],
+    ),
   };
   // As it is when it is read again, without what is empty: only what differs is written.
   if (next.currentReplicas === 0) delete next.currentReplicas;
@@ -37,11 +40,10 @@ export function statusOf(
 function judged(
   conditions: HorizontalPodAutoscalerCondition[],
   { type, isTrue, reason, message }: Judgement,
+  observedGeneration: number | undefined,
   nowMs: number,
 ): HorizontalPodAutoscalerCondition[] {
-  const before = conditions.find((condition) => condition.type === type);
   const status = isTrue ? 'True' : 'False';
-  const lastTransitionTime = before?.status === status ? before.lastTransitionTime : timestamp(nowMs);
-  const condition = { type, status, lastTransitionTime, reason, message };
-  return before ? conditions.map((one) => (one === before ? condition : one)) : [...conditions, condition];
+  const condition = { type, status, reason, message, ...(observedGeneration !== undefined && { observedGeneration }) };
+  return withCondition(conditions, condition, nowMs);
 }

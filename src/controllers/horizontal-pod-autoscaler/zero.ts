@@ -1,0 +1,24 @@
+/** Tells a target that its autoscaler has scaled to zero from one that a user has paused that way. Pure. */
+import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
+import type { Judgement } from './status.ts';
+
+export function zeroJudgement(isTrue: boolean): Judgement {
+  const [reason, verb] = isTrue ? ['ScaledToZero', 'scaled'] : ['NotScaledToZero', 'did not scale'];
+  return { type: 'ScaledToZero', isTrue, reason, message: `the HPA controller ${verb} the workload to zero` };
+}
+
+export function isMarkedZero({ status }: HorizontalPodAutoscaler): boolean {
+  return status?.conditions?.some((one) => one.type === 'ScaledToZero' && one.status === 'True') ?? false;
+}
+
+/**
+ * Whether the autoscaler may scale up a target that has no replicas. Older versions do not set the condition, so their
+ * desired size of zero counts too. So does a new autoscaler with `minReplicas: 0`, which they let start at zero.
+ */
+export function ownsZero(autoscaler: HorizontalPodAutoscaler): boolean {
+  if (isMarkedZero(autoscaler)) return true;
+  const { spec, status } = autoscaler;
+  const isPaused = status?.conditions?.some(({ reason }) => reason === 'ScalingDisabled');
+  if (isPaused || (status?.desiredReplicas ?? 0) > 0) return false;
+  return spec?.minReplicas === 0 || status?.lastScaleTime !== undefined;
+}
