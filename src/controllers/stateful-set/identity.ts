@@ -63,6 +63,7 @@ export function claimsFor(set: StatefulSet, ordinal: number): PersistentVolumeCl
       name: names[index]![1],
       namespace: set.metadata?.namespace,
       annotations: template.metadata?.annotations,
+      finalizers: template.metadata?.finalizers,
       labels: { ...template.metadata?.labels, ...set.spec?.selector.matchLabels },
     },
   }));

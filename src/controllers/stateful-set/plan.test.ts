@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ControllerRevision, StatefulSet, StatefulSetSpec } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { timestamp } from '../shared/time.ts';
-import { podFor } from './identity.ts';
+import { claimsFor, podFor } from './identity.ts';
 import { planStatefulSet, replaceBrokenAnnotation } from './plan.ts';
 
 const nowMs = 1_000_000;
@@ -53,6 +53,14 @@ const step = (pods: Pod[], set = setOf()) => {
 const parallel = { podManagementPolicy: 'Parallel' };
 const rolling = (rollingUpdate: object) => ({ updateStrategy: { type: 'RollingUpdate', rollingUpdate } });
 
+it('claims keep the metadata of their template', () => {
+  const kept = { annotations: { a: '1' }, finalizers: ['example.com/backup'] };
+  const set = setOf({ volumeClaimTemplates: [{ metadata: { name: 'data', labels: { b: '2' }, ...kept } }] });
+  expect(claimsFor(set, 1)).toMatchObject([
+    { metadata: { name: 'data-db-1', labels: { b: '2', app: 'db' }, ...kept } },
+  ]);
+});
+
 describe('planStatefulSet', () => {
   it('fills one by one, each after the one before is available; parallel ones at once', () => {
     expect(step([])).toEqual(['+0 v2']);
@@ -93,6 +101,20 @@ describe('planStatefulSet', () => {
     expect(step([...outdated.slice(0, 2), pod(2)], canary)).toEqual([]);
     expect(step([outdated[0]!, pod(2)], canary)).toEqual(['+1 v1']);
     expect(step(outdated, setOf({ updateStrategy: { type: 'OnDelete' } }))).toEqual([]);
+  });
+
+  it('completes an OnDelete update once every pod is replaced and ready', () => {
+    const statefulSet = setOf({ updateStrategy: { type: 'OnDelete' } });
+    const statusWith = (last: Pod) =>
+      planStatefulSet({ statefulSet, pods: [pod(0), pod(1), last], current, update, nowMs }).status;
+    expect(statusWith(pod(2, { of: current })).currentRevision).toBe('v1');
+    expect(statusWith(pod(2))).toMatchObject({ currentRevision: 'v2', currentReplicas: 3 });
+  });
+
+  it('replaces unavailable outdated pods of a parallel set before available ones', () => {
+    const set = setOf({ ...parallel, ...rolling({ maxUnavailable: 2 }) });
+    const pods = [0, 1, 2].map((ordinal) => pod(ordinal, { of: current, ready: ordinal === 2 }));
+    expect(step(pods, set)).toEqual(['-1', '-0']);
   });
 
   it('takes as many at a time as maxUnavailable says, and broken ones for free', () => {

@@ -160,14 +160,14 @@ function roll({ set, replicas, isHealthy, isUpToDate }: View): Step {
 }
 
 function statusOf({ statefulSet, pods, current, update, nowMs }: StatefulSetObservation): StatefulSetStatus {
-  const { replicas = 1, minReadySeconds = 0, updateStrategy } = statefulSet.spec!;
+  const { replicas = 1, minReadySeconds = 0 } = statefulSet.spec!;
   const count = (holds: (pod: Pod) => boolean) => pods.filter(holds).length;
   const has = (revision: ControllerRevision) => (pod: Pod) =>
     !isDeleting(pod) && revisionOf(pod) === revision.metadata?.name;
   const readyReplicas = count(isReady);
   const updatedReplicas = count(has(update));
   const all = [pods.length, readyReplicas, updatedReplicas];
-  const isComplete = updateStrategy?.type !== 'OnDelete' && all.every((number) => number === replicas);
+  const isComplete = all.every((number) => number === replicas);
   const { collisionCount, conditions } = statefulSet.status ?? {};
   return {
     replicas: pods.length,
