@@ -2,32 +2,66 @@
 import type { Lease } from '../../api/generated/types/coordination-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { InformerSet } from '../../client/informer-set.ts';
+import type { ApiClient } from '../../client/types.ts';
 import type { Clock } from '../../lib/clock.ts';
 
 const namespace = 'kube-node-lease';
+/** The share of the grace period after which a node's silence is checked against the API server. */
+const suspectShare = 0.8;
+
+/** For a check that the cache is not merely behind, before a node counts as lost. */
+export interface LiveLeases {
+  readonly client: ApiClient;
+  readonly graceMs: number;
+}
+
+interface Renewal {
+  readonly renewTime: string | undefined;
+  readonly seenMs: number;
+  /** The API server had no later one. */
+  isConfirmed: boolean;
+}
 
 /** By our own clock: when we saw the renewal, not when the node says that it was. What is there at first counts as just renewed. */
-export function nodeLeases(informers: InformerSet, clock: Clock): (nodes: string[]) => Promise<number[]> {
-  const renewedMs = new Map<string, number>();
+export function nodeLeases(
+  informers: InformerSet,
+  clock: Clock,
+  live?: LiveLeases,
+): (nodes: string[]) => Promise<number[]> {
+  const renewals = new Map<string, Renewal>();
   const leases = informers.of<Lease>(resources.leases);
-  const renewed = ({ metadata }: Lease) => {
-    if (metadata?.namespace === namespace) renewedMs.set(metadata.name!, clock.monotonicMs());
+  const note = ({ metadata, spec }: Lease) => {
+    if (metadata?.namespace !== namespace) return;
+    const known = renewals.get(metadata.name!);
+    if (known && known.renewTime === spec?.renewTime) return;
+    renewals.set(metadata.name!, { renewTime: spec?.renewTime, seenMs: clock.monotonicMs(), isConfirmed: false });
   };
   leases.addHandler({
-    add: renewed,
-    update: (lease, old) => {
-      if (lease.spec?.renewTime !== old.spec?.renewTime) renewed(lease);
-    },
+    add: note,
+    update: note,
     delete: ({ metadata }) => {
-      if (metadata?.namespace === namespace) renewedMs.delete(metadata.name!);
+      if (metadata?.namespace === namespace) renewals.delete(metadata.name!);
     },
   });
+
+  /** One list for all suspects, once per silence. If it fails, no node is judged. */
+  async function confirm(nodes: readonly string[], { client, graceMs }: LiveLeases): Promise<void> {
+    const sinceMs = clock.monotonicMs() - suspectShare * graceMs;
+    const suspects = nodes
+      .flatMap((node) => renewals.get(node) ?? [])
+      .filter(({ seenMs, isConfirmed }) => !isConfirmed && seenMs <= sinceMs);
+    if (suspects.length === 0) return;
+    for (const lease of (await client.list<Lease>(resources.leases, { namespace })).items) note(lease);
+    for (const renewal of suspects) renewal.isConfirmed = true;
+  }
+
   return async (nodes) => {
     await leases.synced;
+    if (live) await confirm(nodes, live);
     const nowMs = clock.monotonicMs();
     return nodes.map((node) => {
-      const atMs = renewedMs.get(node);
-      return atMs === undefined ? -1 : nowMs - atMs;
+      const renewal = renewals.get(node);
+      return renewal ? nowMs - renewal.seenMs : -1;
     });
   };
 }
