@@ -45,6 +45,7 @@ import type { DeletableResource } from './shared/deletable-resource.ts';
 import { resourceOfKind } from './shared/resource-of-kind.ts';
 import { statefulSetController } from './stateful-set/controller.ts';
 import { storageProtectionController } from './storage-protection/controller.ts';
+import { unusedClaimsController } from './storage-protection/unused-claims.ts';
 import { storageVersionMigrationController, storageVersionMigrations } from './storage-version-migration/controller.ts';
 import { type IssueSecretToken, tokenSecretsController } from './token-secrets/controller.ts';
 import { volumeCapacityController } from './volume-capacity/controller.ts';
@@ -54,6 +55,7 @@ import { volumeAttachmentController } from './volumes/attachment/controller.ts';
 import { volumeBinderController } from './volumes/binder/controller.ts';
 import type { CallDriver } from './volumes/drivers/call-driver.ts';
 import { ephemeralVolumeController } from './volumes/ephemeral/controller.ts';
+import { volumeExpanderController } from './volumes/expander/controller.ts';
 import { volumeInventoryController } from './volumes/inventory/controller.ts';
 import { volumeModifierController } from './volumes/modifier/controller.ts';
 import { volumeProvisionerController } from './volumes/provisioner/controller.ts';
@@ -135,6 +137,7 @@ const accounts: Readonly<Record<string, string>> = {
   'policy-status': 'validatingadmissionpolicy-status-controller',
   'storage-protection': 'pvc-protection-controller',
   'volume-binder': 'persistent-volume-binder',
+  'volume-expander': 'expand-controller',
   'volume-attachment': 'attachdetach-controller',
   'volume-attacher': 'attachdetach-controller',
   'volume-takeover': 'attachdetach-controller',
@@ -185,8 +188,9 @@ const controllers: Record<string, (context: ControllerContext, env: Environment)
   'token-cleaner': (its) => tokenCleanerController(its),
   'resource-quota': (its, { watched }) => resourceQuotaController(its, watched),
   'policy-status': (its) => policyStatusController(its),
-  'storage-protection': (its) => storageProtectionController(its),
+  'storage-protection': (its) => together(storageProtectionController(its), unusedClaimsController(its)),
   'volume-binder': (its) => volumeBinderController(its),
+  'volume-expander': (its) => volumeExpanderController(its),
   'ephemeral-volume': (its) => ephemeralVolumeController(its),
   'resource-claim': (its) => together(claimTemplateController(its), resourceClaimController(its)),
   'volume-attachment': (its) => together(volumeAttachmentController(its), attachedVolumesController(its)),

@@ -13,7 +13,7 @@ test('all, all but some, or some: by our names and those of Kubernetes', () => {
 });
 
 test('what is not here is told if it was asked for by name', () => {
-  expect(selectControllers(['*', 'persistentvolume-expander', '-ttl']).missing).toEqual(['persistentvolume-expander']);
+  expect(selectControllers(['*', 'storage-version-gc', 'svm', '-ttl']).missing).toEqual(['storage-version-gc']);
   expect(() => selectControllers(['*', '-cronjobs'])).toThrow('there is no controller "cronjobs"');
 });
 

@@ -38,6 +38,7 @@ const theirNames: Readonly<Record<string, readonly string[]>> = {
   'resource-quota': ['resourcequota-controller resourcequota'],
   'policy-status': ['validatingadmissionpolicy-status-controller'],
   'volume-binder': ['persistentvolume-binder-controller persistentvolume-binder'],
+  'volume-expander': ['persistentvolume-expander-controller persistentvolume-expander'],
   'ephemeral-volume': ['ephemeral-volume-controller'],
   'resource-claim': ['resourceclaim-controller resource-claim-controller'],
   'volume-attachment': ['persistentvolume-attach-detach-controller attachdetach'],
@@ -53,7 +54,6 @@ const onlyByName: readonly string[] = ['bootstrap-signer', 'token-cleaner'];
 
 /** What Kubernetes has and we have not. */
 const notHere: readonly string[] = [
-  'persistentvolume-expander-controller persistentvolume-expander',
   'legacy-serviceaccount-token-cleaner-controller legacy-service-account-token-cleaner',
   'ttl-controller ttl',
   'device-taint-eviction-controller',

@@ -1,6 +1,14 @@
-/** Whether what is to be deleted is still in use. */
-import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+/** Whether claims, volumes and attribute classes are in use. Pure. */
+import type {
+  PersistentVolume,
+  PersistentVolumeClaim,
+  PersistentVolumeClaimCondition,
+  Pod,
+} from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
+import { withCondition } from '../shared/conditions.ts';
+import { isDeleting } from '../shared/owners.ts';
+import { isFinished } from '../shared/pods.ts';
 
 /** `namespace/name` of the claims that the pod mounts. */
 export function claimsOf(pod: Pod): string[] {
@@ -9,15 +17,43 @@ export function claimsOf(pod: Pod): string[] {
 
 /** `pods`: those that name the claim. One without a node will not get one with a claim that is being deleted. */
 export function isClaimUsed(claim: PersistentVolumeClaim, pods: readonly Pod[]): boolean {
-  return pods.some(({ metadata, spec }) => {
+  return pods.some((pod) => {
+    const { metadata, spec } = pod;
     if (!spec?.nodeName) return false;
-    const own = claim.metadata?.ownerReferences?.some(({ uid }) => uid === metadata?.uid);
-    const isMounted = spec.volumes?.some(
-      ({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === claim.metadata?.name,
-    );
     const isGone = metadata?.deletionTimestamp !== undefined && metadata.deletionGracePeriodSeconds === 0;
-    return isMounted || (own && !isGone);
+    return mounts(pod, claim) || (owns(pod, claim) && !isGone);
   });
+}
+
+export function tracksUse(claim: PersistentVolumeClaim): boolean {
+  return claim.status?.phase === 'Bound' && !isDeleting(claim);
+}
+
+export function unusedCondition({ status }: PersistentVolumeClaim): PersistentVolumeClaimCondition | undefined {
+  return status?.conditions?.find(({ type }) => type === 'Unused');
+}
+
+/** The claim's conditions if `Unused` has to change. `pods`: those that name the claim; one without a node counts too. */
+export function planUnused(
+  claim: PersistentVolumeClaim,
+  pods: readonly Pod[],
+  nowMs: number,
+): PersistentVolumeClaimCondition[] | undefined {
+  if (!tracksUse(claim)) return undefined;
+  const isUsed = pods.some((pod) => !isFinished(pod) && (mounts(pod, claim) || owns(pod, claim)));
+  const state = isUsed
+    ? { status: 'False', reason: 'PodUsingPVC', message: 'A pod is currently referencing this PVC' }
+    : { status: 'True', reason: 'NoPodsUsingPVC', message: 'No pods are currently referencing this PVC' };
+  if (unusedCondition(claim)?.status === state.status) return undefined;
+  return withCondition(claim.status?.conditions, { type: 'Unused', ...state }, nowMs);
+}
+
+function mounts({ spec }: Pod, { metadata }: PersistentVolumeClaim): boolean {
+  return spec?.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === metadata?.name) ?? false;
+}
+
+function owns(pod: Pod, { metadata }: PersistentVolumeClaim): boolean {
+  return metadata?.ownerReferences?.some(({ uid }) => uid === pod.metadata?.uid) ?? false;
 }
 
 export function isVolumeUsed({ status }: PersistentVolume): boolean {
