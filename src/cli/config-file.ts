@@ -2,10 +2,12 @@
 import { dirname, resolve } from 'node:path';
 import type { LoadBalancerConfig } from '../lb/config.ts';
 import { loadBalancerFields } from '../lb/config-fields.ts';
+import { ConfigError } from '../lib/config/config-error.ts';
 import { readConfig, readConfigObject } from '../lib/config/read-config.ts';
 import { createLogger } from '../lib/logger.ts';
 import type { AgentConfig } from '../node-agent/config.ts';
 import { agentFields } from '../node-agent/config-fields.ts';
+import { settingsProblem } from '../node-agent/config-rules.ts';
 import { CliError } from './cli-error.ts';
 
 /** Fields are found by their path, such as `tls.caFile`; those in `paths` are made absolute, relative to the file. */
@@ -30,6 +32,8 @@ export function warnOfUnknownField(message: string): void {
 /** @throws ConfigError that names the file and the field. */
 export function readAgentConfig(file: string): AgentConfig {
   const config = readConfig<Omit<AgentConfig, 'port'> & { port?: number }>(file, agentFields, warnOfUnknownField);
+  const problem = settingsProblem(config);
+  if (problem) throw new ConfigError(`configuration ${file}: ${problem}`);
   return { ...config, port: config.port ?? defaultAgentPort };
 }
 

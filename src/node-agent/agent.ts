@@ -14,7 +14,6 @@ import { reloadingClientCredentials } from '../lib/tls/reloading-credentials.ts'
 import { policyPod } from '../network/policies/index.ts';
 import { keepCertificates } from '../pki/renewal/keeper.ts';
 import { CacheClient } from '../registry/sharing/index.ts';
-import { createCgroups } from './cgroups/cgroups.ts';
 import type { AgentConfig } from './config.ts';
 import { readProviders } from './images/credential-providers.ts';
 import { NodeImages } from './images/image-sharing.ts';
@@ -26,7 +25,9 @@ import { serviceLookup } from './logs/service-lookup.ts';
 import { cniPathOnNode, standardCni } from './network/cni-paths.ts';
 import { type Networking, startNetworking } from './network/networking.ts';
 import { hollowMachine, MAX_PODS, readMachine } from './node/machine.ts';
+import { parseTaints } from './node/registration.ts';
 import { reservedOf } from './node/reserved.ts';
+import { startResourceControl } from './node/resource-control.ts';
 import { dataPaths, type NodeAgent, type NodeAgentOptions, startNodeAgent } from './node-agent.ts';
 import { nodeHost } from './node-host.ts';
 import { HostDns } from './pod/host-dns.ts';
@@ -146,10 +147,16 @@ async function startReal(
   const found = await readMachine(dataDir);
   const reserved = reservedOf(found, config, config.housekeeping?.evictionHard);
   const machine = { ...found, reserved, maxPods: config.maxPods };
-  const nodeCpuMilli = machine.cpus * 1000;
   const kubelet = new KubeletFolder(paths.kubelet);
   const mounter = createMounter();
-  const cgroups = await createCgroups({ parent: cgroupParent, podPidsLimit, nodeCpuMilli });
+  const { cgroups, policy } = await startResourceControl({
+    settings: config,
+    machine,
+    cgroupParent,
+    podPidsLimit,
+    cpusFile: paths.cpus,
+    logger,
+  });
   const volumeLeases = new VolumeLeases({
     folder: paths.volumeLease,
     cgroupOf: (pod) => cgroups.folderOf(pod),
@@ -218,6 +225,7 @@ async function startReal(
       moreAddresses: config.moreAddresses,
       port: config.port,
       labels: config.labels ?? {},
+      taints: parseTaints(config.taints),
       isOfCloud: config.cloudProvider !== undefined,
       machine,
     },
@@ -247,6 +255,7 @@ async function startReal(
     networkMetrics: networking.metrics,
     facts: {
       seccompDir: join(dataDir, 'seccomp'),
+      policy,
       clusterDns: config.clusterDns ?? [],
       clusterDomain,
       get hostDns() {
@@ -323,6 +332,15 @@ async function startReal(
   });
   return {
     async stop() {
+      // First: pods keep their volume leases, DNS and logs while they stop.
+      await stopPodsOnHostShutdown({
+        socket,
+        podsRoot: paths.pods,
+        nodeAddress: config.address,
+        onShutdown: () => networking.withdrawRoutes(),
+        withdraw: () => started.withdraw(),
+        logger,
+      });
       stopKeeping();
       await server.close();
       await volumeJobs?.stop();
@@ -332,8 +350,6 @@ async function startReal(
       registry?.stop();
       await started.stop();
       await projections.stop();
-      const onShutdown = () => networking.withdrawRoutes();
-      await stopPodsOnHostShutdown({ socket, podsRoot: paths.pods, nodeAddress: config.address, onShutdown, logger });
       await logReceiver?.close();
       await logs.stop();
       // Last: names are answered as long as possible.
@@ -356,6 +372,10 @@ function kubeletConfiguration(config: AgentConfig, podPidsLimit: number): object
     kubeReserved: config.kubeReserved ?? {},
     podPidsLimit,
     cgroupDriver: 'cgroupfs',
+    cpuManagerPolicy: config.cpuManagerPolicy ?? 'none',
+    ...(config.reservedSystemCPUs !== undefined && { reservedSystemCPUs: config.reservedSystemCPUs }),
+    memorySwap: { swapBehavior: config.swapBehavior ?? 'NoSwap' },
+    seccompDefault: config.defaultSeccompProfile !== 'Unconfined',
     allowedUnsafeSysctls: config.allowedUnsafeSysctls ?? [],
     ...(config.staticPodPath !== undefined && { staticPodPath: config.staticPodPath }),
   };
@@ -407,6 +427,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
           address: config.address,
           port: config.port,
           labels: config.labels ?? {},
+          taints: parseTaints(config.taints),
           isOfCloud: config.cloudProvider !== undefined,
           machine: hollowMachine(name),
         },

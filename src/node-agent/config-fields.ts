@@ -22,12 +22,33 @@ const housekeeping = {
     meaning:
       "Below one of these amounts pods are evicted, as by kubelet's setting of this name. It replaces the whole default.",
   },
+  evictionSoft: {
+    ...amounts,
+    meaning:
+      'Thresholds like those of `evictionHard` that evict pods only after a grace period, and let them stop gracefully.',
+  },
+  evictionSoftGracePeriodSeconds: {
+    type: 'map',
+    of: { type: 'number', min: 0, max: largest },
+    meaning: 'How long each soft threshold must stay crossed: `{"memory.available": 90}`. Required for each of them.',
+  },
+  evictionMaxPodGracePeriodSeconds: {
+    type: 'number',
+    min: 0,
+    max: largest,
+    default: 'no limit',
+    meaning: "Caps a pod's `terminationGracePeriodSeconds` in a soft eviction.",
+  },
+  evictionMinimumReclaim: {
+    ...amounts,
+    meaning: 'Once a threshold is crossed, evictions continue until this much more than the threshold is available.',
+  },
   evictionPressureTransitionSeconds: {
     type: 'number',
     min: 0,
     max: largest,
     default: '300',
-    meaning: 'Cache lifetime of a denied decision.',
+    meaning: 'How long a pressure condition stays after its cause is over.',
   },
   imageGcHighThresholdPercent: {
     ...percent,
@@ -112,11 +133,39 @@ const logReceiver = {
 
 /** What `up --agent-config` takes, too. */
 export const agentSettingFields = {
+  labels: { ...amounts, meaning: 'Labels of the node, set at every start of the agent.' },
+  taints: {
+    ...texts,
+    meaning: 'Taints that the Node is created with, each `KEY[=VALUE]:EFFECT`. Change them later with `kubectl taint`.',
+  },
   systemReserved: {
     ...amounts,
     meaning: 'Kept for the system: `{"cpu": "200m", "memory": "500Mi"}`. Allocatable is so much less than capacity.',
   },
   kubeReserved: { ...amounts, meaning: 'Resources reserved for cluster components.' },
+  reservedSystemCPUs: {
+    type: 'text',
+    meaning: 'CPUs that are never assigned exclusively, as `0-1,8`. Their number replaces the reserved `cpu` amounts.',
+  },
+  cpuManagerPolicy: {
+    type: 'text',
+    values: ['none', 'static'],
+    default: 'none',
+    meaning:
+      '`static` gives [exclusive CPUs](../use/pods.md#exclusive-cpus) to Guaranteed pods that request whole CPUs.',
+  },
+  swapBehavior: {
+    type: 'text',
+    values: ['NoSwap', 'LimitedSwap'],
+    default: 'NoSwap',
+    meaning: '`LimitedSwap` lets Burstable pods use swap in proportion to their memory request. It needs cgroup v2.',
+  },
+  defaultSeccompProfile: {
+    type: 'text',
+    values: ['RuntimeDefault', 'Unconfined'],
+    default: 'RuntimeDefault',
+    meaning: "The seccomp profile of containers that name none. kubelet's default is `Unconfined`.",
+  },
   maxPods: { ...count, default: '110', meaning: 'Maximum number of pods on this node.' },
   allowedUnsafeSysctls: {
     ...texts,
@@ -259,7 +308,6 @@ export const agentFields = {
   },
   moreAddresses: { ...texts, meaning: 'Addresses of the other family.' },
   port: { type: 'number', min: 0, max: 65_535, default: '10250', meaning: "Port of the agent's HTTPS server." },
-  labels: { ...amounts, meaning: 'Labels of the node.' },
   runtime: { type: 'object', fields: runtime, required: true, meaning: 'The container runtime.' },
   staticPodPath: {
     type: 'path',

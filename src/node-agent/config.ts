@@ -3,6 +3,7 @@ import type { TlsPolicy } from '../lib/tls/server-policy.ts';
 import type { HousekeepingSettings } from './housekeeping/housekeeping.ts';
 import type { VerificationPolicy } from './images/image-access.ts';
 import type { ReservationSettings } from './node/reserved.ts';
+import type { PolicySettings } from './pod/node-policy.ts';
 
 /** Under kubelet's names. */
 export interface ImageSettings {
@@ -39,7 +40,10 @@ export interface LogReceiverSettings {
 }
 
 /** What of a node's configuration is not about where things are: the same for every worker. */
-export interface AgentSettings extends ReservationSettings {
+export interface AgentSettings extends ReservationSettings, PolicySettings {
+  readonly labels?: Readonly<Record<string, string>>;
+  /** Each `KEY[=VALUE]:EFFECT`. They count only when the Node is created. */
+  readonly taints?: readonly string[];
   readonly tlsPolicy?: TlsPolicy;
   /** Exec, attach and port-forward connections without traffic end after this time. Default never. */
   readonly streamIdleTimeoutMs?: number;
@@ -91,7 +95,6 @@ export interface AgentConfig extends AgentSettings {
   readonly moreAddresses?: readonly string[];
   /** Default 10250. */
   readonly port: number;
-  readonly labels?: Readonly<Record<string, string>>;
   readonly runtime:
     | {
         readonly kind: 'containerd';

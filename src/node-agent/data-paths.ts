@@ -19,6 +19,8 @@ export function dataPaths(dataDir: string) {
     registries: join(dataDir, 'registries'),
     /** What the next agent and a watchdog have to know of volumes that move when the node is lost. */
     volumeLease: join(dataDir, 'volume-lease'),
+    /** The assignments of the static CPU policy. */
+    cpus: join(dataDir, 'cpus.json'),
     masters: join(dataDir, 'masters.json'),
     revocations: join(dataDir, 'revocations.json'),
     logs: join(dataDir, 'logs'),

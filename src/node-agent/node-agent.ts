@@ -59,6 +59,7 @@ import type { RevocationList } from './session/revocation-list.ts';
 import { Session } from './session/session.ts';
 import { WantedFiles } from './session/wanted-files.ts';
 import { type WantedChange, WantedSet } from './session/wanted-set.ts';
+import { notReadyForShutdown, SHUTTING_DOWN } from './shutdown/not-ready.ts';
 import { isMirror, isStatic } from './static-pods/annotations.ts';
 import { ManifestFolder } from './static-pods/manifest-folder.ts';
 import { Mirrors } from './static-pods/mirrors.ts';
@@ -160,6 +161,8 @@ export interface NodeAgent {
   readonly wanted: WantedSet;
   /** @throws Error when no master gives one */
   issueToken(ask: TokenAsk): Promise<Token>;
+  /** The host shuts down: stops the pod workers, and reports the node and its pods as not ready. `reported`: a master has stored that. */
+  withdraw(): Promise<{ readonly reported: Promise<void> }>;
   /** Ends the session and leaves every pod as it is. */
   stop(): Promise<void>;
 }
@@ -196,6 +199,7 @@ class RunningNode implements NodeAgent {
   #balancerPorts: PortReport | undefined;
   #areVolumesKnown = Promise.resolve();
   #problem: string | undefined;
+  #shutdownAtMs: number | undefined;
   #cancelHealth: (() => void) | undefined;
 
   constructor(options: NodeAgentOptions) {
@@ -482,6 +486,15 @@ class RunningNode implements NodeAgent {
     return this.#areVolumesKnown;
   }
 
+  async withdraw(): Promise<{ readonly reported: Promise<void> }> {
+    await this.#pods.stop();
+    this.#shutdownAtMs = this.#options.clock.nowMs();
+    for (const { pod, status } of this.#reportedStatuses()) this.#session?.sendPodStatus(pod, status);
+    // A master stores reports in order, so this one is confirmed after those of the pods.
+    const sendNode = () => new Promise<void>((resolve) => this.#session?.sendNodeStatus(this.#status, resolve));
+    return { reported: this.#checkHealth().then(sendNode) };
+  }
+
   async stop(): Promise<void> {
     this.#abort.abort();
     this.#cancelHealth?.();
@@ -515,7 +528,9 @@ class RunningNode implements NodeAgent {
   *#reportedStatuses() {
     for (const { pod, reported } of this.#pods.workers.values()) {
       const known = isStatic(pod) ? this.#mirrors.of(pod) : pod;
-      if (reported && known) yield { pod: known, status: reported };
+      if (!reported || !known) continue;
+      const atMs = this.#shutdownAtMs;
+      yield { pod: known, status: atMs === undefined ? reported : notReadyForShutdown(reported, atMs) };
     }
   }
 
@@ -587,6 +602,7 @@ class RunningNode implements NodeAgent {
 
   async #health(): Promise<NodeHealth> {
     const health = await this.#runtimeHealth();
+    if (this.#shutdownAtMs !== undefined) return { ...health, notReady: SHUTTING_DOWN };
     const message = this.#options.addressProblem?.();
     return message === undefined ? health : { ...health, notReady: { reason: addressMissingReason, message } };
   }

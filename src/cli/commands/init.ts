@@ -22,6 +22,7 @@ import { planMachineBackup, serviceDirectoryProblem } from '../install/machine-b
 import { MachinePaths } from '../install/machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from '../install/master-certificates.ts';
 import { setMasterLabel } from '../install/master-label.ts';
+import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../install/node-options.ts';
 import { preflight, preflightEncryption } from '../install/preflight.ts';
 import { networkProblem, presentProblem, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, refuse, sayWhereItListens } from '../install/prepare.ts';
@@ -33,7 +34,7 @@ import { tokenLifeMs } from '../install/token-life.ts';
 import { undoOnFailure, undoWorkerOnFailure } from '../install/undo.ts';
 import { waitFor } from '../install/wait.ts';
 import { withLock } from '../local-cluster/lock.ts';
-import { readAgentSettings, readPart } from '../local-cluster/read-part.ts';
+import { readPart } from '../local-cluster/read-part.ts';
 import { chooseUser } from '../master-user/choose-user.ts';
 import { Progress } from '../progress.ts';
 import { backupAdvice, type ScheduleOptions } from '../recovery/backup-schedule.ts';
@@ -42,7 +43,7 @@ import { readFromBackup } from '../recovery/from-backup.ts';
 
 const startTimeoutMs = 120_000;
 
-export interface InitOptions extends ScheduleOptions {
+export interface InitOptions extends ScheduleOptions, NodeOptions {
   /** Its state is what the cluster begins with. */
   readonly fromBackup?: string | undefined;
   /** A file from `trimast backup keys`. */
@@ -61,8 +62,7 @@ export interface InitOptions extends ScheduleOptions {
   readonly recoverAfter?: number | undefined;
   readonly worker?: boolean | undefined;
   readonly hardened?: boolean | undefined;
-  /** Files. */
-  readonly agentConfig?: string | undefined;
+  /** A file. */
   readonly cloudConfig?: string | undefined;
   readonly foreground?: boolean | undefined;
   readonly addons?: readonly string[] | undefined;
@@ -79,8 +79,9 @@ export async function init(options: InitOptions): Promise<void> {
       : undefined,
   );
   refuse(options.keys !== undefined && options.fromBackup === undefined ? '--keys needs --from-backup' : undefined);
-  const { agentConfig, cloudConfig } = options;
-  const settings = agentConfig === undefined ? undefined : readAgentSettings(agentConfig);
+  refuse(unusedNodeOptionsProblem(options, options.worker === true));
+  const { cloudConfig } = options;
+  const settings = nodeSettings(options);
   const cloud =
     cloudConfig === undefined ? undefined : readPart<CloudConfig>('--cloud-config', cloudConfig, cloudFields);
   const services = machineServices(paths, options);

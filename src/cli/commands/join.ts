@@ -16,6 +16,7 @@ import { identityFrom } from '../install/identity.ts';
 import { joinAsMaster } from '../install/join-as-master.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { setMasterLabel } from '../install/master-label.ts';
+import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../install/node-options.ts';
 import { preflight, preflightEncryption } from '../install/preflight.ts';
 import { overlapProblem, presentProblem, type Roles, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, type Place, portsOf, refuse, sayWhereItListens } from '../install/prepare.ts';
@@ -24,16 +25,13 @@ import { machineServices } from '../install/services.ts';
 import { type JoinedWorker, setUpWorker, waitForNode } from '../install/set-up-worker.ts';
 import { undoOnFailure, undoWorkerOnFailure } from '../install/undo.ts';
 import { withLock } from '../local-cluster/lock.ts';
-import { readAgentSettings } from '../local-cluster/read-part.ts';
 import { Progress } from '../progress.ts';
 
-export interface JoinOptions {
+export interface JoinOptions extends NodeOptions {
   readonly token: string;
   readonly name?: string | undefined;
   readonly address?: string | undefined;
   readonly worker?: boolean | undefined;
-  /** A file. */
-  readonly agentConfig?: string | undefined;
   readonly foreground?: boolean | undefined;
 }
 
@@ -43,7 +41,7 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
   const facts = await readFacts(paths);
   refuse(rightsProblem(facts, 'join'));
   const services = machineServices(paths, options);
-  const settings = options.agentConfig === undefined ? undefined : readAgentSettings(options.agentConfig);
+  const settings = nodeSettings(options);
   refuse(services.problem);
   await withLock(paths.lockFile, async () => {
     const asMaster = parseJoinToken(options.token.trim())?.role === 'master';
@@ -51,6 +49,7 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
     const agent = asMaster && paths.isWorker ? readAgentConfig(paths.agentConfig) : undefined;
     const roles: Roles = { master: asMaster, worker: !agent && (!asMaster || options.worker === true) };
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
+    refuse(unusedNodeOptionsProblem(options, roles.worker));
     const contact = await contactMaster(parseTarget(master), options.token);
     if (agent) refuse(otherClusterProblem(agent, contact.authorities));
     const asked = { name: options.name ?? agent?.nodeName, address: options.address ?? agent?.address };

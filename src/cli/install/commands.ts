@@ -11,6 +11,12 @@ const agentConfigHelp = [
   '--agent-config <file>',
   'evictions, logs, images, cloud of the worker, as JSON (docs/reference/configuration.md)',
 ] as const;
+const nodeLabelHelp = ['--node-label <key=value>', 'a label of the node; once for each', collect] as const;
+const nodeTaintHelp = [
+  '--node-taint <key[=value]:effect>',
+  'a taint that the node is created with; once for each',
+  collect,
+] as const;
 const foregroundHelp = [
   '--foreground',
   'run the components in the foreground, for containers and other supervisors',
@@ -28,6 +34,8 @@ export function addMachineCommands(program: Command): void {
       'apply the settings of the CIS Kubernetes Benchmark, also to hosts that join (docs/security/cis.md)',
     )
     .option(...agentConfigHelp)
+    .option(...nodeLabelHelp)
+    .option(...nodeTaintHelp)
     .option('--cloud-config <file>', 'cloud provider settings, as JSON (docs/integrate/clouds.md)')
     .option('--pod-cidr <range>', 'addresses of pods (default 10.128.0.0/16, or a free range)')
     .option('--service-cidr <range>', 'addresses of Services (default 10.96.0.0/16, or a free range)')
@@ -67,6 +75,8 @@ export function addMachineCommands(program: Command): void {
     .option(...addressHelp)
     .option('--worker', 'a master that runs pods, too')
     .option(...agentConfigHelp)
+    .option(...nodeLabelHelp)
+    .option(...nodeTaintHelp)
     .option(...foregroundHelp)
     .action(async (master: string, options) => (await import('../commands/join.ts')).join(master, options));
   program

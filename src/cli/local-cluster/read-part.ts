@@ -4,11 +4,17 @@ import type { Fields } from '../../lib/config/fields.ts';
 import { readConfig } from '../../lib/config/read-config.ts';
 import type { AgentSettings } from '../../node-agent/config.ts';
 import { agentSettingFields } from '../../node-agent/config-fields.ts';
+import { settingsProblem } from '../../node-agent/config-rules.ts';
+import { labelProblem } from '../../node-agent/node/registration.ts';
 import { CliError } from '../cli-error.ts';
 
 /** @throws CliError for a file with anything else than settings of agents */
 export function readAgentSettings(file: string): AgentSettings {
-  return readPart<AgentSettings>('--agent-config', file, agentSettingFields);
+  const settings = readPart<AgentSettings>('--agent-config', file, agentSettingFields);
+  const labelProblems = Object.entries(settings.labels ?? {}).map(([key, value]) => labelProblem(key, value));
+  const problem = settingsProblem(settings) ?? labelProblems.find(Boolean);
+  if (problem) throw new CliError(`--agent-config configuration ${file}: ${problem}`, { exitCode: 2 });
+  return settings;
 }
 
 /** It is written now and for this version: a field that does not exist is a mistake. @throws CliError that names the field */

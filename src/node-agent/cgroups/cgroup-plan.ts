@@ -8,9 +8,8 @@
  *
  * Containers stand below their pod, named by their ids; the runtime makes those.
  */
-import { qosClass } from '../../api/kinds/pod/qos.ts';
 import { podLimits, podRequests } from '../../api/meta/pod-resources.ts';
-import { cpuQuotaUs, cpuShares } from '../pod/qos.ts';
+import { cpuQuotaUs, cpuShares, podQos } from '../pod/qos.ts';
 import type { WantedPod } from '../pod/types.ts';
 
 /** What one cgroup is held to. */
@@ -36,7 +35,7 @@ export function classCgroup(parent: string, name: 'Burstable' | 'BestEffort'): s
 }
 
 export function podCgroup(parent: string, pod: WantedPod): string {
-  const name = qosClass(pod);
+  const name = podQos(pod);
   const above = name === 'Guaranteed' ? podsCgroup(parent) : classCgroup(parent, name);
   return `${above}/${POD_PREFIX}${pod.metadata.uid}`;
 }
@@ -54,7 +53,7 @@ export function podLimitsOf(pod: WantedPod, maxPids: number): CgroupLimits {
   const isLimited = (name: string) =>
     resources?.limits?.[name] !== undefined ||
     [...initContainers, ...containers].every((container) => container.resources?.limits?.[name] !== undefined);
-  const isBestEffort = qosClass(pod) === 'BestEffort';
+  const isBestEffort = podQos(pod) === 'BestEffort';
   return {
     cpuShares: cpuShares(isBestEffort ? 0 : (requests.get('cpu') ?? 0)),
     cpuQuotaUs: isLimited('cpu') ? cpuQuotaUs(limits.get('cpu') ?? 0) : 0,

@@ -71,6 +71,27 @@ describe('createCgroups', () => {
     expect((await cgroups.list()).sort()).toEqual(['a', 'b']);
   });
 
+  it('limits huge pages and lifts the quota for exclusive CPUs in v2, and spares a running pod that asks for no pages', async () => {
+    const files = ['cgroup.controllers', 'cgroup.subtree_control', 'cpu.max', 'hugetlb.2MB.max', 'hugetlb.1GB.max'];
+    const classes = ['p/kubepods/burstable', 'p/kubepods/besteffort'];
+    for (const at of ['', 'p', 'p/kubepods', ...classes, 'p/kubepods/poda', 'p/kubepods/podb']) {
+      await folder(at, files);
+      await writeFile(join(root, at, 'cgroup.controllers'), 'cpu hugetlb\n');
+    }
+    const hugePages = [
+      { resource: 'hugepages-2Mi', cgroupSize: '2MB', totalBytes: 2 ** 30 },
+      { resource: 'hugepages-1Gi', cgroupSize: '1GB', totalBytes: 0 },
+    ];
+    const cgroups = await createCgroups({ ...options(), hugePages, hasExclusiveCpus: (uid) => uid === 'a' });
+    const asked = { cpu: '1', memory: '100', 'hugepages-2Mi': '4Mi' };
+    await cgroups.apply(pod('a', { requests: asked, limits: asked }));
+    await cgroups.apply(pod('b', amounts('1', '100')));
+    const values = (uid: string) => Promise.all(files.slice(2).map((name) => read(`p/kubepods/pod${uid}/${name}`)));
+    expect(await values('a')).toEqual(['max 100000', '4194304', '0']);
+    expect(await values('b')).toEqual(['100000 100000', '', '']);
+    expect(await read('p/cgroup.subtree_control')).toBe('+cpu +hugetlb');
+  });
+
   it('delegates controllers in v2', async () => {
     const files = ['cgroup.controllers', 'cgroup.subtree_control', 'cpu.weight', 'cpu.max', 'memory.max', 'pids.max'];
     for (const at of ['', 'p', 'p/kubepods', 'p/kubepods/poda', 'p/kubepods/burstable', 'p/kubepods/besteffort']) {

@@ -4,9 +4,9 @@
  */
 import { mkdir, readdir, readFile, rmdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { qosClass } from '../../api/kinds/pod/qos.ts';
 import { podRequests } from '../../api/meta/pod-resources.ts';
-import { CPU_PERIOD_US, cpuShares } from '../pod/qos.ts';
+import { type HugePagePool, hugePageLimits } from '../node/huge-pages.ts';
+import { CPU_PERIOD_US, cpuShares, podQos } from '../pod/qos.ts';
 import type { WantedPod } from '../pod/types.ts';
 import { countCgroupChange } from '../stats/agent-metrics.ts';
 import {
@@ -50,13 +50,16 @@ export interface CgroupsOptions {
   /** Processes that one pod may have. */
   readonly podPidsLimit: number;
   readonly nodeCpuMilli: number;
+  readonly hugePages?: readonly HugePagePool[];
+  /** Such a pod has no CPU quota. */
+  readonly hasExclusiveCpus?: (podUid: string) => boolean;
   /** Default: the machine's. */
   readonly root?: string;
 }
 
 /** Those in which a v1 tree gets our limits; the runtime makes folders in more of them. */
-const LIMITED = ['cpu', 'memory', 'pids'] as const;
-const V2_CONTROLLERS = ['cpuset', 'cpu', 'io', 'memory', 'pids'];
+const LIMITED = ['cpu', 'memory', 'pids', 'hugetlb'] as const;
+const V2_CONTROLLERS = ['cpuset', 'cpu', 'io', 'memory', 'pids', 'hugetlb'];
 /** A process that was killed needs a moment until its cgroup is empty. */
 const REMOVE_TRIES = 20;
 const REMOVE_PAUSE_MS = 25;
@@ -88,6 +91,7 @@ class Cgroups implements PodCgroups {
   async start(): Promise<void> {
     const { parent, nodeCpuMilli } = this.#options;
     const none = { cpuQuotaUs: 0, memoryBytes: 0, pids: 0 };
+    if (this.#isV2) await this.#delegateDownTo(parent);
     await this.#make(podsCgroup(parent), { ...none, cpuShares: cpuShares(nodeCpuMilli) });
     await this.#make(classCgroup(parent, 'Burstable'), { ...none, cpuShares: cpuShares(0) });
     await this.#make(classCgroup(parent, 'BestEffort'), { ...none, cpuShares: cpuShares(0) });
@@ -98,11 +102,11 @@ class Cgroups implements PodCgroups {
   }
 
   async apply(pod: WantedPod): Promise<void> {
-    await this.#set(pod, podLimitsOf(pod, this.#options.podPidsLimit));
+    await this.#set(pod, this.#limitsOf(pod));
   }
 
   async widen(pod: WantedPod): Promise<void> {
-    const wanted = podLimitsOf(pod, this.#options.podPidsLimit);
+    const wanted = this.#limitsOf(pod);
     // Of a pod that an earlier agent has started only the kernel knows.
     const before = this.#applied.get(pod.metadata.uid)?.limits ?? {
       ...wanted,
@@ -162,15 +166,35 @@ class Cgroups implements PodCgroups {
     return readMachineCpuNs(this.#root, this.#isV2);
   }
 
+  #limitsOf(pod: WantedPod): CgroupLimits {
+    const limits = podLimitsOf(pod, this.#options.podPidsLimit);
+    return this.#options.hasExclusiveCpus?.(pod.metadata.uid) ? { ...limits, cpuQuotaUs: 0 } : limits;
+  }
+
   async #set(pod: WantedPod, limits: CgroupLimits): Promise<void> {
     const folder = this.parentOf(pod);
     const { uid } = pod.metadata;
     const before = this.#applied.get(uid);
     if (before && JSON.stringify(before.limits) === JSON.stringify(limits)) return;
+    const isNew = !before && !(await exists(this.folderOf(pod)));
     await countCgroupChange('update', this.#make(folder, limits));
-    const burstableMilli = qosClass(pod) === 'Burstable' ? (podRequests(pod.spec).get('cpu') ?? 0) : 0;
+    if (!before) await this.#limitHugePages(pod, isNew);
+    const burstableMilli = podQos(pod) === 'Burstable' ? (podRequests(pod.spec).get('cpu') ?? 0) : 0;
     this.#applied.set(uid, { folder, limits, burstableMilli });
     await this.#shareBurstable();
+  }
+
+  /** A running pod that asks for none is left alone: an agent without such limits may have let it take some. */
+  async #limitHugePages(pod: WantedPod, isNew: boolean): Promise<void> {
+    const limits = Object.entries(hugePageLimits(this.#options.hugePages ?? [], podRequests(pod.spec)));
+    if (!isNew && limits.every(([, bytes]) => bytes === 0)) return;
+    const folder = join(this.#root, this.#isV2 ? '' : 'hugetlb', this.parentOf(pod));
+    const file = this.#isV2 ? 'max' : 'limit_in_bytes';
+    for (const [size, bytes] of limits) {
+      await write(join(folder, `hugetlb.${size}.${file}`), bytes);
+      // With a limit on reservations mmap fails, instead of a later access with SIGBUS.
+      await write(join(folder, `hugetlb.${size}.rsvd.${file}`), bytes);
+    }
   }
 
   async #shareBurstable(): Promise<void> {
@@ -214,6 +238,12 @@ class Cgroups implements PodCgroups {
     await write(join(path, 'cpu.max'), `${limits.cpuQuotaUs === 0 ? 'max' : limits.cpuQuotaUs} ${CPU_PERIOD_US}`);
     await write(join(path, 'memory.max'), limits.memoryBytes === 0 ? 'max' : limits.memoryBytes);
     await write(join(path, 'pids.max'), limits.pids === 0 ? 'max' : limits.pids);
+  }
+
+  /** The tree may exist already, with fewer controllers than this agent uses. */
+  async #delegateDownTo(folder: string): Promise<void> {
+    if (folder !== dirname(folder)) await this.#delegateDownTo(dirname(folder));
+    if (await exists(join(this.#root, folder))) await this.#delegate(join(this.#root, folder));
   }
 
   /** Lets the folders below have controllers of their own. */

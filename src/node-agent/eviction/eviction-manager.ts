@@ -13,16 +13,16 @@ import {
   NEVER_CAUSED,
   type Pressure,
   pressureAt,
-  type Shortage,
   type Signal,
   type SignalName,
-  shortages,
 } from './thresholds.ts';
+import { type Crossing, type EvictionSettings, ThresholdTracker } from './tracker.ts';
 
 /** A pod that has not ended by then does not keep the next one from being evicted. */
 const WAIT_FOR_EVICTED_MS = 30_000;
-/** A pod that is given up for the node's sake gets no time to speak of. */
+/** A hard threshold leaves a pod no time to speak of. */
 const NODE_GRACE_MS = 1_000;
+const DEFAULT_POD_GRACE_S = 30;
 
 export interface Evictable {
   readonly pod: WantedPod;
@@ -31,7 +31,8 @@ export interface Evictable {
   evict(message: string, graceMs: number): void;
 }
 
-export interface EvictionOptions {
+export interface EvictionOptions extends Omit<EvictionSettings, 'evictionHard'> {
+  /** The hard ones. */
   readonly thresholds: Readonly<Partial<Record<SignalName, string>>>;
   /** How long a condition outlives its cause. */
   readonly holdMs?: number;
@@ -47,31 +48,38 @@ export interface EvictionOptions {
 
 export class EvictionManager {
   readonly #options: EvictionOptions;
+  readonly #tracker: ThresholdTracker;
   #caused: LastCaused = NEVER_CAUSED;
-  #evicted: { readonly target: Evictable; readonly atMs: number } | undefined;
+  #evicted: { readonly target: Evictable; readonly atMs: number; readonly graceMs: number } | undefined;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
+    this.#tracker = new ThresholdTracker({ ...options, evictionHard: options.thresholds });
   }
 
   /** One look. @throws Error when the machine cannot be asked */
   async look(): Promise<Pressure> {
-    const { signals, thresholds, clock } = this.#options;
-    const short = shortages(await signals(), thresholds);
+    const { clock } = this.#options;
+    const short = await this.#crossings();
     this.#caused = lastCaused(this.#caused, short, clock.monotonicMs());
     await this.#enforceDiskLimits();
-    const [first] = short;
-    if (first && !this.#isWaiting()) await this.#relieve(first);
+    const first = short.find(({ isDue }) => isDue);
+    if (first && !this.#isWaiting(first)) await this.#relieve(first);
     return pressureAt(this.#caused, clock.monotonicMs(), this.#options.holdMs);
   }
 
-  async #relieve(shortage: Shortage): Promise<void> {
-    const { signals, thresholds, reclaimDisk, logger } = this.#options;
+  async #crossings(): Promise<Crossing[]> {
+    return this.#tracker.observe(await this.#options.signals(), this.#options.clock.monotonicMs());
+  }
+
+  async #relieve(shortage: Crossing): Promise<void> {
+    const { reclaimDisk, logger } = this.#options;
     logger.warn({ ...shortage }, 'the node is short of something');
     if (shortage.scarce === 'ephemeral-storage' || shortage.scarce === 'inodes') {
       await reclaimDisk();
       // Whatever was counted: somebody else may have made room.
-      if (!shortages(await signals(), thresholds).some(({ signal }) => signal === shortage.signal)) return;
+      const isSame = ({ signal, isSoft }: Crossing) => signal === shortage.signal && isSoft === shortage.isSoft;
+      if (!(await this.#crossings()).some(isSame)) return;
     }
     const usages = new Map<PodUsage, Evictable>();
     for (const target of this.#options.pods()) {
@@ -81,7 +89,13 @@ export class EvictionManager {
     const [worst] = rankPods([...usages.keys()], shortage.scarce);
     if (!worst) return;
     evictions.with(shortage.signal).add();
-    this.#evict(usages.get(worst)!, evictionMessage(worst, shortage), NODE_GRACE_MS);
+    this.#evict(usages.get(worst)!, evictionMessage(worst, shortage), this.#graceMs(worst.pod, shortage));
+  }
+
+  #graceMs({ spec }: WantedPod, { isSoft }: Crossing): number {
+    if (!isSoft) return NODE_GRACE_MS;
+    const maxS = this.#options.evictionMaxPodGracePeriodSeconds ?? Number.POSITIVE_INFINITY;
+    return Math.min(spec.terminationGracePeriodSeconds ?? DEFAULT_POD_GRACE_S, maxS) * 1000;
   }
 
   /** Independent of what the node has: such a pod breaks its own promise. */
@@ -99,13 +113,15 @@ export class EvictionManager {
   #evict(target: Evictable, message: string, graceMs: number): void {
     const { namespace, name } = target.pod.metadata;
     this.#options.logger.warn({ pod: `${namespace}/${name}`, reason: message }, 'pod evicted');
-    this.#evicted = { target, atMs: this.#options.clock.monotonicMs() };
+    this.#evicted = { target, atMs: this.#options.clock.monotonicMs(), graceMs };
     target.evict(message, graceMs);
   }
 
-  #isWaiting(): boolean {
+  /** A hard threshold does not wait for the grace period of a soft eviction. */
+  #isWaiting({ isSoft }: Crossing): boolean {
     if (!this.#evicted) return false;
-    const { target, atMs } = this.#evicted;
-    return target.admitted !== undefined && this.#options.clock.monotonicMs() - atMs < WAIT_FOR_EVICTED_MS;
+    const { target, atMs, graceMs } = this.#evicted;
+    if (!isSoft && graceMs > NODE_GRACE_MS) return false;
+    return target.admitted !== undefined && this.#options.clock.monotonicMs() - atMs < graceMs + WAIT_FOR_EVICTED_MS;
   }
 }

@@ -111,6 +111,34 @@ describe('admit under pressure', () => {
 });
 
 describe('EvictionManager', () => {
+  it('reports a soft threshold at once, evicts after its grace period, and hurries for a hard one', async () => {
+    const clock = new ManualClock(0);
+    const graces: number[] = [];
+    const { pod } = usage('a', 1);
+    let available = 150 * mi;
+    const manager = new EvictionManager({
+      thresholds: DEFAULT_THRESHOLDS,
+      evictionSoft: { 'memory.available': '200Mi' },
+      evictionSoftGracePeriodSeconds: { 'memory.available': 60 },
+      evictionMaxPodGracePeriodSeconds: 20,
+      signals: async () => [memory(available)],
+      pods: () => [{ pod, admitted: pod, evict: (_, graceMs) => graces.push(graceMs) }],
+      usage: async () => usage('a', 1),
+      reclaimDisk: async () => 0,
+      clock,
+      logger: silentLogger,
+    });
+    expect([(await manager.look()).memoryPressure, graces]).toEqual([true, []]);
+    for (const stepMs of [60_000, 40_000]) {
+      clock.advance(stepMs);
+      await manager.look();
+      expect(graces).toEqual([20_000]);
+    }
+    available = mi;
+    await manager.look();
+    expect(graces).toEqual([20_000, 1_000]);
+  });
+
   it('takes back what nobody needs, then one pod at a time, and waits for each', async () => {
     const clock = new ManualClock(0);
     const evicted: string[] = [];

@@ -51,16 +51,20 @@ const SCARCE: Readonly<Record<SignalName, Scarce>> = {
   'pid.available': 'pids',
 };
 
-/** Memory first: it is gone soonest. `thresholds`: quantities or percentages of the capacity. */
+export const SIGNAL_NAMES = Object.keys(SCARCE) as readonly SignalName[];
+
+/** Memory first: it is gone soonest. `thresholds`: quantities or percentages of the capacity. `margin` raises one. */
 export function shortages(
   signals: readonly Signal[],
   thresholds: Readonly<Partial<Record<SignalName, string>>>,
+  margin: (signal: Signal) => number = () => 0,
 ): Shortage[] {
-  const found = signals.flatMap(({ name, available, capacity }): Shortage[] => {
+  const found = signals.flatMap((signal): Shortage[] => {
+    const { name, available, capacity } = signal;
     const text = thresholds[name];
     if (text === undefined || capacity <= 0) return [];
     const threshold = thresholdOf(text, capacity);
-    return available < threshold ? [{ signal: name, scarce: SCARCE[name], available, threshold }] : [];
+    return available < threshold + margin(signal) ? [{ signal: name, scarce: SCARCE[name], available, threshold }] : [];
   });
   return found.sort((a, b) => Number(b.scarce === 'memory') - Number(a.scarce === 'memory'));
 }

@@ -6,13 +6,8 @@ import type { Logger } from '../../lib/logger.ts';
 import type { KeptFiles } from '../../log-agent/index.ts';
 import { EvictionManager } from '../eviction/eviction-manager.ts';
 import { readSignals } from '../eviction/signals.ts';
-import {
-  DEFAULT_HOLD_MS,
-  DEFAULT_THRESHOLDS,
-  NO_PRESSURE,
-  type Pressure,
-  type SignalName,
-} from '../eviction/thresholds.ts';
+import { DEFAULT_HOLD_MS, DEFAULT_THRESHOLDS, NO_PRESSURE, type Pressure } from '../eviction/thresholds.ts';
+import type { EvictionSettings } from '../eviction/tracker.ts';
 import type { LogSettings } from '../logs/node-logs.ts';
 import { sampledPod } from '../node-pages.ts';
 import type { PodWorker } from '../pod/worker.ts';
@@ -31,9 +26,7 @@ const FORGOTTEN_INTERVAL_MS = 20_000;
 const REPORTED_IMAGES = 50;
 const NAMES_PER_IMAGE = 5;
 
-export interface HousekeepingSettings extends LogSettings {
-  /** As kubelet's: `memory.available: 100Mi`, `nodefs.available: 10%`. What is not named is not looked at. */
-  readonly evictionHard?: Readonly<Partial<Record<SignalName, string>>>;
+export interface HousekeepingSettings extends LogSettings, EvictionSettings {
   /** How long a condition stays after what caused it is over. Default 5 minutes. */
   readonly evictionPressureTransitionSeconds?: number;
   /** Percent of the images' disk in use. Default 85 and 80. */
@@ -99,6 +92,7 @@ export class Housekeeping {
       logger,
     });
     this.#eviction = new EvictionManager({
+      ...settings,
       thresholds: settings.evictionHard ?? DEFAULT_THRESHOLDS,
       holdMs: (settings.evictionPressureTransitionSeconds ?? DEFAULT_HOLD_MS / 1000) * 1000,
       signals: () => readSignals(dataDir, this.#images.path),

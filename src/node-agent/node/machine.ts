@@ -2,6 +2,7 @@
 import { readFile, statfs } from 'node:fs/promises';
 import { arch, cpus, release, totalmem } from 'node:os';
 import type { NodeSystemInfo } from '../../api/generated/types/core-v1.ts';
+import { type HugePagePool, readHugePages } from './huge-pages.ts';
 import type { Reserved } from './reserved.ts';
 
 /** The Kubernetes release whose behaviour the agent follows. */
@@ -17,6 +18,8 @@ export interface Machine {
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly diskBytes: number;
+  /** Absent: none. Their memory is part of `memoryBytes`. */
+  readonly hugePages?: readonly HugePagePool[];
   readonly info: Omit<NodeSystemInfo, 'containerRuntimeVersion'>;
 }
 
@@ -25,10 +28,12 @@ export async function readMachine(dataDir: string): Promise<Machine> {
   const disk = await statfs(dataDir);
   const osRelease = await text('/etc/os-release');
   const architecture = arch() === 'x64' ? 'amd64' : arch();
+  const swapBytes = Number(/^SwapTotal:\s+(\d+)/m.exec(await text('/proc/meminfo'))?.[1] ?? 0) * 1024;
   return {
     cpus: cpus().length,
     memoryBytes: totalmem(),
     diskBytes: disk.blocks * disk.bsize,
+    hugePages: await readHugePages(),
     info: {
       architecture,
       bootID: await text('/proc/sys/kernel/random/boot_id'),
@@ -39,8 +44,15 @@ export async function readMachine(dataDir: string): Promise<Machine> {
       operatingSystem: 'linux',
       osImage: /^PRETTY_NAME="?([^"\n]*)/m.exec(osRelease)?.[1] ?? 'Linux',
       systemUUID: await text('/sys/class/dmi/id/product_uuid'),
+      runningInUserNamespace: isUserNamespace(await text('/proc/self/uid_map')),
+      ...(swapBytes > 0 && { swap: { capacity: swapBytes } }),
     },
   };
+}
+
+/** The initial user namespace maps all ids to themselves. A kernel without user namespaces has no map. */
+export function isUserNamespace(uidMap: string): boolean {
+  return uidMap !== '' && !/^0\s+0\s+4294967295$/.test(uidMap);
 }
 
 /** What a hollow node pretends to be. */

@@ -1,5 +1,5 @@
 /** The Node object that the agent reports: identity, capacity, conditions. Pure. */
-import type { ContainerImage, Node, NodeCondition, NodeStatus } from '../../api/generated/types/core-v1.ts';
+import type { ContainerImage, Node, NodeCondition, NodeStatus, Taint } from '../../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation, uninitializedTaint } from '../../api/kinds/node/of-cloud.ts';
 import { type PortReport, reportToCondition } from '../../api/kinds/service/node-load-balancer.ts';
 import { type Resources, toResources } from '../../api/meta/pod-resources.ts';
@@ -7,6 +7,8 @@ import { canonicalQuantity } from '../../api/meta/quantity.ts';
 import type { FieldContext } from '../pod/fields.ts';
 import { rfc3339 } from '../pod/status.ts';
 import type { RuntimeHandler } from '../runtime/runtime.ts';
+import { DECLARED_FEATURES } from './declared-features.ts';
+import { hugePageResources } from './huge-pages.ts';
 import { MAX_PODS, type Machine } from './machine.ts';
 
 export interface NodeIdentity {
@@ -15,6 +17,7 @@ export interface NodeIdentity {
   readonly moreAddresses?: readonly string[] | undefined;
   readonly port: number;
   readonly labels: Readonly<Record<string, string>>;
+  readonly taints?: readonly Taint[];
   readonly machine: Machine;
   /** Somebody else says what the machine is, and until then no pod comes. */
   readonly isOfCloud?: boolean | undefined;
@@ -50,8 +53,11 @@ function amounts(cpuMilli: number, memoryBytes: number, diskBytes: number): Fiel
   return { cpu, memory: kib(memoryBytes), ephemeralStorage: kib(diskBytes) };
 }
 
-function resourceList({ cpu, memory, ephemeralStorage }: FieldContext['allocatable'], { maxPods = MAX_PODS }: Machine) {
-  return { cpu, memory, 'ephemeral-storage': ephemeralStorage, pods: String(maxPods) };
+function resourceList(
+  { cpu, memory, ephemeralStorage }: FieldContext['allocatable'],
+  { maxPods = MAX_PODS, hugePages }: Machine,
+) {
+  return { cpu, memory, 'ephemeral-storage': ephemeralStorage, pods: String(maxPods), ...hugePageResources(hugePages) };
 }
 
 /** As numbers: what pods are counted against. */
@@ -108,6 +114,7 @@ export function nodeStatus(
       }),
     ...(health.hasGroupsPolicy !== undefined && { features: { supplementalGroupsPolicy: health.hasGroupsPolicy } }),
     ...(health.volumesInUse && health.volumesInUse.length > 0 && { volumesInUse: [...health.volumesInUse] }),
+    declaredFeatures: [...DECLARED_FEATURES],
     daemonEndpoints: { kubeletEndpoint: { Port: identity.port } },
     nodeInfo: { ...identity.machine.info, containerRuntimeVersion: identity.runtimeVersion },
   };
@@ -150,6 +157,7 @@ function conditions(health: NodeHealth): NodeCondition[] {
 }
 
 export function nodeObject(identity: NodeIdentity, status: NodeStatus): Node {
+  const taints = [...(identity.taints ?? []), ...(identity.isOfCloud ? [uninitializedTaint] : [])];
   return {
     apiVersion: 'v1',
     kind: 'Node',
@@ -170,7 +178,7 @@ export function nodeObject(identity: NodeIdentity, status: NodeStatus): Node {
       }),
     },
     // Counts only where there is no Node yet.
-    spec: identity.isOfCloud ? { taints: [uninitializedTaint] } : {},
+    spec: taints.length > 0 ? { taints } : {},
     status,
   };
 }

@@ -1,10 +1,12 @@
 /** What of a machine is not for pods: what the system and the cluster's programs are left, and what the node never lets itself run out of. Pure. */
 import { toResources } from '../../api/meta/pod-resources.ts';
+import { parseCpuList } from '../cpus/cpu-list.ts';
+import type { CpuSettings } from '../cpus/cpu-manager.ts';
 import { DEFAULT_THRESHOLDS, type SignalName, thresholdOf } from '../eviction/thresholds.ts';
 import type { Machine } from './machine.ts';
 
 /** Under kubelet's names: `{"cpu": "200m", "memory": "500Mi", "ephemeral-storage": "1Gi"}`. */
-export interface ReservationSettings {
+export interface ReservationSettings extends CpuSettings {
   readonly systemReserved?: Readonly<Record<string, string>>;
   readonly kubeReserved?: Readonly<Record<string, string>>;
 }
@@ -18,15 +20,18 @@ export interface Reserved {
 /** @throws Error for an amount that is none */
 export function reservedOf(
   machine: Machine,
-  { systemReserved, kubeReserved }: ReservationSettings,
+  { systemReserved, kubeReserved, reservedSystemCPUs, cpuManagerPolicy }: ReservationSettings,
   thresholds: Readonly<Partial<Record<SignalName, string>>> = DEFAULT_THRESHOLDS,
 ): Reserved {
   const lists = [toResources(systemReserved), toResources(kubeReserved)];
   const sum = (name: string) => lists.reduce((total, list) => total + (list.get(name) ?? 0), 0);
   const kept = (name: SignalName, capacity: number) => thresholdOf(thresholds[name] ?? '0', capacity);
+  const hugePageBytes = (machine.hugePages ?? []).reduce((total, { totalBytes }) => total + totalBytes, 0);
+  // The static policy keeps a CPU for the shared pool, which the scheduler must not promise to a Guaranteed pod.
+  const cpuMilli = sum('cpu') || (cpuManagerPolicy === 'static' ? 1000 : 0);
   return {
-    cpuMilli: sum('cpu'),
-    memoryBytes: sum('memory') + kept('memory.available', machine.memoryBytes),
+    cpuMilli: reservedSystemCPUs === undefined ? cpuMilli : parseCpuList(reservedSystemCPUs).length * 1000,
+    memoryBytes: sum('memory') + hugePageBytes + kept('memory.available', machine.memoryBytes),
     diskBytes: sum('ephemeral-storage') + kept('nodefs.available', machine.diskBytes),
   };
 }

@@ -7,10 +7,14 @@ import type { Container, ContainerStatus, ResourceRequirements } from '../../api
 import { qosClass } from '../../api/kinds/pod/qos.ts';
 import { podRequests } from '../../api/meta/pod-resources.ts';
 import { checkFit, type NodeCapacity } from './admission.ts';
+import { reportedPodLevel } from './pod-level.ts';
 import { bytes, milliCpu } from './qos.ts';
 import { isRunning, newestOf, type ObservedPod, type WantedPod } from './types.ts';
 
-/** By container name. */
+/** The key of the pod-level resources, in maps by container name or id. */
+export const POD_LEVEL = '';
+
+/** By container name, and {@link POD_LEVEL}. */
 export type Allocation = ReadonlyMap<string, ResourceRequirements>;
 
 export type ResizeVerdict =
@@ -21,7 +25,8 @@ const RESIZABLE = ['cpu', 'memory'] as const;
 
 /** As the pod asks now. */
 export function wantedAllocation(pod: WantedPod): Map<string, ResourceRequirements> {
-  return new Map(resizableContainers(pod).map(({ name, resources = {} }) => [name, resources]));
+  const allocation = new Map(resizableContainers(pod).map(({ name, resources = {} }) => [name, resources]));
+  return allocation.set(POD_LEVEL, pod.spec.resources ?? {});
 }
 
 /** As last reported, of containers that have run; what the pod asks for, of the others. */
@@ -30,7 +35,7 @@ export function reportedAllocation(pod: WantedPod): Map<string, ResourceRequirem
   const statuses = new Map([...initContainerStatuses, ...containerStatuses].map((status) => [status.name, status]));
   return new Map(
     resizableContainers(pod).map(({ name, resources = {} }) => [name, reported(resources, statuses.get(name))]),
-  );
+  ).set(POD_LEVEL, reportedPodLevel(pod, 'allocated'));
 }
 
 function reported(wanted: ResourceRequirements, status: ContainerStatus | undefined): ResourceRequirements {
@@ -62,10 +67,12 @@ export function withAllocation(pod: WantedPod, allocation: Allocation): WantedPo
     return resources === undefined || resources === container.resources ? container : { ...container, resources };
   };
   const { initContainers, containers } = pod.spec;
+  const resources = pod.spec.resources && allocation.get(POD_LEVEL);
   return {
     ...pod,
     spec: {
       ...pod.spec,
+      ...(resources && { resources }),
       containers: containers.map(apply),
       ...(initContainers && { initContainers: initContainers.map(apply) }),
     },
@@ -74,9 +81,21 @@ export function withAllocation(pod: WantedPod, allocation: Allocation): WantedPo
 
 /** Whether the pod asks for other amounts of CPU or memory than it has. */
 export function asksForResize(pod: WantedPod, allocation: Allocation): boolean {
-  return resizableContainers(pod).some(
-    ({ name, resources = {} }) => !sameResources(resources, allocation.get(name) ?? {}),
-  );
+  return [...wantedAllocation(pod)].some(([name, resources]) => !sameResources(resources, allocation.get(name) ?? {}));
+}
+
+/** A container without a limit of its own has that of its pod. */
+export function effectiveResources(
+  own: ResourceRequirements = {},
+  podLevel?: ResourceRequirements,
+): ResourceRequirements {
+  return podLevel?.limits ? { ...own, limits: { ...podLevel.limits, ...own.limits } } : own;
+}
+
+/** Whether the pod's cgroup has other pod-level resources than the pod has been given. */
+export function isPodLevelResizing(given: WantedPod, actual: ObservedPod['resources']): boolean {
+  const applied = actual.get(POD_LEVEL);
+  return applied !== undefined && !sameResources(applied, given.spec.resources ?? {});
 }
 
 export function sameResources(a: ResourceRequirements, b: ResourceRequirements): boolean {
@@ -85,15 +104,21 @@ export function sameResources(a: ResourceRequirements, b: ResourceRequirements):
   );
 }
 
-/** Whether a container runs with other amounts than the pod has been given. `given`: the pod with those. */
-export function isResizing(
+/** Whether the pod or a container runs with other amounts than it has been given. `given`: the pod with those. */
+export function isResizing(given: WantedPod, observed: Pick<ObservedPod, 'containers' | 'resources'>): boolean {
+  return isPodLevelResizing(given, observed.resources) || areContainersResizing(given, observed);
+}
+
+export function areContainersResizing(
   given: WantedPod,
   { containers, resources }: Pick<ObservedPod, 'containers' | 'resources'>,
 ): boolean {
   return resizableContainers(given).some((container) => {
     const current = newestOf(containers, container.name);
     const actual = current && isRunning(current) ? resources.get(current.id) : undefined;
-    return actual !== undefined && !sameResources(actual, container.resources ?? {});
+    return (
+      actual !== undefined && !sameResources(actual, effectiveResources(container.resources, given.spec.resources))
+    );
   });
 }
 

@@ -12,6 +12,7 @@ import {
 } from '../runtime/runtime.ts';
 import { stopTermsFor } from '../shutdown/stop-terms.ts';
 import { expandReferences } from './env.ts';
+import { type NodePolicy, resourcesOnNode, securityOnNode } from './node-policy.ts';
 import type { ContainerKind } from './plan.ts';
 import { containerResources } from './qos.ts';
 import { hasOnlyOwnGroups, supplementalGroups } from './sandbox-spec.ts';
@@ -20,6 +21,8 @@ import { annotationKeys, isSidecar, type WantedPod } from './types.ts';
 export interface ContainerContext {
   readonly attempt: number;
   readonly streak: number;
+  readonly round?: number | undefined;
+  readonly policy?: NodePolicy | undefined;
   readonly kind: ContainerKind;
   /** In whose process namespace it runs; unset: its own. */
   readonly targetId?: string | undefined;
@@ -76,6 +79,7 @@ export function containerSpec(pod: WantedPod, container: Container, context: Con
       [annotationKeys.hash]: containerHash(container),
       [annotationKeys.terminationMessagePath]: terminationMessagePath(container),
       [annotationKeys.backOffStreak]: String(context.streak),
+      ...(context.round && { [annotationKeys.round]: String(context.round) }),
       [annotationKeys.kind]: isSidecar(container) ? 'sidecar' : context.kind,
       [annotationKeys.stopTerms]: JSON.stringify(stopTermsFor(pod, container)),
     },
@@ -84,10 +88,20 @@ export function containerSpec(pod: WantedPod, container: Container, context: Con
     stdin: container.stdin === true,
     stdinOnce: container.stdinOnce === true,
     tty: container.tty === true,
-    resources: containerResources(pod, container, context.nodeMemoryBytes),
+    resources: resourcesOnNode(
+      containerResources(pod, container, context.nodeMemoryBytes),
+      pod,
+      container,
+      context.policy,
+    ),
     ...(container.lifecycle?.stopSignal && { stopSignal: container.lifecycle.stopSignal }),
     security: {
-      ...containerSecurity(pod, container, context.image, context.seccompDir),
+      ...securityOnNode(
+        containerSecurity(pod, container, context.image, context.seccompDir),
+        pod,
+        container,
+        context.policy,
+      ),
       ...(context.hasAppArmor && appArmor(pod, container)),
     },
   };
@@ -109,7 +123,8 @@ function containerSecurity(
   const group = own.runAsGroup ?? podSecurity.runAsGroup;
   if (own.runAsNonRoot ?? podSecurity.runAsNonRoot) checkNonRoot(container.name, user, image);
   // CRI takes a group only together with a user.
-  const effectiveUser = user ?? (group !== undefined ? (image.user ?? 0) : undefined);
+  const username = user === undefined && group !== undefined ? image.username : undefined;
+  const effectiveUser = user ?? (group !== undefined && username === undefined ? (image.user ?? 0) : undefined);
   return {
     privileged: own.privileged === true,
     readOnlyRootFilesystem: own.readOnlyRootFilesystem === true,
@@ -117,6 +132,7 @@ function containerSecurity(
     addCapabilities: own.capabilities?.add ?? [],
     dropCapabilities: own.capabilities?.drop ?? [],
     ...(effectiveUser !== undefined && { runAsUser: effectiveUser }),
+    ...(username !== undefined && { runAsUsername: username }),
     ...(group !== undefined && { runAsGroup: group }),
     supplementalGroups: supplementalGroups(pod),
     hasOnlyOwnGroups: hasOnlyOwnGroups(pod),

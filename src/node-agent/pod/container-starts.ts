@@ -14,6 +14,9 @@ import { firstHostIdOf } from './user-ids.ts';
 type Start = StepOf<'start-container'>;
 type PresentImage = Extract<ImageState, { state: 'present' }>;
 
+/** Kubernetes sets no limit: a hook may wait for a slow start. */
+const MAX_POST_START_MS = 24 * 3_600_000;
+
 export class ContainerStarts {
   readonly #pod: CurrentPod;
   readonly #sandbox: PodSandbox;
@@ -55,6 +58,7 @@ export class ContainerStarts {
       reason = 'CreateContainerError';
       // Before anything of the pod runs: not one packet of it goes unchecked.
       await context.protect?.(wanted, this.#pod.ips);
+      context.node.policy?.cpus?.save(wanted.metadata.uid);
       await context.cgroups?.widen(this.#pod.given);
       context.volumeLeases?.check(wanted.metadata.uid);
       const sandboxGiven = this.#sandbox.spec(sandbox.attempt, firstHostIdOf(sandbox));
@@ -82,7 +86,7 @@ export class ContainerStarts {
   }
 
   /** @throws Error when something that it names is not there */
-  async #specOf({ container, attempt, streak, kind }: Start, image: PresentImage) {
+  async #specOf({ container, attempt, streak, round, kind }: Start, image: PresentImage) {
     const { wanted: pod, given, ips: podIps, context } = this.#pod;
     const { storage, node } = context;
     const env = containerEnv(container, this.#pod.fields(), await this.#envObjects(container));
@@ -92,6 +96,8 @@ export class ContainerStarts {
     return containerSpec(given, container, {
       attempt,
       streak,
+      round,
+      policy: node.policy,
       kind,
       image,
       env,
@@ -139,7 +145,7 @@ export class ContainerStarts {
     if (hook.sleep)
       await new Promise<void>((resolve) => void clock.setTimer((hook.sleep?.seconds ?? 0) * 1000, resolve));
     else {
-      const result = await runHandler(hook, target, graceMs);
+      const result = await runHandler(hook, target, MAX_POST_START_MS);
       if (!result.ok) {
         const { name } = container;
         this.#pod.event('Warning', 'FailedPostStartHook', `PostStartHook failed: ${result.message}`, name);

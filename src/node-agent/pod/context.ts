@@ -12,6 +12,7 @@ import type { PodTokens } from '../volumes/pod-tokens.ts';
 import type { NodeCapacity, Rejection } from './admission.ts';
 import type { ResizeVerdict } from './allocation.ts';
 import type { PodObjects } from './env.ts';
+import type { NodePolicy } from './node-policy.ts';
 import type { ImagePuller } from './pull-image.ts';
 import type { WantedPod } from './types.ts';
 import type { UserIds } from './user-ids.ts';
@@ -24,6 +25,8 @@ export interface NodeFacts {
   readonly capacity: NodeCapacity;
   /** Seccomp profiles of this machine that pods may name. */
   readonly seccompDir: string;
+  /** Absent on hollow nodes. */
+  readonly policy?: NodePolicy | undefined;
   readonly clusterDns: readonly string[];
   readonly clusterDomain: string;
   readonly hostDns: DnsConfig;

@@ -6,9 +6,9 @@
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer, Sandbox } from '../runtime/runtime.ts';
-import { needsRestart, sameResources } from './allocation.ts';
+import { effectiveResources, isPodLevelResizing, needsRestart, sameResources } from './allocation.ts';
 import { MAX_RESTART_BACK_OFF_MS, nextRestart } from './back-off.ts';
-import { shouldRestart } from './restart.ts';
+import { currentRound, isSuperseded, restartsAll, shouldRestart } from './restart.ts';
 import {
   annotationKeys,
   type Ending,
@@ -40,11 +40,13 @@ export type Step =
       readonly kind: ContainerKind;
       readonly attempt: number;
       readonly streak: number;
+      /** See `restart-all.ts`. Absent: 0. */
+      readonly round?: number;
       readonly sandbox: Sandbox;
     }
   | { readonly do: 'remove-volumes' }
   | { readonly do: 'release-devices' }
-  /** Of containers that run and need no restart for it. */
+  /** Of containers that run and need no restart for it. Without any, of the pod's cgroup alone. */
   | { readonly do: 'resize'; readonly containers: readonly { readonly id: string; readonly container: Container }[] }
   | { readonly do: 'stop-containers'; readonly stops: readonly Stop[] }
   | { readonly do: 'remove-containers'; readonly ids: readonly string[] }
@@ -114,6 +116,7 @@ export function isComplete(
     if (
       newest &&
       hasEnded(newest) &&
+      !isSuperseded(newest) &&
       newest.exitCode !== 0 &&
       !shouldRestart(container, policy, newest.exitCode, 'init')
     )
@@ -122,7 +125,8 @@ export function isComplete(
   if (containers.length === 0 && !sandbox) return false;
   return pod.spec.containers.every((container) => {
     const newest = newestOf(containers, container.name);
-    return newest !== undefined && hasEnded(newest) && !shouldRestart(container, policy, newest.exitCode, 'regular');
+    if (!newest || isSuperseded(newest)) return false;
+    return hasEnded(newest) && !shouldRestart(container, policy, newest.exitCode, 'regular');
   });
 }
 
@@ -137,6 +141,18 @@ export function isReplacing({ pod, observed, ending, hashOf }: PlanInput, step: 
     const hash = newest?.annotations[annotationKeys.hash];
     return newest !== undefined && hasEnded(newest) && hash !== undefined && hash !== hashOf(container);
   });
+}
+
+/** Whether the agent stops this run, or has stopped it, because its spec has changed. */
+export function isOutdated(
+  input: Pick<PlanInput, 'pod' | 'observed' | 'hashOf'>,
+  container: Container,
+  run: RuntimeContainer,
+): boolean {
+  const hash = run.annotations[annotationKeys.hash];
+  return (
+    (hash !== undefined && hash !== input.hashOf(container)) || resizeOf(input, container, run)?.needsRestart === true
+  );
 }
 
 function planComplete(input: PlanInput): Step {
@@ -236,19 +252,22 @@ function planGarbage(observed: ObservedPod): Step | undefined {
 
 function planContainers(input: PlanInput, sandbox: Sandbox, waits: Waits): Step {
   const { pod, observed } = input;
-  const resize = planResize(input, sandbox, waits);
-  if (resize) return resize;
+  const urgent = planRestartAll(input, waits) ?? planResize(input, sandbox, waits);
+  if (urgent) return urgent;
   for (const container of ephemeralContainers(pod.spec)) {
     if (hasRunEver(input, container.name)) continue;
     const step = planContainer(input, sandbox, container, 'ephemeral', waits);
     if (step) return step;
   }
   // Once regular containers run here, a sidecar that is down holds nothing up.
-  const isInitialized = pod.spec.containers.some(({ name }) => newestOf(observed.containers, name, sandbox.id));
+  const isInitialized = pod.spec.containers.some(({ name }) => {
+    const run = newestOf(observed.containers, name, sandbox.id);
+    return run && !isSuperseded(run);
+  });
   for (const container of pod.spec.initContainers ?? []) {
     const current = newestOf(observed.containers, container.name, sandbox.id);
     const sidecar = isSidecar(container);
-    if (!sidecar && current && hasEnded(current) && current.exitCode === 0) continue;
+    if (!sidecar && current && hasEnded(current) && current.exitCode === 0 && !isSuperseded(current)) continue;
     const step = planContainer(input, sandbox, container, 'init', waits);
     if (step) return step;
     const started = sidecar && current && isRunning(current) && observed.probes.get(current.id)?.started !== false;
@@ -259,6 +278,19 @@ function planContainers(input: PlanInput, sandbox: Sandbox, waits: Waits): Step 
     if (step) return step;
   }
   return waits.step();
+}
+
+/** A new round begins when nothing of the last one runs, and the back-off of the container that ended it is over. */
+function planRestartAll(input: PlanInput, waits: Waits): Step | undefined {
+  const { pod, observed, nowMs } = input;
+  const alive = observed.containers.filter((run) => isSuperseded(run) && !hasEnded(run));
+  if (alive.length > 0)
+    return stopAll(input, alive, nowMs, 'Restarting all containers') ?? { do: 'wait', untilMs: nowMs + KILL_CHECK_MS };
+  const isBackingOff = [...(pod.spec.initContainers ?? []), ...pod.spec.containers].some((container) => {
+    const run = newestOf(observed.containers, container.name);
+    return run && isSuperseded(run) && restartsAll(container, run.exitCode) && waits.until(nextRestart(run).atMs);
+  });
+  return isBackingOff ? waits.step() : undefined;
 }
 
 /** Ephemeral containers run once, and what is left of them may be gone. */
@@ -286,15 +318,19 @@ function planContainer(
     const graceMs = graceS * 1000;
     return stopAll(input, [here], nowMs + graceMs, why);
   }
+  if (current?.restartAll === 'pending') return undefined;
   let streak = 0;
   if (current && hasEnded(current)) {
     // An init container runs again in a new sandbox even if it succeeded in the one before.
     const restart =
-      shouldRestart(container, pod.spec.restartPolicy, current.exitCode, kind) || (!here && kind === 'init');
+      isSuperseded(current) ||
+      shouldRestart(container, pod.spec.restartPolicy, current.exitCode, kind) ||
+      (!here && kind === 'init');
     // Stopped by ourselves to get other resources: it did not fail, and other amounts may be what helps one that did.
-    const isResized = resizeOf(input, container, current) !== undefined;
-    if (!restart && !isResized) return undefined;
-    const next = isResized ? { atMs: 0, streak: 0 } : nextRestart(current);
+    const resize = resizeOf(input, container, current);
+    if (!restart && !resize?.needsRestart) return undefined;
+    const isBystander = isSuperseded(current) && !restartsAll(container, current.exitCode);
+    const next = resize || isBystander ? { atMs: 0, streak: 0 } : nextRestart(current);
     if (here && waits.until(next.atMs)) return undefined;
     streak = next.streak;
   }
@@ -304,12 +340,14 @@ function planContainer(
   if (image?.state === 'pulling') return undefined;
   if (image?.state === 'failed' && waits.until(image.retryAtMs)) return undefined;
   if (image?.state !== 'present') return { do: 'ensure-image', container };
+  const round = currentRound(observed.containers);
   return {
     do: 'start-container',
     container,
     kind,
     attempt: nextAttempt(pod, container.name, current),
     streak,
+    ...(round > 0 && { round }),
     sandbox,
   };
 }
@@ -323,9 +361,13 @@ function nextAttempt(pod: WantedPod, name: string, current: RuntimeContainer | u
 }
 
 /** Other amounts than the container has; undefined when they are the same. */
-function resizeOf({ observed }: PlanInput, container: Container, current: RuntimeContainer) {
+function resizeOf(
+  { pod, observed }: Pick<PlanInput, 'pod' | 'observed'>,
+  container: Container,
+  current: RuntimeContainer,
+) {
   const actual = observed.resources.get(current.id);
-  const wanted = container.resources ?? {};
+  const wanted = effectiveResources(container.resources, pod.spec.resources);
   if (actual === undefined || sameResources(actual, wanted)) return undefined;
   return { needsRestart: needsRestart(container, actual, wanted) };
 }
@@ -334,13 +376,15 @@ function resizeOf({ observed }: PlanInput, container: Container, current: Runtim
 function planResize(input: PlanInput, sandbox: Sandbox, waits: Waits): Step | undefined {
   const { pod, observed } = input;
   const containers: { id: string; container: Container }[] = [];
+  let awaitsRestart = false;
   for (const container of [...(pod.spec.initContainers ?? []), ...pod.spec.containers]) {
     const current = newestOf(observed.containers, container.name, sandbox.id);
     if (!current || !isRunning(current)) continue;
     const resize = resizeOf(input, container, current);
     if (resize && !resize.needsRestart) containers.push({ id: current.id, container });
+    awaitsRestart ||= resize?.needsRestart === true;
   }
-  if (containers.length === 0) return undefined;
+  if (containers.length === 0 && (awaitsRestart || !isPodLevelResizing(pod, observed.resources))) return undefined;
   const { failure } = observed.resize;
   return failure && waits.until(failure.retryAtMs) ? undefined : { do: 'resize', containers };
 }

@@ -35,10 +35,12 @@ export class PodEnding {
     if (this.#current?.kind !== 'gone') this.#current = { kind: 'gone', deadlineMs: this.#deletionDeadlineMs() };
   }
 
-  /** The node gives it up. */
+  /** The node gives it up. A second eviction can only shorten the grace period. */
   evicted(message: string, graceMs: number): void {
-    if (this.#current) return;
     const deadlineMs = this.#nowMs() + graceMs;
+    if (this.#current?.kind === 'over' && this.#current.disrupted && deadlineMs < this.#current.deadlineMs)
+      this.#current = { ...this.#current, deadlineMs };
+    if (this.#current) return;
     this.#current = { kind: 'over', phase: 'Failed', reason: 'Evicted', message, deadlineMs, disrupted: true };
     this.#pod.event('Warning', 'Evicted', message);
   }

@@ -1,14 +1,16 @@
 /** Other amounts of CPU and memory for a pod that runs: whether the node has them, and handing them to its containers and cgroup. */
-import { isResizing } from './allocation.ts';
+import { areContainersResizing, isResizing } from './allocation.ts';
 import type { CurrentPod } from './current-pod.ts';
 import { checkMemoryRoom } from './memory-room.ts';
+import { resourcesOnNode } from './node-policy.ts';
 import type { StepOf } from './plan.ts';
+import { judgeCpuResize } from './pod-cpus.ts';
 import { containerResources } from './qos.ts';
 import type { WantedPod } from './types.ts';
 
 /** Gives the pod what it asks for, on paper, if the node has it. */
 export function considerResize(pod: CurrentPod): void {
-  const news = pod.resources.consider(pod.wanted, (wanted) => pod.context.judgeResize(wanted));
+  const news = pod.resources.consider(pod.wanted, (wanted) => judgeCpuResize(pod) ?? pod.context.judgeResize(wanted));
   if (!news) return;
   const what = summary(pod.wanted);
   if (news.verdict === 'fits') pod.event('Normal', 'ResizeStarted', `Pod resize started: ${what}`);
@@ -18,11 +20,12 @@ export function considerResize(pod: CurrentPod): void {
 /** The pod's own limits are widened first and narrowed at last, so that no container is held back in between. */
 export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resize'>['containers']): Promise<void> {
   const { context, resources, given } = pod;
+  const failedBefore = resources.state.failure;
   const { runtime, cgroups, node } = context;
   const wanted = containers.map(({ id, container }) => ({
     id,
     container,
-    amounts: containerResources(given, container, node.memoryBytes),
+    amounts: resourcesOnNode(containerResources(given, container, node.memoryBytes), given, container, node.policy),
   }));
   try {
     const limits = wanted.map(({ id, container, amounts }) => ({
@@ -36,11 +39,14 @@ export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resi
       await runtime.updateResources(id, amounts);
       resources.note(id, container);
     }
-    await cgroups?.apply(given);
     resources.noteFailure(undefined);
+    // Others are still to be restarted with their new amounts.
+    if (areContainersResizing(given, { containers: pod.seen.containers, resources: resources.actual })) return;
+    await cgroups?.apply(given);
+    resources.notePodLevel();
     pod.event('Normal', 'ResizeCompleted', `Pod resize completed: ${summary(given)}`);
   } catch (error) {
-    const failure = pod.failure(resources.state.failure, 'ResizeError', error);
+    const failure = pod.failure(failedBefore, 'ResizeError', error);
     resources.noteFailure(failure);
     pod.event('Warning', 'ResizeError', `Pod resize error: ${failure.message}`);
   }
@@ -59,5 +65,5 @@ function summary({ metadata, spec }: WantedPod): string {
     name,
     resources,
   }));
-  return JSON.stringify({ containers, generation: metadata.generation });
+  return JSON.stringify({ containers, resources: spec.resources, generation: metadata.generation });
 }

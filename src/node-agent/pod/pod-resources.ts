@@ -3,11 +3,14 @@ import type { Container, ResourceRequirements } from '../../api/generated/types/
 import {
   type Allocation,
   asksForResize,
+  effectiveResources,
+  POD_LEVEL,
   type ResizeVerdict,
   reportedAllocation,
   wantedAllocation,
   withAllocation,
 } from './allocation.ts';
+import { reportedPodLevel } from './pod-level.ts';
 import type { Failure, ResizeState, WantedPod } from './types.ts';
 
 export class PodResources {
@@ -19,9 +22,12 @@ export class PodResources {
 
   constructor(pod: WantedPod) {
     this.#allocation = reportedAllocation(pod);
+    const podLevel = reportedPodLevel(pod, 'actual');
+    this.#actual.set(POD_LEVEL, podLevel);
     const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
     for (const { containerID, resources } of [...initContainerStatuses, ...containerStatuses]) {
-      if (containerID && resources) this.#actual.set(containerID.slice(containerID.indexOf('://') + 3), resources);
+      if (containerID && resources)
+        this.#actual.set(containerID.slice(containerID.indexOf('://') + 3), effectiveResources(resources, podLevel));
     }
   }
 
@@ -31,7 +37,7 @@ export class PodResources {
     return this.#given.given;
   }
 
-  /** By container id. */
+  /** By container id, and {@link POD_LEVEL}. */
   get actual(): ReadonlyMap<string, ResourceRequirements> {
     return this.#actual;
   }
@@ -61,12 +67,17 @@ export class PodResources {
 
   /** The container runs with these amounts. */
   note(containerId: string, { resources = {} }: Container): void {
-    this.#actual.set(containerId, resources);
+    this.#actual.set(containerId, effectiveResources(resources, this.#allocation.get(POD_LEVEL)));
+  }
+
+  /** The pod's cgroup has what the pod was given. */
+  notePodLevel(): void {
+    this.#actual.set(POD_LEVEL, this.#allocation.get(POD_LEVEL) ?? {});
   }
 
   /** Of containers that are not there any more nothing is kept. */
   keepOnly(containerIds: ReadonlySet<string>): void {
-    for (const id of this.#actual.keys()) if (!containerIds.has(id)) this.#actual.delete(id);
+    for (const id of this.#actual.keys()) if (id !== POD_LEVEL && !containerIds.has(id)) this.#actual.delete(id);
   }
 
   noteFailure(failure: Failure | undefined): void {

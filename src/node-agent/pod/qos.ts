@@ -2,14 +2,22 @@
 
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { type QosClass, qosClass } from '../../api/kinds/pod/qos.ts';
+import { podRequests } from '../../api/meta/pod-resources.ts';
 import { milliValue, parseQuantity, unitValue } from '../../api/meta/quantity.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';
-import type { WantedPod } from './types.ts';
+import { isSidecar, type WantedPod } from './types.ts';
 
 export const CPU_PERIOD_US = 100_000;
 const MIN_CPU_QUOTA_US = 1_000;
 const MIN_CPU_SHARES = 2;
 const MAX_CPU_SHARES = 262_144;
+
+const GUARANTEED_OOM_SCORE = -997;
+
+/** The class that the API recorded counts, so that a running pod never moves to another cgroup. */
+export function podQos(pod: WantedPod): QosClass {
+  return (pod.status?.qosClass as QosClass | undefined) ?? qosClass(pod);
+}
 
 export function milliCpu(quantity: string | number | undefined): number {
   return quantity === undefined ? 0 : milliValue(parseQuantity(String(quantity)));
@@ -35,19 +43,33 @@ export function containerResources(pod: WantedPod, container: Container, nodeMem
   const cpuLimit = milliCpu(limits.cpu);
   const cpuRequest = requests.cpu === undefined ? cpuLimit : milliCpu(requests.cpu);
   const memoryLimit = bytes(limits.memory);
-  const memoryRequest = requests.memory === undefined ? memoryLimit : bytes(requests.memory);
   return {
     cpuShares: cpuShares(cpuRequest),
     cpuQuotaUs: cpuQuotaUs(cpuLimit),
     cpuPeriodUs: CPU_PERIOD_US,
     memoryLimitBytes: memoryLimit,
-    oomScoreAdj: oomScoreAdjust(qosClass(pod), memoryRequest, nodeMemoryBytes),
+    oomScoreAdj: oomScoreAdjust(pod, container, nodeMemoryBytes),
   };
 }
 
-function oomScoreAdjust(qos: QosClass, memoryRequestBytes: number, nodeMemoryBytes: number): number {
-  if (qos === 'Guaranteed') return -997;
+function oomScoreAdjust(pod: WantedPod, container: Container, nodeMemoryBytes: number): number {
+  const qos = podQos(pod);
+  if (qos === 'Guaranteed' || pod.spec.priorityClassName === 'system-node-critical') return GUARANTEED_OOM_SCORE;
   if (qos === 'BestEffort') return 1000;
-  const score = 1000 - Math.floor((1000 * memoryRequestBytes) / nodeMemoryBytes);
+  const score = 1000 - Math.floor((1000 * protectedMemory(pod, container)) / nodeMemoryBytes);
   return Math.min(999, Math.max(3, score));
+}
+
+/**
+ * The container's request, plus an equal share of what the pod requests beyond its containers. A sidecar counts as at
+ * least the smallest regular container, so that it is not killed before all of those that it serves.
+ */
+function protectedMemory({ spec }: WantedPod, container: Container): number {
+  const { initContainers = [], containers, resources } = spec;
+  const requestOf = (one: Container) => bytes(one.resources?.requests?.memory ?? one.resources?.limits?.memory);
+  const ofContainers = podRequests({ initContainers, containers }).get('memory') ?? 0;
+  const rest = Math.max(0, bytes(resources?.requests?.memory) - ofContainers);
+  const isServing = isSidecar(container) && initContainers.some(({ name }) => name === container.name);
+  const own = Math.max(requestOf(container), isServing ? Math.min(...containers.map(requestOf)) : 0);
+  return own + Math.floor(rest / (initContainers.length + containers.length));
 }

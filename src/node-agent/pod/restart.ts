@@ -1,5 +1,7 @@
 /** Whether a container that ended runs again: by the first of its own rules that fits, then its own policy, then the pod's. Pure. */
 import type { Container } from '../../api/generated/types/core-v1.ts';
+import type { RuntimeContainer } from '../runtime/runtime.ts';
+import { annotationKeys } from './types.ts';
 
 /** An init container without a policy of its own runs until it has succeeded, unless the pod never restarts anything. */
 export function shouldRestart(
@@ -9,15 +11,39 @@ export function shouldRestart(
   kind: 'init' | 'regular' | 'ephemeral',
 ): boolean {
   if (kind === 'ephemeral') return false;
-  if (container.restartPolicy !== undefined) {
-    const rule = container.restartPolicyRules?.find(({ exitCodes }) => {
-      const isNamed = exitCodes?.values?.includes(exitCode) === true;
-      return exitCodes?.operator === 'In' ? isNamed : exitCodes?.operator === 'NotIn' && !isNamed;
-    });
-    if (rule?.action === 'Restart') return true;
-  }
+  if (ruleAction(container, exitCode) === 'Restart' || restartsAll(container, exitCode)) return true;
   const policy = container.restartPolicy ?? podPolicy ?? 'Always';
   if (policy === 'Never') return false;
   const isPlainInit = kind === 'init' && container.restartPolicy !== 'Always';
   return exitCode !== 0 || (policy === 'Always' && !isPlainInit);
+}
+
+export function restartsAll(container: Container, exitCode: number): boolean {
+  return ruleAction(container, exitCode) === 'RestartAllContainers';
+}
+
+export function hasRestartAllRule({ restartPolicyRules = [] }: Container): boolean {
+  return restartPolicyRules.some(({ action }) => action === 'RestartAllContainers');
+}
+
+function ruleAction({ restartPolicy, restartPolicyRules }: Container, exitCode: number): string | undefined {
+  if (restartPolicy === undefined) return undefined;
+  return restartPolicyRules?.find(({ exitCodes }) => {
+    const isNamed = exitCodes?.values?.includes(exitCode) === true;
+    return exitCodes?.operator === 'In' ? isNamed : exitCodes?.operator === 'NotIn' && !isNamed;
+  })?.action;
+}
+
+/** How often all containers of its pod had been restarted when it was created: see `restart-all.ts`. */
+export function roundOf({ annotations }: RuntimeContainer): number {
+  return Number(annotations[annotationKeys.round]) || 0;
+}
+
+export function isSuperseded(container: RuntimeContainer | undefined): boolean {
+  return container?.restartAll === 'superseded';
+}
+
+/** The round of a container that is created now. */
+export function currentRound(containers: readonly RuntimeContainer[]): number {
+  return Math.max(0, ...containers.map((container) => roundOf(container) + Number(isSuperseded(container))));
 }

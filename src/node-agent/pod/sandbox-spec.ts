@@ -55,13 +55,19 @@ export function sandboxSpec(pod: WantedPod, context: SandboxContext): SandboxSpe
       sharePid: spec.shareProcessNamespace === true,
       firstHostId: context.firstHostId,
     },
-    sysctls: Object.fromEntries((security.sysctls ?? []).map((sysctl) => [sysctl.name, sysctl.value])),
+    sysctls: Object.fromEntries((security.sysctls ?? []).map((sysctl) => [dotted(sysctl.name), sysctl.value])),
     privileged: containers.some((container) => container.securityContext?.privileged === true),
     ...(security.runAsUser !== undefined && { runAsUser: security.runAsUser }),
     ...(security.runAsUser !== undefined && security.runAsGroup !== undefined && { runAsGroup: security.runAsGroup }),
     supplementalGroups: supplementalGroups(pod),
     hasOnlyOwnGroups: hasOnlyOwnGroups(pod),
+    ...(security.seLinuxOptions && { seLinux: security.seLinuxOptions }),
   };
+}
+
+/** In a name whose first separator is a slash, dots are part of a component: the two swap their roles. */
+function dotted(sysctl: string): string {
+  return /^[^.]*\//.test(sysctl) ? sysctl.replace(/[./]/g, (separator) => (separator === '.' ? '/' : '.')) : sysctl;
 }
 
 /** Runtimes may be steered by them. What kubectl keeps for itself is long, and of no use there. */

@@ -4,15 +4,16 @@
  */
 
 import type { Container, ContainerStatus, PodCondition, PodStatus } from '../../api/generated/types/core-v1.ts';
-import { qosClass } from '../../api/kinds/pod/qos.ts';
 import { timestampOf } from '../../api/meta/timestamp.ts';
 import { leasedCondition } from '../../volume-lease/terms.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';
-import { isResizing } from './allocation.ts';
+import { isResizing, POD_LEVEL } from './allocation.ts';
 import { nextRestart } from './back-off.ts';
 import { type ContainerKind, isComplete } from './plan.ts';
+import { podLevelStatus } from './pod-level.ts';
+import { podQos } from './qos.ts';
 import { mountStatuses } from './read-only-mounts.ts';
-import { shouldRestart } from './restart.ts';
+import { currentRound, hasRestartAllRule, isSuperseded, restartsAll, roundOf, shouldRestart } from './restart.ts';
 import {
   allContainers,
   type Ending,
@@ -65,7 +66,8 @@ export function podStatus(input: StatusInput): PodStatus {
     hostIPs: [{ ip: input.hostIp }],
     ...(ip !== undefined && { podIP: ip, podIPs: ips.map((address) => ({ ip: address })) }),
     startTime: previous?.startTime ?? rfc3339(input.nowMs),
-    qosClass: qosClass(pod),
+    qosClass: podQos(pod),
+    ...(!isRejected && podLevelStatus(pod, observed.resources.get(POD_LEVEL))),
     ...(initContainerStatuses.length > 0 && !isRejected && { initContainerStatuses }),
     ...(!isRejected && { containerStatuses }),
     ...(ephemeralContainerStatuses.length > 0 && { ephemeralContainerStatuses }),
@@ -88,8 +90,14 @@ function podPhase(input: StatusInput, init: ContainerStatus[], regular: Containe
     );
     return failed ? 'Failed' : 'Succeeded';
   }
-  const initialized = isInitialized(pod, init);
-  if (!initialized) return 'Pending';
+  // A sidecar that is down, or a restart of all containers, does not make a running pod pending again.
+  const staysRunning =
+    previous?.phase === 'Running' &&
+    observed.containers.some(
+      ({ name, sandboxId }) =>
+        sandboxId === observed.sandboxes[0]?.id && regular.some((status) => status.name === name),
+    );
+  if (!staysRunning && !isInitialized(pod, init)) return 'Pending';
   const hasRun = regular.every(({ state, lastState }) => state?.running || state?.terminated || lastState?.terminated);
   return hasRun ? 'Running' : 'Pending';
 }
@@ -128,9 +136,10 @@ function conditions(
     ({ conditionType }) => pod.status?.conditions?.find(({ type }) => type === conditionType)?.status !== 'True',
   );
   const ready = containersReady && failedGates.length === 0;
+  const wasInitialized = previous?.conditions?.some(({ type, status }) => type === 'Initialized' && status === 'True');
   const computed: PodCondition[] = [
     { type: 'PodReadyToStartContainers', status: bool(sandboxReady && !done) },
-    incomplete.length === 0 || phase === 'Succeeded'
+    incomplete.length === 0 || wasInitialized || phase === 'Succeeded'
       ? { type: 'Initialized', status: 'True', ...(phase === 'Succeeded' && { reason: 'PodCompleted' }) }
       : {
           type: 'Initialized',
@@ -142,6 +151,7 @@ function conditions(
     { type: 'ContainersReady', status: bool(containersReady), ...(!containersReady && notReady) },
     { type: 'PodScheduled', status: 'True' },
     ...resizeConditions(input),
+    ...restartingAll(input, phase),
     ...disruption(input),
     ...(input.isLeased ? [{ type: leasedCondition, status: 'True' }] : []),
   ];
@@ -159,6 +169,18 @@ function resizeConditions({ pod, observed, ending }: StatusInput): PodCondition[
     found.push({ type: 'PodResizeInProgress', status: 'True', ...error });
   }
   return found;
+}
+
+/** True from the exit that ends a round until the first container of the next one is created. */
+function restartingAll({ pod, observed }: StatusInput, phase: string): PodCondition[] {
+  if (![...(pod.spec.initContainers ?? []), ...pod.spec.containers].some(hasRestartAllRule)) return [];
+  const type = 'AllContainersRestarting';
+  if (phase === 'Succeeded' || phase === 'Failed')
+    return [{ type, status: 'False', reason: phase === 'Failed' ? 'PodFailed' : 'PodCompleted' }];
+  const round = currentRound(observed.containers);
+  if (round === 0 || observed.containers.some((run) => roundOf(run) === round)) return [{ type, status: 'False' }];
+  const message = 'container exited with restart policy rule';
+  return [{ type, status: 'True', reason: 'RestartAllContainersStarted', message }];
 }
 
 function disruption({ ending }: StatusInput): PodCondition[] {
@@ -196,9 +218,9 @@ function containerStatus(input: StatusInput, container: Container, kind: Contain
   if (!current || current.state === 'created') return notCreated(input, container, kind, before, current);
   const verdict = observed.probes.get(current.id);
   const running = isRunning(current);
-  const started = running && !observed.starting.has(current.id) && verdict?.started !== false;
+  const started = running && !isSuperseded(current) && !observed.starting.has(current.id) && verdict?.started !== false;
   const ended = hasEnded(current);
-  const succeeded = ended && current.exitCode === 0;
+  const succeeded = ended && current.exitCode === 0 && !isSuperseded(current);
   const isPlainInit = kind === 'init' && !isSidecar(container);
   const mayRestart = ended && kind !== 'ephemeral' && !(isPlainInit && succeeded);
   const waiting = mayRestart ? restartWait(input, container, current, kind) : undefined;
@@ -238,9 +260,16 @@ function volumeMounts({ hasRecursiveReadOnly }: StatusInput, { volumeMounts: mou
 /** What the container was given, and what it really has. */
 function containerResources(observed: ObservedPod, { resources = {} }: Container, current: RuntimeContainer) {
   const actual = isRunning(current) ? observed.resources.get(current.id) : undefined;
+  // A limit that it only inherits is part of the pod's status.
+  const limits = Object.entries(actual?.limits ?? {}).filter(([name]) => resources.limits?.[name] !== undefined);
+  const requests = actual?.requests;
   return {
     ...(resources.requests && { allocatedResources: resources.requests }),
-    resources: { ...resources, ...actual },
+    resources: {
+      ...resources,
+      ...(requests && { requests }),
+      ...(limits.length > 0 && { limits: Object.fromEntries(limits) }),
+    },
   };
 }
 
@@ -253,10 +282,12 @@ function restartWait(
 ): { reason: string; message?: string } | undefined {
   const { pod, ending, observed, nowMs } = input;
   if (ending || isComplete(pod, observed.containers, observed.sandboxes[0])) return undefined;
-  if (!shouldRestart(container, pod.spec.restartPolicy, ended.exitCode, kind)) return undefined;
+  if (!isSuperseded(ended) && !shouldRestart(container, pod.spec.restartPolicy, ended.exitCode, kind)) return undefined;
   const problem = startProblem(observed, container.name);
   if (problem) return problem;
   const next = nextRestart(ended);
+  if (isSuperseded(ended) && (next.atMs <= nowMs || !restartsAll(container, ended.exitCode)))
+    return { reason: 'RestartingAllContainers', message: 'All containers of the pod are being restarted' };
   if (next.atMs <= nowMs) return undefined;
   const delayS = Math.round((next.atMs - ended.finishedAtMs) / 1000);
   const delay = delayS >= 60 ? `${Math.floor(delayS / 60)}m${delayS % 60}s` : `${delayS}s`;

@@ -87,7 +87,7 @@ export interface ObservedPod {
   readonly stopping: ReadonlyMap<string, { readonly deadlineMs: number }>;
   /** By container id: its postStart hook still runs. */
   readonly starting: ReadonlySet<string>;
-  /** By container id: what CPU and memory it really has; of others it is taken to be what they were given. */
+  /** By container id: what CPU and memory it really has; of others it is taken to be what they were given. Under `POD_LEVEL`: the pod's own. */
   readonly resources: ReadonlyMap<string, ResourceRequirements>;
   readonly resize: ResizeState;
   /** By container id: what it left in its termination message. */
@@ -101,6 +101,8 @@ export const annotationKeys = {
   /** How many restarts in a row without a long run: what the next back-off is computed from. */
   backOffStreak: 'dev.trimast.container.backOffStreak',
   kind: 'dev.trimast.container.kind',
+  /** See `restart-all.ts`. Absent: 0. */
+  round: 'dev.trimast.container.round',
   /** How to stop it without its pod's spec: see `shutdown/stop-terms.ts`. */
   stopTerms: 'dev.trimast.container.stopTerms',
 } as const;

@@ -421,3 +421,125 @@ describe('PodWorker', () => {
     });
   });
 });
+
+describe('RestartAllContainers', () => {
+  const rule = (operator: string, code: number) => ({
+    restartPolicyRules: [{ action: 'RestartAllContainers', exitCodes: { operator, values: [code] } }],
+  });
+  const pod = testPod({
+    restartPolicy: 'Never',
+    initContainers: [testContainer('init'), testContainer('sidecar', { restartPolicy: 'Always', ...rule('NotIn', 1) })],
+    containers: [testContainer('app', { restartPolicy: 'Never', ...rule('In', 42) }), testContainer('other')],
+  });
+  const starts = () => runtime.calls.filter((call) => call.startsWith('start')).map((call) => call.slice(6));
+  const restarting = () => last()?.conditions?.find(({ type }) => type === 'AllContainersRestarting')?.status;
+
+  async function finishRound(attempt: number): Promise<void> {
+    await until(() => starts().includes(`init ${attempt}`));
+    runtime.exit('init', 0);
+    await until(() => starts().includes(`other ${attempt}`));
+    await settle();
+  }
+
+  it('runs the pod again from its first init container, also across a restart of the agent', async () => {
+    start(pod);
+    await finishRound(0);
+    runtime.exit('other', 0);
+    runtime.exit('app', 42);
+    await until(() => starts().includes('init 1'));
+    await settle();
+    expect(runtime.calls).toContain('stop sidecar 0');
+    expect(last()?.containerStatuses?.map(({ state }) => state?.waiting?.reason)).toEqual([
+      'RestartingAllContainers',
+      'RestartingAllContainers',
+    ]);
+    worker.abandon();
+    start({ ...pod, status: last()! });
+    await finishRound(1);
+    expect(starts().slice(4)).toEqual(['init 1', 'sidecar 1', 'app 1', 'other 1']);
+    expect(runtime.sandboxes.size).toBe(1);
+    expect(last()?.containerStatuses?.[0]?.lastState?.terminated?.exitCode).toBe(42);
+    expect(new Set(statuses.map(({ phase }) => phase))).toEqual(new Set(['Pending', 'Running']));
+  });
+
+  it('backs off before a second round', async () => {
+    start(pod);
+    for (const attempt of [0, 1]) {
+      await finishRound(attempt);
+      runtime.exit('app', 42);
+    }
+    await until(() => waiting() === 'CrashLoopBackOff');
+    await settle();
+    expect([starts().length, restarting()]).toEqual([8, 'True']);
+    clock.advance(10_000);
+    await finishRound(2);
+    expect(restarting()).toBe('False');
+  });
+
+  it('ignores the exit of a sidecar that is stopped because the pod is complete', async () => {
+    start(pod);
+    await finishRound(0);
+    runtime.exit('other', 0);
+    runtime.exit('app', 0);
+    await until(() => runtime.calls.includes('stop-sandbox'));
+    expect([starts().length, last()?.phase]).toEqual([4, 'Succeeded']);
+  });
+});
+
+describe('a resize of pod-level resources', () => {
+  const sized = (memory: string, cpu = '1', more: object = {}) =>
+    testPod({
+      overhead: { memory: '1Mi' },
+      resources: { requests: { cpu, memory: '10Mi' }, limits: { memory } },
+      containers: [testContainer('app', more), testContainer('other', { resources: { limits: { memory: '5Mi' } } })],
+    });
+  const changes = () => runtime.calls.slice(5);
+
+  it('updates the containers that inherit the limit, and the status', async () => {
+    start(sized('20Mi'));
+    await until(() => last()?.phase === 'Running');
+    worker.update(sized('30Mi', '2'));
+    await until(() => last()?.resources?.limits?.memory === '31Mi');
+    expect(changes()).toEqual([`update-resources app 2 ${30 * 2 ** 20}`]);
+    expect(last()?.allocatedResources).toEqual({ cpu: '2', memory: '11Mi' });
+    expect(last()?.containerStatuses?.[0]?.resources).toEqual({});
+  });
+
+  it('restarts a container whose policy says so', async () => {
+    const policy = { resizePolicy: [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }] };
+    start(sized('20Mi', '1', policy));
+    await until(() => last()?.phase === 'Running');
+    worker.update(sized('30Mi', '1', policy));
+    await until(() => last()?.resources?.limits?.memory === '31Mi');
+    expect(changes()).toEqual(['stop app 30000', 'create app 1', 'start app 1']);
+  });
+
+  it('does not run a finished container again', async () => {
+    const once = (memory: string) => testPod({ ...sized(memory).spec, restartPolicy: 'OnFailure' });
+    start(once('20Mi'));
+    await until(() => last()?.phase === 'Running');
+    runtime.exit('app', 0);
+    worker.update(once('30Mi'));
+    await until(() => last()?.resources?.limits?.memory === '31Mi');
+    await settle();
+    expect(changes()).toEqual([]);
+  });
+
+  it('stays deferred across a restart of the agent, and an upgrade resizes nothing', async () => {
+    start(sized('20Mi'));
+    await until(() => last()?.phase === 'Running');
+    const { resources: _, allocatedResources: __, ...ofOlderAgent } = last()!;
+    worker.abandon();
+    start({ ...sized('20Mi'), status: ofOlderAgent });
+    await settle();
+    worker.abandon();
+    start(
+      { ...sized('30Mi', '2'), status: last()! },
+      { judgeResize: () => ({ verdict: 'Deferred', message: 'full' }) },
+    );
+    await until(() => events.includes('ResizeDeferred'));
+    await settle();
+    expect([changes(), events.includes('ResizeStarted')]).toEqual([[], false]);
+    expect(last()?.resources).toEqual({ requests: { cpu: '1', memory: '11Mi' }, limits: { memory: '21Mi' } });
+  });
+});

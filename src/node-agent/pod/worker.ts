@@ -15,18 +15,21 @@ import { withoutCutOffStarts } from './cut-off-start.ts';
 import { lostRuns } from './lost-runs.ts';
 import { PodObserver, type RuntimeObservation } from './observer.ts';
 import { isReplacing, plan, type Step, type StepOf } from './plan.ts';
+import { PodCpus } from './pod-cpus.ts';
 import { PodEnding } from './pod-ending.ts';
 import { PodImages } from './pod-images.ts';
 import { PodReport } from './pod-report.ts';
 import { considerResize, resizeContainers, settleCgroup } from './pod-resize.ts';
 import { PodSandbox } from './pod-sandbox.ts';
 import { PodVolumes } from './pod-volumes.ts';
+import { withRestartAll } from './restart-all.ts';
 import { allContainers, type Ending, type ObservedPod, type WantedPod } from './types.ts';
 
 /** Timers cannot be set for longer than 24 days; looking once an hour is cheap. */
 const MAX_SLEEP_MS = 3_600_000;
 /** For containers to end by themselves before the lease for their volumes is over. */
 const LEASE_GRACE_MS = 2_500;
+const RETRY_CPUS_MS = 5_000;
 
 export class PodWorker {
   readonly #context: WorkerContext;
@@ -39,6 +42,7 @@ export class PodWorker {
   readonly #stops: ContainerStops;
   readonly #starts: ContainerStarts;
   readonly #report: PodReport;
+  readonly #cpus: PodCpus;
   #fingerprint: string;
   #isAdmitted: boolean;
   #removed = false;
@@ -74,6 +78,7 @@ export class PodWorker {
     this.#stops = new ContainerStops(pod);
     this.#starts = new ContainerStarts(pod, this.#sandbox, this.#stops);
     this.#report = new PodReport(pod);
+    this.#cpus = new PodCpus(pod);
     this.#isAdmitted = !this.#report.isStarting;
     this.#isSeenFresh = isNew;
     this.#fingerprint = fingerprint(wanted);
@@ -169,13 +174,15 @@ export class PodWorker {
       try {
         if (this.#volumes.areOutdated && !this.#ending.current && !this.#noLease()) await this.#volumes.refresh();
         const step = await this.#lookAndPlan();
+        if (step.do === 'finished' || !this.admitted) this.#cpus.release();
         if (step.do === 'finished' && this.#removed) break;
         if (step.do === 'finished') this.#reportGone();
         if (step.do === 'wait' || step.do === 'finished') {
+          const retryAtMs = (await this.#cpus.apply()) ? undefined : this.#context.clock.nowMs() + RETRY_CPUS_MS;
           if (!this.#ending.current) await settleCgroup(this.#pod);
           this.#failures = 0;
           podWorked(this.#report.isStarting, startedMs);
-          await this.#sleep('untilMs' in step ? step.untilMs : undefined);
+          await this.#sleep('untilMs' in step ? step.untilMs : undefined, retryAtMs);
         } else {
           await this.#execute(step);
           podWorked(this.#report.isStarting, startedMs);
@@ -190,6 +197,7 @@ export class PodWorker {
       }
     }
     this.#volumes.stop();
+    this.#cpus.stop();
     this.#context.tokens?.forget(this.#pod.uid);
     this.#context.probes.sync(this.#pod.uid, []);
   }
@@ -202,7 +210,9 @@ export class PodWorker {
     this.#ending.noteDeadline(this.status);
     this.#admit();
     if (!this.#ending.current) considerResize(pod);
-    const observed = this.#observed();
+    if (this.admitted && !this.#ending.current) this.#cpus.claim();
+    const unmarked = { pod: pod.given, observed: this.#observed(), hashOf: containerHash };
+    const observed = withRestartAll(unmarked, this.#ending.current !== undefined);
     const ending = this.#ending.current ?? this.#noLease();
     const input = {
       pod: pod.given,
@@ -261,7 +271,8 @@ export class PodWorker {
   /** Once, before anything of the pod is made. */
   #admit(): void {
     if (this.#isAdmitted || this.#ending.current) return;
-    const rejection = this.seen.sandboxes.length === 0 ? this.#context.admit(this.pod) : undefined;
+    const rejection =
+      this.seen.sandboxes.length === 0 ? (this.#context.admit(this.pod) ?? this.#cpus.admit()) : undefined;
     if (rejection) this.#ending.rejected(rejection);
     else this.#isAdmitted = true;
   }
@@ -372,8 +383,8 @@ export class PodWorker {
     this.#context.gone(this.pod);
   }
 
-  async #sleep(untilMs = Number.POSITIVE_INFINITY): Promise<void> {
-    const atMs = Math.min(untilMs, this.#ending.deadlineMs(this.status) ?? Number.POSITIVE_INFINITY);
+  async #sleep(untilMs = Number.POSITIVE_INFINITY, retryAtMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const atMs = Math.min(untilMs, retryAtMs, this.#ending.deadlineMs(this.status) ?? Number.POSITIVE_INFINITY);
     await this.#sleepFor(atMs - this.#context.clock.nowMs());
   }
 

@@ -67,7 +67,10 @@ export function resolvePort(port: string | number, container: Container): number
 
 async function runHttp(action: HTTPGetAction, target: HandlerTarget, timeoutMs: number): Promise<HandlerResult> {
   const headers: Record<string, string> = { 'user-agent': 'kube-probe/1.37', accept: '*/*', connection: 'close' };
-  for (const { name, value } of action.httpHeaders ?? []) headers[name.toLowerCase()] = value;
+  for (const [name, given] of Map.groupBy(action.httpHeaders ?? [], (header) => header.name.toLowerCase()))
+    headers[name] = given.map(({ value }) => value).join(name === 'cookie' ? '; ' : ', ');
+  // An empty value asks for a request without the default header.
+  for (const name of ['accept', 'user-agent']) if (headers[name] === '') delete headers[name];
   const path = action.path ?? '/';
   const question = {
     host: action.host || target.podIp,

@@ -55,6 +55,14 @@ export interface NamespaceOptions {
 /** What the images that are in use need; also what kubelet gives. */
 export const IDS_PER_POD = 65_536;
 
+/** The parts of an SELinux label. The runtime chooses those that are absent, and ignores all without SELinux. */
+export interface SeLinuxLabel {
+  readonly user?: string | undefined;
+  readonly role?: string | undefined;
+  readonly type?: string | undefined;
+  readonly level?: string | undefined;
+}
+
 export interface SandboxSpec {
   readonly pod: PodRef;
   /** 0 for a pod's first sandbox, growing. */
@@ -76,6 +84,7 @@ export interface SandboxSpec {
   readonly runAsGroup?: number;
   readonly supplementalGroups: readonly number[];
   readonly hasOnlyOwnGroups: boolean;
+  readonly seLinux?: SeLinuxLabel | undefined;
 }
 
 /** A device of the host that the container may use. */
@@ -104,6 +113,14 @@ export interface ContainerResources {
   /** 0 = no limit. */
   readonly memoryLimitBytes: number;
   readonly oomScoreAdj: number;
+  /** The CPUs that it runs on, as `0-3,8`. Absent: all. */
+  readonly cpus?: string;
+  /** Bytes by page size, which is named as in cgroups: `2MB`. */
+  readonly hugePageLimits?: Readonly<Record<string, number>>;
+  /** cgroup v1: the limit of memory and swap together. */
+  readonly memoryAndSwapBytes?: number;
+  /** cgroup v2: the contents of further files of the cgroup, by name. */
+  readonly unified?: Readonly<Record<string, string>>;
 }
 
 export type SeccompProfile =
@@ -123,6 +140,8 @@ export interface ContainerSecurity {
   readonly addCapabilities: readonly string[];
   readonly dropCapabilities: readonly string[];
   readonly runAsUser?: number;
+  /** A user of the image, instead of `runAsUser`. */
+  readonly runAsUsername?: string;
   readonly runAsGroup?: number;
   readonly supplementalGroups: readonly number[];
   /** Groups that the image's /etc/group gives to the user are left out. */
@@ -130,6 +149,7 @@ export interface ContainerSecurity {
   readonly seccomp: SeccompProfile;
   /** Absent: the runtime's choice. */
   readonly appArmor?: AppArmorProfile;
+  readonly seLinux?: SeLinuxLabel | undefined;
   /** The whole of /proc is shown and can be written. */
   readonly unmaskedProc: boolean;
 }
@@ -205,6 +225,8 @@ export interface RuntimeContainer extends ContainerSummary {
   readonly stopSignal?: string;
   /** As whom its first process runs; absent for runtimes that do not say. */
   readonly user?: { readonly uid: number; readonly gid: number; readonly supplementalGroups: readonly number[] };
+  /** Set by `pod/restart-all.ts`, not by a runtime: its exit is about to end its round, or its round has ended. */
+  readonly restartAll?: 'pending' | 'superseded';
 }
 
 export interface RuntimeImage {
@@ -282,6 +304,8 @@ export interface Runtime {
   startContainer(id: string): Promise<void>;
   /** Of a running container: CPU and memory, from now on. */
   updateResources(id: string, resources: ContainerResources): Promise<void>;
+  /** Moves a running container to other CPUs and leaves its memory alone. Absent where nothing runs on CPUs. */
+  updateCpus?(id: string, cpus: string, cpuQuotaUs: number): Promise<void>;
   /** Asks it to end, kills it `graceMs` later (0 = at once), and resolves once it is dead. */
   stopContainer(id: string, graceMs: number): Promise<void>;
   removeContainer(id: string): Promise<void>;

@@ -4,6 +4,7 @@
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { createCriRuntime } from '../runtime/cri/cri-runtime.ts';
@@ -12,6 +13,8 @@ import { stopPods } from './stop-pods.ts';
 /** With the critical pods' share, this fits in `TimeoutStopSec` of the agent's unit. */
 const maxGraceMs = 300_000;
 const askTimeoutMs = 10_000;
+/** Without a master the pods still need their grace period. */
+const reportTimeoutMs = 5_000;
 
 export interface HostShutdownOptions {
   /** containerd's. */
@@ -20,10 +23,12 @@ export interface HostShutdownOptions {
   readonly nodeAddress: string;
   /** Called before any pod is stopped. */
   readonly onShutdown?: () => void;
+  /** Stops the pod workers, and reports the node and its pods as not ready. `reported`: a master has stored that. */
+  readonly withdraw?: () => Promise<{ readonly reported: Promise<void> }>;
   readonly logger: Logger;
 }
 
-/** Never rejects. The pod workers must have stopped. */
+/** Never rejects. Without `withdraw`, the pod workers must have stopped. */
 export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Promise<void> {
   const { socket, podsRoot, nodeAddress, logger } = options;
   if (!(await isHostShuttingDown())) return;
@@ -31,6 +36,9 @@ export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Prom
   const runtime = createCriRuntime(socket, logger);
   try {
     options.onShutdown?.();
+    const { reported } = (await options.withdraw?.()) ?? {};
+    if (reported && !(await Promise.race([reported.then(() => true), delay(reportTimeoutMs, false)])))
+      logger.warn('no master has confirmed that the pods are not ready: stopping them anyway');
     const count = await stopPods({
       runtime,
       clock: systemClock,

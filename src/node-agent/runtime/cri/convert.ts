@@ -29,6 +29,7 @@ import {
   type Sandbox,
   type SandboxSpec,
   type SeccompProfile,
+  type SeLinuxLabel,
 } from '../runtime.ts';
 
 const NANOSECONDS_PER_MS = 1_000_000n;
@@ -126,6 +127,12 @@ function groups(value: { readonly supplementalGroups: readonly number[]; readonl
   };
 }
 
+function seLinux(label: SeLinuxLabel | undefined) {
+  if (!label) return {};
+  const { user = '', role = '', type = '', level = '' } = label;
+  return { selinuxOptions: { user, role, type, level } };
+}
+
 export function sandboxConfig(spec: SandboxSpec): MessageInitShape<typeof PodSandboxConfigSchema> {
   return {
     metadata: { ...spec.pod, attempt: spec.attempt },
@@ -146,6 +153,7 @@ export function sandboxConfig(spec: SandboxSpec): MessageInitShape<typeof PodSan
         ...groups(spec),
         seccomp: { profileType: SecurityProfile_ProfileType.RuntimeDefault },
         ...ids(spec),
+        ...seLinux(spec.seLinux),
       },
     },
   };
@@ -190,7 +198,11 @@ export function containerConfig(
       resources: {
         ...linuxResources(spec.resources),
         // Of a container of several processes all end when one is killed for memory.
-        ...(hasUnifiedCgroups && { unified: { 'memory.oom.group': '1' } }),
+        ...(hasUnifiedCgroups && { unified: { ...spec.resources.unified, 'memory.oom.group': '1' } }),
+        hugepageLimits: Object.entries(spec.resources.hugePageLimits ?? {}).map(([pageSize, bytes]) => ({
+          pageSize,
+          limit: BigInt(bytes),
+        })),
         cpuQuota: BigInt(spec.resources.cpuQuotaUs),
         memoryLimitInBytes: BigInt(spec.resources.memoryLimitBytes),
         oomScoreAdj: BigInt(spec.resources.oomScoreAdj),
@@ -210,6 +222,9 @@ export function linuxResources(resources: ContainerResources) {
     cpuQuota: BigInt(resources.cpuQuotaUs || -1),
     cpuShares: BigInt(resources.cpuShares),
     memoryLimitInBytes: BigInt(resources.memoryLimitBytes || -1),
+    memorySwapLimitInBytes: BigInt(resources.memoryAndSwapBytes ?? 0),
+    cpusetCpus: resources.cpus ?? '',
+    ...(resources.unified && { unified: { ...resources.unified } }),
   };
 }
 
@@ -232,6 +247,8 @@ function securityContext(security: ContainerSecurity, namespaces: NamespaceOptio
     ...(security.appArmor && { apparmor: appArmorProfile(security.appArmor) }),
     seccomp: seccompProfile(security.privileged ? { type: 'Unconfined' } : security.seccomp),
     ...ids(security),
+    ...(security.runAsUsername !== undefined && { runAsUsername: security.runAsUsername }),
+    ...seLinux(security.seLinux),
   };
 }
 

@@ -164,6 +164,13 @@ class CriRuntime implements Runtime {
     });
   }
 
+  async updateCpus(id: string, cpus: string, cpuQuotaUs: number): Promise<void> {
+    await this.#change('UpdateContainerResources', RuntimeService.method.updateContainerResources, {
+      containerId: id,
+      linux: { cpusetCpus: cpus, cpuQuota: BigInt(cpuQuotaUs || -1) },
+    });
+  }
+
   async stopContainer(id: string, graceMs: number): Promise<void> {
     const timeout = BigInt(Math.ceil(graceMs / 1000));
     const deadlineMs = graceMs + KILL_TIMEOUT_MS;

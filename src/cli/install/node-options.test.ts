@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { nodeSettings, unusedNodeOptionsProblem } from './node-options.ts';
+
+it('turns the options into settings', () => {
+  expect(nodeSettings({})).toBeUndefined();
+  expect(
+    nodeSettings({ nodeLabel: ['tier=db', 'topology.kubernetes.io/zone=a'], nodeTaint: ['db:NoSchedule'] }),
+  ).toEqual({
+    labels: { tier: 'db', 'topology.kubernetes.io/zone': 'a' },
+    taints: ['db:NoSchedule'],
+  });
+});
+
+it.each([
+  [{ nodeLabel: ['tier'] }, 'expected KEY=VALUE'],
+  [{ nodeLabel: ['tier=a b'] }, 'a valid label must be'],
+  [{ nodeLabel: ['node-role.kubernetes.io/worker='] }, 'use "kubectl label node"'],
+  [{ nodeTaint: ['db:Never'] }, '--node-taint: taint "db:Never"'],
+])('refuses %j', (options, message) => {
+  expect(() => nodeSettings(options)).toThrow(message);
+});
+
+it('refuses the options where no node is made', () => {
+  expect(unusedNodeOptionsProblem({ nodeTaint: ['a:NoSchedule'] }, false)).toContain('add --worker');
+  expect(unusedNodeOptionsProblem({}, false)).toBeUndefined();
+});

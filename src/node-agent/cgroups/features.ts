@@ -1,0 +1,18 @@
+/** What the kernel's cgroups can limit. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface CgroupFeatures {
+  readonly isV2: boolean;
+  readonly hasSwap: boolean;
+  readonly hasHugetlb: boolean;
+}
+
+/** `folder`: an existing cgroup with the memory controller, because the root of v2 has no files for limits. */
+export function readCgroupFeatures(folder: string, root = '/sys/fs/cgroup'): CgroupFeatures {
+  const has = (...path: string[]) => existsSync(join(root, ...path));
+  if (!has('cgroup.controllers'))
+    return { isV2: false, hasSwap: has('memory/memory.memsw.limit_in_bytes'), hasHugetlb: has('hugetlb') };
+  const controllers = readFileSync(join(root, 'cgroup.controllers'), 'utf8').split(/\s/);
+  return { isV2: true, hasSwap: has(folder, 'memory.swap.max'), hasHugetlb: controllers.includes('hugetlb') };
+}

@@ -1,0 +1,26 @@
+/** The kernel's notation for a set of CPUs: `0-3,8`. Pure. */
+
+/** The most that Linux can be built for. */
+const MAX_CPUS = 8192;
+
+/** Sorted, without duplicates. @throws Error */
+export function parseCpuList(text: string): number[] {
+  const cpus = new Set<number>();
+  for (const part of text.trim().split(',')) {
+    const [, first, last = first] = /^\s*(\d+)(?:-(\d+))?\s*$/.exec(part) ?? [];
+    if (first === undefined || Number(last) < Number(first) || Number(last) >= MAX_CPUS)
+      throw new Error(`"${text}" is not a list of CPUs such as "0-1,8"`);
+    for (let cpu = Number(first); cpu <= Number(last); cpu++) cpus.add(cpu);
+  }
+  return [...cpus].sort((a, b) => a - b);
+}
+
+export function formatCpuList(cpus: Iterable<number>): string {
+  const ranges: [first: number, last: number][] = [];
+  for (const cpu of [...cpus].sort((a, b) => a - b)) {
+    const range = ranges.at(-1);
+    if (range?.[1] === cpu - 1) range[1] = cpu;
+    else ranges.push([cpu, cpu]);
+  }
+  return ranges.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(',');
+}

@@ -1,0 +1,155 @@
+/**
+ * The static CPU policy: containers of Guaranteed pods that ask for whole CPUs get them exclusively, and all other
+ * containers share the rest. Pod workers apply the result (`pod/pod-cpus.ts`).
+ *
+ * The file holds `{"pods": {UID: {CONTAINER: [CPU, ...]}}}`. A pod is written to it before its first container is
+ * created. By then the pod has a directory, so a later agent finds and releases it even if it was deleted meanwhile.
+ */
+import { existsSync } from 'node:fs';
+import { readKept, writeKept } from '../../lib/fs/state-file.ts';
+import type { Rejection } from '../pod/admission.ts';
+import type { WantedPod } from '../pod/types.ts';
+import { formatCpuList, parseCpuList } from './cpu-list.ts';
+import { exclusiveCount, type PodCpus, pickCpus, pickForPod } from './pick.ts';
+import { type Cpu, readTopology } from './topology.ts';
+
+/** Under kubelet's names. */
+export interface CpuSettings {
+  readonly cpuManagerPolicy?: 'none' | 'static';
+  /** As `0-1`: never given to a container exclusively, and not allocatable. */
+  readonly reservedSystemCPUs?: string;
+}
+
+export interface CpuManagerOptions extends CpuSettings {
+  readonly file: string;
+  /** Without `reservedSystemCPUs`, this many CPUs are reserved, rounded up. */
+  readonly reservedMilli: number;
+}
+
+/**
+ * Undefined on a node that has never had the static policy. A node that has had it keeps a manager, which gives all
+ * CPUs back to the containers that still run.
+ *
+ * @throws Error when the reserved CPUs do not fit the machine
+ */
+export async function createCpuManager(options: CpuManagerOptions): Promise<CpuManager | undefined> {
+  if (options.cpuManagerPolicy !== 'static' && !existsSync(options.file)) return undefined;
+  return new CpuManager(await readTopology(), options);
+}
+
+export class CpuManager {
+  readonly #topology: readonly Cpu[];
+  /** Those that a container can get exclusively. */
+  readonly #assignable: readonly Cpu[];
+  readonly #file: string;
+  readonly #assigned = new Map<string, PodCpus>();
+  readonly #saved = new Set<string>();
+  readonly #listeners = new Set<() => void>();
+  #shared = '';
+  readonly isStatic: boolean;
+
+  constructor(topology: readonly Cpu[], options: CpuManagerOptions) {
+    this.#topology = topology;
+    this.#file = options.file;
+    this.isStatic = options.cpuManagerPolicy === 'static';
+    const reserved = this.isStatic ? reservedCpus(topology, options) : topology.map(({ id }) => id);
+    this.#assignable = topology.filter(({ id }) => !reserved.includes(id));
+    this.#restore();
+    this.#write();
+    this.#updateShared();
+  }
+
+  /** For the pod-resources API. */
+  allocatable(): number[] {
+    return this.#assignable.map(({ id }) => id);
+  }
+
+  /** Empty for a container in the shared pool. */
+  ofContainer(podUid: string, container: string): readonly number[] {
+    const cpus = this.#assigned.get(podUid);
+    return cpus && Object.hasOwn(cpus, container) ? cpus[container]! : [];
+  }
+
+  hasExclusiveCpus(podUid: string): boolean {
+    return this.#assigned.has(podUid);
+  }
+
+  /** Where the container is to run, as `0-3,8`. */
+  cpusOf(podUid: string, container: string): string {
+    return formatCpuList(this.ofContainer(podUid, container)) || this.#shared;
+  }
+
+  /** Gives the pod its CPUs unless it has them. */
+  assign(pod: WantedPod): Rejection | undefined {
+    const { initContainers = [], containers } = pod.spec;
+    if (!this.isStatic || this.#assigned.has(pod.metadata.uid)) return undefined;
+    if ([...initContainers, ...containers].every((container) => exclusiveCount(pod, container) === 0)) return undefined;
+    const free = this.#free(this.#assignable);
+    const cpus = pickForPod(pod, free);
+    if (!cpus) {
+      const message = `not enough cpus available to satisfy request: ${free.length} are free for exclusive use`;
+      return { reason: 'UnexpectedAdmissionError', message };
+    }
+    this.#assigned.set(pod.metadata.uid, cpus);
+    this.#updateShared();
+    return undefined;
+  }
+
+  /** Before a container of the pod runs on its CPUs. @throws Error when the file cannot be written */
+  save(podUid: string): void {
+    if (this.#saved.has(podUid) || !this.#assigned.has(podUid)) return;
+    this.#write([...this.#saved, podUid]);
+    this.#saved.add(podUid);
+  }
+
+  /** @throws Error when the file cannot be written; the pod keeps its CPUs then */
+  release(podUid: string): void {
+    if (this.#saved.has(podUid)) this.#write([...this.#saved].filter((uid) => uid !== podUid));
+    this.#saved.delete(podUid);
+    if (this.#assigned.delete(podUid)) this.#updateShared();
+  }
+
+  /** `listener` is called when the shared pool changes. Returns what ends the subscription. */
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** A pod whose CPUs have gone offline or are now reserved is left out, and gets others when its worker starts. */
+  #restore(): void {
+    const stored = readKept(this.#file) as { pods?: Record<string, PodCpus> } | undefined;
+    for (const [uid, cpus] of Object.entries(stored?.pods ?? {})) {
+      const free = new Set(this.#free(this.#assignable).map(({ id }) => id));
+      const ids = Object.values(cpus ?? {}).flat();
+      if (ids.length === 0 || !ids.every((id) => free.has(id))) continue;
+      this.#assigned.set(uid, cpus);
+      this.#saved.add(uid);
+    }
+  }
+
+  #write(uids = [...this.#saved]): void {
+    writeKept(this.#file, { pods: Object.fromEntries(uids.map((uid) => [uid, this.#assigned.get(uid)])) });
+  }
+
+  #free(among: readonly Cpu[]): Cpu[] {
+    const taken = new Set([...this.#assigned.values()].flatMap((cpus) => Object.values(cpus).flat()));
+    return among.filter(({ id }) => !taken.has(id));
+  }
+
+  #updateShared(): void {
+    this.#shared = formatCpuList(this.#free(this.#topology).map(({ id }) => id));
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+/** At least one, so that the shared pool is never empty. */
+function reservedCpus(topology: readonly Cpu[], { reservedSystemCPUs, reservedMilli }: CpuManagerOptions): number[] {
+  const online = topology.map(({ id }) => id);
+  if (reservedSystemCPUs === undefined) {
+    const count = Math.min(topology.length, Math.max(1, Math.ceil(reservedMilli / 1000)));
+    return pickCpus(topology, count).map(({ id }) => id);
+  }
+  const reserved = parseCpuList(reservedSystemCPUs);
+  if (reserved.every((id) => online.includes(id))) return reserved;
+  throw new Error(`reservedSystemCPUs is "${reservedSystemCPUs}", but the online CPUs are ${formatCpuList(online)}`);
+}

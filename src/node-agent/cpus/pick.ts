@@ -1,0 +1,61 @@
+/** Which CPUs the static policy gives to which container. Pure. */
+import type { Container } from '../../api/generated/types/core-v1.ts';
+import { milliCpu, podQos } from '../pod/qos.ts';
+import { isSidecar, type WantedPod } from '../pod/types.ts';
+import type { Cpu } from './topology.ts';
+
+/** CPU ids by container name. */
+export type PodCpus = Readonly<Record<string, readonly number[]>>;
+
+/** How many CPUs the container gets for itself. As in kubelet, a pod with pod-level resources gets none. */
+export function exclusiveCount(pod: WantedPod, { resources }: Container): number {
+  const { requests, limits } = pod.spec.resources ?? {};
+  if (Object.keys({ ...requests, ...limits }).length > 0 || podQos(pod) !== 'Guaranteed') return 0;
+  const milli = milliCpu(resources?.requests?.cpu ?? resources?.limits?.cpu);
+  return milli % 1000 === 0 ? milli / 1000 : 0;
+}
+
+/**
+ * An init container borrows the CPUs of the containers that start after it, so a pod takes no more than the scheduler
+ * counts for it. Undefined when too few are free.
+ */
+export function pickForPod(pod: WantedPod, free: readonly Cpu[]): PodCpus | undefined {
+  const { initContainers = [], containers } = pod.spec;
+  const picked: Record<string, number[]> = {};
+  /** Left behind by init containers that have finished. */
+  let reusable: readonly Cpu[] = [];
+  let left = free;
+  for (const container of [...initContainers, ...containers]) {
+    const count = exclusiveCount(pod, container);
+    if (count === 0) continue;
+    if (count > reusable.length + left.length) return undefined;
+    const reused = pickCpus(reusable, Math.min(count, reusable.length));
+    const added = pickCpus(left, count - reused.length);
+    left = without(left, added);
+    const finishes = initContainers.includes(container) && !isSidecar(container);
+    reusable = finishes ? [...reusable, ...added] : without(reusable, reused);
+    picked[container.name] = [...reused, ...added].map(({ id }) => id).sort((a, b) => a - b);
+  }
+  return picked;
+}
+
+const LEVELS = ['socket', 'numaNode', 'core'] as const;
+
+/**
+ * Best fit on each level: the smallest socket, NUMA node and core that has enough free CPUs, and otherwise the largest
+ * one whole. That spans few of them, takes whole cores, and fills up cores that are already split.
+ * `count` must not exceed `free.length`.
+ */
+export function pickCpus(free: readonly Cpu[], count: number, depth = 0): Cpu[] {
+  const level = LEVELS[depth];
+  if (level === undefined || count === 0) return free.slice(0, count);
+  const groups = [...Map.groupBy(free, (cpu) => cpu[level]).values()].sort((a, b) => a.length - b.length);
+  const fitting = groups.find(({ length }) => length >= count);
+  if (fitting) return pickCpus(fitting, count, depth + 1);
+  const largest = groups.find(({ length }) => length === groups.at(-1)!.length)!;
+  return [...largest, ...pickCpus(without(free, largest), count - largest.length, depth)];
+}
+
+function without(cpus: readonly Cpu[], taken: readonly Cpu[]): Cpu[] {
+  return cpus.filter((cpu) => !taken.includes(cpu));
+}

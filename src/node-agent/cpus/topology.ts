@@ -1,0 +1,32 @@
+/** Which of the machine's CPUs share a core, a socket and a NUMA node. */
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { parseCpuList } from './cpu-list.ts';
+
+/** One hardware thread. */
+export interface Cpu {
+  readonly id: number;
+  /** The lowest id among the threads of its core. */
+  readonly core: number;
+  readonly socket: number;
+  readonly numaNode: number;
+}
+
+/** The online CPUs, by id. @throws Error when the kernel does not list them */
+export async function readTopology(root = '/sys/devices/system/cpu'): Promise<Cpu[]> {
+  const online = parseCpuList(await readFile(join(root, 'online'), 'utf8'));
+  return Promise.all(online.map((id) => readCpu(join(root, `cpu${id}`), id)));
+}
+
+/** Some virtual machines show no topology: each CPU is then a core of the one socket. */
+async function readCpu(folder: string, id: number): Promise<Cpu> {
+  const read = (name: string, fallback: number) =>
+    readFile(join(folder, 'topology', name), 'utf8').catch(() => String(fallback));
+  const node = (await readdir(folder).catch(() => [])).find((name) => /^node\d+$/.test(name));
+  return {
+    id,
+    core: parseCpuList(await read('thread_siblings_list', id))[0]!,
+    socket: Number(await read('physical_package_id', 0)),
+    numaNode: Number(node?.slice('node'.length) ?? 0),
+  };
+}

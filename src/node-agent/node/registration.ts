@@ -1,0 +1,29 @@
+/** The taints and labels that a node registers with. Pure. */
+import type { Taint } from '../../api/generated/types/core-v1.ts';
+import { validLabelValue, validQualifiedName } from '../../api/meta/names.ts';
+import { nodeMaySetLabel } from '../../api/meta/node-labels.ts';
+
+const EFFECTS = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'];
+
+/** Each is `KEY[=VALUE]:EFFECT`, as for `kubectl taint`. @throws Error */
+export function parseTaints(texts: readonly string[] = []): Taint[] {
+  const seen = new Set<string>();
+  return texts.map((text) => {
+    const [, key = '', value = '', effect = ''] = /^([^=:]+)(?:=([^:]*))?:(.*)$/.exec(text) ?? [];
+    const problem = EFFECTS.includes(effect)
+      ? (validQualifiedName(key) ?? validLabelValue(value))
+      : `expected KEY[=VALUE]:EFFECT, with one of the effects ${EFFECTS.join(', ')}`;
+    if (problem) throw new Error(`taint "${text}": ${problem}`);
+    if (seen.has(`${key}:${effect}`)) throw new Error(`taint "${text}": another one has the same key and effect`);
+    seen.add(`${key}:${effect}`);
+    return { key, ...(value !== '' && { value }), effect };
+  });
+}
+
+/** Why the API would refuse a Node that registers with this label. */
+export function labelProblem(key: string, value: string): string | undefined {
+  const problem = nodeMaySetLabel(key)
+    ? (validQualifiedName(key) ?? validLabelValue(value))
+    : 'a node may not set this label on itself; use "kubectl label node" after it has joined';
+  return problem && `label "${key}": ${problem}`;
+}

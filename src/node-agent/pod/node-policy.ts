@@ -1,0 +1,84 @@
+/** What the node's settings and kernel add to a container's spec. Pure. */
+import type { Container } from '../../api/generated/types/core-v1.ts';
+import { podRequests, toResources } from '../../api/meta/pod-resources.ts';
+import type { CgroupFeatures } from '../cgroups/features.ts';
+import type { CpuManager } from '../cpus/cpu-manager.ts';
+import { isCritical } from '../eviction/rank.ts';
+import { type HugePagePool, hugePageLimits } from '../node/huge-pages.ts';
+import type { ContainerResources, ContainerSecurity } from '../runtime/runtime.ts';
+import { bytes, podQos } from './qos.ts';
+import type { WantedPod } from './types.ts';
+
+export interface PolicySettings {
+  /** For containers that name no profile. Default RuntimeDefault. */
+  readonly defaultSeccompProfile?: 'RuntimeDefault' | 'Unconfined';
+  /** Default NoSwap. */
+  readonly swapBehavior?: 'NoSwap' | 'LimitedSwap';
+}
+
+export interface NodePolicy extends PolicySettings {
+  readonly cgroups: CgroupFeatures;
+  readonly memoryBytes: number;
+  readonly swapBytes: number;
+  readonly hugePages: readonly HugePagePool[];
+  /** Absent: every container runs on all CPUs. */
+  readonly cpus?: CpuManager | undefined;
+}
+
+/** `resources`: what follows from the pod's spec alone. */
+export function resourcesOnNode(
+  resources: ContainerResources,
+  pod: WantedPod,
+  container: Container,
+  policy: NodePolicy | undefined,
+): ContainerResources {
+  if (!policy) return resources;
+  const { uid } = pod.metadata;
+  return {
+    ...resources,
+    ...swapLimit(resources, pod, container, policy),
+    ...hugePages(pod, container, policy),
+    ...(policy.cpus && { cpus: policy.cpus.cpusOf(uid, container.name) }),
+    // A quota would only throttle a container that cannot use more than its own CPUs.
+    ...(policy.cpus?.ofContainer(uid, container.name).length && { cpuQuotaUs: 0 }),
+  };
+}
+
+export function securityOnNode(
+  security: ContainerSecurity,
+  { spec }: WantedPod,
+  { securityContext: own }: Container,
+  policy: PolicySettings | undefined,
+): ContainerSecurity {
+  const seLinux = own?.seLinuxOptions ?? spec.securityContext?.seLinuxOptions;
+  const hasProfile = (own?.seccompProfile ?? spec.securityContext?.seccompProfile) !== undefined;
+  return {
+    ...security,
+    ...(seLinux && { seLinux }),
+    ...(!hasProfile && { seccomp: { type: policy?.defaultSeccompProfile ?? 'RuntimeDefault' } }),
+  };
+}
+
+/** cgroup v1 limits only the sum of memory and swap, so it cannot keep a container without a memory limit from swap. */
+function swapLimit({ memoryLimitBytes }: ContainerResources, pod: WantedPod, container: Container, policy: NodePolicy) {
+  if (!policy.cgroups.hasSwap) return {};
+  if (!policy.cgroups.isV2) return memoryLimitBytes > 0 ? { memoryAndSwapBytes: memoryLimitBytes } : {};
+  return { unified: { 'memory.swap.max': String(swapShare(pod, container, policy)) } };
+}
+
+/** A Burstable container gets the share of the swap that its request has of the memory. */
+function swapShare(pod: WantedPod, { resources }: Container, policy: NodePolicy): number {
+  if (policy.swapBehavior !== 'LimitedSwap' || podQos(pod) !== 'Burstable' || isCritical(pod)) return 0;
+  const request = bytes(resources?.requests?.memory);
+  if (request === bytes(resources?.limits?.memory)) return 0;
+  return Math.floor(Math.min(1, request / policy.memoryBytes) * policy.swapBytes);
+}
+
+/** The containers of a pod that asks for none are limited by the pod's cgroup. */
+function hugePages({ spec }: WantedPod, { resources }: Container, policy: NodePolicy) {
+  if (!policy.cgroups.hasHugetlb) return {};
+  const requests = podRequests(spec);
+  if (!policy.hugePages.some(({ resource }) => requests.get(resource))) return {};
+  const limits = toResources({ ...spec.resources?.limits, ...resources?.limits });
+  return { hugePageLimits: hugePageLimits(policy.hugePages, limits) };
+}

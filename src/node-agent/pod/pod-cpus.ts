@@ -1,0 +1,87 @@
+/** One pod under the CPU policy: it takes and returns its exclusive CPUs, and its containers follow the shared pool. */
+import type { CpuManager } from '../cpus/cpu-manager.ts';
+import { exclusiveCount } from '../cpus/pick.ts';
+import { RuntimeError } from '../runtime/runtime.ts';
+import type { Rejection } from './admission.ts';
+import { effectiveResources, type ResizeVerdict } from './allocation.ts';
+import type { CurrentPod } from './current-pod.ts';
+import { cpuQuotaUs, milliCpu } from './qos.ts';
+import { allContainers, isRunning, type WantedPod } from './types.ts';
+
+export class PodCpus {
+  readonly #pod: CurrentPod;
+  readonly #manager: CpuManager | undefined;
+  /** By id of a running container: the CPUs that this agent has moved it to. */
+  #applied = new Map<string, string>();
+  #hasWarned = false;
+  readonly #unsubscribe: (() => void) | undefined;
+
+  constructor(pod: CurrentPod) {
+    this.#pod = pod;
+    this.#manager = pod.context.node.policy?.cpus;
+    this.#unsubscribe = this.#manager?.subscribe(pod.changed);
+  }
+
+  /** For a new pod. */
+  admit(): Rejection | undefined {
+    return this.#manager?.assign(this.#pod.given);
+  }
+
+  /** For a pod that was admitted before the policy was turned on. It runs in the shared pool while too few are free. */
+  claim(): void {
+    const shortage = this.admit();
+    if (!shortage || this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#pod.event('Warning', 'NoExclusiveCPUs', `The pod runs on shared CPUs: ${shortage.message}`);
+  }
+
+  release(): void {
+    this.#manager?.release(this.#pod.uid);
+  }
+
+  /** Moves running containers to where they belong. False when it has to be repeated: a failure must not hold up the pod. */
+  async apply(): Promise<boolean> {
+    const manager = this.#manager;
+    if (!manager) return true;
+    const { uid, seen, context } = this.#pod;
+    const running = seen.containers.filter((container) => isRunning(container));
+    this.#applied = new Map([...this.#applied].filter(([id]) => running.some((container) => container.id === id)));
+    let isDone = true;
+    for (const { id, name } of running) {
+      const cpus = manager.cpusOf(uid, name);
+      if (this.#applied.get(id) === cpus) continue;
+      const quotaUs = manager.ofContainer(uid, name).length > 0 ? 0 : this.#quotaUs(id, name);
+      try {
+        manager.save(uid);
+        await context.runtime.updateCpus?.(id, cpus, quotaUs);
+        this.#applied.set(id, cpus);
+      } catch (err) {
+        if (err instanceof RuntimeError && err.code === 'not-found') continue;
+        context.logger.warn({ err, pod: this.#pod.name, container: name, cpus }, 'container not moved to its CPUs');
+        isDone = false;
+      }
+    }
+    return isDone;
+  }
+
+  stop(): void {
+    this.#unsubscribe?.();
+  }
+
+  /** What the container has, which during a resize is not what it was given. */
+  #quotaUs(id: string, name: string): number {
+    const { given, resources } = this.#pod;
+    const spec = allContainers(given).find((container) => container.name === name);
+    const { limits } = resources.actual.get(id) ?? effectiveResources(spec?.resources, given.spec.resources);
+    return cpuQuotaUs(milliCpu(limits?.cpu));
+  }
+}
+
+/** Exclusive CPUs are assigned once. Undefined when the resize leaves them as they are. */
+export function judgeCpuResize({ wanted, given, context }: CurrentPod): ResizeVerdict | undefined {
+  const counts = (pod: WantedPod) =>
+    [...(pod.spec.initContainers ?? []), ...pod.spec.containers].map((one) => exclusiveCount(pod, one)).join();
+  if (!context.node.policy?.cpus?.isStatic || counts(wanted) === counts(given)) return undefined;
+  const message = 'Resize is infeasible for Guaranteed Pods alongside CPU Manager policy "static"';
+  return { verdict: 'Infeasible', message };
+}

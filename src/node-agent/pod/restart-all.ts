@@ -1,0 +1,63 @@
+/**
+ * The restart rule action RestartAllContainers. Pure.
+ *
+ * Each container records the round in which it was created. An exit that matches such a rule ends the round. The
+ * containers of ended rounds are superseded: they are killed, and the pod starts again with its first init container, in
+ * the same sandbox and with the same volumes. All of this follows from what the runtime holds, so it survives a restart
+ * of the agent, and the previous logs stay.
+ */
+import type { RuntimeContainer } from '../runtime/runtime.ts';
+import { isComplete, isOutdated, type PlanInput } from './plan.ts';
+import { hasRestartAllRule, restartsAll, roundOf } from './restart.ts';
+import { hasEnded, isSidecar, newestOf, type ObservedPod } from './types.ts';
+
+type Input = Pick<PlanInput, 'pod' | 'observed' | 'hashOf'>;
+
+/** Sets `restartAll` on the containers. A pod that `isEnding` begins no further round. */
+export function withRestartAll(input: Input, isEnding: boolean): ObservedPod {
+  const { pod, observed } = input;
+  const specs = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
+  if (!specs.some(hasRestartAllRule)) return observed;
+  const own = observed.containers.filter(({ name }) => specs.some((spec) => spec.name === name));
+  const round = Math.max(0, ...own.map(roundOf));
+  const marked = (markOf: (container: RuntimeContainer) => RuntimeContainer['restartAll']): ObservedPod => ({
+    ...observed,
+    containers: observed.containers.map((container) => {
+      const restartAll = own.includes(container) && (roundOf(container) < round ? 'superseded' : markOf(container));
+      return restartAll ? { ...container, restartAll } : container;
+    }),
+  });
+  const unchanged = marked(() => undefined);
+  const triggers = isEnding ? [] : triggersOf({ ...input, observed: unchanged });
+  if (triggers.length === 0) return unchanged;
+  if (isStillStarting(input, triggers)) return marked((one) => (triggers.includes(one) ? 'pending' : undefined));
+  return marked(() => 'superseded');
+}
+
+/** The exits of this round that match a rule, except those that the agent caused itself. */
+function triggersOf(input: Input): RuntimeContainer[] {
+  const { pod, observed } = input;
+  const { initContainers = [], containers } = pod.spec;
+  const finishedAtMs = (name: string) => newestOf(observed.containers, name)?.finishedAtMs ?? 0;
+  // Sidecars are stopped once the pod is complete.
+  const completedAtMs = isComplete(pod, observed.containers, observed.sandboxes[0])
+    ? Math.max(
+        ...[...initContainers.filter((one) => !isSidecar(one)), ...containers].map(({ name }) => finishedAtMs(name)),
+      )
+    : Number.POSITIVE_INFINITY;
+  return [...initContainers, ...containers].flatMap((spec) => {
+    const run = newestOf(observed.containers, spec.name);
+    if (!run || run.restartAll || !hasEnded(run) || !restartsAll(spec, run.exitCode)) return [];
+    return run.finishedAtMs < completedAtMs && !isOutdated(input, spec, run) ? [run] : [];
+  });
+}
+
+/** kubelet starts all regular containers before it looks at their exits, so each of them counts the restart. */
+function isStillStarting({ pod, observed }: Input, triggers: readonly RuntimeContainer[]): boolean {
+  const names = pod.spec.containers.map(({ name }) => name);
+  const isAboutToStart = (name: string) =>
+    !newestOf(observed.containers, name) &&
+    !observed.startFailures.has(name) &&
+    (observed.images.get(name)?.state ?? 'present') === 'present';
+  return triggers.every(({ name }) => names.includes(name)) && names.some(isAboutToStart);
+}
