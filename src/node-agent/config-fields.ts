@@ -179,6 +179,17 @@ export const agentSettingFields = {
     meaning: 'Processes and threads of one pod; 0: no limit.',
   },
   tlsPolicy: tlsPolicyField,
+  enableSystemLogHandler: {
+    type: 'boolean',
+    default: 'true',
+    meaning: "Serve the files in `systemLogDir` at `/logs/` on the agent's port.",
+  },
+  enableSystemLogQuery: {
+    type: 'boolean',
+    default: 'false',
+    meaning: "Also answer `/logs/?query=SERVICE` from the host's journal.",
+  },
+  systemLogDir: { type: 'path', default: '`/var/log`', meaning: 'The directory that `/logs/` serves.' },
   streamIdleTimeoutMs: {
     type: 'number',
     min: 1_000,

@@ -47,6 +47,10 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly tlsPolicy?: TlsPolicy;
   /** Exec, attach and port-forward connections without traffic end after this time. Default never. */
   readonly streamIdleTimeoutMs?: number;
+  /** For `/logs/` on the agent's port. Defaults: true, false and `/var/log`. */
+  readonly enableSystemLogHandler?: boolean;
+  readonly enableSystemLogQuery?: boolean;
+  readonly systemLogDir?: string;
   /** Default 110. */
   readonly maxPods?: number;
   /** Sysctls that pods may set beyond those that are safe; `kernel.msg*` stands for all that begin so. */

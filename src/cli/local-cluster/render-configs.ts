@@ -94,6 +94,8 @@ export function renderAgent(cluster: Cluster, member: Member, paths: ClusterPath
     tls: files(member.name),
     address: member.address,
     port: member.ports.https!,
+    // The workers share a machine, whose own logs are not theirs to serve.
+    ...(runtime.kind === 'containerd' && { systemLogDir: runtime.podLogsDir }),
     runtime,
     clusterDomain: cluster.network.clusterDomain,
     clusterDns: dnsAddresses(cluster),

@@ -102,6 +102,8 @@ export interface Mount {
   readonly readOnly: boolean;
   /** What is mounted below it is read-only too. */
   readonly isRecursivelyReadOnly?: boolean;
+  /** The runtime gives all files in it the container's SELinux label. */
+  readonly isRelabeled?: boolean;
   readonly propagation: 'private' | 'host-to-container' | 'bidirectional';
 }
 

@@ -176,6 +176,7 @@ export function containerConfig(
       hostPath: mount.hostPath,
       readonly: mount.readOnly,
       recursiveReadOnly: mount.isRecursivelyReadOnly === true,
+      ...(mount.isRelabeled && { selinuxRelabel: true }),
       // On disk files keep the ids that the pod sees.
       uidMappings: mappings,
       gidMappings: mappings,
