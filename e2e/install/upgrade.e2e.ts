@@ -2,56 +2,40 @@
  * A cluster that a released version made, with pods and under load, becomes one of this version with one command. That version's
  * sources come from the repository's history; in a clone without it there is nothing to upgrade from.
  */
-import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import type { ConfigMap, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../src/api/types.ts';
 import { RetryingWriter } from '../chaos/support/retrying-writer.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
 import { longestGapMs, tellGaps } from '../support/gaps.ts';
+import { hasRelease, Release } from '../support/released.ts';
 import { connect } from '../support/writer.ts';
 
 const releases = [
   { released: '8b724f9', encrypts: true },
   { released: 'faf274d', encrypts: false },
 ];
-const repository = resolve(import.meta.dirname, '../..');
-/** The launcher notes there that packages are installed. */
-const kept = '.cache/trimast';
 const settleWrites = 50;
 const secretText = 'open sesame';
 const encodedSecret = Buffer.from(secretText).toString('base64');
-const hasReleased = releases.every(({ released }) =>
-  succeeds('git', ['-C', repository, 'cat-file', '-e', `${released}^{commit}`]),
-);
+const hasReleased = releases.every(({ released }) => hasRelease(released));
 
 let cluster: Cluster;
-let old: string;
-/** Does not hold up this process, which writes meanwhile. */
-const runOld = (...args: string[]) =>
-  promisify(execFile)(join(old, 'trimast'), ['--dir', cluster.dir, ...args], { maxBuffer: 2 ** 26 });
+let old: Release;
+const runOld = (...args: string[]) => old.run(cluster.dir, ...args);
 
 async function startReleased(released: string): Promise<void> {
   cluster = new Cluster();
-  old = mkdtempSync(join(tmpdir(), 'trimast-released-'));
-  const archive = execFileSync('git', ['-C', repository, 'archive', released], { maxBuffer: 2 ** 28 });
-  execFileSync('tar', ['x', '-C', old], { input: archive });
-  // The same packages, but not what each version has made of its sources and keeps among them.
-  const from = join(repository, 'node_modules');
-  const to = join(old, 'node_modules');
-  mkdirSync(join(to, kept), { recursive: true });
-  for (const name of readdirSync(from)) if (name !== '.cache') symlinkSync(join(from, name), join(to, name));
-  cpSync(join(from, kept, 'node'), join(to, kept, 'node'));
+  old = new Release(released);
   await runOld('up');
 }
 
 afterEach(async () => {
   await cluster.destroy();
-  rmSync(old, { recursive: true, force: true });
+  old.remove();
 });
 
 test.skipIf(!hasReleased).each(releases)(
@@ -143,12 +127,3 @@ spec:
           image: trimast.local/busybox
           command: [httpd, -f, -p, '8080']
 `;
-
-function succeeds(program: string, args: readonly string[]): boolean {
-  try {
-    execFileSync(program, args, { stdio: 'ignore' });
-    return true;
-  } catch {
-    return false;
-  }
-}
