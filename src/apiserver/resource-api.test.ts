@@ -562,3 +562,12 @@ test('an update that replaces the tolerations of a pod keeps those that every po
   expect(updated.spec?.tolerations).toEqual([...own, ...created.spec!.tolerations!]);
   expect(updated.metadata?.generation).toBe(2);
 });
+
+test('a binding cannot give a pod an invalid node name or label', async () => {
+  const { api, client } = await createTestApi();
+  await client.create(resources.pods, pod('a'));
+  await expect(client.bind(key, 'No Node')).rejects.toThrow('target.name: Invalid value');
+  const object = { metadata: { labels: { 'no key': '' } }, target: { name: 'n1' } };
+  const target = { resource: resources.pods, subresource: 'binding', ...key };
+  await expect(api.bind({ user: admin }, target, { object })).rejects.toThrow('metadata.labels: Invalid value');
+});

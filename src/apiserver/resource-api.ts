@@ -22,7 +22,7 @@ import { defaultAdmission } from './admission/default-chain.ts';
 import { admissionRequest } from './admission/request.ts';
 import type { AdmissionPlugin } from './admission/types.ts';
 import type { UpgradeState } from './admission/upgrade/unfinished-upgrade.ts';
-import { type ConnectService, WebhookClient } from './admission/webhooks/client.ts';
+import { type ConnectService, type ResolveService, WebhookClient } from './admission/webhooks/client.ts';
 import { ServiceAllocator } from './allocation/service-allocator.ts';
 import type { Allocators } from './allocation/types.ts';
 import { type AnonymousAccess, denyAnonymous } from './authentication/anonymous.ts';
@@ -55,6 +55,7 @@ import { createCopies } from './verbs/create-copies.ts';
 import { createEvents } from './verbs/create-events.ts';
 import { type DeleteOptions, deleteObject } from './verbs/delete.ts';
 import { deleteCollection } from './verbs/delete-collection.ts';
+import { deleteUnreadable } from './verbs/delete-unreadable.ts';
 import { type GetOptions, getObject, readObject } from './verbs/get.ts';
 import { type ListedObjects, type ListRequest, listObjects } from './verbs/list.ts';
 import { patchObject } from './verbs/patch.ts';
@@ -85,6 +86,8 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly tokenAuthenticators?: readonly TokenAuthenticator[];
   /** How webhooks in Services are reached. Absent: they are not. */
   readonly connectService?: ConnectService | undefined;
+  /** Chooses a webhook's endpoint for each call. Absent: calls share the connections of `connectService`. */
+  readonly resolveService?: ResolveService | undefined;
   /** For custom kinds of this project. */
   readonly customChecks?: CustomChecks;
   /** Families of the cluster's Service addresses, the usual one first. Absent: Services are given nothing. */
@@ -109,7 +112,7 @@ export class ResourceApi {
 
   constructor(options: ResourceApiOptions) {
     const { store } = options;
-    this.#webhooks = new WebhookClient(options.connectService ?? noServices);
+    this.#webhooks = new WebhookClient(options.connectService ?? noServices, options.resolveService);
     const newUid = options.newUid ?? randomUUID;
     const registry =
       options.registry ??
@@ -327,6 +330,11 @@ export class ResourceApi {
   async delete(context: RequestContext, target: NamedTarget, options?: DeleteOptions): Promise<ChangeResult> {
     const result = await deleteObject(this.#core, context, target, options);
     return { ...result, record: this.#served(target, result.record) };
+  }
+
+  /** @throws ApiError NotFound; Conflict if the object is readable */
+  deleteUnreadable(context: RequestContext, target: NamedTarget, options: DeleteOptions = {}): Promise<void> {
+    return deleteUnreadable(this.#core, context, target, options);
   }
 
   /** Deletes a pod, and gives it a condition that says why. @throws ApiError NotFound, Conflict */

@@ -6,6 +6,8 @@ export interface UserInfo {
   readonly uid?: string | undefined;
   readonly groups: readonly string[];
   readonly extra?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** Of a user who is impersonated under constraints: the verb that allowed it. */
+  readonly impersonationConstraint?: string | undefined;
   /** Absent: no revocation concerns this user. */
   readonly credential?: Credential | undefined;
 }

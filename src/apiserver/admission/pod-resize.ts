@@ -56,7 +56,7 @@ function shortfalls(spec: PodSpec, { status }: Node): string[] {
   const requests = podAmounts({ spec }, 'requests');
   return Object.entries({ cpu: milliValue, memory: unitValue }).flatMap(([name, toNumber]) => {
     const requested = requests[name];
-    const allocatable = parseQuantity(status?.allocatable?.[name] ?? '0');
+    const allocatable = parseQuantity(String(status?.allocatable?.[name] ?? 0));
     if (!requested || compareQuantities(requested, allocatable) <= 0) return [];
     return [`${name}, requested: ${toNumber(requested)}, allocatable: ${toNumber(allocatable)}`];
   });

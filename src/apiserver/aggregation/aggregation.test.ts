@@ -229,7 +229,8 @@ test("a metrics server that is installed takes the place of this API's own metri
     return groups.find(({ name }) => name === group)?.versions;
   };
   const version = [{ groupVersion: `${group}/v1beta1`, version: 'v1beta1' }];
-  expect(await found()).toEqual(version);
+  const own = [{ groupVersion: `${group}/v1`, version: 'v1' }, ...version];
+  expect(await found()).toEqual(own);
   const name = `v1beta1.${group}`;
   const service = { name: 'metrics-server', namespace: 'kube-system' };
   const spec = { group, version: 'v1beta1', groupPriorityMinimum: 100, versionPriority: 100, service };
@@ -243,7 +244,7 @@ test("a metrics server that is installed takes the place of this API's own metri
   // It has no endpoints here: asking it fails, and this API does not answer in its stead.
   expect((await h.call('GET', `/apis/${group}/v1beta1/nodes`)).status).toBe(503);
   await h.client.delete(apiServices, { name });
-  expect(await found()).toEqual(version);
+  expect(await found()).toEqual(own);
 });
 
 test('localApiServices has the priorities of kube-apiserver, and those of custom resources', () => {

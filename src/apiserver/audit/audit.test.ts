@@ -89,6 +89,7 @@ test('who was refused, who acts as another, who is unknown', async () => {
   const headers = { 'impersonate-user': 'jane' };
   const [, acting] = await eventsOf(() => h.call('GET', '/api/v1/pods', { headers }), 2);
   expect([acting.user.username, acting.impersonatedUser.username]).toEqual(['kubernetes-admin', 'jane']);
+  expect(acting.authenticationMetadata).toEqual({ impersonationConstraint: 'impersonate:user-info' });
   const bad = { authorization: 'Bearer wrong' };
   const [, unknown] = await eventsOf(() => h.call('GET', '/api/v1/pods', { as: 'none', headers: bad }), 2);
   expect([unknown.user, unknown.responseStatus.code]).toEqual([{ username: '' }, 401]);

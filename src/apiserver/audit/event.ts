@@ -34,6 +34,7 @@ export function auditEvent(
 ): object {
   const { level, omitManagedFields } = decision;
   const { info, userAgent, impersonated } = request;
+  const impersonationConstraint = impersonated?.impersonationConstraint;
   const withRequest = level === 'Request' || level === 'RequestResponse';
   const requestObject = withRequest ? shown(outcome?.requestObject, omitManagedFields) : undefined;
   const responseObject = level === 'RequestResponse' ? shown(outcome?.responseObject, omitManagedFields) : undefined;
@@ -48,6 +49,7 @@ export function auditEvent(
     verb: info.verb,
     user: userOf(request.caller),
     ...(impersonated && { impersonatedUser: userOf(impersonated) }),
+    ...(impersonationConstraint && { authenticationMetadata: { impersonationConstraint } }),
     ...(request.sourceIps.length > 0 && { sourceIPs: request.sourceIps }),
     ...(userAgent && { userAgent }),
     ...(info.kind === 'resource' && { objectRef: objectRefOf(info, outcome) }),

@@ -27,6 +27,12 @@ export function isEncrypted(value: Uint8Array): boolean {
   return encryptedStart.equals(value.subarray(0, encryptedStart.length));
 }
 
+export class UndecryptableError extends ApiError {
+  constructor(context: string, why: string, cause: unknown) {
+    super('InternalError', `Internal error occurred: "${context}" cannot be decrypted: ${why}`, undefined, { cause });
+  }
+}
+
 /** Of Kubernetes: "no encryption". */
 export const identity: Cipher = {
   prefix: '',
@@ -75,14 +81,7 @@ export class CipherList {
       }
     }
     const why = cause === undefined ? `nobody here knows "${describePrefix(value)}"` : (cause as Error).message;
-    throw new ApiError(
-      'InternalError',
-      `Internal error occurred: "${context}" cannot be decrypted: ${why}`,
-      undefined,
-      {
-        cause,
-      },
-    );
+    throw new UndecryptableError(context, why, cause);
   }
 
   /** @see Cipher.learn */

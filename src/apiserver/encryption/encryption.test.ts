@@ -104,6 +104,16 @@ describe('Encryption', () => {
     expect(events).toEqual(['ADDED one', 'MODIFIED two', 'MODIFIED three', 'DELETED three']);
   });
 
+  it('lets a Secret whose key is lost be deleted on explicit request', async () => {
+    const { raw, client, encryption } = await createCluster();
+    const value = Buffer.from('k8s:enc:aescbc:v1:lost:data');
+    await raw.store.transact({ compare: [], success: [{ type: 'put', key: secretKey, value }] });
+    await expect(client.list(resources.secrets)).rejects.toThrow('cannot be decrypted');
+    const target = { resource: resources.secrets, namespace: 'default', name: 's' };
+    await new ResourceApi({ store: encryption.store }).deleteUnreadable({ user: admin }, target);
+    expect((await client.list(resources.secrets)).items).toEqual([]);
+  });
+
   it('rewrites a stale value on a write that changes nothing, and only a stale one', async () => {
     const { state, client, stored } = await createCluster({ mayWrite: false });
     const touch = async () =>

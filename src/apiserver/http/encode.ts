@@ -301,8 +301,9 @@ export class EventEncoder {
     const metadata = { resourceVersion: object.metadata?.resourceVersion };
     const includeObject = this.#includeObject;
     const options = { version: metaVersion, includeObject, nowMs, metadata, withHeaders: !this.#columnsSent };
+    const table = toTable(this.#definition, [object], options);
     this.#columnsSent = true;
-    return Buffer.from(JSON.stringify(toTable(this.#definition, [object], options)));
+    return Buffer.from(JSON.stringify(options.withHeaders ? table : { ...table, columnDefinitions: null }));
   }
 
   #bookmark(revision: number, initialEventsEnd: boolean): object {
@@ -315,7 +316,12 @@ export class EventEncoder {
     if (as === 'object') return { kind: this.#definition.kind, apiVersion: apiVersionOf(this.#definition), metadata };
     const meta = `meta.k8s.io/${metaVersion}`;
     if (as === 'PartialObjectMetadata') return { kind: as, apiVersion: meta, metadata };
-    return { kind: 'Table', apiVersion: meta, metadata, columnDefinitions: [], rows: [] };
+    // A table's own metadata has no annotations, so clients look for the end of the initial events in a row.
+    const cells = this.#definition.columns.map(() => '');
+    const rows = initialEventsEnd
+      ? [{ cells, object: toPartialObjectMetadata({ metadata } as unknown as KubernetesObject, metaVersion) }]
+      : [];
+    return { kind: 'Table', apiVersion: meta, metadata, columnDefinitions: [], rows };
   }
 }
 

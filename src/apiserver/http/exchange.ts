@@ -16,6 +16,7 @@ import type { RequestContext } from '../types.ts';
 import { soon } from './fan-out.ts';
 import { acceptsGzip, prefersProtobuf } from './negotiate.ts';
 import { Warnings } from './warnings.ts';
+import { WatchGzip } from './watch-gzip.ts';
 
 /** Answers of at least this size are compressed for clients that take it; as upstream. */
 const gzipThresholdBytes = 128 * 1024;
@@ -142,18 +143,31 @@ export class Exchange {
     this.#response.end();
   }
 
-  /** A watch: what is there at the start, then events as they come, or after `delayMs`. What waits of them goes out as one write. */
-  async streamLive(contentType: string, initial: AsyncIterable<Buffer>, live: LiveChunks, delayMs = 0): Promise<void> {
-    this.#head(200, contentType, {});
+  /**
+   * A watch: what is there at the start, then events as they come, or after `delayMs`. What waits of them goes out as one write.
+   * The start is compressed when `large`.
+   */
+  async streamLive(
+    contentType: string,
+    initial: AsyncIterable<Buffer>,
+    live: LiveChunks,
+    delayMs = 0,
+    large = false,
+  ): Promise<void> {
+    const zip = large && acceptsGzip(this.header('accept-encoding')) ? new WatchGzip() : undefined;
+    this.#head(200, contentType, zip ? { 'content-encoding': 'gzip', vary: 'accept-encoding' } : {});
     this.audit?.started(200);
     // The client learns at once that its watch stands.
     this.#response.flushHeaders?.();
-    for await (const chunk of initial) if (!(await this.#write(chunk))) return;
-    if (await this.#follow(live, delayMs)) this.#response.end();
+    if (zip) this.#response.write(WatchGzip.header);
+    for await (const chunk of initial) if (!(await this.#write(zip ? await zip.compress(chunk) : chunk))) return;
+    if (!(await this.#follow(live, delayMs, zip))) return;
+    if (zip) this.#response.write(zip.trailer());
+    this.#response.end();
   }
 
   /** Until the end of what is followed: true. False once the client is gone, or has been given up. */
-  #follow(live: LiveChunks, delayMs: number): Promise<boolean> {
+  #follow(live: LiveChunks, delayMs: number, zip: WatchGzip | undefined): Promise<boolean> {
     return new Promise((resolve, reject) => {
       let scheduled = false;
       let blocked = false;
@@ -161,7 +175,7 @@ export class Exchange {
         scheduled = false;
         if (this.signal.aborted) resolve(false);
         if (blocked || this.signal.aborted) return;
-        blocked = !this.#writeWaiting(live);
+        blocked = !this.#writeWaiting(live, zip);
         if (blocked) this.#drained().then(goOn, reject);
         else if (live.finished) resolve(true);
       };
@@ -194,9 +208,9 @@ export class Exchange {
   }
 
   /** False when the client has to take some before there is more. */
-  #writeWaiting(live: LiveChunks): boolean {
+  #writeWaiting(live: LiveChunks, zip: WatchGzip | undefined): boolean {
     const chunk = live.take();
-    return chunk === undefined || this.#response.write(chunk);
+    return chunk === undefined || this.#response.write(zip ? zip.store(chunk) : chunk);
   }
 
   async #copy(from: AsyncIterable<Buffer>): Promise<boolean> {

@@ -26,11 +26,10 @@ export async function handleMetrics(
   if (!source) throw new ApiError('ServiceUnavailable', 'this server reads no usage from nodes');
   const { labelSelector, fieldSelector } = listOptions(exchange.query);
   const selection = name === undefined ? { namespace, labelSelector, fieldSelector } : { namespace, name };
-  const items = await (resource.resource === 'nodes' ? source.nodes(selection) : source.pods(selection));
-  if (name === undefined) {
-    const apiVersion = `${definition.group}/${definition.version}`;
-    return exchange.sendJson(200, { kind: definition.listKind, apiVersion, metadata: {}, items });
-  }
+  const found = await (resource.resource === 'nodes' ? source.nodes(selection) : source.pods(selection));
+  const apiVersion = `${definition.group}/${definition.version}`;
+  const items = found.map((item) => ({ ...item, apiVersion }));
+  if (name === undefined) return exchange.sendJson(200, { kind: definition.listKind, apiVersion, metadata: {}, items });
   const [item] = items;
   if (item) return exchange.sendJson(200, item);
   throw new ApiError('NotFound', `${definition.resource}.${definition.group} "${name}" not found`);

@@ -17,6 +17,7 @@ import type { ResourceApi } from '../resource-api.ts';
 import type { StreamingProxy } from '../streaming-types.ts';
 import type { NamedTarget, Target } from '../target.ts';
 import type { RequestContext } from '../types.ts';
+import { refuseUnsafeOption } from '../verbs/delete-unreadable.ts';
 import type { ListedObjects } from '../verbs/list.ts';
 import type { WatchRecord } from '../verbs/watch.ts';
 import { createVirtual } from '../virtual/index.ts';
@@ -136,6 +137,7 @@ async function handleCollection(
     case 'deletecollection': {
       const form = await formOf(api, exchange, target, verb);
       const deletion = await deleteOptionsOf(api, exchange);
+      if (deletion.ignoresReadErrors) refuseUnsafeOption('is not allowed with DELETECOLLECTION');
       const listed = await api.deleteCollection(context, target, listOptions(query), deletion);
       return sendList(api, exchange, listed, form);
     }
@@ -168,7 +170,12 @@ async function handleObject(
       return sendObject(api, exchange, target, record, form, record.created ? 201 : 200);
     }
     case 'delete': {
-      const { record, deleted } = await api.delete(context, target, await deleteOptionsOf(api, exchange));
+      const deletion = await deleteOptionsOf(api, exchange);
+      if (deletion.ignoresReadErrors) {
+        await api.deleteUnreadable(context, target, deletion);
+        return exchange.sendValue(200, deletedStatus(target));
+      }
+      const { record, deleted } = await api.delete(context, target, deletion);
       if (!deleted) return sendObject(api, exchange, target, record, form, 200);
       return exchange.sendValue(200, deletedStatus(target, record));
     }
@@ -292,7 +299,8 @@ async function streamWatch(options: ResourceHandlerOptions, exchange: Exchange, 
   // There are no watches in YAML.
   const representation = accepted.encoding === 'yaml' ? { ...accepted, encoding: 'json' as const } : accepted;
   const signal = AbortSignal.any([exchange.signal, options.closing]);
-  const stream = await options.api.watch({ ...exchange.context, signal }, target, watchOptions(exchange.query));
+  const request = watchOptions(exchange.query);
+  const stream = await options.api.watch({ ...exchange.context, signal }, target, request);
   const encoder = new EventEncoder(stream.definition, representation, includeObjectOf(exchange));
   const { ownWatch } = exchange.response as { readonly ownWatch?: OwnWatch };
   const { clock } = options.api;
@@ -324,7 +332,8 @@ async function streamWatch(options: ResourceHandlerOptions, exchange: Exchange, 
       },
       onReady: (wake: () => void) => live.onReady(wake),
     };
-    await exchange.streamLive(streamed, chunks(stream.initial()), chunksOfLive, ownWatch?.maxDelayMs);
+    const isLarge = request.sendInitialEvents === true && !ownWatch && options.api.count(target) > largeListItems;
+    await exchange.streamLive(streamed, chunks(stream.initial()), chunksOfLive, ownWatch?.maxDelayMs, isLarge);
   } finally {
     stream.close();
   }
@@ -413,6 +422,7 @@ async function deleteOptionsOf(api: ResourceApi, exchange: Exchange) {
     propagationPolicy: body.propagationPolicy ?? query.propagationPolicy,
     orphanDependents: body.orphanDependents ?? query.orphanDependents,
     preconditions: body.preconditions,
+    ignoresReadErrors: body.ignoreStoreReadErrorWithClusterBreakingPotential ?? query.ignoresReadErrors,
     dryRun: dryRunOf([...exchange.query.getAll('dryRun'), ...(body.dryRun ?? [])]),
   };
 }
@@ -426,9 +436,9 @@ function includeObjectOf(exchange: Exchange): IncludeObject {
   );
 }
 
-function deletedStatus(target: NamedTarget, record: ObjectRecord): object {
+function deletedStatus(target: NamedTarget, record?: ObjectRecord): object {
   const { group, resource } = target.resource;
-  const uid = decodeShared(record).metadata?.uid;
+  const uid = record && decodeShared(record).metadata?.uid;
   return {
     kind: 'Status',
     apiVersion: 'v1',

@@ -3,103 +3,91 @@ import { ApiError } from '../../api/status.ts';
 import { headerValues } from '../../lib/http/header-text.ts';
 import { anonymousUser } from '../authentication/index.ts';
 import { serviceAccountUser } from '../authentication/service-account-tokens.ts';
+import { forbidden } from '../errors.ts';
+import { denial } from '../target.ts';
 import { type Authorizer, identities, type UserInfo } from '../types.ts';
+import {
+  accountOf,
+  type IdentityPart,
+  identityParts,
+  modesOf,
+  requestAttributes,
+  type Wanted,
+} from './constrained-impersonation.ts';
+import type { RequestInfo } from './request-info.ts';
 
 const extraPrefix = 'impersonate-extra-';
-const accountPrefix = 'system:serviceaccount:';
 
 /** Most groups, and values of extra, that a request may ask for. */
 const maxValues = 64;
 
-/** `rawHeaders`: names and values by turns. @throws ApiError Forbidden, BadRequest */
+/**
+ * `rawHeaders`: names and values by turns. Without `info`, only unconstrained impersonation is allowed.
+ * @throws ApiError Forbidden, BadRequest
+ */
 export async function impersonate(
   rawHeaders: readonly string[],
   caller: UserInfo,
   authorizer: Authorizer,
+  info?: RequestInfo,
 ): Promise<UserInfo> {
-  if (!impersonates(rawHeaders)) return caller;
+  const wanted = impersonates(rawHeaders) ? wantedBy(rawHeaders) : undefined;
+  if (!wanted) return caller;
+  let refusal: ApiError | undefined;
+  for (const mode of modesOf(wanted, caller)) {
+    if (!info || !(await authorizer.authorize(requestAttributes(mode, caller, info))).allowed) continue;
+    const constraint = `impersonate:${mode}`;
+    refusal = await refusalOf(authorizer, caller, constraint, identityParts(wanted, mode));
+    if (refusal) continue;
+    const isNode = mode === 'associated-node' || mode === 'arbitrary-node';
+    const groups = groupsOf(isNode ? { ...wanted, groups: [identities.nodesGroup] } : wanted);
+    return { ...wanted, groups, impersonationConstraint: constraint };
+  }
+  const unconstrained = await refusalOf(authorizer, caller, 'impersonate', identityParts(wanted));
+  if (unconstrained) throw refusal ?? unconstrained;
+  return { ...wanted, groups: groupsOf(wanted) };
+}
+
+/** @throws ApiError BadRequest */
+function wantedBy(rawHeaders: readonly string[]): Wanted | undefined {
   const headers = headerValues(rawHeaders);
   const name = headers.get('impersonate-user')?.[0] || undefined;
   const uid = headers.get('impersonate-uid')?.[0] || undefined;
   const groups = headers.get('impersonate-group')?.filter((group) => group !== '') ?? [];
   const extra = extraOf(headers);
   if (name === undefined) {
-    if (groups.length === 0 && uid === undefined && Object.keys(extra).length === 0) return caller;
+    if (groups.length === 0 && uid === undefined && Object.keys(extra).length === 0) return undefined;
     throw new ApiError('BadRequest', 'requested impersonation of groups, uid or extra without impersonating a user');
   }
   if (groups.length + Object.values(extra).flat().length > maxValues) {
     throw new ApiError('BadRequest', `more than ${maxValues} groups and values of extra to impersonate`);
   }
-  const check = (resource: string, asked: string, place: Place = {}) =>
-    mayActAs(authorizer, caller, resource, asked, place);
-  const account = accountOf(name);
-  if (account) await check('serviceaccounts', account.name, { namespace: account.namespace });
-  else await check('users', name);
-  for (const group of groups) await check('groups', group);
-  for (const [key, values] of Object.entries(extra)) {
-    for (const value of values) await check('userextras', value, { group: authenticationGroup, subresource: key });
-  }
-  if (uid !== undefined) await check('uids', uid, { group: authenticationGroup });
-  return {
-    name,
-    groups: groupsOf(name, groups, account),
-    ...(uid !== undefined && { uid }),
-    ...(Object.keys(extra).length > 0 && { extra }),
-  };
+  return { name, groups, ...(uid !== undefined && { uid }), ...(Object.keys(extra).length > 0 && { extra }) };
 }
 
-const authenticationGroup = 'authentication.k8s.io';
-
-interface Place {
-  readonly group?: string;
-  readonly namespace?: string;
-  readonly subresource?: string;
-}
-
-async function mayActAs(
+/** For the first part that the user may not act as. */
+async function refusalOf(
   authorizer: Authorizer,
   user: UserInfo,
-  resource: string,
-  name: string,
-  { group = '', namespace, subresource }: Place,
-): Promise<void> {
-  const decision = await authorizer.authorize({
-    user,
-    verb: 'impersonate',
-    resource: { group, version: 'v1', resource },
-    namespace,
-    subresource,
-    name,
-    path: '',
-  });
-  if (decision.allowed) return;
-  const full = subresource === undefined ? resource : `${resource}/${subresource}`;
-  const scope = namespace === undefined ? 'at the cluster scope' : `in the namespace "${namespace}"`;
-  const qualified = group === '' ? resource : `${resource}.${group}`;
-  throw new ApiError(
-    'Forbidden',
-    `${qualified} ${JSON.stringify(name)} is forbidden: User "${user.name}" cannot impersonate resource "${full}" in API group "${group}" ${scope}`,
-    { name, ...(group !== '' && { group }), kind: resource },
-  );
+  verb: string,
+  parts: readonly IdentityPart[],
+): Promise<ApiError | undefined> {
+  for (const { group, resource: type, ...rest } of parts) {
+    const resource = { group, version: 'v1', resource: type };
+    const attributes = { ...rest, user, verb, resource, path: '' };
+    if (!(await authorizer.authorize(attributes)).allowed)
+      return forbidden(resource, rest.name, denial(attributes, ''));
+  }
+  return undefined;
 }
 
 /** What everybody of that kind belongs to comes by itself. */
-function groupsOf(name: string, groups: readonly string[], account: Account | undefined): string[] {
+function groupsOf({ name, groups }: Wanted): string[] {
+  const account = accountOf(name);
   const given = account && groups.length === 0 ? serviceAccountUser(account.namespace, account.name).groups : groups;
   if (name === anonymousUser.name) return [...new Set([...given, identities.unauthenticatedGroup])];
   if (given.includes(identities.unauthenticatedGroup)) return [...given];
   return [...new Set([...given, identities.authenticatedGroup])];
-}
-
-interface Account {
-  readonly namespace: string;
-  readonly name: string;
-}
-
-function accountOf(user: string): Account | undefined {
-  if (!user.startsWith(accountPrefix)) return undefined;
-  const [namespace, name, ...rest] = user.slice(accountPrefix.length).split(':');
-  return namespace && name && rest.length === 0 ? { namespace, name } : undefined;
 }
 
 function impersonates(rawHeaders: readonly string[]): boolean {

@@ -60,11 +60,14 @@ export function watchOptions(query: URLSearchParams): WatchRequest {
 }
 
 /** Of a DELETE, where they are not in the body. */
-export function deleteQuery(query: URLSearchParams): DeleteRequest {
+export function deleteQuery(
+  query: URLSearchParams,
+): DeleteRequest & { readonly ignoresReadErrors?: boolean | undefined } {
   return {
     gracePeriodSeconds: whole(query, 'gracePeriodSeconds'),
     propagationPolicy: text(query, 'propagationPolicy'),
     orphanDependents: strictFlag(query, 'orphanDependents'),
+    ignoresReadErrors: strictFlag(query, 'ignoreStoreReadErrorWithClusterBreakingPotential'),
   };
 }
 

@@ -64,7 +64,7 @@ export class RequestHandler {
       });
       if (!info) throw new ApiError('BadRequest', 'the request path is no valid URL');
       if (info instanceof ApiError) throw info;
-      const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer).catch(
+      const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer, info).catch(
         (error: unknown) => {
           this.#audit(exchange, info, caller, caller);
           throw error;
@@ -144,7 +144,7 @@ export class RequestHandler {
         trail = this.#trailOf(caller, id, info, nobody, nobody, info.path);
         throw error;
       });
-      const user = await impersonate(caller.rawHeaders, asking, api.authorizer).catch((error: unknown) => {
+      const user = await impersonate(caller.rawHeaders, asking, api.authorizer, info).catch((error: unknown) => {
         trail = this.#trailOf(caller, id, info, asking, asking, info.path);
         throw error;
       });
@@ -179,7 +179,7 @@ export class RequestHandler {
       caller = await this.#authenticate(request);
       if (!url || !info) throw new ApiError('BadRequest', 'the request path is no valid URL');
       if (info instanceof ApiError) throw info;
-      const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer);
+      const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer, info);
       isAdmitted = true;
       trail = this.#trailOf(request, auditId(request), info, caller, user);
       await this.#router.upgrade({ request, socket, head, url, info, user });

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
+import { protobufContentType } from '../../lib/metrics/protobuf-format.ts';
 import { metrics, textContentType } from '../../lib/metrics/registry.ts';
 import type { RemoteService } from '../aggregation/remote-services.ts';
 import { resourceNotServed } from '../errors.ts';
@@ -13,8 +14,10 @@ import type { RequestContext, UserInfo } from '../types.ts';
 import type { DocumentRoutes } from './discovery-routes.ts';
 import type { Exchange } from './exchange.ts';
 import { handleResource, type ResourceHandlerOptions } from './handle-resource.ts';
+import { parseAccept } from './negotiate.ts';
 import { isLongRunning, type RequestInfo, type ResourceRequestInfo } from './request-info.ts';
 import type { ApiServerOptions } from './server.ts';
+import { sendStatusz } from './statusz.ts';
 import { handleUpgrade } from './upgrade.ts';
 
 /** Requests in work at a time, watches and pod streams aside; more are told to come back. */
@@ -131,7 +134,8 @@ export class Router {
     if (info.verb !== 'get') {
       throw new ApiError('MethodNotAllowed', 'the server does not allow this method on the requested resource', {});
     }
-    if (info.path === '/metrics') return exchange.send(200, textContentType, Buffer.from(metrics.text()));
+    if (info.path === '/metrics') return sendMetrics(exchange);
+    if (info.path === '/statusz') return sendStatusz(exchange);
     if (info.path === '/debug/status' && debugStatus) return exchange.sendJson(200, await debugStatus());
     if (info.path === '/debug/masters' && debugMasters) return exchange.sendJson(200, await debugMasters());
     if (info.path === '/debug/control-plane' && debugControlPlane)
@@ -176,6 +180,13 @@ export class Router {
       this.#inFlight--;
     }
   }
+}
+
+function sendMetrics(exchange: Exchange): Promise<void> {
+  const [wanted] = parseAccept(exchange.header('accept'));
+  return wanted?.type === 'application/vnd.google.protobuf' && wanted.parameters.encoding === 'delimited'
+    ? exchange.send(200, protobufContentType, Buffer.from(metrics.protobuf()))
+    : exchange.send(200, textContentType, Buffer.from(metrics.text()));
 }
 
 function checkTimeout(text: string | null): void {

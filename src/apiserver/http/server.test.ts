@@ -2,9 +2,11 @@ import { once } from 'node:events';
 import { connect as connectHttp2, constants, type SecureClientSessionOptions } from 'node:http2';
 import { request } from 'node:https';
 import { connect as connectTcp } from 'node:net';
-import { gunzipSync } from 'node:zlib';
+import { createInterface } from 'node:readline';
+import { createGunzip, gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
+import { resources } from '../../api/types.ts';
 import { mastersHeader } from '../../lib/cluster-protocol/masters-header.ts';
 import { loadBalancerCertificate } from '../../pki/identities.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
@@ -311,9 +313,54 @@ test('a watch as a table carries its columns once', async () => {
     rows: [{ cells: [name, 0, expect.anything()] }],
   });
   await created(fresh(), {}, { tabled: 'yes' });
-  expect((await events.next()).value.object.columnDefinitions).toEqual([]);
+  expect((await events.next()).value.object.columnDefinitions).toBeNull();
   expect(first.kind).toBe('ConfigMap');
   await events.return(undefined);
+});
+
+const streaming = 'watch=true&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan';
+
+test('a streaming list as a table marks its end in a row', async () => {
+  const events = http.watch(`${configMaps}?${streaming}&labelSelector=none`, { accept: tableAccept });
+  const [row] = (await events.next()).value.object.rows;
+  expect(row.object.metadata.annotations).toEqual({ 'k8s.io/initial-events-end': 'true' });
+  await events.return(undefined);
+});
+
+test('a long streaming list is one gzip stream, whose later events arrive at once', async () => {
+  const own = await startHttpHarness();
+  const add = (name: string, bytes: number) =>
+    own.client.create(resources.configMaps, configMap(name, { a: 'x'.repeat(bytes) }));
+  await Promise.all(Array.from({ length: 201 }, (_, index) => add(`c${index}`, 1_000)));
+  const target = { port: own.server.port, host: '127.0.0.1', path: `${configMaps}?${streaming}`, agent: false };
+  const asked = request({ ...target, headers: { 'accept-encoding': 'gzip' }, ...own.tlsOf('admin') }).end();
+  const [answer] = await once(asked, 'response');
+  const unzipped = answer.pipe(createGunzip());
+  const ended = once(unzipped, 'end');
+  const types: string[] = [];
+  let stopped: Promise<void> | undefined;
+  for await (const line of createInterface({ input: unzipped })) {
+    const { type, object } = JSON.parse(line);
+    types.push(type);
+    if (object.metadata.annotations) await add('longer-than-a-block', 100_000);
+    if (object.metadata.name === 'longer-than-a-block') stopped = own.stop();
+  }
+  await Promise.all([ended, stopped]);
+  expect(types.slice(0, 203)).toEqual([...Array(201).fill('ADDED'), 'BOOKMARK', 'ADDED']);
+});
+
+test('/statusz is text, or an object for a client that asks for one', async () => {
+  expect((await http.call('GET', '/statusz')).text).toContain('Binary version: 1.37');
+  const as = (accept: string) => http.call('GET', '/statusz', { headers: { accept } });
+  const { body } = await as('application/json;g=config.k8s.io;v=v1beta1;as=Statusz');
+  expect(body).toMatchObject({ kind: 'Statusz', emulationVersion: '1.37', uptimeSeconds: expect.any(Number) });
+  expect((await as('application/json')).status).toBe(406);
+  expect((await http.call('GET', '/statusz', { as: 'eve' })).status).toBe(403);
+});
+
+test('an idle HTTP/1.1 connection is kept for 90 s', async () => {
+  const { headers } = await http.call('GET', '/version', { headers: { connection: 'keep-alive' } });
+  expect(headers['keep-alive']).toBe('timeout=90');
 });
 
 test('a client that leaves its watch frees it', async () => {
@@ -370,7 +417,7 @@ test('OpenAPI v2 in protobuf, for kubectl 1.28 and older', async () => {
 });
 
 test('version and health, verbose and by name', async () => {
-  expect((await http.call('GET', '/version')).body).toMatchObject({ major: '1', minor: '35' });
+  expect((await http.call('GET', '/version')).body).toMatchObject({ major: '1', minor: '37' });
   expect((await http.call('GET', '/livez')).text).toBe('ok');
   const ready = await http.call('GET', '/readyz?verbose');
   expect(ready.status).toBe(500);

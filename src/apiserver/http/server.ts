@@ -48,6 +48,8 @@ const defaultHandshakeTimeoutMs = 10_000;
 const headersTimeoutMs = 10_000;
 /** For all of an HTTP/1.1 request: layers of images have many GiB. Other bodies have a limit of their own (`read-body.ts`). */
 const requestTimeoutMs = 24 * 3_600_000;
+/** Between two HTTP/1.1 requests on a connection, as kube-apiserver. */
+const idleTimeoutMs = 90_000;
 const maxHeaderBytes = 64 * 1024;
 const maxConnections = 20_000;
 /** Requests at a time on one HTTP/2 connection; an informer holds one for each kind that it watches. */
@@ -191,6 +193,7 @@ class HttpsApiServer implements ApiServer {
       settings: { maxConcurrentStreams: maxStreamsPerConnection, maxHeaderListSize: maxHeaderBytes },
     } as Parameters<typeof createSecureServer>[0]);
     this.#server.maxConnections = maxConnections;
+    Object.assign(this.#server, { keepAliveTimeout: idleTimeoutMs });
     this.#server.on('request', (request, response) => this.#onRequest(request, response));
     this.#server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) =>
       this.#onUpgrade(request, socket, head),

@@ -3,11 +3,18 @@ import type { ServedResource } from '../../api/discovery/groups.ts';
 
 export const metricsGroup = 'metrics.k8s.io';
 export const metricsVersion = 'v1beta1';
+/** They have the same fields. */
+const servedVersions = ['v1', metricsVersion];
 
-function metricsResource(resource: 'nodes' | 'pods', kind: string, namespaced: boolean): ServedResource {
+function metricsResource(
+  version: string,
+  resource: 'nodes' | 'pods',
+  kind: string,
+  namespaced: boolean,
+): ServedResource {
   return {
     group: metricsGroup,
-    version: metricsVersion,
+    version,
     resource,
     kind,
     listKind: `${kind}List`,
@@ -15,13 +22,13 @@ function metricsResource(resource: 'nodes' | 'pods', kind: string, namespaced: b
     shortNames: [],
     categories: [],
     namespaced,
-    schema: `io.k8s.metrics.pkg.apis.metrics.v1beta1.${kind}`,
+    schema: `io.k8s.metrics.pkg.apis.metrics.${version}.${kind}`,
     verbs: ['get', 'list'],
     subresources: [],
   };
 }
 
-export const metricsResources: readonly ServedResource[] = [
-  metricsResource('nodes', 'NodeMetrics', false),
-  metricsResource('pods', 'PodMetrics', true),
-];
+export const metricsResources: readonly ServedResource[] = servedVersions.flatMap((version) => [
+  metricsResource(version, 'nodes', 'NodeMetrics', false),
+  metricsResource(version, 'pods', 'PodMetrics', true),
+]);

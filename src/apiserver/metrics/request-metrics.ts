@@ -21,12 +21,14 @@ const duration = metrics.histogram({
   help: 'From the head of a request to the end of its answer; watches and other streams are left out.',
   labels: [...labels, 'dry_run'],
   buckets: secondsBuckets,
+  isNative: true,
 });
 const ownDuration = metrics.histogram({
   name: 'apiserver_request_sli_duration_seconds',
   help: 'The same without the time in which a request waited for its seat or for webhooks.',
   labels: [...labels, 'dry_run'],
   buckets: secondsBuckets,
+  isNative: true,
 });
 const terminations = metrics.counter({
   name: 'apiserver_request_terminations_total',

@@ -5,6 +5,7 @@ import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import type { ResolveService } from '../admission/webhooks/client.ts';
 import { serviceAddress } from './locate.ts';
 import { type DialPod, dialTcp } from './pod-dialer.ts';
 
@@ -26,8 +27,14 @@ export interface ServiceConnectorOptions {
 }
 
 /** What this replica knows of Services and endpoints decides. The function rejects with an Error that says why it cannot be reached. */
-export function serviceConnector({ client, dial, random }: ServiceConnectorOptions): ConnectService {
-  return async ({ namespace, name, port }, signal) => {
+export function serviceConnector(options: ServiceConnectorOptions): ConnectService {
+  const resolve = serviceResolver(options);
+  return async (service, signal) => (await resolve(service)).connect(signal);
+}
+
+/** Chooses an endpoint at random, without connecting to it. */
+export function serviceResolver({ client, dial, random }: ServiceConnectorOptions): ResolveService {
+  return async ({ namespace, name, port }) => {
     const any = { resourceVersion: '0' };
     const service = await client.get<Service>(resources.services, { namespace, name }, any).catch((error: unknown) => {
       // Those who hear of it have not asked for a resource of the API.
@@ -36,9 +43,11 @@ export function serviceConnector({ client, dial, random }: ServiceConnectorOptio
         : error;
     });
     const { type, externalName } = service.spec ?? {};
-    if (type === 'ExternalName' && externalName) return dialTcp(externalName, port, signal);
+    if (type === 'ExternalName' && externalName)
+      return { id: externalName, connect: (signal) => dialTcp(externalName, port, signal) };
     const labelSelector = `kubernetes.io/service-name=${name}`;
     const { items } = await client.list<EndpointSlice>(endpointSlices, { namespace, labelSelector, ...any });
-    return dial(serviceAddress(service, String(port), items, random()), signal);
+    const address = serviceAddress(service, String(port), items, random());
+    return { id: JSON.stringify(address), connect: (signal) => dial(address, signal) };
   };
 }

@@ -1,6 +1,9 @@
 /** POST to `pods/NAME/binding`: assigns a pod to a node, once. */
 import type { Binding, Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
+import { matches } from '../../api/kinds/checks.ts';
 import { fieldInvalid, fieldRequired, invalid } from '../../api/meta/field-error.ts';
+import { dns1123Subdomain } from '../../api/meta/names.ts';
+import { validateAnnotations, validateLabels } from '../../api/meta/object-meta.ts';
 import { ApiError } from '../../api/status.ts';
 import { withMembers } from '../../api/storage-codec.ts';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -78,6 +81,13 @@ function nodeOf(binding: Binding, podName: string): string {
     throw invalid(bindingKind, podName, [fieldInvalid('target.kind', target.kind, 'must be empty or "Node"')]);
   }
   if (!target?.name) throw invalid(bindingKind, podName, [fieldRequired('target.name')]);
+  // They go into the pod without its validation.
+  const errors = [
+    ...matches('target.name', target.name, dns1123Subdomain),
+    ...validateLabels(metadata?.labels, 'metadata.labels'),
+    ...validateAnnotations(metadata?.annotations, 'metadata.annotations'),
+  ];
+  if (errors.length > 0) throw invalid(bindingKind, podName, errors);
   return target.name;
 }
 

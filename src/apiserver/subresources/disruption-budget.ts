@@ -52,7 +52,11 @@ export function spend(budget: PodDisruptionBudget, podName: string, now: string)
   const { disruptionsAllowed, disruptedPods = {} } = status;
   if (disruptionsAllowed < 0) throw refused(name, 'pdb disruptions allowed is negative');
   if (Object.keys(disruptedPods).length > maxDisruptedPods) {
-    throw refused(name, 'DisruptedPods map too big - too many evictions not confirmed by PDB controller');
+    throw refused(
+      name,
+      'DisruptedPods map too big - too many evictions not confirmed by PDB controller',
+      'too many pending evictions not confirmed by PDB controller',
+    );
   }
   if (disruptionsAllowed === 0) {
     const message = `The disruption budget ${name} needs ${status.desiredHealthy} healthy pods and has ${status.currentHealthy} currently`;
@@ -80,10 +84,12 @@ export function stillProcessed(name: string): ApiError {
   });
 }
 
-function refused(name: string, why: string): ApiError {
+function refused(name: string, why: string, cause = why): ApiError {
+  const message = `The disruption budget ${name} does not allow evicting pods currently: ${cause}`;
   return new ApiError('Forbidden', `poddisruptionbudget.policy "${name}" is forbidden: ${why}`, {
     ...budgetResource,
     name,
+    causes: [{ reason: 'DisruptionBudget', message }],
   });
 }
 

@@ -21,7 +21,10 @@ export type EmitSample = (suffix: string, labels: string, value: number) => void
 export interface Metric extends Described {
   readonly type: MetricType;
   collect(emit: EmitSample): void;
+  series(): Iterable<Series>;
 }
+
+export type Series = readonly [values: readonly string[], value: number | Observations];
 
 /** Where label values lead. */
 interface Branch<Child> {
@@ -29,7 +32,7 @@ interface Branch<Child> {
   next: Map<string, Branch<Child>> | undefined;
 }
 
-abstract class Family<Child> {
+abstract class Family<Child extends Value | Observations> {
   readonly name: string;
   readonly help: string;
   readonly labels: readonly string[];
@@ -69,6 +72,10 @@ abstract class Family<Child> {
     branch.child = this.create();
     this.#children.push([values, branch.child]);
     return branch.child;
+  }
+
+  *series(): Generator<Series> {
+    for (const [values, child] of this.#children) yield [values, child instanceof Value ? child.value : child];
   }
 
   protected *entries(): Generator<[labels: string, child: Child]> {
@@ -112,13 +119,41 @@ export class Gauge extends Family<Value> implements Metric {
   }
 }
 
+/** Native bucket `i` ends at 2^(i / 2^nativeSchema): each is 9% wider than the one before. */
+export const nativeSchema = 3;
+/** About a microsecond, which limits durations of up to a day to 300 buckets. */
+export const nativeZeroThreshold = 2 ** -20;
+
+/** The exponential buckets of a native histogram. */
+export class NativeBuckets {
+  /** By index; only those with observations. */
+  readonly counts = new Map<number, number>();
+  zeroCount = 0;
+
+  observe(value: number): void {
+    if (value > nativeZeroThreshold) {
+      const index = Math.ceil(Math.log2(value) * 2 ** nativeSchema);
+      this.counts.set(index, (this.counts.get(index) ?? 0) + 1);
+    } else this.zeroCount++;
+  }
+}
+
+export interface HistogramDescribed extends Described {
+  /** Upper bounds, ascending. */
+  readonly buckets: readonly number[];
+  /** Also keeps native buckets, which only the protobuf format can carry. */
+  readonly isNative?: boolean | undefined;
+}
+
 export class Observations {
   readonly bounds: readonly number[];
   /** One per bound, not cumulated, and one for what is larger than all. */
   readonly counts: Float64Array;
+  readonly native: NativeBuckets | undefined;
   sum = 0;
 
-  constructor(bounds: readonly number[]) {
+  constructor(bounds: readonly number[], isNative = false) {
+    this.native = isNative ? new NativeBuckets() : undefined;
     this.bounds = bounds;
     this.counts = new Float64Array(bounds.length + 1);
   }
@@ -129,21 +164,23 @@ export class Observations {
     while (index < bounds.length && value > bounds[index]!) index++;
     counts[index]!++;
     this.sum += value;
+    this.native?.observe(value);
   }
 }
 
 export class Histogram extends Family<Observations> implements Metric {
   readonly type = 'histogram' as const;
   readonly #bounds: readonly number[];
+  readonly #isNative: boolean | undefined;
 
-  /** `buckets`: upper bounds, ascending. */
-  constructor(described: Described & { readonly buckets: readonly number[] }) {
+  constructor(described: HistogramDescribed) {
     super(described);
+    this.#isNative = described.isNative;
     this.#bounds = described.buckets;
   }
 
   protected create(): Observations {
-    return new Observations(this.#bounds);
+    return new Observations(this.#bounds, this.#isNative);
   }
 
   collect(emit: EmitSample): void {
@@ -179,6 +216,10 @@ export class Sampled implements Metric {
     this.labels = described.labels ?? [];
     this.type = described.type;
     this.#read = read;
+  }
+
+  series(): Iterable<Series> {
+    return this.#read();
   }
 
   collect(emit: EmitSample): void {

@@ -1,5 +1,6 @@
 /** All metrics of a process, and their text form (Prometheus exposition format 0.0.4). */
-import { Counter, type Described, Gauge, Histogram, type Metric, Sampled } from './metric.ts';
+import { Counter, type Described, Gauge, Histogram, type HistogramDescribed, type Metric, Sampled } from './metric.ts';
+import { encodeFamilies } from './protobuf-format.ts';
 
 export const textContentType = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -14,7 +15,7 @@ export class MetricsRegistry {
     return this.#keep(new Gauge(described));
   }
 
-  histogram(described: Described & { readonly buckets: readonly number[] }): Histogram {
+  histogram(described: HistogramDescribed): Histogram {
     return this.#keep(new Histogram(described));
   }
 
@@ -29,6 +30,10 @@ export class MetricsRegistry {
   #keep<T extends Metric>(metric: T): T {
     this.#metrics.set(metric.name, metric);
     return metric;
+  }
+
+  protobuf(): Uint8Array {
+    return encodeFamilies([...this.#metrics.values()]);
   }
 
   text(): string {

@@ -9,6 +9,7 @@ import { gatedClient } from '../../apiserver/gate/gated-client.ts';
 import { Gate } from '../../apiserver/gate/index.ts';
 import { createLocalClient } from '../../apiserver/local-client.ts';
 import { type ConnectService, podDialer, serviceConnector } from '../../apiserver/proxy/index.ts';
+import { serviceResolver } from '../../apiserver/proxy/service-connector.ts';
 import { ResourceApi } from '../../apiserver/resource-api.ts';
 import { AgentClient } from '../../apiserver/streaming/index.ts';
 import { identities, type UserInfo } from '../../apiserver/types.ts';
@@ -72,6 +73,7 @@ export function createApi(
     admissionConfig: config.apiServer?.admission,
     ...outsideAuthorities(config.apiServer ?? {}, tokens.issuer, logger.child({ part: 'auth' })),
     connectService,
+    resolveService: (service) => serviceResolver({ client, dial, random: Math.random })(service),
     upgrade: members && upgradeState(levels.kubernetes137, { level: members.level, askOthers: members.askLevels }),
     customChecks: { [logPipelineDefinition.metadata!.name!]: checkPipeline, ...registryChecks },
     serviceFamilies: serviceFamilies(config.network.serviceCidr),

@@ -1,5 +1,5 @@
 /**
- * HTTPS to webhooks, over connections that are kept: one client per place and CA. A Service is reached through whoever knows its endpoints, under the name
+ * HTTPS to webhooks, over connections that are kept: one client per endpoint and CA. A Service is reached through whoever knows its endpoints, under the name
  * NAME.NAMESPACE.svc, which its certificate must be for.
  */
 import type { IncomingMessage } from 'node:http';
@@ -18,6 +18,15 @@ export type ConnectService = (
   signal?: AbortSignal,
 ) => Promise<Duplex>;
 
+export interface ServiceEndpoint {
+  /** The same for the same backend. */
+  readonly id: string;
+  connect(signal?: AbortSignal): Promise<Duplex>;
+}
+
+/** Chooses one of the ready endpoints. Rejects as `ConnectService` does. */
+export type ResolveService = (service: Parameters<ConnectService>[0]) => Promise<ServiceEndpoint>;
+
 export interface WebhookCall {
   readonly clientConfig: WebhookClientConfig;
   readonly body: string;
@@ -33,11 +42,12 @@ interface Place {
 }
 
 export class WebhookClient {
-  readonly #connectService: ConnectService;
+  readonly #resolve: ResolveService;
   readonly #clients = new Map<string, OutgoingClient>();
 
-  constructor(connectService: ConnectService) {
-    this.#connectService = connectService;
+  /** With `resolve`, calls spread over the endpoints, and none goes over a kept connection to a pod that has left. */
+  constructor(connectService: ConnectService, resolve?: ResolveService) {
+    this.#resolve = resolve ?? (async (service) => ({ id: '', connect: (signal) => connectService(service, signal) }));
   }
 
   /** The answer's JSON. @throws Error in the form `Post "URL": why` */
@@ -49,7 +59,8 @@ export class WebhookClient {
     const timeout = AbortSignal.timeout(timeoutMs);
     const either = signal ? AbortSignal.any([signal, timeout]) : timeout;
     try {
-      const client = this.#clientOf(place, clientConfig.caBundle);
+      const endpoint = place.service && (await this.#resolve(place.service));
+      const client = this.#clientOf(place, endpoint, clientConfig.caBundle);
       const answer = await client.send({ method: 'POST', url, headers, body: Buffer.from(body), signal: either });
       return await readAnswer(answer);
     } catch (error) {
@@ -65,9 +76,9 @@ export class WebhookClient {
     this.#clients.clear();
   }
 
-  #clientOf(place: Place, caBundle: string | undefined): OutgoingClient {
-    const key = `${place.host}:${place.port} ${caBundle ?? ''}`;
-    const client = this.#clients.get(key) ?? this.#makeClient(place, caBundle);
+  #clientOf(place: Place, endpoint: ServiceEndpoint | undefined, caBundle: string | undefined): OutgoingClient {
+    const key = `${place.host}:${place.port} ${endpoint?.id ?? ''} ${caBundle ?? ''}`;
+    const client = this.#clients.get(key) ?? this.#makeClient(endpoint, caBundle);
     this.#clients.delete(key);
     this.#clients.set(key, client);
     for (const [oldest, unused] of this.#clients) {
@@ -78,10 +89,10 @@ export class WebhookClient {
     return client;
   }
 
-  #makeClient({ service }: Place, caBundle: string | undefined): OutgoingClient {
+  #makeClient(endpoint: ServiceEndpoint | undefined, caBundle: string | undefined): OutgoingClient {
     return new OutgoingClient({
       ...(caBundle && { ca: Buffer.from(caBundle, 'base64').toString() }),
-      ...(service && { connect: (signal) => this.#connectService(service, signal) }),
+      ...(endpoint && { connect: endpoint.connect }),
     });
   }
 }

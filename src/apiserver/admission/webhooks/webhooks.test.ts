@@ -9,6 +9,7 @@ import { ApiError } from '../../../api/status.ts';
 import { type KubernetesObject, resources } from '../../../api/types.ts';
 import { createCa, issueCertificate } from '../../../pki/certificate-authority.ts';
 import { configMap, createTestApi, pod } from '../../testing/test-api.ts';
+import { WebhookClient } from './client.ts';
 
 interface Review {
   uid: string;
@@ -355,4 +356,24 @@ test('a URL is cleaned as Kubernetes does it, and a bundle may hold only the ser
   answer = () => ({ allowed: true });
   await client.create(configMaps, configMap('cleaned'));
   expect(asked.map(({ path }) => path)).toEqual(['/y']);
+});
+
+test('each call chooses an endpoint, and reuses a connection only to that one', async () => {
+  answer = () => ({ allowed: true });
+  const connected: string[] = [];
+  let id = '';
+  const client = new WebhookClient(
+    () => Promise.reject(new Error('the endpoint is chosen first')),
+    async () => ({
+      id,
+      async connect() {
+        connected.push(id);
+        return connect(port(), '127.0.0.1');
+      },
+    }),
+  );
+  const clientConfig = { caBundle, service: { namespace: 'default', name: 'hook' } };
+  for (id of ['a', 'b', 'a', 'c']) await client.post({ clientConfig, body: '{"request":{}}', timeoutMs: 30_000 });
+  client.close();
+  expect(connected).toEqual(['a', 'b', 'c']);
 });
