@@ -1,5 +1,7 @@
-/** Writes the descriptions for `kubectl explain`. Run it after changing the version of @kubernetes/client-node. */
-import { writeFileSync } from 'node:fs';
-import { packDescriptions } from '../../src/api/openapi/descriptions.ts';
+/** Rewrites only the descriptions for `kubectl explain`. `generate.ts` also does that. */
+import { readGenerated } from './files.ts';
+import { openRelease } from './release.ts';
+import { writeDescriptions } from './write-descriptions.ts';
 
-writeFileSync(new URL('../../src/api/generated/descriptions.json', import.meta.url), packDescriptions());
+const { release, schemas } = readGenerated();
+writeDescriptions(openRelease(release.version), schemas);

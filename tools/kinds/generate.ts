@@ -12,6 +12,7 @@ import { readMessages } from './read-messages.ts';
 import { isStable, type Resource, readGates, readResources } from './read-resources.ts';
 import { readSchemas } from './read-schemas.ts';
 import { openRelease } from './release.ts';
+import { writeDescriptions } from './write-descriptions.ts';
 import { writeRbac } from './write-rbac.ts';
 import { writeTypes } from './write-types.ts';
 
@@ -28,6 +29,7 @@ function generate(version: string): void {
   const merged = mergeRelease(served, { ...release, ...enabled });
   writeGenerated(merged);
   writeTypes(join(generatedFolder, 'types'), merged.schemas);
+  writeDescriptions(release, merged.schemas);
   writeRbac(release);
   const lines = readResources(release).filter(isStable).map(discoveryLine);
   writeFileSync(join(projectRoot, 'src/api/discovery/testdata/kubernetes.txt'), `${lines.join('\n')}\n`);

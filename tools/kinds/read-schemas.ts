@@ -27,16 +27,21 @@ const refPrefix = '#/components/schemas/';
 /** Alpha and beta versions are off by default upstream. One of them can be enabled here. */
 const servedVersion = /(__v\d+|__admissionregistration\.k8s\.io__v1beta1|^version)_openapi\.json$/;
 
-export function readSchemas(release: Release): Schemas {
-  const root = release.module('kubernetes');
-  const folder = join(root, 'api/openapi-spec/v3');
-  const schemas: Schemas = {};
+/** The definitions as published. One that several documents hold comes once for each. */
+export function* publishedSchemas(release: Release): Iterable<[name: string, schema: Schema]> {
+  const folder = join(release.module('kubernetes'), 'api/openapi-spec/v3');
   for (const file of readdirSync(folder).sort()) {
     if (!servedVersion.test(file)) continue;
     const document = JSON.parse(readFileSync(join(folder, file), 'utf8'));
-    for (const [name, schema] of Object.entries<Schema>(document.components?.schemas ?? {})) {
-      schemas[name] = withKindsOf(schemas[name] ?? compact(schema), schema);
-    }
+    yield* Object.entries<Schema>(document.components?.schemas ?? {});
+  }
+}
+
+export function readSchemas(release: Release): Schemas {
+  const root = release.module('kubernetes');
+  const schemas: Schemas = {};
+  for (const [name, schema] of publishedSchemas(release)) {
+    schemas[name] = withKindsOf(schemas[name] ?? compact(schema), schema);
   }
   addEnums(schemas, readFileSync(join(root, 'pkg/generated/openapi/zz_generated.openapi.go'), 'utf8'));
   return schemas;

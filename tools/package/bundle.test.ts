@@ -35,7 +35,7 @@ test('the built program runs where there are no sources and no packages', async 
     expect(run('version')).toMatch(/^trimast \d/);
     expect(run('help')).toContain('high');
     expect(run('pki', 'init', '--pki', join(folder, 'pki'))).toContain('ca.crt');
-    expect(readFileSync(join(folder, 'src/api/generated/descriptions.json'), 'utf8')).toContain('V1PodSpec');
+    expect(readFileSync(join(folder, 'src/api/generated/descriptions.json'), 'utf8')).toContain('core.v1.PodSpec');
 
     // What stays must not miss a file when another version has taken its place.
     for (const name of ['master', 'agent', 'lb', 'worker', 'log-writer-thread']) {

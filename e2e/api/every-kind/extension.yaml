@@ -213,3 +213,15 @@ apiVersion: backup.trimast.io/v1
 kind: VolumeTransfer
 metadata: { name: every-kind }
 spec: { namespace: every-kind, claim: data, node: worker-1, restore: { snapshot: 4f1c09ab, bytes: 1073741824 } }
+---
+apiVersion: storagemigration.k8s.io/v1
+kind: StorageVersionMigration
+metadata: { name: every-kind }
+spec: { resource: { group: apps, resource: deployments } }
+---
+apiVersion: resource.k8s.io/v1
+kind: DeviceTaintRule
+metadata: { name: every-kind }
+spec:
+  deviceSelector: { driver: gpu.example.com, pool: a }
+  taint: { key: example.com/broken, value: fan, effect: NoSchedule }

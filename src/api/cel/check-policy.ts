@@ -2,6 +2,7 @@
  * What looks wrong in a ValidatingAdmissionPolicy once its expressions are read with the types of the kinds that it is about: warnings for its
  * status. Nothing is refused for them: types may differ by version.
  */
+
 import type { celTypes } from '../../lib/cel/index.ts';
 import type { KindRegistry } from '../definition.ts';
 import type {
@@ -9,8 +10,9 @@ import type {
   NamedRuleWithOperations,
   ValidatingAdmissionPolicySpec,
 } from '../generated/types/admissionregistration-v1.ts';
+import type { CustomResourceDefinition } from '../generated/types/apiextensions-v1.ts';
 import type { SchemaSet } from '../schema/schema.ts';
-import { apiVersionOf, type GroupVersionKind } from '../types.ts';
+import type { GroupVersionKind } from '../types.ts';
 import {
   type AdmissionVariables,
   admissionEnvironment,
@@ -18,6 +20,7 @@ import {
   dynType,
   ExpressionError,
 } from './admission.ts';
+import { typeOfCustomKind } from './custom-type.ts';
 import { typeOfDefinition } from './schema-type.ts';
 
 /** Kinds that one rule is checked for. */
@@ -32,9 +35,10 @@ export function checkPolicy(
   spec: ValidatingAdmissionPolicySpec,
   registry: KindRegistry,
   schemas: SchemaSet,
+  custom: readonly CustomResourceDefinition[] = [],
 ): ExpressionWarning[] {
-  const kinds = kindsOf(spec.matchConstraints?.resourceRules ?? [], registry, schemas);
-  const paramsType = paramsTypeOf(spec, schemas);
+  const kinds = kindsOf(spec.matchConstraints?.resourceRules ?? [], registry, schemas, custom);
+  const paramsType = paramsTypeOf(spec, schemas, custom);
   const warnings: ExpressionWarning[] = [];
   const check = (fieldRef: string, expression: string) => {
     const told = kinds.flatMap((kind) => problem(spec, kind, paramsType, expression) ?? []);
@@ -78,7 +82,12 @@ function typeOrDyn(expression: string, options: AdmissionVariables): celTypes.Ce
 }
 
 /** Those that the rules name one by one, in order. */
-function kindsOf(rules: readonly NamedRuleWithOperations[], registry: KindRegistry, schemas: SchemaSet): CheckedKind[] {
+function kindsOf(
+  rules: readonly NamedRuleWithOperations[],
+  registry: KindRegistry,
+  schemas: SchemaSet,
+  custom: readonly CustomResourceDefinition[],
+): CheckedKind[] {
   const found = new Map<string, CheckedKind & { readonly kind: GroupVersionKind }>();
   for (const rule of rules) {
     const resources = named(rule.resources).filter((resource) => !resource.includes('/'));
@@ -86,11 +95,15 @@ function kindsOf(rules: readonly NamedRuleWithOperations[], registry: KindRegist
       named(rule.apiVersions).flatMap((version) => resources.map((resource) => ({ group, version, resource }))),
     );
     for (const resource of wanted.slice(0, maxKinds)) {
-      const definition = registry.find(resource);
-      const type = definition && typeOfDefinition(schemas, definition.schema);
-      if (!definition || !type) continue;
-      const name = `${definition.group === '' ? '/' : ''}${apiVersionOf(definition)}, Kind=${definition.kind}`;
-      found.set(name, { name, type, kind: definition });
+      const builtIn = registry.find(resource);
+      const crd = custom.find(({ spec }) => spec.group === resource.group && spec.names.plural === resource.resource);
+      const type = builtIn
+        ? typeOfDefinition(schemas, builtIn.schema)
+        : crd && typeOfCustomKind(schemas, crd, resource.version);
+      if (!type) continue;
+      const kind = { ...resource, kind: (builtIn ?? crd!.spec.names).kind };
+      const name = `${kind.group}/${kind.version}, Kind=${kind.kind}`;
+      found.set(name, { name, type, kind });
     }
   }
   const order = ({ kind }: { kind: GroupVersionKind }) => `${kind.group} ${kind.version} ${kind.kind}`;
@@ -102,8 +115,16 @@ function named(list: readonly string[] | undefined): string[] {
   return list?.includes('*') || list?.includes('*/*') ? [] : [...(list ?? [])].sort();
 }
 
-function paramsTypeOf(spec: ValidatingAdmissionPolicySpec, schemas: SchemaSet): celTypes.CelType | undefined {
-  const { apiVersion, kind } = spec.paramKind ?? {};
-  const definition = apiVersion && kind ? schemas.definitionOfKind(apiVersion, kind) : undefined;
-  return definition === undefined ? undefined : typeOfDefinition(schemas, definition);
+function paramsTypeOf(
+  { paramKind }: ValidatingAdmissionPolicySpec,
+  schemas: SchemaSet,
+  custom: readonly CustomResourceDefinition[],
+): celTypes.CelType | undefined {
+  const { apiVersion, kind } = paramKind ?? {};
+  if (!apiVersion || !kind) return undefined;
+  const definition = schemas.definitionOfKind(apiVersion, kind);
+  if (definition !== undefined) return typeOfDefinition(schemas, definition);
+  const [group, version = ''] = apiVersion.split('/');
+  const crd = custom.find(({ spec }) => spec.group === group && spec.names.kind === kind);
+  return crd && typeOfCustomKind(schemas, crd, version);
 }

@@ -1,6 +1,8 @@
 /** The types that expressions see of built-in kinds, from their schemas. */
+
 import { celTypes } from '../../lib/cel/index.ts';
 import { escapeName } from '../custom-resources/rules/escape.ts';
+import type { StructuralSchema } from '../custom-resources/schema/schema.ts';
 import { type Schema, type SchemaSet, specialTypes } from '../schema/schema.ts';
 
 const { boolType, bytesType, doubleType, dynType, intType, listOf, mapOf, stringType, timestampType } = celTypes;
@@ -21,12 +23,13 @@ export function typeOfDefinition(schemas: SchemaSet, name: string): CelType | un
   if (found) return found;
   const schema = schemas.definitions.get(name);
   if (!schema) return undefined;
-  const type = eitherWay.has(name) ? dynType : times.has(name) ? timestampType : typeOf(schemas, schema, name);
+  const type = eitherWay.has(name) ? dynType : times.has(name) ? timestampType : typeOfSchema(schemas, schema, name);
   types.set(name, type);
   return type;
 }
 
-function typeOf(schemas: SchemaSet, schema: Schema, name: string): CelType {
+/** `schemas` resolves its references. */
+export function typeOfSchema(schemas: SchemaSet, schema: Schema, name: string): CelType {
   if (schema.$ref !== undefined) return typeOfDefinition(schemas, schema.$ref) ?? dynType;
   switch (schema.type) {
     case 'boolean':
@@ -38,21 +41,24 @@ function typeOf(schemas: SchemaSet, schema: Schema, name: string): CelType {
     case 'string':
       return schema.format === 'byte' ? bytesType : schema.format === 'date-time' ? timestampType : stringType;
     case 'array':
-      return listOf(schema.items ? typeOf(schemas, schema.items, `${name}.@idx`) : dynType);
+      return listOf(schema.items ? typeOfSchema(schemas, schema.items, `${name}.@idx`) : dynType);
     default:
       return objectType(schemas, schema, name);
   }
 }
 
-function objectType(schemas: SchemaSet, { properties, additionalProperties }: Schema, name: string): CelType {
-  if (additionalProperties) return mapOf(stringType, typeOf(schemas, additionalProperties, `${name}.@elem`));
-  if (!properties) return dynType;
+function objectType(schemas: SchemaSet, schema: Schema, name: string): CelType {
+  const { properties, additionalProperties } = schema;
+  if (additionalProperties) return mapOf(stringType, typeOfSchema(schemas, additionalProperties, `${name}.@elem`));
+  if (!properties || (schema as StructuralSchema)['x-kubernetes-preserve-unknown-fields']) return dynType;
   let fields: StructType['fields'] | undefined;
   const make = () =>
     new Map(
       Object.entries(properties).flatMap(([jsonName, schema]) => {
         const own = escapeName(jsonName);
-        return own === undefined ? [] : [[own, { type: typeOf(schemas, schema, `${name}.${jsonName}`), jsonName }]];
+        return own === undefined
+          ? []
+          : [[own, { type: typeOfSchema(schemas, schema, `${name}.${jsonName}`), jsonName }]];
       }),
     );
   return {

@@ -8,6 +8,7 @@ const template = {
 };
 const selector = { matchLabels: { app: 'web' } };
 const condition = (type: string) => ({ conditions: [{ type, status: 'True' }] });
+const certificateRequest = { podName: 'p', serviceAccountName: 's', nodeName: 'n', signerName: 'a.b/c' };
 const utilization = { type: 'Utilization', averageUtilization: 80 };
 
 const samples: readonly (readonly [kind: string, ...objects: KubernetesObject[]])[] = [
@@ -116,6 +117,7 @@ const samples: readonly (readonly [kind: string, ...objects: KubernetesObject[]]
       metadata: meta('n'),
       spec: { controller: 'k8s.io/nginx', parameters: { apiGroup: 'g.io', kind: 'P', name: 'p' } },
     },
+    { metadata: meta('d', { annotations: { 'ingressclass.kubernetes.io/is-default-class': 'true' } }) },
   ],
   ['NetworkPolicy', { metadata: meta('n'), spec: { podSelector: selector } }, { metadata: meta('all'), spec: {} }],
   [
@@ -229,7 +231,42 @@ const samples: readonly (readonly [kind: string, ...objects: KubernetesObject[]]
   ],
   ['ResourceClaim', { metadata: meta('c') }, { metadata: meta('d'), status: { allocation: {}, reservedFor: [{}] } }],
   ['ResourceSlice', { metadata: meta('s'), spec: { nodeName: 'n', driver: 'd', pool: { name: 'p' } } }],
-  ['CustomResourceDefinition', { metadata: meta('crons.example.com') }],
+  [
+    'DeviceTaintRule',
+    {
+      metadata: meta('t'),
+      spec: { taint: { key: 'k', value: 'v', effect: 'NoExecute', timeAdded: '2026-01-01T23:00:00Z' } },
+    },
+  ],
+  ['ClusterTrustBundle', { metadata: meta('a.b:c:d'), spec: { signerName: 'a.b/c' } }, { metadata: meta('e') }],
+  [
+    'PodCertificateRequest',
+    { metadata: meta('a'), spec: { ...certificateRequest, unverifiedUserAnnotations: { 'a.b/k': 'v' } } },
+    { metadata: meta('b'), spec: certificateRequest, status: condition('Issued') },
+  ],
+  [
+    'StorageVersionMigration',
+    { metadata: meta('a'), spec: { resource: { resource: 'secrets' } } },
+    {
+      metadata: meta('b'),
+      spec: { resource: { group: 'apps', resource: 'deployments' } },
+      status: condition('Succeeded'),
+    },
+  ],
+  [
+    'CustomResourceDefinition',
+    {
+      metadata: meta('crons.example.com'),
+      spec: {
+        group: 'example.com',
+        scope: 'Namespaced',
+        names: { kind: 'Cron', shortNames: ['c', 'cr'] },
+        versions: [{ name: 'v2', served: true }, { name: 'v1', served: true, storage: true }, { name: 'v0' }],
+      },
+      status: condition('Established'),
+    },
+  ],
+  ['Node', { metadata: meta('n'), status: { nodeInfo: { kernelVersion: '6.1', architecture: 'arm64' } } }],
   [
     'APIService',
     { metadata: meta('v1.'), spec: {}, status: condition('Available') },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { KubernetesObject } from '../types.ts';
-import { context, create, findings, kind } from './testing/harness.ts';
+import { context, create, findings, kind, update } from './testing/harness.ts';
 
 test('an autoscaler reads the same through both of its versions', () => {
   const { stored } = kind('autoscaling/v1 HorizontalPodAutoscaler');
@@ -94,4 +94,21 @@ test('an autoscaler may go to zero only by a metric that needs no pods', () => {
     'spec.metrics: Forbidden: must specify at least one Object or External metric to support scaling to zero replicas',
   ]);
   expect(of(-1, [external])).toEqual(['spec.minReplicas: Invalid value: -1: must be greater than or equal to 0']);
+});
+
+test("an autoscaler's generation follows its spec, and a stored one without any gets none from a label", () => {
+  const name = 'autoscaling/v2 HorizontalPodAutoscaler';
+  const autoscaler = { spec: { scaleTargetRef: { kind: 'Deployment', name: 'web' }, maxReplicas: 3 } };
+  const scaled = update(name, autoscaler, ({ spec }) => Object.assign(spec as object, { maxReplicas: 4 }));
+  expect(scaled.object.metadata?.generation).toBe(2);
+  const stored = { ...create(name, autoscaler), metadata: {} };
+  const labelled = { ...stored, metadata: { labels: { a: 'b' } } };
+  kind(name).strategy.prepareForUpdate!(labelled, stored, context);
+  expect(labelled.metadata).toEqual({ labels: { a: 'b' } });
+});
+
+test('an Ingress may name a Service that starts with a digit', () => {
+  expect(findings('Ingress', { spec: { defaultBackend: { service: { name: '1st', port: { number: 80 } } } } })).toEqual(
+    [],
+  );
 });

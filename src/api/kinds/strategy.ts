@@ -56,6 +56,14 @@ export function keepAllButStatus(object: TypedObject, old: TypedObject): void {
   }
 }
 
+/** As {@link keepAllButStatus}, and labels and annotations stay too. */
+export function changeOnlyStatus(object: TypedObject, old: TypedObject): void {
+  keepAllButStatus(object, old);
+  if (!object.metadata || !old.metadata) return;
+  keepField(object.metadata, old.metadata, 'labels');
+  keepField(object.metadata, old.metadata, 'annotations');
+}
+
 function isOwnOfStatus(field: string): boolean {
   return field === 'status' || field === 'metadata';
 }
@@ -76,6 +84,15 @@ export function moveGeneration(object: TypedObject & { spec?: unknown }, old: Ty
   object.metadata ??= {};
   const before = old.metadata?.generation ?? 0;
   object.metadata.generation = sameJson(object.spec, old.spec) ? before : before + 1;
+}
+
+/** As {@link moveGeneration}, but an object without a generation gets none until its spec changes. */
+export function moveOptionalGeneration(
+  object: TypedObject & { spec?: unknown },
+  old: TypedObject & { spec?: unknown },
+): void {
+  moveGeneration(object, old);
+  if (object.metadata?.generation === 0) delete object.metadata.generation;
 }
 
 /** For kinds with a status that only its own endpoint changes, and no generation. */

@@ -1,4 +1,4 @@
-/** What people are told of objects that are taken all the same, in the words of Kubernetes 1.35. */
+/** What people are told of objects that are taken all the same, in the words of Kubernetes. */
 import { expect, test } from 'vitest';
 import { createCa, issueCertificate } from '../../pki/certificate-authority.ts';
 import type { KubernetesObject } from '../types.ts';
@@ -37,6 +37,21 @@ test.each<[string, KubernetesObject, string[]]>([
     'Service',
     { spec: { trafficDistribution: 'PreferClose', ports: [{ port: 80 }] } },
     ['spec.trafficDistribution: "PreferClose" is deprecated; use "PreferSameZone"'],
+  ],
+  [
+    'Service',
+    { spec: { externalIPs: ['192.0.2.1'], ports: [{ port: 80 }] } },
+    ['spec.externalIPs is deprecated and may no longer be implemented in some clusters'],
+  ],
+  [
+    'PersistentVolumeClaim',
+    { spec: { dataSourceRef: { kind: 'PersistentVolumeClaim', name: 'a', namespace: 'other' } } },
+    ['spec.dataSourceRef.namespace: a data source in another namespace is not supported'],
+  ],
+  [
+    'ValidatingWebhookConfiguration',
+    { metadata: { name: 'a.static.k8s.io' } },
+    ['metadata.name: Kubernetes reserves names ending with ".static.k8s.io" for static manifest-based configurations'],
   ],
   [
     'PersistentVolume',

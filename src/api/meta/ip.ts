@@ -11,13 +11,9 @@ export function validIp(text: string): string | undefined {
 const ipv4Mapped = new BlockList();
 ipv4Mapped.addSubnet('::ffff:0:0', 96, 'ipv6');
 
-function isIpv4Mapped(address: string): boolean {
-  return isIP(address) === 6 && ipv4Mapped.check(address, 'ipv6');
-}
-
-/** Also refuses IPv4 in IPv6 form, which programs assign to different families. */
-export function strictIpProblem(text: string): string | undefined {
-  return validIp(text) ?? (isIpv4Mapped(text) ? 'must not be an IPv4-mapped IPv6 address' : undefined);
+/** IPv4 in IPv6 form, which programs assign to different families. */
+export function isIpv4Mapped(address: string): boolean {
+  return address.includes(':') && isIP(address) === 6 && ipv4Mapped.check(address, 'ipv6');
 }
 
 export interface Cidr {

@@ -18,7 +18,7 @@ export function pemBlocks(text: string): PemBlock[] {
     else if (!open) continue;
     else if (line.startsWith('-----END ')) {
       const { base64, ...head } = open;
-      const isWellFormed = line === `-----END ${head.type}-----` && /^[A-Za-z0-9+/]*={0,2}$/.test(base64);
+      const isWellFormed = line === `-----END ${head.type}-----` && base64.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(base64);
       if (isWellFormed) blocks.push({ ...head, der: Buffer.from(base64, 'base64') });
       open = undefined;
     } else if (open.base64 === '' && line.includes(':')) open.hasHeaders = true;
@@ -30,7 +30,9 @@ export function pemBlocks(text: string): PemBlock[] {
 /** Undefined if the bytes are not an X.509 certificate. */
 export function parseCertificate(der: Buffer): X509Certificate | undefined {
   try {
-    return new X509Certificate(der);
+    const certificate = new X509Certificate(der);
+    // OpenSSL ignores trailing bytes and also reads PEM. Go's readers do neither.
+    return certificate.raw.equals(der) ? certificate : undefined;
   } catch {
     return undefined;
   }

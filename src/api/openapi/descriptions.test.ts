@@ -1,10 +1,11 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { descriptionOf, packDescriptions } from './descriptions.ts';
+import { createKindRegistry } from '../registry.ts';
+import { descriptionOf } from './descriptions.ts';
 
-test('the committed descriptions are current', () => {
-  const committed = readFileSync(new URL('../generated/descriptions.json', import.meta.url), 'utf8');
-  expect(committed === packDescriptions(), 'run node tools/kinds/generate-descriptions.ts').toBe(true);
+test('every built-in kind is described', () => {
+  const schemas = createKindRegistry({ mutatingAdmissionPolicies: true }).definitions.map(({ schema }) => schema);
+  const missing = schemas.filter((schema) => !descriptionOf(schema)?.about);
+  expect(missing, 'run node tools/kinds/generate-descriptions.ts').toEqual([]);
 });
 
 test('kinds that share a name have the description of their own group', () => {

@@ -19,7 +19,7 @@ export interface OpenApi {
   document(path: string): OpenApiDocument | undefined;
 }
 
-/** `version`: the Kubernetes version that this server speaks, such as `v1.35.0`. */
+/** `version`: the Kubernetes version that this server speaks, such as `v1.37.0`. */
 export function createOpenApi(schemas: SchemaSet, resources: readonly ServedResource[], version: string): OpenApi {
   const byPath = new Map(groupVersions(resources).map((item) => [groupVersionPath(item).slice(1), item]));
   const schemaOf = kindIndex(schemas);

@@ -20,7 +20,7 @@ interface Document {
 }
 
 const registry = createKindRegistry({ mutatingAdmissionPolicies: true });
-const openApi = createOpenApi(builtInSchemas(), registry.definitions, 'v1.35.0');
+const openApi = createOpenApi(builtInSchemas(), registry.definitions, 'v1.37.0');
 const index = openApi.index() as { paths: Record<string, { serverRelativeURL: string }> };
 const read = (path: string) => JSON.parse(openApi.document(path)!.bytes.toString()) as Document;
 
@@ -41,6 +41,10 @@ describe.each(Object.keys(index.paths))('%s', (path) => {
     );
     expect(references.length).toBeGreaterThan(0);
     for (const reference of references) expect(document.components.schemas).toHaveProperty([reference]);
+  });
+
+  test('no operation has an empty list of parameters', () => {
+    expect(JSON.stringify(document.paths)).not.toContain('"parameters":[]');
   });
 
   test('every PATCH tells kind, field validation and strategic merge, which kubectl looks for', () => {
@@ -76,14 +80,14 @@ test('merge keys and kinds of schemas survive', () => {
   });
 });
 
-test('kinds and fields have descriptions, also where a field has only those of its type', () => {
-  const { bytes } = createOpenApi(builtInSchemas(), createKindRegistry().definitions, 'v1.35.0').document('api/v1')!;
+test('kinds and fields have descriptions, also beside a reference', () => {
+  const { bytes } = createOpenApi(builtInSchemas(), createKindRegistry().definitions, 'v1.37.0').document('api/v1')!;
   const { schemas } = JSON.parse(bytes.toString()).components;
   const { description, properties } = schemas['io.k8s.api.core.v1.Event'];
   expect(description).toMatch(/^Event is a report/);
   expect(properties.involvedObject.description).toMatch(/object/);
   expect(schemas['io.k8s.api.core.v1.PodSpec'].properties.affinity).toEqual({
-    description: expect.stringContaining('affinity'),
+    description: expect.stringContaining('scheduling constraints'),
     allOf: [{ $ref: '#/components/schemas/io.k8s.api.core.v1.Affinity' }],
   });
 });

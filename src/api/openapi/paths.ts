@@ -102,7 +102,8 @@ function answers(schema: object, ...codes: string[]): object {
 
 function operation(action: string, kind: GroupVersionKind, parameters: readonly Parameter[], rest: object): object {
   return {
-    parameters,
+    // Go clients drop an empty list, so the document would not survive their round trip.
+    ...(parameters.length > 0 && { parameters }),
     ...rest,
     'x-kubernetes-action': action,
     'x-kubernetes-group-version-kind': { group: kind.group, kind: kind.kind, version: kind.version },

@@ -186,6 +186,7 @@ const sysctlsSince29 = [
   'net.ipv4.tcp_keepalive_probes',
 ];
 const sysctlsSince32 = [...sysctlsSince29, 'net.ipv4.tcp_rmem', 'net.ipv4.tcp_wmem'];
+const sysctlsSince37 = [...sysctlsSince32, 'net.ipv4.tcp_slow_start_after_idle', 'net.ipv4.tcp_notsent_lowat'];
 
 function sysctls(allowed: readonly string[]): CheckFunction {
   return ({ spec }) => {
@@ -244,6 +245,7 @@ export const baselineChecks: readonly Check[] = [
       [27, sysctls(sysctlsSince27)],
       [29, sysctls(sysctlsSince29)],
       [32, sysctls(sysctlsSince32)],
+      [37, sysctls(sysctlsSince37)],
     ],
   },
   { id: 'windowsHostProcess', versions: [[0, windowsHostProcess]] },

@@ -7,17 +7,13 @@ import type { Check, CheckFunction, Violation } from './check.ts';
 import type { LevelVersion } from './policy.ts';
 import { restrictedChecks } from './restricted.ts';
 
-/** The newest version that checks know of; those after it are as this one. */
-const newestMinor = 35;
-
 export function violations(
   { level, version }: LevelVersion,
   metadata: ObjectMeta | undefined,
   spec: PodSpec,
 ): readonly Violation[] {
-  const minor = Math.min(version, newestMinor);
   const pod = { annotations: metadata?.annotations ?? {}, spec };
-  return checksOf(level, minor).flatMap((check) => check(pod) ?? []);
+  return checksOf(level, version).flatMap((check) => check(pod) ?? []);
 }
 
 function checksOf(level: LevelVersion['level'], minor: number): CheckFunction[] {

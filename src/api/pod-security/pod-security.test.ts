@@ -169,3 +169,10 @@ test('labels: levels and versions by mode; who enforces is warned of the same; w
     'metadata.labels[pod-security.kubernetes.io/enforce]: Invalid value: "strict": must be one of privileged, baseline, restricted',
   ]);
 });
+
+test('baseline allows two more TCP sysctls from 1.37', () => {
+  const names = ['net.ipv4.tcp_slow_start_after_idle', 'net.ipv4.tcp_notsent_lowat'];
+  const spec = podWith({ securityContext: { sysctls: names.map((name) => ({ name, value: '1' })) } });
+  expect(judged('baseline', spec, 37)).toBe('');
+  expect(judged('baseline', spec, 36)).toBe(`forbidden sysctls (${names.join(', ')})`);
+});

@@ -1,10 +1,13 @@
 /** Tells in the status of ValidatingAdmissionPolicies what looks wrong in their expressions. */
+
 import { checkPolicy } from '../../api/cel/check-policy.ts';
 import type { ValidatingAdmissionPolicy } from '../../api/generated/types/admissionregistration-v1.ts';
+import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import { createKindRegistry } from '../../api/registry.ts';
 import { builtInSchemas } from '../../api/schema/schema.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { customResourceDefinitions } from '../shared/custom-resources.ts';
 
 const workers = 2;
 const policies = {
@@ -16,13 +19,17 @@ const policies = {
 export function policyStatusController(context: ControllerContext): Runnable {
   const kind = { resource: policies, kind: 'ValidatingAdmissionPolicy' };
   const loop = new ControlLoop<ValidatingAdmissionPolicy>(context, kind);
+  const definitions = loop.watches<CustomResourceDefinition>(customResourceDefinitions, ({ object }) =>
+    loop.objects.list().filter((policy) => namesGroup(policy, object.spec.group)),
+  );
   const concerns = ({ status, metadata }: ValidatingAdmissionPolicy) =>
     status?.observedGeneration !== metadata?.generation;
 
   return loop.runs(
     workers,
     async (policy) => {
-      const expressionWarnings = checkPolicy(policy.spec ?? {}, createKindRegistry(), builtInSchemas());
+      const custom = definitions.list();
+      const expressionWarnings = checkPolicy(policy.spec ?? {}, createKindRegistry(), builtInSchemas(), custom);
       const typeChecking = expressionWarnings.length > 0 ? { expressionWarnings } : {};
       const observedGeneration = policy.metadata?.generation;
       await loop.writeStatus(policy, { ...policy.status, observedGeneration, typeChecking });
@@ -30,4 +37,9 @@ export function policyStatusController(context: ControllerContext): Runnable {
     },
     { concerns },
   );
+}
+
+function namesGroup({ spec }: ValidatingAdmissionPolicy, group: string): boolean {
+  if (spec?.paramKind?.apiVersion?.startsWith(`${group}/`)) return true;
+  return spec?.matchConstraints?.resourceRules?.some(({ apiGroups }) => apiGroups?.includes(group)) ?? false;
 }

@@ -64,10 +64,17 @@ function declareAt(schema: StructuralSchema, root: boolean, name: string): Decla
   }
 }
 
+const maxNameLength = 253;
 const text: StructuralSchema = { type: 'string' };
 
 export function withMetadata(schema: StructuralSchema): StructuralSchema {
-  const metadata: StructuralSchema = { type: 'object', properties: { name: text, generateName: text } };
+  // Bounded names lower the estimated cost of rules that read them.
+  const bounded = (field: string, max: number): StructuralSchema => ({
+    type: 'string',
+    maxLength: Math.min(max, schema.properties?.metadata?.properties?.[field]?.maxLength ?? max),
+  });
+  const properties = { name: bounded('name', maxNameLength), generateName: bounded('generateName', maxNameLength - 1) };
+  const metadata: StructuralSchema = { type: 'object', properties };
   return { ...schema, type: 'object', properties: { ...schema.properties, kind: text, apiVersion: text, metadata } };
 }
 

@@ -1,7 +1,7 @@
 /** Names of signers: `example.com/some-signer`. */
 import type { FieldError } from '../../definition.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
-import { dns1123Label, dns1123Subdomain } from '../../meta/names.ts';
+import { dns1123Subdomain } from '../../meta/names.ts';
 
 const maxDomainLength = 253;
 const maxLength = 571;
@@ -21,7 +21,7 @@ export function signerNameProblems(field: string, name: string): FieldError[] {
     errors.push(fieldInvalid(field, domain, 'should be a domain with at least two segments separated by dots'));
   }
   for (const label of path.split('.')) {
-    const wrong = dns1123Label(label);
+    const wrong = dns1123Subdomain(label);
     if (wrong) errors.push(fieldInvalid(field, path, `validating label ${JSON.stringify(label)}: ${wrong}`));
   }
   if (domain.length > maxDomainLength || name.length > maxLength) {

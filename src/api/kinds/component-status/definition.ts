@@ -1,4 +1,4 @@
-/** core/v1 ComponentStatus: deprecated since 1.19, still asked for. Nothing writes one. */
+/** core/v1 ComponentStatus: deprecated since 1.19, still asked for. The API server computes it. */
 import type { ComponentStatus } from '../../generated/types/core-v1.ts';
 import { column, nameColumn } from '../../table/column.ts';
 import { defineKind } from '../define.ts';

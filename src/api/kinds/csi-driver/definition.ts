@@ -6,7 +6,7 @@ import { ageColumn, column, nameColumn } from '../../table/column.ts';
 import { joined, unset } from '../../table/format.ts';
 import { each, immutable, oneOf } from '../checks.ts';
 import { defineKind } from '../define.ts';
-import { sameJson, typedStrategy } from '../strategy.ts';
+import { moveOptionalGeneration, sameJson, typedStrategy } from '../strategy.ts';
 
 const boolean = { type: 'boolean' } as const;
 const minTokenSeconds = 600;
@@ -62,17 +62,9 @@ export const csiDriverDefinition = defineKind({
       if ((spec.volumeLifecycleModes?.length ?? 0) === 0) spec.volumeLifecycleModes = ['Persistent'];
       spec.requiresRepublish ??= false;
       spec.seLinuxMount ??= false;
+      spec.preventPodSchedulingIfMissing ??= false;
     },
-    prepareForUpdate(driver, old) {
-      const watched = ({ tokenRequests, requiresRepublish, seLinuxMount }: Partial<CSIDriverSpec> = {}) => [
-        tokenRequests,
-        requiresRepublish,
-        seLinuxMount,
-      ];
-      const before = old.metadata?.generation ?? 0;
-      const generation = sameJson(watched(driver.spec), watched(old.spec)) ? before : before + 1;
-      driver.metadata = { ...driver.metadata, ...(generation > 0 && { generation }) };
-    },
+    prepareForUpdate: moveOptionalGeneration,
     warnings({ spec = {} }, old) {
       const { tokenRequests = [], serviceAccountTokenInSecrets } = spec;
       const settled = serviceAccountTokenInSecrets !== undefined || tokenRequests.length === 0;

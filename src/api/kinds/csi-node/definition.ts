@@ -7,7 +7,7 @@ import { column } from '../../table/column.ts';
 import { each, immutable, matches, notNegative, required, unique } from '../checks.ts';
 import { defineKind, statusSubresource } from '../define.ts';
 import { validateDriverName } from '../persistent-volume/validate-source.ts';
-import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
+import { changeOnlyStatus, keepStatus, typedStrategy } from '../strategy.ts';
 
 const maxNodeIdLength = 256;
 
@@ -29,7 +29,7 @@ export const csiNodeDefinition = defineKind({
       delete node.status;
     },
     prepareForUpdate: keepStatus,
-    prepareForStatusUpdate: keepAllButStatus,
+    prepareForStatusUpdate: changeOnlyStatus,
     validate: ({ spec }) => [
       ...each('spec.drivers', spec?.drivers, validateDriver),
       ...unique(

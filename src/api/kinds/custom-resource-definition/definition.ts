@@ -1,6 +1,7 @@
 /** apiextensions.k8s.io/v1 CustomResourceDefinition: the kind itself. What one brings about is not its business. */
-import { createdAtColumn, nameColumn } from '../../table/column.ts';
+
 import { defineKind, statusSubresource } from '../define.ts';
+import { customResourceDefinitionColumns } from './columns.ts';
 import { customResourceDefinitionStrategy } from './strategy.ts';
 
 const kind = { group: 'apiextensions.k8s.io', version: 'v1', kind: 'CustomResourceDefinition' } as const;
@@ -13,6 +14,6 @@ export const customResourceDefinitionDefinition = defineKind({
   categories: ['api-extensions'],
   schema: 'io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.CustomResourceDefinition',
   subresources: [statusSubresource(kind)],
-  allColumns: [nameColumn, createdAtColumn],
+  allColumns: customResourceDefinitionColumns,
   strategy: customResourceDefinitionStrategy,
 });

@@ -26,3 +26,10 @@ test('a change is warned of what it brings', () => {
     'unrecognized format "semver"',
   ]);
 });
+
+test('a set of objects is warned of, and a set of strings is not', () => {
+  const setOf = (type: 'object' | 'string') =>
+    definitionOf(specOf({ a: { type: 'array', 'x-kubernetes-list-type': 'set', items: { type } } }));
+  expect(formatWarnings(setOf('object'))).toEqual([expect.stringContaining('set for items of type "object"')]);
+  expect(formatWarnings(setOf('string'))).toEqual([]);
+});

@@ -1,20 +1,25 @@
-/** Formats of texts that nobody checks: an author who writes `format: int32` for a text believes otherwise. */
+/** Warnings about the schemas of a CRD: formats that nobody checks, and sets whose items cannot be compared. */
 import { isKnownFormat } from '../../custom-resources/schema/formats.ts';
 import { type StructuralSchema, subschemas } from '../../custom-resources/schema/schema.ts';
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';
 
 /** Of a change, only those that it brings. */
 export function formatWarnings(definition: CustomResourceDefinition, old?: CustomResourceDefinition): string[] {
-  const before = old ? unknownFormats(old) : new Set();
-  return [...unknownFormats(definition)]
-    .filter((format) => !before.has(format))
-    .map((format) => `unrecognized format "${format}"`);
+  const before = old ? schemaWarnings(old) : new Set();
+  return [...schemaWarnings(definition)].filter((warning) => !before.has(warning));
 }
 
-function unknownFormats({ spec }: CustomResourceDefinition): Set<string> {
+function schemaWarnings({ spec }: CustomResourceDefinition): Set<string> {
   const found = new Set<string>();
   const visit = (schema: StructuralSchema) => {
-    if (schema.type === 'string' && schema.format && !isKnownFormat(schema.format)) found.add(schema.format);
+    if (schema.type === 'string' && schema.format && !isKnownFormat(schema.format))
+      found.add(`unrecognized format "${schema.format}"`);
+    const itemType = schema['x-kubernetes-list-type'] === 'set' && schema.items?.type;
+    if (itemType === 'object' || itemType === 'array') {
+      found.add(
+        `x-kubernetes-list-type: set for items of type "${itemType}" is not supported by server-side apply or CEL validation rules`,
+      );
+    }
     for (const inner of subschemas(schema)) visit(inner);
   };
   for (const { schema } of spec?.versions ?? []) {

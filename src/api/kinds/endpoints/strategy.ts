@@ -1,4 +1,5 @@
 /** What is particular about EndpointSlices. */
+
 import type { FieldError } from '../../definition.ts';
 import type { EndpointSubset, Endpoints } from '../../generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../generated/types/discovery-v1.ts';
@@ -6,6 +7,7 @@ import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { validIp } from '../../meta/ip.ts';
 import { dns1123Subdomain } from '../../meta/names.ts';
 import { ipWarnings } from '../address-warnings.ts';
+import { ambiguousInEndpointSlice, ambiguousInEndpoints } from '../ambiguous-addresses.ts';
 import { atMost, each, matches, oneOf, portNumber, required, unique } from '../checks.ts';
 import { sameJson, typedStrategy } from '../strategy.ts';
 
@@ -39,8 +41,9 @@ export const endpointSliceStrategy = typedStrategy<EndpointSlice>({
         )),
   ],
   validate: validateSlice,
+  validateCreate: ambiguousInEndpointSlice,
   validateUpdate(slice, old) {
-    if (slice.addressType === old.addressType) return [];
+    if (slice.addressType === old.addressType) return ambiguousInEndpointSlice(slice, old);
     return [fieldInvalid('addressType', slice.addressType, 'field is immutable')];
   },
 });
@@ -92,6 +95,8 @@ export const endpointsStrategy = typedStrategy<Endpoints>({
     for (const { ports } of subsets ?? []) for (const port of ports ?? []) port.protocol ||= 'TCP';
   },
   validate: ({ subsets }) => each('subsets', subsets, validateSubset),
+  validateCreate: ambiguousInEndpoints,
+  validateUpdate: ambiguousInEndpoints,
 });
 
 function validateSubset(

@@ -1,7 +1,7 @@
 /** What is particular about HorizontalPodAutoscalers. */
 import type { HorizontalPodAutoscaler, HPAScalingRules } from '../../generated/types/autoscaling-v2.ts';
-import { notNegativeFields } from '../checks.ts';
-import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
+import { each, notNegativeFields } from '../checks.ts';
+import { firstGeneration, keepAllButStatus, keepStatus, moveOptionalGeneration, typedStrategy } from '../strategy.ts';
 import { validateAutoscaler, validateTargetGroup } from './validate.ts';
 
 const cpuUtilization = 80;
@@ -28,13 +28,22 @@ export const horizontalPodAutoscalerStrategy = typedStrategy<HorizontalPodAutosc
   },
   prepareForCreate(autoscaler) {
     autoscaler.status = { currentMetrics: null as never, desiredReplicas: 0 };
+    firstGeneration(autoscaler);
   },
-  prepareForUpdate: keepStatus,
+  prepareForUpdate(autoscaler, old) {
+    keepStatus(autoscaler, old);
+    moveOptionalGeneration(autoscaler, old);
+  },
   prepareForStatusUpdate: keepAllButStatus,
   validate: validateAutoscaler,
   validateCreate: ({ spec }) => validateTargetGroup(spec?.scaleTargetRef),
   validateUpdate: ({ spec }, old) => (sameTarget(spec, old.spec) ? [] : validateTargetGroup(spec?.scaleTargetRef)),
-  validateStatusUpdate: ({ status }) => notNegativeFields('status', status, ['currentReplicas', 'desiredReplicas']),
+  validateStatusUpdate: ({ status }) => [
+    ...notNegativeFields('status', status, ['currentReplicas', 'desiredReplicas']),
+    ...each('status.conditions', status?.conditions, (one, field) =>
+      notNegativeFields(field, one, ['observedGeneration']),
+    ),
+  ],
 });
 
 function scalingRules(given: HPAScalingRules | undefined, defaults: HPAScalingRules): HPAScalingRules {

@@ -21,7 +21,8 @@ export function validateAutoscaler({ spec }: HorizontalPodAutoscaler): FieldErro
   if (minReplicas !== undefined && minReplicas < 0) {
     errors.push(fieldInvalid('spec.minReplicas', minReplicas, 'must be greater than or equal to 0'));
   }
-  if (maxReplicas < 1) errors.push(fieldInvalid('spec.maxReplicas', maxReplicas, 'must be greater than 0'));
+  if (maxReplicas === 0) errors.push(fieldRequired('spec.maxReplicas', 'must be set and greater than 0'));
+  if (maxReplicas < 0) errors.push(fieldInvalid('spec.maxReplicas', maxReplicas, 'must be greater than or equal to 1'));
   if (minReplicas !== undefined && maxReplicas < minReplicas) {
     errors.push(fieldInvalid('spec.maxReplicas', maxReplicas, 'must be greater than or equal to `minReplicas`'));
   }

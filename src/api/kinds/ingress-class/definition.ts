@@ -3,7 +3,7 @@ import type { FieldError } from '../../definition.ts';
 import type { IngressClass, IngressClassParametersReference } from '../../generated/types/networking-v1.ts';
 import { fieldForbidden, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
 import { dns1123Label } from '../../meta/names.ts';
-import { column } from '../../table/column.ts';
+import { ageColumn, column } from '../../table/column.ts';
 import { none } from '../../table/format.ts';
 import { domainPrefixedPath, immutable, matches, oneOf } from '../checks.ts';
 import { defineKind } from '../define.ts';
@@ -11,6 +11,7 @@ import { validateTypedReference } from '../ingress/validate.ts';
 import { firstGeneration, moveGeneration, typedStrategy } from '../strategy.ts';
 
 const maxControllerLength = 250;
+const defaultMark = 'ingressclass.kubernetes.io/is-default-class';
 
 export const ingressClassDefinition = defineKind({
   group: 'networking.k8s.io',
@@ -18,7 +19,13 @@ export const ingressClassDefinition = defineKind({
   kind: 'IngressClass',
   resource: 'ingressclasses',
   namespaced: false,
-  columns: [
+  allColumns: [
+    column<IngressClass>(
+      'Name',
+      'Name of the class; a default one is marked.',
+      ({ metadata }) => `${metadata?.name ?? ''}${metadata?.annotations?.[defaultMark] === 'true' ? ' (default)' : ''}`,
+      { format: 'name' },
+    ),
     column<IngressClass>('Controller', 'Who serves its Ingresses.', ({ spec }) => spec?.controller ?? ''),
     column<IngressClass>('Parameters', 'What configures it.', ({ spec }) => {
       const { parameters } = spec ?? {};
@@ -26,6 +33,7 @@ export const ingressClassDefinition = defineKind({
       const group = parameters.apiGroup === undefined ? '' : `.${parameters.apiGroup}`;
       return `${parameters.kind}${group}/${parameters.name}`;
     }),
+    ageColumn,
   ],
   strategy: typedStrategy<IngressClass>({
     setDefaults({ spec }) {

@@ -1,5 +1,7 @@
 /** What is particular about Ingresses. */
+
 import type { Ingress } from '../../generated/types/networking-v1.ts';
+import { ambiguousInIngress } from '../ambiguous-addresses.ts';
 import { sayNull } from '../said-null.ts';
 import { firstGeneration, keepAllButStatus, keepStatus, moveGeneration, typedStrategy } from '../strategy.ts';
 import { classAnnotation, validateIngress, validateIngressStatus, validateNewIngress } from './validate.ts';
@@ -21,7 +23,7 @@ export const ingressStrategy = typedStrategy<Ingress>({
   prepareForStatusUpdate: keepAllButStatus,
   validate: validateIngress,
   validateCreate: validateNewIngress,
-  validateStatusUpdate: validateIngressStatus,
+  validateStatusUpdate: (ingress, old) => [...validateIngressStatus(ingress), ...ambiguousInIngress(ingress, old)],
   warnings({ metadata }, old) {
     if (old || metadata?.annotations?.[classAnnotation] === undefined) return [];
     return [`annotation ${JSON.stringify(classAnnotation)} is deprecated, please use 'spec.ingressClassName' instead`];

@@ -12,7 +12,7 @@ import type {
 import { fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
 import { validIp } from '../../meta/ip.ts';
 import {
-  dns1035Label,
+  dns1123Label,
   dns1123Subdomain,
   validPathSegment,
   validPortName,
@@ -97,7 +97,7 @@ function validateBackend({ resource, service }: IngressBackend, field: string): 
   if (resource) return validateTypedReference(resource, `${field}.resource`);
   if (!service) return [fieldInvalid(field, '', 'resource or service backend is required')];
   const { name, number } = service.port ?? {};
-  const errors = requiredName(`${field}.service.name`, service.name, dns1035Label);
+  const errors = requiredName(`${field}.service.name`, service.name, dns1123Label);
   if (name && number) errors.push(fieldInvalid(field, '', 'cannot set both port name & port number'));
   else if (name) errors.push(...matches(`${field}.service.port.name`, name, validPortName));
   else if (number) errors.push(...portNumber(`${field}.service.port.number`, number));

@@ -21,7 +21,7 @@ export const leaseStrategy = typedStrategy<Lease>({
   },
 });
 
-/** Coordinated leader election is behind a feature gate that is off by default in 1.35. */
+/** Coordinated leader election is behind a feature gate that is off by default. */
 function dropDisabled({ spec }: Lease): void {
   delete spec?.strategy;
   delete spec?.preferredHolder;

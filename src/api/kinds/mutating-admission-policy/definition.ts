@@ -2,6 +2,7 @@
  * MutatingAdmissionPolicy and its binding. admissionregistration.k8s.io/v1 and v1beta1 have the same fields. Objects
  * are stored as v1beta1, which released clusters hold.
  */
+
 import type { ResourceDefinition } from '../../definition.ts';
 import type {
   MutatingAdmissionPolicy,
@@ -9,6 +10,7 @@ import type {
 } from '../../generated/types/admissionregistration-v1beta1.ts';
 import { column } from '../../table/column.ts';
 import { setMatchDefaults } from '../admission-policy/match-resources.ts';
+import { staticNameWarnings } from '../admission-policy/name-warnings.ts';
 import { bindingColumns, paramKindColumn } from '../admission-policy/params.ts';
 import { defineKind } from '../define.ts';
 import { firstGeneration, moveGeneration, typedStrategy } from '../strategy.ts';
@@ -34,6 +36,7 @@ const policyDefinition = defineKind({
     },
     prepareForCreate: firstGeneration,
     prepareForUpdate: moveGeneration,
+    warnings: staticNameWarnings,
     validate: validatePolicy,
   }),
   columns: [
@@ -55,6 +58,7 @@ const bindingDefinition = defineKind({
     setDefaults: ({ spec }) => setMatchDefaults(spec?.matchResources),
     prepareForCreate: firstGeneration,
     prepareForUpdate: moveGeneration,
+    warnings: staticNameWarnings,
     validate: validateBinding,
   }),
   columns: bindingColumns,

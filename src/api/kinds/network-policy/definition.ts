@@ -1,8 +1,10 @@
 /** networking.k8s.io/v1 NetworkPolicy. */
+
 import type { NetworkPolicy, NetworkPolicyPeer } from '../../generated/types/networking-v1.ts';
 import { column } from '../../table/column.ts';
 import { formatSelector } from '../../table/format.ts';
 import { cidrWarnings } from '../address-warnings.ts';
+import { ambiguousInNetworkPolicy } from '../ambiguous-addresses.ts';
 import { defineKind } from '../define.ts';
 import { firstGeneration, moveGeneration, typedStrategy } from '../strategy.ts';
 import { validateNetworkPolicy } from './validate.ts';
@@ -32,6 +34,8 @@ export const networkPolicyDefinition = defineKind({
     prepareForCreate: firstGeneration,
     prepareForUpdate: moveGeneration,
     validate: validateNetworkPolicy,
+    validateCreate: ambiguousInNetworkPolicy,
+    validateUpdate: ambiguousInNetworkPolicy,
     warnings: ({ spec }) => [
       ...(spec?.ingress ?? []).flatMap(({ from }, index) => blockWarnings(`spec.ingress[${index}].from`, from)),
       ...(spec?.egress ?? []).flatMap(({ to }, index) => blockWarnings(`spec.egress[${index}].to`, to)),

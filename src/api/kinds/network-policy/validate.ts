@@ -43,7 +43,7 @@ function validatePort({ protocol, port, endPort }: NetworkPolicyPort, field: str
   } else if (typeof port === 'string') {
     errors.push(fieldInvalid(here, endPort, 'may not be specified when `port` is non-numeric'));
   } else {
-    if (endPort < port) errors.push(fieldInvalid(here, port, 'must be greater than or equal to `port`'));
+    if (endPort < port) errors.push(fieldInvalid(here, endPort, 'must be greater than or equal to `port`'));
     errors.push(...portNumber(here, endPort));
   }
   return errors;

@@ -16,7 +16,7 @@ export const nodeColumns = [
   column<Node>('Internal-IP', 'Address within the cluster.', (node) => address(node, 'InternalIP'), wide),
   column<Node>('External-IP', 'Address from outside.', (node) => address(node, 'ExternalIP'), wide),
   column<Node>('OS-Image', 'Operating system.', ({ status }) => status?.nodeInfo?.osImage || unknown, wide),
-  column<Node>('Kernel-Version', 'Kernel.', ({ status }) => status?.nodeInfo?.kernelVersion || unknown, wide),
+  column<Node>('Kernel-Version', 'Kernel and architecture.', kernel, wide),
   column<Node>(
     'Container-Runtime',
     'What runs its containers.',
@@ -29,6 +29,11 @@ function status({ spec, status }: Node): string {
   const ready = status?.conditions?.find((condition) => condition.type === 'Ready');
   const word = ready === undefined ? 'Unknown' : ready.status === 'True' ? 'Ready' : 'NotReady';
   return spec?.unschedulable ? `${word},SchedulingDisabled` : word;
+}
+
+function kernel({ status }: Node): string {
+  const { kernelVersion, architecture } = status?.nodeInfo ?? {};
+  return `${kernelVersion || unknown}${architecture ? ` (${architecture})` : ''}`;
 }
 
 function roles({ metadata }: Node): string {

@@ -1,10 +1,12 @@
 /** What is particular about nodes: an agent registers itself with its status in one request. */
+
 import type { FieldError } from '../../definition.ts';
 import type { Node, Taint } from '../../generated/types/core-v1.ts';
-import { fieldDuplicate, fieldForbidden } from '../../meta/field-error.ts';
+import { fieldDuplicate, fieldForbidden, fieldInvalid } from '../../meta/field-error.ts';
 import { validCidr } from '../../meta/ip.ts';
 import { validLabelValue, validQualifiedName } from '../../meta/names.ts';
 import { cidrWarnings } from '../address-warnings.ts';
+import { ambiguousInNode } from '../ambiguous-addresses.ts';
 import { each, matches, oneOf, required, requiredName } from '../checks.ts';
 import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
 
@@ -48,13 +50,16 @@ export const nodeStrategy = typedStrategy<Node>({
     ...(spec?.externalID ? ['spec.externalID: this field is deprecated, and is unused by Kubernetes'] : []),
     ...(spec?.podCIDRs ?? []).flatMap((cidr, index) => cidrWarnings(`spec.podCIDRs[${index}]`, cidr)),
   ],
-  validateUpdate({ spec }, old) {
-    const errors: FieldError[] = [];
+  validateCreate: ambiguousInNode,
+  validateUpdate(node, old) {
+    const { spec } = node;
+    const errors = ambiguousInNode(node, old);
     if (old.spec?.podCIDR && spec?.podCIDR !== old.spec.podCIDR) {
       errors.push(fieldForbidden('spec.podCIDRs', 'node updates may not change podCIDR except from "" to valid'));
     }
     if (old.spec?.providerID && spec?.providerID !== old.spec.providerID) {
-      errors.push(fieldForbidden('spec.providerID', 'node updates may not change providerID except from "" to valid'));
+      const change = spec?.providerID ? 'modified' : 'cleared';
+      errors.push(fieldInvalid('spec.providerID', null, `field cannot be ${change} once set`));
     }
     return errors;
   },

@@ -4,7 +4,7 @@ import { column, nameColumn } from '../../table/column.ts';
 import { formatLabels } from '../../table/format.ts';
 import { immutable } from '../checks.ts';
 import { defineKind, fieldAt, statusSubresource } from '../define.ts';
-import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
+import { changeOnlyStatus, keepStatus, typedStrategy } from '../strategy.ts';
 import { validateSpec } from './validate-spec.ts';
 import { outcomeOf, validateStatus } from './validate-status.ts';
 
@@ -43,7 +43,7 @@ export const podCertificateRequestDefinition = defineKind({
       request.status = {};
     },
     prepareForUpdate: keepStatus,
-    prepareForStatusUpdate: keepAllButStatus,
+    prepareForStatusUpdate: changeOnlyStatus,
     validateCreate: validateSpec,
     validateUpdate: ({ spec }, old) => immutable('spec', spec, old.spec),
     validateStatusUpdate: validateStatus,

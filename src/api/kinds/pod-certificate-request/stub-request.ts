@@ -7,16 +7,16 @@ export interface StubRequest extends SignedParts {
 }
 
 const rsaPss = '2a864886f70d01010a';
-/** Digests by the encoded identifier of the signature algorithm. Ed25519 takes none. */
-const digests = new Map<string, readonly (string | null)[]>([
-  ['2b6570', [null]],
-  ['2a8648ce3d040302', ['sha256']],
-  ['2a8648ce3d040303', ['sha384']],
-  ['2a8648ce3d040304', ['sha512']],
-  ['2a864886f70d01010b', ['sha256']],
-  ['2a864886f70d01010c', ['sha384']],
-  ['2a864886f70d01010d', ['sha512']],
-  [rsaPss, ['sha256', 'sha384', 'sha512']],
+/** By the encoded identifier of a signature algorithm: its key type and possible digests. Ed25519 takes none. */
+const algorithms = new Map<string, readonly [keyType: string, ...digests: (string | null)[]]>([
+  ['2b6570', ['ed25519', null]],
+  ['2a8648ce3d040302', ['ec', 'sha256']],
+  ['2a8648ce3d040303', ['ec', 'sha384']],
+  ['2a8648ce3d040304', ['ec', 'sha512']],
+  ['2a864886f70d01010b', ['rsa', 'sha256']],
+  ['2a864886f70d01010c', ['rsa', 'sha384']],
+  ['2a864886f70d01010d', ['rsa', 'sha512']],
+  [rsaPss, ['rsa', 'sha256', 'sha384', 'sha512']],
 ]);
 
 /** Undefined if the bytes are not a request. */
@@ -33,11 +33,13 @@ export function parseStubRequest(der: Buffer): StubRequest | undefined {
 
 export function hasValidSignature({ signed, algorithm, signature, publicKey }: StubRequest): boolean {
   const id = derElements(algorithm.content)?.[0]?.content.toString('hex') ?? '';
+  const [keyType, ...digests] = algorithms.get(id) ?? [];
+  if (keyType !== publicKey.asymmetricKeyType) return false;
   const key = id === rsaPss ? { key: publicKey, padding: constants.RSA_PKCS1_PSS_PADDING } : publicKey;
   try {
-    return digests.get(id)?.some((digest) => verify(digest, signed.bytes, key, signature)) ?? false;
+    return digests.some((digest) => verify(digest, signed.bytes, key, signature));
   } catch {
-    // The algorithm does not fit the key.
+    // The signature is malformed.
     return false;
   }
 }

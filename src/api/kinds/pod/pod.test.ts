@@ -103,6 +103,11 @@ describe('create', () => {
     expect(created({}, { resources }).status?.qosClass).toBe(expected);
   });
 
+  test('empty pod-level resources leave the QoS class to the containers', () => {
+    const pod = created({ resources: { requests: {} } }, { resources: { requests: { cpu: '1' } } });
+    expect(pod.status?.qosClass).toBe('Burstable');
+  });
+
   test('an image volume names its image, and only a template may leave it open', () => {
     const pod = podOf({ volumes: [{ name: 'model', image: {} }] });
     expect(strategy.validateCreate?.(pod).map((error) => error.field)).toEqual(['spec.volumes[0].image.reference']);

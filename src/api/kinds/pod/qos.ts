@@ -13,7 +13,7 @@ const counted = ['cpu', 'memory'] as const;
 export function qosClass(pod: Pod): QosClass {
   const { initContainers = [], containers = [], resources: whole } = pod.spec ?? {};
   const ofContainers = [...initContainers, ...containers].map(({ resources }) => resources);
-  const lists = whole?.requests || whole?.limits ? [whole] : ofContainers;
+  const lists = Object.keys({ ...whole?.requests, ...whole?.limits }).length > 0 ? [whole] : ofContainers;
   let mentioned = false;
   let guaranteed = lists.length > 0;
   for (const resources of lists) {

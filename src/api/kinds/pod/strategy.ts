@@ -1,7 +1,6 @@
 /** What is particular about pods. */
 
 import type { Pod } from '../../generated/types/core-v1.ts';
-import { fieldForbidden } from '../../meta/field-error.ts';
 import {
   firstGeneration,
   keepAllButStatus,
@@ -17,6 +16,7 @@ import { setPodLevelDefaults } from './pod-level-resources.ts';
 import { qosClass } from './qos.ts';
 import { prepareResize, validateResize } from './resize.ts';
 import { validateNewPod, validatePod } from './validate.ts';
+import { validatePodStatus } from './validate-status.ts';
 import { validatePodUpdate } from './validate-update.ts';
 import { podWarnings } from './warnings.ts';
 
@@ -62,12 +62,7 @@ export const podStrategy = typedStrategy<Pod>({
   validate: validatePod,
   validateCreate: validateNewPod,
   validateUpdate: validatePodUpdate,
-  // The spec is the old one.
-  validateStatusUpdate({ status }, old) {
-    const { nominatedNodeName } = status ?? {};
-    if (!old.spec?.nodeName || !nominatedNodeName || nominatedNodeName === old.status?.nominatedNodeName) return [];
-    return [fieldForbidden('status.nominatedNodeName', 'may not be set on pods that are already bound to a node')];
-  },
+  validateStatusUpdate: validatePodStatus,
 
   gracePeriodSeconds(pod, requested) {
     const unscheduled = !pod.spec?.nodeName;

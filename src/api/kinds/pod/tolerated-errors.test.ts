@@ -32,6 +32,7 @@ test.each([
     { resources: { requests: { cpu: '2' } } },
     { resources: { requests: { cpu: '1' } } },
   ],
+  ['workloadRef: has no effect', {}, { workloadRef: { name: 'a', podGroup: 'b' } }],
   ['IPv4-mapped', {}, { hostAliases: [{ ip: '::ffff:10.0.0.1' }] }],
 ])('"%s" is a warning', (message, container, spec) => {
   const { errors, warnings } = check(container, spec);

@@ -5,8 +5,8 @@
 import type { FieldError } from '../../definition.ts';
 import type { PodSpec } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
-import { strictIpProblem, validIp } from '../../meta/ip.ts';
-import { atMost, each, matches, oneOf, requiredOneOf, unique } from '../checks.ts';
+import { ambiguousIp } from '../ambiguous-addresses.ts';
+import { atMost, each, oneOf, requiredOneOf, unique } from '../checks.ts';
 import { containersOf, type PlacedContainer } from './placed-containers.ts';
 import { validatePodLevelResources } from './pod-level-resources.ts';
 
@@ -14,7 +14,6 @@ const maxRestartRules = 20;
 const maxExitCodes = 255;
 
 export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
-  const ambiguousIp = (text: string) => (validIp(text) ? undefined : strictIpProblem(text));
   const errors = [
     ...containersOf(spec, field).flatMap((placed) => [
       ...validateRestartRules(placed),
@@ -23,8 +22,8 @@ export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
       ...validateEnvFileVolumes(placed, spec),
     ]),
     ...validatePodLevelResources(spec, field),
-    ...each(`${field}.dnsConfig.nameservers`, spec.dnsConfig?.nameservers, (ip, at) => matches(at, ip, ambiguousIp)),
-    ...each(`${field}.hostAliases`, spec.hostAliases, ({ ip }, at) => matches(`${at}.ip`, ip, ambiguousIp)),
+    ...each(`${field}.dnsConfig.nameservers`, spec.dnsConfig?.nameservers, (ip, at) => ambiguousIp(at, ip)),
+    ...each(`${field}.hostAliases`, spec.hostAliases, ({ ip }, at) => ambiguousIp(`${at}.ip`, ip)),
   ];
   return errors.map((error) => `${error.field}: ${error.message} (Kubernetes rejects this)`);
 }

@@ -96,6 +96,8 @@ function warningsOf(meta: ObjectMeta | undefined, spec: PodSpec | undefined, pla
     ),
     ...(spec.hostAliases ?? []).flatMap(({ ip }, index) => ipWarnings(`${place.spec}.hostAliases[${index}].ip`, ip)),
     ...toleratedErrorWarnings(spec, place.spec),
+    // Dropping it would change stored templates and cause rollouts.
+    ...(spec.workloadRef ? [`${place.spec}.workloadRef: has no effect; Kubernetes removed this alpha field`] : []),
   ];
 }
 

@@ -10,8 +10,8 @@ import type {
 import { fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
 import { validateLabelSelector } from '../../meta/label-selector.ts';
 import { dns1123Subdomain, validPathSegment } from '../../meta/names.ts';
-import { each, matches, oneOf, required, requiredName } from '../checks.ts';
-import { sameJson, typedStrategy } from '../strategy.ts';
+import { each, immutable, matches, oneOf, required, requiredName } from '../checks.ts';
+import { typedStrategy } from '../strategy.ts';
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 
@@ -81,10 +81,7 @@ export function bindingStrategy(namespaced: boolean): Strategy {
         ...each('subjects', subjects, (subject, field) => validateSubject(subject, namespaced, field)),
       ];
     },
-    validateUpdate(binding, old) {
-      if (sameJson(binding.roleRef, old.roleRef)) return [];
-      return [fieldInvalid('roleRef', binding.roleRef, 'cannot change roleRef')];
-    },
+    validateUpdate: ({ roleRef }, old) => immutable('roleRef', roleRef, old.roleRef),
   });
 }
 

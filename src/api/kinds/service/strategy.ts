@@ -1,5 +1,7 @@
 /** What is particular about Services. */
+
 import type { Service } from '../../generated/types/core-v1.ts';
+import { ambiguousInService } from '../ambiguous-addresses.ts';
 import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
 import { alignClusterIps, dropUnused, keepGiven } from './changes.ts';
 import { setServiceDefaults } from './defaults.ts';
@@ -28,5 +30,6 @@ export const serviceStrategy = typedStrategy<Service>({
   },
   warnings: serviceWarnings,
   validate: validateService,
-  validateUpdate: validateServiceUpdate,
+  validateCreate: ambiguousInService,
+  validateUpdate: (service, old) => [...validateServiceUpdate(service, old), ...ambiguousInService(service, old)],
 });

@@ -2,13 +2,13 @@
 import type { FieldError } from '../../definition.ts';
 import type { TopologySelectorTerm } from '../../generated/types/core-v1.ts';
 import type { StorageClass } from '../../generated/types/storage-v1.ts';
-import { fieldDuplicate, fieldForbidden, fieldRequired } from '../../meta/field-error.ts';
+import { fieldDuplicate, fieldRequired } from '../../meta/field-error.ts';
 import { validQualifiedName } from '../../meta/names.ts';
 import { ageColumn, column } from '../../table/column.ts';
 import { each, immutable, oneOf, requiredName } from '../checks.ts';
 import { defineKind } from '../define.ts';
 import { deprecatedNodeLabel } from '../node-label-warnings.ts';
-import { sameJson, typedStrategy } from '../strategy.ts';
+import { typedStrategy } from '../strategy.ts';
 import { validateParameters, validateProvisioner } from './parameters.ts';
 
 const defaultMarks = [
@@ -67,13 +67,8 @@ export const storageClassDefinition = defineKind({
         }),
       ),
     validateUpdate(storageClass, old) {
-      const fixed = ['parameters', 'provisioner', 'reclaimPolicy'] as const;
-      return [
-        ...fixed
-          .filter((field) => !sameJson(storageClass[field], old[field]))
-          .map((field) => fieldForbidden(field, `updates to ${field} are forbidden.`)),
-        ...immutable('volumeBindingMode', storageClass.volumeBindingMode, old.volumeBindingMode),
-      ];
+      const fixed = ['parameters', 'provisioner', 'reclaimPolicy', 'volumeBindingMode'] as const;
+      return fixed.flatMap((field) => immutable(field, storageClass[field], old[field]));
     },
   }),
 });

@@ -7,7 +7,7 @@ import { dns1035Label, dns1123Subdomain } from '../../meta/names.ts';
 import { column, nameColumn } from '../../table/column.ts';
 import { immutable, matches, requiredName } from '../checks.ts';
 import { defineKind, statusSubresource } from '../define.ts';
-import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
+import { changeOnlyStatus, keepStatus, typedStrategy } from '../strategy.ts';
 
 const kind = { group: 'storagemigration.k8s.io', version: 'v1', kind: 'StorageVersionMigration' } as const;
 const states: readonly string[] = ['Running', 'Failed', 'Succeeded'];
@@ -35,7 +35,7 @@ export const storageVersionMigrationDefinition = defineKind({
       migration.status = {};
     },
     prepareForUpdate: keepStatus,
-    prepareForStatusUpdate: keepAllButStatus,
+    prepareForStatusUpdate: changeOnlyStatus,
     validate: ({ spec }) => [
       ...requiredName('spec.resource.resource', spec?.resource?.resource, dns1035Label),
       ...matches('spec.resource.group', spec?.resource?.group, dns1123Subdomain),

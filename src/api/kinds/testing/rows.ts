@@ -111,7 +111,7 @@ export const rows: readonly Row[] = [
       ],
     ],
     fixed: [
-      [{ spec: { serviceName: 'other', selector, template: template() } }, 'spec'],
+      [{ spec: { serviceName: 'other', selector, template: template() } }, 'spec.volumeClaimTemplates', 'spec.serviceName'],
       [
         {
           spec: {
@@ -264,7 +264,7 @@ export const rows: readonly Row[] = [
       },
     },
     invalid: [
-      [{ spec: { ...hpa, maxReplicas: 0 } }, 'spec.maxReplicas Invalid', 'spec.maxReplicas Invalid'],
+      [{ spec: { ...hpa, maxReplicas: 0 } }, 'spec.maxReplicas Required', 'spec.maxReplicas Invalid'],
       [
         { spec: { ...hpa, scaleTargetRef: { kind: '', name: 'x' } } },
         'spec.scaleTargetRef.kind Required',

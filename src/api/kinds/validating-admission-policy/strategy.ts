@@ -1,9 +1,11 @@
 /** What is particular about admission policies and their bindings. */
+
 import type {
   ValidatingAdmissionPolicy,
   ValidatingAdmissionPolicyBinding,
 } from '../../generated/types/admissionregistration-v1.ts';
 import { setMatchDefaults } from '../admission-policy/match-resources.ts';
+import { staticNameWarnings } from '../admission-policy/name-warnings.ts';
 import { firstGeneration, keepAllButStatus, keepStatus, moveGeneration, typedStrategy } from '../strategy.ts';
 import { validateBinding, validatePolicy } from './validate.ts';
 
@@ -22,6 +24,7 @@ export const policyStrategy = typedStrategy<ValidatingAdmissionPolicy>({
     moveGeneration(policy, old);
   },
   prepareForStatusUpdate: keepAllButStatus,
+  warnings: staticNameWarnings,
   validate: validatePolicy,
   validateStatusUpdate: () => [],
 });
@@ -32,5 +35,6 @@ export const policyBindingStrategy = typedStrategy<ValidatingAdmissionPolicyBind
   },
   prepareForCreate: firstGeneration,
   prepareForUpdate: moveGeneration,
+  warnings: staticNameWarnings,
   validate: validateBinding,
 });

@@ -46,6 +46,9 @@ export function claimSpecWarnings(spec: PersistentVolumeClaim['spec'], field: st
   return [
     ...fractionWarnings(spec?.resources?.requests, `${field}.resources.requests`, ['storage']),
     ...fractionWarnings(spec?.resources?.limits, `${field}.resources.limits`, ['storage']),
+    ...(spec?.dataSourceRef?.namespace
+      ? [`${field}.dataSourceRef.namespace: a data source in another namespace is not supported`]
+      : []),
   ];
 }
 

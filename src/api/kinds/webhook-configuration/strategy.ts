@@ -1,6 +1,8 @@
 /** What is particular about configurations of webhooks. */
+
 import type { Strategy } from '../../definition.ts';
 import type { MutatingWebhook, MutatingWebhookConfiguration } from '../../generated/types/admissionregistration-v1.ts';
+import { staticNameWarnings } from '../admission-policy/name-warnings.ts';
 import { each, unique } from '../checks.ts';
 import { firstGeneration, sameJson, typedStrategy } from '../strategy.ts';
 import { validateWebhook } from './validate.ts';
@@ -19,6 +21,7 @@ export function webhookStrategy(mutating: boolean): Strategy {
       const generation = sameJson(configuration.webhooks, old.webhooks) ? before : before + 1;
       configuration.metadata = { ...configuration.metadata, generation };
     },
+    warnings: staticNameWarnings,
     validate: ({ webhooks }) => [
       ...each('webhooks', webhooks, validateWebhook),
       ...unique(

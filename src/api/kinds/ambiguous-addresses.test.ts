@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { findings, update } from './testing/harness.ts';
+
+const mapped = '::ffff:10.0.0.1';
+const ports = [{ port: 80 }];
+const addresses = ['2001:db8::1', mapped, '::ffff:a00:2'];
+const blocks = ['10.0.0.0/8', '10.0.0.1/8', '2001:db8::1/64'];
+
+test.each<[string, string[], (values: string[]) => Record<string, unknown>]>([
+  ['Service', addresses, (externalIPs) => ({ spec: { ports, externalIPs } })],
+  ['Service', blocks, (ranges) => ({ spec: { ports, type: 'LoadBalancer', loadBalancerSourceRanges: ranges } })],
+  ['Endpoints', addresses, (ips) => ({ subsets: [{ addresses: ips.map((ip) => ({ ip })) }] })],
+  ['EndpointSlice', addresses, (ips) => ({ addressType: 'IPv6', endpoints: [{ addresses: ips }] })],
+  ['Node', blocks, (podCIDRs) => ({ spec: { podCIDRs } })],
+  ['NetworkPolicy', blocks, (list) => ({ spec: { egress: list.map((cidr) => ({ to: [{ ipBlock: { cidr } }] })) } })],
+])(
+  'a %s refuses new ambiguous values of %j, and keeps stored ones',
+  (kind, [good = '', stored = '', added = ''], of) => {
+    expect(findings(kind, of([good]))).toEqual([]);
+    expect(findings(kind, of([stored]))).toEqual([expect.stringMatching(/IPv4-mapped|beyond the prefix length/)]);
+    const changeTo = (values: string[]) =>
+      update(kind, of([stored]), (object) => Object.assign(object, of(values))).fields;
+    expect(changeTo([good, stored])).toEqual([]);
+    expect(changeTo([stored, added])).toEqual([expect.stringContaining('[1]')]);
+  },
+);

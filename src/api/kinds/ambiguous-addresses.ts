@@ -1,0 +1,82 @@
+/**
+ * Refuses addresses that programs read in different ways (KEP-4858): IPv4 in IPv6 form, and CIDRs with host bits. A
+ * value that the stored object already holds stays allowed, wherever it moves within the object.
+ */
+import type { FieldError } from '../definition.ts';
+import type { Endpoints, Node, Service } from '../generated/types/core-v1.ts';
+import type { EndpointSlice } from '../generated/types/discovery-v1.ts';
+import type { Ingress, NetworkPolicy, NetworkPolicyPeer } from '../generated/types/networking-v1.ts';
+import { addressToBigint } from '../meta/address-range.ts';
+import { isIpv4Mapped, parseCidr } from '../meta/ip.ts';
+import { each, matches } from './checks.ts';
+
+export function ambiguousIp(field: string, text: string | undefined): FieldError[] {
+  return matches(field, text, (ip) => (isIpv4Mapped(ip) ? 'must not be an IPv4-mapped IPv6 address' : undefined));
+}
+
+function cidrProblem(text: string): string | undefined {
+  const cidr = parseCidr(text.trim());
+  if (!cidr) return undefined;
+  if (isIpv4Mapped(cidr.address)) return 'must not have an IPv4-mapped IPv6 address';
+  const hostBits = BigInt((cidr.family === 4 ? 32 : 128) - cidr.bits);
+  const isMasked = addressToBigint(cidr.address) % (1n << hostBits) === 0n;
+  return isMasked ? undefined : 'must not have bits set beyond the prefix length';
+}
+
+function ips(field: string, list: readonly string[] | undefined): FieldError[] {
+  return each(field, list, (ip, here) => ambiguousIp(here, ip));
+}
+
+function ipFields(field: string, list: readonly { ip?: string | undefined }[] | undefined): FieldError[] {
+  return each(field, list, ({ ip }, here) => ambiguousIp(`${here}.ip`, ip));
+}
+
+function cidrs(field: string, list: readonly string[] | undefined): FieldError[] {
+  return each(field, list, (cidr, here) => matches(here, cidr, cidrProblem));
+}
+
+/** An error's message holds the value and not its position. */
+function ratcheted<T>(check: (object: T) => FieldError[]): (object: T, old?: T) => FieldError[] {
+  return (object, old) => {
+    const errors = check(object);
+    if (errors.length === 0 || !old) return errors;
+    const stored = new Set(check(old).map(({ message }) => message));
+    return errors.filter(({ message }) => !stored.has(message));
+  };
+}
+
+export const ambiguousInService = ratcheted<Service>(({ spec, status }) => [
+  ...ips('spec.clusterIPs', spec?.clusterIPs),
+  ...ips('spec.externalIPs', spec?.externalIPs),
+  ...cidrs('spec.LoadBalancerSourceRanges', spec?.loadBalancerSourceRanges),
+  ...ipFields('status.loadBalancer.ingress', status?.loadBalancer?.ingress),
+]);
+
+export const ambiguousInIngress = ratcheted<Ingress>(({ status }) =>
+  ipFields('status.loadBalancer.ingress', status?.loadBalancer?.ingress),
+);
+
+export const ambiguousInNode = ratcheted<Node>(({ spec }) => cidrs('spec.podCIDRs', spec?.podCIDRs));
+
+export const ambiguousInEndpoints = ratcheted<Endpoints>(({ subsets }) =>
+  each('subsets', subsets, ({ addresses, notReadyAddresses }, field) => [
+    ...ipFields(`${field}.addresses`, addresses),
+    ...ipFields(`${field}.notReadyAddresses`, notReadyAddresses),
+  ]),
+);
+
+export const ambiguousInEndpointSlice = ratcheted<EndpointSlice>(({ endpoints }) =>
+  each('endpoints', endpoints, ({ addresses }, field) => ips(`${field}.addresses`, addresses)),
+);
+
+function peer({ ipBlock }: NetworkPolicyPeer, field: string): FieldError[] {
+  return [
+    ...matches(`${field}.ipBlock.cidr`, ipBlock?.cidr, cidrProblem),
+    ...cidrs(`${field}.ipBlock.except`, ipBlock?.except),
+  ];
+}
+
+export const ambiguousInNetworkPolicy = ratcheted<NetworkPolicy>(({ spec }) => [
+  ...each('spec.ingress', spec?.ingress, ({ from }, field) => each(`${field}.from`, from, peer)),
+  ...each('spec.egress', spec?.egress, ({ to }, field) => each(`${field}.to`, to, peer)),
+]);
