@@ -6,11 +6,12 @@ import { kubernetesEnvironment } from './index.ts';
 import { readQuantity } from './quantity.ts';
 import { readSemver } from './semver.ts';
 
-const { dynType, mapOf, opaqueType, stringType, structType } = celTypes;
+const { boolType, dynType, mapOf, opaqueType, stringType, structType } = celTypes;
 
 const byDomain = (value: celTypes.CelType) => mapOf(stringType, mapOf(stringType, value));
 const fields = {
   driver: stringType,
+  allowMultipleAllocations: boolType,
   attributes: byDomain(dynType),
   capacity: byDomain(opaqueType('kubernetes.Quantity')),
 };
@@ -25,9 +26,17 @@ export function compileDeviceSelector(expression: string): CompiledExpression {
 }
 
 /** What a selector is evaluated with. @throws CelEvaluationError for a version or an amount that is none */
-export function deviceVariables(driver: string, { attributes = {}, capacity = {} }: Device): Record<string, unknown> {
+export function deviceVariables(driver: string, device: Device): Record<string, unknown> {
+  const { attributes = {}, capacity = {}, allowMultipleAllocations = false } = device;
   const amounts = new Domains(driver, capacity, ({ value }) => readQuantity(String(value)));
-  return { device: { driver, attributes: new Domains(driver, attributes, attributeValue), capacity: amounts } };
+  return {
+    device: {
+      driver,
+      allowMultipleAllocations,
+      attributes: new Domains(driver, attributes, attributeValue),
+      capacity: amounts,
+    },
+  };
 }
 
 function attributeValue({ bool, int, string, version }: DeviceAttribute): Value {

@@ -1,6 +1,13 @@
 /** What scheduler and controller both know of ResourceClaims and the pods that use them. Pure. */
 import type { Pod } from '../generated/types/core-v1.ts';
-import type { ResourceClaim, ResourceClaimConsumerReference } from '../generated/types/resource-v1.ts';
+import type {
+  DeviceRequest,
+  DeviceRequestAllocationResult,
+  ExactDeviceRequest,
+  ResourceClaim,
+  ResourceClaimConsumerReference,
+} from '../generated/types/resource-v1.ts';
+import { type DeviceName, deviceId } from './device-taints.ts';
 
 /** Keeps a claim to which a scheduler has given devices, until they are taken back. */
 export const allocationFinalizer = 'resource.kubernetes.io/delete-protection';
@@ -47,4 +54,28 @@ export function isPodConsumer({ apiGroup, resource }: ResourceClaimConsumerRefer
 
 export function isProtected({ metadata }: ResourceClaim): boolean {
   return metadata?.finalizers?.includes(allocationFinalizer) ?? false;
+}
+
+const noNames: readonly string[] = [];
+
+/** Names of all claims that the pod uses, including the one for its extended resources. */
+export function claimNamesOf(pod: Pod): readonly string[] {
+  const uses = deviceClaimsOf(pod);
+  const extended = pod.status?.extendedResourceClaimStatus?.resourceClaimName;
+  if (uses.length === 0 && !extended) return noNames;
+  return [...uses.flatMap(({ name }) => name ?? []), ...(extended ? [extended] : [])];
+}
+
+/** Each alternative of a request, under the name that allocation results give it. */
+export function alternativesOf({ name, exactly, firstAvailable }: DeviceRequest): [string, ExactDeviceRequest][] {
+  return exactly ? [[name, exactly]] : (firstAvailable ?? []).map((one) => [`${name}/${one.name}`, one]);
+}
+
+export function allocatedDevices({ status }: ResourceClaim): readonly DeviceRequestAllocationResult[] {
+  return status?.allocation?.devices?.results ?? [];
+}
+
+/** Identifies an allocated device and its entry in `status.devices`. Shares of one device differ. */
+export function shareKey(device: DeviceName & { readonly shareID?: string | undefined }): string {
+  return device.shareID ? `${deviceId(device)}/${device.shareID}` : deviceId(device);
 }

@@ -1,13 +1,21 @@
 /** resource.k8s.io/v1 DeviceClass. */
 import type { DeviceClass } from '../../generated/types/resource-v1.ts';
+import { isExtendedResource } from '../../meta/extended-resources.ts';
 import { validQualifiedName } from '../../meta/names.ts';
 import { atMost, each, matches } from '../checks.ts';
 import { defineKind } from '../define.ts';
 import { validateNewSelectors } from '../resource-claim/new-selectors.ts';
-import { validateConfig, validateSelectors } from '../resource-claim/validate-requests.ts';
+import { checkConfigSize, validateConfig, validateSelectors } from '../resource-claim/validate-requests.ts';
+import { asWarnings } from '../resource-slice/names.ts';
 import { firstGeneration, moveGeneration, typedStrategy } from '../strategy.ts';
 
 const maxConfigs = 32;
+
+/** A quota for it, `requests.NAME`, must be a valid name too. */
+function validExtendedResourceName(name: string): string | undefined {
+  const isValid = isExtendedResource(name) && !validQualifiedName(`requests.${name}`);
+  return isValid ? undefined : 'must be a valid extended resource name';
+}
 
 export const deviceClassDefinition = defineKind({
   group: 'resource.k8s.io',
@@ -26,9 +34,10 @@ export const deviceClassDefinition = defineKind({
         ...validateSelectors(spec.selectors, 'spec.selectors'),
         ...atMost('spec.config', spec.config, maxConfigs),
         ...each('spec.config', spec.config, validateConfig),
-        ...matches('spec.extendedResourceName', spec.extendedResourceName, validQualifiedName),
+        ...matches('spec.extendedResourceName', spec.extendedResourceName, validExtendedResourceName),
       ];
     },
+    warnings: ({ spec }) => asWarnings(each('spec.config', spec?.config, checkConfigSize)),
     validateCreate: ({ spec }) => validateNewSelectors(spec?.selectors, 'spec.selectors'),
     validateUpdate: ({ spec }, old) => validateNewSelectors(spec?.selectors, 'spec.selectors', old.spec?.selectors),
   }),

@@ -3,13 +3,14 @@ import type { FieldError } from '../../definition.ts';
 import type { DeviceTaintRule } from '../../generated/types/resource-v1.ts';
 import { validateConditions } from '../../meta/conditions.ts';
 import { fieldRequired } from '../../meta/field-error.ts';
-import { dns1123Label, dns1123Subdomain, validLabelValue, validQualifiedName } from '../../meta/names.ts';
+import { dns1123Label } from '../../meta/names.ts';
 import { timestampOf } from '../../meta/timestamp.ts';
 import { column } from '../../table/column.ts';
 import { ageOf } from '../../table/duration.ts';
-import { atMost, matches, requiredName, requiredOneOf } from '../checks.ts';
+import { atMost, matches } from '../checks.ts';
 import { defineKind, statusSubresource } from '../define.ts';
 import { validateDriverName } from '../persistent-volume/validate-source.ts';
+import { validatePoolName, validateTaint } from '../resource-slice/names.ts';
 import { firstGeneration, keepAllButStatus, keepStatus, moveGeneration, typedStrategy } from '../strategy.ts';
 
 const kind = { group: 'resource.k8s.io', version: 'v1', kind: 'DeviceTaintRule' } as const;
@@ -44,6 +45,8 @@ export const deviceTaintRuleDefinition = defineKind({
     },
     prepareForStatusUpdate: keepAllButStatus,
     validate: validateRule,
+    warnings: ({ spec }) =>
+      spec?.deviceSelector ? [] : ['spec.deviceSelector: without it the rule taints no device; {} selects all'],
     validateStatusUpdate: ({ status }) => [
       ...validateConditions(status?.conditions, 'status.conditions'),
       ...atMost('status.conditions', status?.conditions, maxConditions),
@@ -59,10 +62,8 @@ function validateRule({ spec }: DeviceTaintRule): FieldError[] {
   return [
     ...empty.map(([name]) => fieldRequired(`${field}.${name}`)),
     ...validateDriverName(`${field}.driver`, driver),
-    ...(pool ? pool.split('/').flatMap((part) => requiredName(`${field}.pool`, part, dns1123Subdomain)) : []),
+    ...(pool ? validatePoolName(`${field}.pool`, pool) : []),
     ...matches(`${field}.device`, device, dns1123Label),
-    ...requiredName('spec.taint.key', spec?.taint?.key, validQualifiedName),
-    ...matches('spec.taint.value', spec?.taint?.value, validLabelValue),
-    ...requiredOneOf('spec.taint.effect', spec?.taint?.effect, ['NoExecute', 'NoSchedule', 'None']),
+    ...validateTaint(spec?.taint, 'spec.taint'),
   ];
 }

@@ -1,18 +1,11 @@
 /** What is particular about ResourceClaims and their templates: what they ask for is fixed. */
-import type { FieldError } from '../../definition.ts';
-import type {
-  ResourceClaim,
-  ResourceClaimSpec,
-  ResourceClaimStatus,
-  ResourceClaimTemplate,
-} from '../../generated/types/resource-v1.ts';
-import { maxConsumers } from '../../meta/device-claims.ts';
-import { fieldForbidden, fieldInvalid } from '../../meta/field-error.ts';
-import { atMost, each, immutable, required, unique } from '../checks.ts';
+import type { ResourceClaim, ResourceClaimSpec, ResourceClaimTemplate } from '../../generated/types/resource-v1.ts';
+import { immutable } from '../checks.ts';
 import { sayNull } from '../said-null.ts';
-import { keepAllButStatus, keepStatus, sameJson, typedStrategy } from '../strategy.ts';
+import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
 import { validateNewClaim } from './new-selectors.ts';
-import { validateDeviceClaim } from './validate-requests.ts';
+import { claimWarnings, validateDeviceClaim } from './validate-requests.ts';
+import { dropDeallocatedDevices, validateStatus } from './validate-status.ts';
 
 function setClaimDefaults(spec: ResourceClaimSpec | undefined): void {
   if (!spec) return;
@@ -35,11 +28,15 @@ export const resourceClaimStrategy = typedStrategy<ResourceClaim>({
     claim.status = {};
   },
   prepareForUpdate: keepStatus,
-  prepareForStatusUpdate: keepAllButStatus,
+  prepareForStatusUpdate(claim, old) {
+    keepAllButStatus(claim, old);
+    dropDeallocatedDevices(claim, old);
+  },
   validate: ({ spec }) => validateDeviceClaim(spec?.devices, 'spec.devices'),
   validateCreate: ({ spec }) => validateNewClaim(spec?.devices, 'spec.devices'),
   validateUpdate: ({ spec }, old) => immutable('spec', spec, old.spec),
-  validateStatusUpdate: (claim, old) => validateStatus(claim.status ?? {}, old.status ?? {}, claim),
+  validateStatusUpdate: validateStatus,
+  warnings: ({ spec }, old) => (old ? [] : claimWarnings(spec?.devices, 'spec.devices')),
 });
 
 export const resourceClaimTemplateStrategy = typedStrategy<ResourceClaimTemplate>({
@@ -48,37 +45,7 @@ export const resourceClaimTemplateStrategy = typedStrategy<ResourceClaimTemplate
     setClaimDefaults(spec?.spec);
   },
   validate: ({ spec }) => validateDeviceClaim(spec?.spec?.devices, 'spec.spec.devices'),
+  warnings: ({ spec }, old) => (old ? [] : claimWarnings(spec?.spec?.devices, 'spec.spec.devices')),
   validateCreate: ({ spec }) => validateNewClaim(spec?.spec?.devices, 'spec.spec.devices'),
   validateUpdate: ({ spec }, old) => immutable('spec', spec, old.spec),
 });
-
-function validateStatus(status: ResourceClaimStatus, old: ResourceClaimStatus, claim: ResourceClaim): FieldError[] {
-  const field = 'status.reservedFor';
-  const consumers = status.reservedFor ?? [];
-  const errors = [
-    ...atMost(field, consumers, maxConsumers),
-    ...each(field, consumers, ({ resource, name, uid }, here) => [
-      ...required(`${here}.resource`, resource),
-      ...required(`${here}.name`, name),
-      ...required(`${here}.uid`, uid),
-    ]),
-    ...unique(
-      consumers,
-      ({ uid }) => uid,
-      (index) => `${field}[${index}].uid`,
-    ),
-  ];
-  if (consumers.length > 0 && !status.allocation) {
-    errors.push(fieldForbidden(field, 'may not be specified when `allocated` is not set'));
-  }
-  if (claim.metadata?.deletionTimestamp) {
-    const before = new Set((old.reservedFor ?? []).map(({ uid }) => uid));
-    if (consumers.some(({ uid }) => !before.has(uid))) {
-      errors.push(fieldForbidden(field, 'new reservedFor not allowed while claim is deallocated or being deleted'));
-    }
-  }
-  if (old.allocation && status.allocation && !sameJson(status.allocation, old.allocation)) {
-    errors.push(fieldInvalid('status.allocation', status.allocation, 'field is immutable'));
-  }
-  return errors;
-}

@@ -7,44 +7,70 @@ import type {
   DeviceSelector,
   DeviceToleration,
 } from '../../generated/types/resource-v1.ts';
-import { fieldInvalid, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
+import { fieldInvalid, fieldRequired, fieldTooLong, fieldWrong } from '../../meta/field-error.ts';
 import { dns1123Label, dns1123Subdomain, validLabelValue, validQualifiedName } from '../../meta/names.ts';
 import { atMost, each, matches, oneOf, requiredName, requiredOneOf, unique } from '../checks.ts';
 import { validateDriverName } from '../persistent-volume/validate-source.ts';
+import { asWarnings, taintEffects, validateFullAttributeName } from '../resource-slice/names.ts';
 
 const maxItems = 32;
 const maxSubRequests = 8;
 const maxTolerations = 16;
 const maxExpressionBytes = 10 * 1024;
+const maxParametersBytes = 10 * 1024;
 const modes = ['All', 'ExactCount'];
 
-export function validateDeviceClaim(claim: DeviceClaim | undefined, field: string): FieldError[] {
-  const { constraints = [], config = [] } = claim ?? {};
-  const requests = claim?.requests ?? [];
+/** Checks references to the requests of a claim: `request` or `request/subrequest`. */
+export function requestNamesValidator(claim: DeviceClaim | undefined) {
   const names = new Set(
-    requests.flatMap(({ name, firstAvailable }) => [
+    (claim?.requests ?? []).flatMap(({ name, firstAvailable }) => [
       name,
       ...(firstAvailable ?? []).map((one) => `${name}/${one.name}`),
     ]),
   );
-  const known = (list: readonly string[] | undefined, here: string): FieldError[] => [
-    ...each(here, list, (name, at) =>
-      names.has(name)
-        ? []
-        : [
-            fieldInvalid(
-              at,
-              name,
-              "must be the name of a request in the claim or the name of a request and a subrequest separated by '/'",
-            ),
-          ],
-    ),
+  const detail =
+    "must be the name of a request in the claim or the name of a request and a subrequest separated by '/'";
+  const one = (name: string, field: string) => (names.has(name) ? [] : [fieldInvalid(field, name, detail)]);
+  const list = (all: readonly string[] | undefined, field: string) => [
+    ...each(field, all, one),
     ...unique(
-      list,
+      all,
       (name) => name,
-      (index) => `${here}[${index}]`,
+      (index) => `${field}[${index}]`,
     ),
   ];
+  return { one, list };
+}
+
+export function claimWarnings(claim: DeviceClaim | undefined, field: string): string[] {
+  const ignoredValues = (wanted: Wanted | undefined, here: string) =>
+    each(`${here}.tolerations`, wanted?.tolerations, ({ operator, value }, at) =>
+      operator === 'Exists' && value ? [fieldInvalid(`${at}.value`, value, 'must be empty for operator `Exists`')] : [],
+    );
+  return asWarnings([
+    ...each(`${field}.requests`, claim?.requests, ({ exactly, firstAvailable }, here) => [
+      ...ignoredValues(exactly, `${here}.exactly`),
+      ...each(`${here}.firstAvailable`, firstAvailable, ignoredValues),
+    ]),
+    ...each(`${field}.constraints`, claim?.constraints, ({ matchAttribute, distinctAttribute }, here) => [
+      ...(matchAttribute ? validateFullAttributeName(`${here}.matchAttribute`, matchAttribute) : []),
+      ...(matchAttribute && distinctAttribute
+        ? [fieldWrong(`${here}.distinctAttribute`, 'is ignored beside matchAttribute')]
+        : []),
+    ]),
+    ...each(`${field}.config`, claim?.config, checkConfigSize),
+  ]);
+}
+
+export function checkConfigSize({ opaque }: DeviceClaimConfiguration, field: string): FieldError[] {
+  const isLong = Buffer.byteLength(JSON.stringify(opaque?.parameters ?? {})) > maxParametersBytes;
+  return isLong ? [fieldTooLong(`${field}.opaque.parameters`, maxParametersBytes)] : [];
+}
+
+export function validateDeviceClaim(claim: DeviceClaim | undefined, field: string): FieldError[] {
+  const { constraints = [], config = [] } = claim ?? {};
+  const requests = claim?.requests ?? [];
+  const known = requestNamesValidator(claim).list;
   return [
     ...atMost(`${field}.requests`, requests, maxItems),
     ...each(`${field}.requests`, requests, validateRequest),
@@ -56,9 +82,13 @@ export function validateDeviceClaim(claim: DeviceClaim | undefined, field: strin
     ...atMost(`${field}.constraints`, constraints, maxItems),
     ...each(`${field}.constraints`, constraints, ({ requests: list, matchAttribute, distinctAttribute }, here) => [
       ...known(list, `${here}.requests`),
+      ...matches(`${here}.matchAttribute`, matchAttribute, validQualifiedName),
+      ...(distinctAttribute && !matchAttribute
+        ? validateFullAttributeName(`${here}.distinctAttribute`, distinctAttribute)
+        : []),
       ...(matchAttribute || distinctAttribute
-        ? matches(`${here}.matchAttribute`, matchAttribute, validQualifiedName)
-        : [fieldRequired(`${here}.matchAttribute`)]),
+        ? []
+        : [fieldRequired(here, 'exactly one of "matchAttribute" or "distinctAttribute" is required')]),
     ]),
     ...atMost(`${field}.config`, config, maxItems),
     ...each(`${field}.config`, config, (one, here) => [
@@ -115,14 +145,17 @@ function validateExactly(wanted: Wanted, field: string): FieldError[] {
   if (allocationMode === 'All' && count !== 0) {
     errors.push(fieldInvalid(`${field}.count`, count, "must not be specified when allocationMode is 'All'"));
   }
+  return [...errors, ...validateTolerations(wanted.tolerations, `${field}.tolerations`)];
+}
+
+export function validateTolerations(tolerations: readonly DeviceToleration[] | undefined, field: string): FieldError[] {
   return [
-    ...errors,
-    ...atMost(`${field}.tolerations`, wanted.tolerations, maxTolerations),
-    ...each(`${field}.tolerations`, wanted.tolerations, ({ key, operator, value, effect }, here) => [
+    ...atMost(field, tolerations, maxTolerations),
+    ...each(field, tolerations, ({ key, operator, value, effect }, here) => [
       ...matches(`${here}.key`, key, validQualifiedName),
       ...requiredOneOf(`${here}.operator`, operator, ['Equal', 'Exists']),
       ...matches(`${here}.value`, value, validLabelValue),
-      ...oneOf(`${here}.effect`, effect, ['NoExecute', 'NoSchedule', 'None']),
+      ...oneOf(`${here}.effect`, effect || undefined, taintEffects),
     ]),
   ];
 }

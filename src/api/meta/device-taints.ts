@@ -1,0 +1,47 @@
+/** Device taints and tolerations, as the scheduler and the eviction controller both apply them. Pure. */
+import type { DeviceTaint, DeviceTaintRule, DeviceToleration } from '../generated/types/resource-v1.ts';
+
+/** API servers before Kubernetes 1.37 do not serve it. */
+export const deviceTaintRules = { group: 'resource.k8s.io', version: 'v1', resource: 'devicetaintrules' } as const;
+
+export interface DeviceName {
+  readonly driver: string;
+  readonly pool: string;
+  readonly device: string;
+}
+
+export const deviceId = ({ driver, pool, device }: DeviceName): string => `${driver}/${pool}/${device}`;
+
+/** An empty key or effect matches every key or effect. */
+export function toleratesDeviceTaint({ key, operator, value, effect }: DeviceToleration, taint: DeviceTaint): boolean {
+  if ((effect && effect !== taint.effect) || (key && key !== taint.key)) return false;
+  return operator === 'Exists' || (value ?? '') === (taint.value ?? '');
+}
+
+/** An unknown effect counts as `None`, because a newer API server may have accepted it. */
+export function preventsAllocation(taint: DeviceTaint, tolerations: readonly DeviceToleration[] = []): boolean {
+  if (taint.effect !== 'NoSchedule' && taint.effect !== 'NoExecute') return false;
+  return !tolerations.some((toleration) => toleratesDeviceTaint(toleration, taint));
+}
+
+/** An empty selector selects every device, an absent one none. */
+export function ruleSelects({ spec: { deviceSelector } }: DeviceTaintRule, name: DeviceName): boolean {
+  if (!deviceSelector) return false;
+  const { driver = name.driver, pool = name.pool, device = name.device } = deviceSelector;
+  return driver === name.driver && pool === name.pool && device === name.device;
+}
+
+/** Rules indexed by pool: health monitors write one for each device, so there may be thousands. */
+export class TaintRules {
+  readonly #byPool: ReadonlyMap<string | undefined, readonly DeviceTaintRule[]>;
+
+  constructor(rules: readonly DeviceTaintRule[] = []) {
+    this.#byPool = Map.groupBy(rules, ({ spec }) => spec.deviceSelector?.pool);
+  }
+
+  selecting(name: DeviceName): DeviceTaintRule[] {
+    if (this.#byPool.size === 0) return [];
+    const candidates = [...(this.#byPool.get(name.pool) ?? []), ...(this.#byPool.get(undefined) ?? [])];
+    return candidates.filter((rule) => ruleSelects(rule, name));
+  }
+}
