@@ -3,7 +3,7 @@ import type { ResourceQuota } from '../generated/types/core-v1.ts';
 import { compareQuantities } from '../meta/quantity.ts';
 import type { KubernetesObject } from '../types.ts';
 import { type Amounts, add, describeAmounts, formatAmounts, growth, mask, parseAmounts, zero } from './amounts.ts';
-import type { Evaluator, QuotaWrite } from './evaluator.ts';
+import type { Evaluator, QuotaContext, QuotaWrite } from './evaluator.ts';
 import { scopesOf } from './scopes.ts';
 
 export class QuotaRefusal extends Error {}
@@ -26,17 +26,18 @@ export function planCharge(
   evaluator: Evaluator,
   write: QuotaWrite,
   nowMs: number,
+  context?: QuotaContext,
 ): ChargedQuota[] {
   const { object, old, subresource } = write;
   const matching = quotas.filter((quota) => quota.status?.hard && quotaMatches(quota, evaluator, object));
   for (const quota of matching) checkMeasurable(quota, evaluator, object);
   if (matching.length === 0) return [];
-  const usage = evaluator.usage(object, nowMs);
+  const usage = evaluator.usage(object, nowMs, context);
   const negative = Object.keys(usage).filter((name) => usage[name]!.nanos < 0n);
   if (negative.length > 0) {
     throw new QuotaRefusal(`quota usage is negative for resource(s): ${negative.sort().join(',')}`);
   }
-  const delta = old ? growth(usage, evaluator.usage(old, nowMs)) : usage;
+  const delta = old ? growth(usage, evaluator.usage(old, nowMs, context)) : usage;
   return matching.flatMap((quota) => {
     // An object that comes into the scope of a quota counts with all that it uses.
     const added = withoutZeros(old && quotaMatches(quota, evaluator, old) ? delta : usage);

@@ -1,10 +1,15 @@
-/** ResourceClaims: how many, and devices by class. */
+/** ResourceClaims: how many, and their devices by class and by the class's extended resource names. */
 import type { ResourceClaim } from '../generated/types/resource-v1.ts';
-import { one, times } from './amounts.ts';
-import type { Evaluator } from './evaluator.ts';
+import { canBeDeviceResource, extendedClaimOwner } from '../meta/class-resources.ts';
+import { deviceClassResourcePrefix } from '../meta/extended-resources.ts';
+import type { KubernetesObject } from '../types.ts';
+import { type Amounts, growth, one, times } from './amounts.ts';
+import type { Evaluator, QuotaContext } from './evaluator.ts';
+import { podEvaluator } from './pods.ts';
 
 const countName = 'count/resourceclaims.resource.k8s.io';
 const suffix = '.deviceclass.resource.k8s.io/devices';
+const requests = 'requests.';
 /** Of one claim; a request for all counts with as many. */
 const maxDevices = 32;
 
@@ -16,12 +21,16 @@ interface Asked {
 
 export const resourceClaimEvaluator: Evaluator = {
   handles: ({ operation, subresource }) => operation === 'CREATE' && subresource === undefined,
-  counts: (resource) => resource === countName || resource.endsWith(suffix),
+  counts: (resource) =>
+    resource === countName ||
+    resource.endsWith(suffix) ||
+    (resource.startsWith(requests) && canBeDeviceResource(resource.slice(requests.length))),
   inScope: () => false,
-  usage(object) {
+  usage(object, nowMs, context) {
+    const claim = object as unknown as ResourceClaim;
     const devices = new Map<string, number>();
     const add = (name: string, count: number) => devices.set(name, (devices.get(name) ?? 0) + count);
-    for (const { exactly, firstAvailable } of (object as unknown as ResourceClaim).spec?.devices?.requests ?? []) {
+    for (const { exactly, firstAvailable } of claim.spec?.devices?.requests ?? []) {
       if (exactly) add(exactly.deviceClassName, countOf(exactly));
       // One of them will be chosen: of each class the most that it could be.
       const alternatives = new Map<string, number>();
@@ -32,9 +41,38 @@ export const resourceClaimEvaluator: Evaluator = {
       for (const [name, count] of alternatives) add(name, count);
     }
     const byClass = [...devices].map(([name, count]) => [`${name}${suffix}`, times(count)]);
-    return { [countName]: one, ...Object.fromEntries(byClass) };
+    const extended = growth(byResourceName(devices, context), context ? chargedToPod(claim, nowMs, context) : {});
+    return { [countName]: one, ...Object.fromEntries(byClass), ...extended };
   },
 };
+
+function byResourceName(devices: ReadonlyMap<string, number>, context: QuotaContext | undefined): Amounts {
+  const counts = new Map<string, number>();
+  for (const [className, count] of devices) {
+    for (const name of [
+      deviceClassResourcePrefix + className,
+      context?.deviceClass(className)?.spec?.extendedResourceName,
+    ])
+      if (name) counts.set(name, (counts.get(name) ?? 0) + count);
+  }
+  return Object.fromEntries([...counts].map(([name, count]) => [requests + name, times(count)]));
+}
+
+/**
+ * The claim for a pod's extended resources must not count them again. Anybody can write its annotation, so a pod covers
+ * only one claim: the one that its status names, or its only one while it is unbound.
+ */
+function chargedToPod(claim: ResourceClaim, nowMs: number, context: QuotaContext): Amounts {
+  const owner = extendedClaimOwner(claim);
+  const pod = owner && context.pod(owner.name);
+  if (!owner || !pod || pod.metadata?.uid !== owner.uid) return {};
+  const named = pod.status?.extendedResourceClaimStatus?.resourceClaimName;
+  const isRival = (other: ResourceClaim) =>
+    other.metadata?.name !== claim.metadata?.name && extendedClaimOwner(other)?.uid === owner.uid;
+  const isCovered =
+    (named !== undefined && named === claim.metadata?.name) || (!pod.spec?.nodeName && !context.claims().some(isRival));
+  return isCovered ? podEvaluator.usage(pod as KubernetesObject, nowMs) : {};
+}
 
 function countOf({ allocationMode, count }: Asked): number {
   return allocationMode === 'All' ? maxDevices : (count ?? 1);

@@ -1,5 +1,6 @@
 /** What objects of a resource count with in ResourceQuotas (Kubernetes, "Resource Quotas"). */
-import type { ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
+import type { Pod, ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
+import type { DeviceClass, ResourceClaim } from '../generated/types/resource-v1.ts';
 import type { KubernetesObject } from '../types.ts';
 import { type Amounts, one } from './amounts.ts';
 import { claimEvaluator } from './claims.ts';
@@ -14,12 +15,19 @@ export interface QuotaWrite {
   readonly old: KubernetesObject | undefined;
 }
 
+/** Other objects on which the usage of a ResourceClaim depends. Pods and claims are those of its namespace. */
+export interface QuotaContext {
+  deviceClass(name: string): DeviceClass | undefined;
+  pod(name: string): Pod | undefined;
+  claims(): readonly ResourceClaim[];
+}
+
 export interface Evaluator {
   /** Whether such a write can change what is used. */
   handles(write: QuotaWrite): boolean;
   /** Of the resources that a quota limits those that objects of this kind use. */
   counts(resource: string): boolean;
-  usage(object: KubernetesObject, nowMs: number): Amounts;
+  usage(object: KubernetesObject, nowMs: number, context?: QuotaContext): Amounts;
   inScope(selector: ScopedResourceSelectorRequirement, object: KubernetesObject): boolean;
   /** Why the object cannot be measured by a quota for these resources. */
   problem?(object: KubernetesObject, resources: readonly string[]): string | undefined;

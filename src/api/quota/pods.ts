@@ -1,6 +1,7 @@
 /** Pods: how many, and what they request and are limited to while they may still run. */
 import type { Pod, PodAffinityTerm, ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
 import { qosClass } from '../kinds/pod/qos.ts';
+import { deviceClassResourcePrefix } from '../meta/extended-resources.ts';
 import type { KubernetesObject } from '../types.ts';
 import { type Amounts, one } from './amounts.ts';
 import type { Evaluator, QuotaWrite } from './evaluator.ts';
@@ -67,7 +68,7 @@ export const podEvaluator: Evaluator = {
 function isQuotaRequest(resource: string): boolean {
   if (!resource.startsWith('requests.')) return false;
   const name = resource.slice('requests.'.length);
-  if (name.startsWith(hugePages)) return true;
+  if (name.startsWith(hugePages) || name.startsWith(deviceClassResourcePrefix)) return true;
   return name.includes('/') && !/(^|\.)kubernetes\.io\//.test(name);
 }
 

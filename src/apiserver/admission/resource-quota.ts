@@ -3,12 +3,13 @@
  * were when it was found to fit: so no quota is ever exceeded, through however many masters, and nothing is charged for what is not written.
  * What deletions give back is found out by the controller.
  */
-import type { ResourceQuota } from '../../api/generated/types/core-v1.ts';
+import type { Pod, ResourceQuota } from '../../api/generated/types/core-v1.ts';
+import type { DeviceClass, ResourceClaim } from '../../api/generated/types/resource-v1.ts';
 import { planCharge, QuotaRefusal } from '../../api/quota/charge.ts';
-import { evaluatorFor, type QuotaWrite } from '../../api/quota/evaluator.ts';
+import { evaluatorFor, type QuotaContext, type QuotaWrite } from '../../api/quota/evaluator.ts';
 import { ApiError } from '../../api/status.ts';
 import { encodeForStorage } from '../../api/storage-codec.ts';
-import type { KubernetesObject } from '../../api/types.ts';
+import { type KubernetesObject, resources } from '../../api/types.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Store } from '../../store/types.ts';
 import { forbidden } from '../errors.ts';
@@ -62,7 +63,7 @@ async function planPart(
   const attempt = (): TransactionPart => {
     const { items } = store.range(collectionRange(resourceQuotas, namespace));
     const quotas = items.map((item) => decodeShared(recordOf(item)) as KubernetesObject & ResourceQuota);
-    const charged = planCharge(quotas, evaluator, write, nowMs);
+    const charged = planCharge(quotas, evaluator, write, nowMs, contextOf(store, namespace));
     return {
       compare: charged.map(({ quota }) => {
         const item = items[quotas.indexOf(quota as KubernetesObject & ResourceQuota)]!;
@@ -90,6 +91,16 @@ async function planPart(
     if (error instanceof QuotaRefusal) throw forbidden(definition, name, error.message);
     throw error;
   }
+}
+
+function contextOf(store: QuotaStore, namespace: string): QuotaContext {
+  const read = <T>(range: Parameters<QuotaStore['range']>[0]) =>
+    store.range(range).items.map((item) => decodeShared(recordOf(item)) as unknown as T);
+  return {
+    deviceClass: (name) => read<DeviceClass>({ key: objectKey(resources.deviceClasses, undefined, name) })[0],
+    pod: (name) => read<Pod>({ key: objectKey(resources.pods, namespace, name) })[0],
+    claims: () => read<ResourceClaim>(collectionRange(resources.resourceClaims, namespace)),
+  };
 }
 
 /** One after the other, by namespace: those that would only refuse each other need not try at the same time. */
