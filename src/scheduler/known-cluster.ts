@@ -17,6 +17,7 @@ import { Extenders } from './extenders/extenders.ts';
 import { SchedulerMetrics } from './metrics.ts';
 import { PluginTimes } from './plugin-times.ts';
 import type { Budget } from './plugins/default-preemption/victims.ts';
+import { usesDeviceClass } from './plugins/dynamic-resources/device-view.ts';
 import { KnownDevices } from './plugins/dynamic-resources/known-devices.ts';
 import { KnownVolumes } from './plugins/volume-binding/known-volumes.ts';
 import { isFinished, keepsSpec, PodReader, podKey, toNodeFacts } from './pod-info.ts';
@@ -31,9 +32,11 @@ export interface KnownClusterOptions {
 
 /** Who decides on what is known here. */
 export interface Decides {
-  readonly client: Pick<ApiClient, 'bind' | 'get' | 'update'>;
+  readonly client: Pick<ApiClient, 'bind' | 'get' | 'create' | 'update' | 'patch' | 'delete'>;
   /** Called when there may be something to decide. */
   wake(): void;
+  /** Records an event on the pod. */
+  record?(pod: Pod, type: 'Normal' | 'Warning', reason: string, message: string): void;
   /** Of a write that nobody waits for. */
   failed(error: unknown): void;
 }
@@ -61,6 +64,10 @@ export class KnownCluster {
     const client: Decides['client'] = {
       bind: (pod, nodeName) => this.#leading.client.bind(pod, nodeName),
       get: (resource, key) => this.#leading.client.get(resource, key),
+      create: (resource, object) => this.#leading.client.create(resource, object),
+      patch: (resource, key, type, patch, subresource) =>
+        this.#leading.client.patch(resource, key, type, patch, subresource),
+      delete: (resource, key, options) => this.#leading.client.delete(resource, key, options),
       update: (resource, object, subresource) => this.#leading.client.update(resource, object, subresource),
     };
     const rules = profiles({
@@ -72,12 +79,21 @@ export class KnownCluster {
       deviceBinder: {
         known: this.#devices,
         client,
+        clock,
+        podOf: (key) => this.pods.get(key),
+        record: (key, type, reason, message) => {
+          const pod = this.pods.get(key);
+          if (pod) this.#leading.record?.(pod, type, reason, message);
+        },
         isUnplaced: (key, uid) => this.core.waitingPod(key)?.uid === uid && !this.core.cluster.isPlaced(key),
         failed: (error) => this.#leading.failed(error),
       },
     });
     this.extenders = rules[0]?.extenders ?? new Extenders([]);
-    this.#reader = new PodReader((shape) => this.extenders.judgesNodesFor(shape));
+    // A pod that uses a DeviceClass may own a claim from an earlier attempt.
+    this.#reader = new PodReader(
+      (shape) => this.extenders.judgesNodesFor(shape) || usesDeviceClass(shape, this.#devices),
+    );
     const wake = () => this.#leader?.wake();
     this.core = new SchedulingCore({
       profiles: rules.map((one) => this.pluginTimes.measured(one)),
@@ -131,8 +147,7 @@ export class KnownCluster {
   #podChanged(pod: Pod, old?: Pod): void {
     const key = podKey(pod);
     const isOurs = this.core.serves(pod.spec?.schedulerName || schedulerName);
-    const needsDevices = isOurs && (pod.spec?.resourceClaims?.length ?? 0) > 0;
-    if (needsDevices) this.#devices.follow();
+    if (isOurs && (pod.spec?.resourceClaims?.length || pod.status?.extendedResourceClaimStatus)) this.#devices.follow();
     if (isFinished(pod)) this.#podGone(key);
     else if (pod.spec?.nodeName) {
       const shape = old && (this.core.waitingPod(key) ?? this.core.cluster.placed(key))?.shape;
@@ -140,10 +155,17 @@ export class KnownCluster {
       // Another replica's scheduler has bound it.
       if (!this.#leader) this.metrics.gone(key);
     } else if (!isOurs || pod.metadata?.deletionTimestamp) this.#podGone(key);
-    else if (needsDevices && !this.#devices.isKnown) void this.#onceDevicesAreKnown(key);
+    else this.#podWaits(pod);
+  }
+
+  #podWaits(pod: Pod): void {
+    const info = this.#reader.read(pod);
+    const needsDevices = info.shape.deviceClaims.length + info.shape.extendedRequests.length > 0;
+    if (needsDevices) this.#devices.follow();
+    if (needsDevices && !this.#devices.isKnown) void this.#onceDevicesAreKnown(info.key);
     else {
-      this.metrics.arrived(key);
-      this.core.setWaiting(this.#reader.read(pod), pod.status?.nominatedNodeName);
+      this.metrics.arrived(info.key);
+      this.core.setWaiting(info, pod.status?.nominatedNodeName);
     }
   }
 

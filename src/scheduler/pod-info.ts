@@ -6,7 +6,8 @@ import { toResources } from '../api/meta/pod-resources.ts';
 import { sameLabels } from '../api/meta/same-labels.ts';
 import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import { toAmounts } from './cluster/amounts.ts';
-import { claimsOf, readShape, relabelled } from './pod-shape.ts';
+import { claimsOf, readShape, relabelled, requiredFeaturesOf, volumeImagesOf } from './pod-shape.ts';
+import { resizedRequests } from './resized-requests.ts';
 import type { NodeFacts, PodInfo, PodShape } from './types.ts';
 
 /** Shapes that are remembered: one for each workload, or for each pod that is like no other. */
@@ -76,8 +77,10 @@ export class PodReader {
  * Nothing but its labels can give it another shape than it had, as when it is bound or its status changes. Its generation counts
  * other changes of the spec; older API servers give pods none.
  */
-export function keepsSpec({ metadata, spec }: Pod, old: Pod, shape: PodShape): boolean {
+export function keepsSpec(pod: Pod, old: Pod, shape: PodShape): boolean {
+  const { metadata, spec } = pod;
   if (!metadata?.generation || metadata.generation !== old.metadata?.generation) return false;
+  if (shape.isResizing || resizedRequests(pod)) return false;
   return (
     !spec?.resourceClaims?.length && metadata.ownerReferences?.find((owner) => owner.controller)?.uid === shape.ownerUid
   );
@@ -95,6 +98,7 @@ function shapeId(pod: Pod): string {
     ports?.filter((port) => port.hostPort),
     restartPolicy,
   ];
+  const resized = resizedRequests(pod);
   const rest = JSON.stringify([
     metadata?.namespace,
     metadata?.ownerReferences?.find((owner) => owner.controller)?.uid,
@@ -111,6 +115,9 @@ function shapeId(pod: Pod): string {
     spec?.topologySpreadConstraints,
     claimsOf(metadata?.name, spec),
     deviceClaimsOf(pod),
+    requiredFeaturesOf(spec),
+    volumeImagesOf(spec),
+    resized && [...resized],
   ]);
   return JSON.stringify(metadata?.labels ?? {}) + afterLabels + rest;
 }
@@ -135,6 +142,7 @@ export function toNodeFacts({ metadata, spec, status }: Node): NodeFacts {
     labels: metadata?.labels ?? {},
     taints: spec?.taints ?? [],
     unschedulable: spec?.unschedulable ?? false,
+    declaredFeatures: status?.declaredFeatures ?? [],
     maxPods: allocatable.get('pods') ?? Number.POSITIVE_INFINITY,
     allocatable: toAmounts(allocatable),
     images,

@@ -1,13 +1,15 @@
 /** What decisions need of a pod, parsed: selectors as requirements, terms with their matchers, defaults filled in. */
 import type { Pod, PodAffinityTerm, TopologySpreadConstraint } from '../api/generated/types/core-v1.ts';
 import type { LabelSelector } from '../api/generated/types/meta-v1.ts';
+import { canBeDeviceResource } from '../api/meta/class-resources.ts';
 import { deviceClaimsOf } from '../api/meta/device-claims.ts';
 import { fromLabelSelector, type LabelRequirement, type LabelRequirements } from '../api/meta/label-selector.ts';
 import { claimNameOf } from '../api/meta/pod-claims.ts';
-import { podRequests } from '../api/meta/pod-resources.ts';
+import { podRequests, toResources } from '../api/meta/pod-resources.ts';
 import { toAmounts } from './cluster/amounts.ts';
 import { marksOf, type PodMatcher, selectedPods } from './cluster/matcher.ts';
-import type { AffinityTerm, ClaimUse, HostPort, Labels, PodShape, SpreadConstraint } from './types.ts';
+import { resizedRequests } from './resized-requests.ts';
+import type { AffinityTerm, ClaimUse, ExtendedRequest, HostPort, Labels, PodShape, SpreadConstraint } from './types.ts';
 
 /** Of pods that name none. */
 export const schedulerName = 'default-scheduler';
@@ -25,7 +27,8 @@ export function readShape(pod: Pod, id: string): PodShape {
   const namespace = metadata?.namespace ?? '';
   const labels = metadata?.labels ?? {};
   const { uid: ownerUid, kind: ownerKind = '' } = metadata?.ownerReferences?.find((owner) => owner.controller) ?? {};
-  const requests = toAmounts(podRequests(spec));
+  const resized = resizedRequests(pod);
+  const requests = toAmounts(resized ?? podRequests(spec));
   const { nodeAffinity, podAffinity, podAntiAffinity } = spec.affinity ?? {};
   const required = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   const tolerations = spec.tolerations ?? [];
@@ -47,7 +50,10 @@ export function readShape(pod: Pod, id: string): PodShape {
     requests,
     scoredUse: { cpu: requests.cpu || assumedCpuMillicores, memory: requests.memory || assumedMemoryBytes },
     hostPorts: hostPorts(spec),
-    images: [...(spec.initContainers ?? []), ...spec.containers].flatMap(({ image }) => (image ? [image] : [])),
+    images: [
+      ...[...(spec.initContainers ?? []), ...spec.containers].flatMap(({ image }) => (image ? [image] : [])),
+      ...volumeImagesOf(spec),
+    ],
     nodeSelector: fromLabelSelector({ matchLabels: spec.nodeSelector ?? {} })!,
     requiredNodes: required?.nodeSelectorTerms,
     preferredNodes: nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [],
@@ -66,6 +72,9 @@ export function readShape(pod: Pod, id: string): PodShape {
     softSpread: constraints(false),
     claims: claimsOf(metadata?.name, spec),
     deviceClaims: deviceClaimsOf(pod),
+    extendedRequests: requests.others.size > 0 ? extendedRequestsOf(spec) : [],
+    requiredFeatures: requiredFeaturesOf(spec),
+    isResizing: resized !== undefined,
     nodesId: JSON.stringify([spec.nodeSelector, required]),
     tolerationsId: JSON.stringify(tolerations),
   };
@@ -102,6 +111,32 @@ export function claimsOf(podName: string | undefined, spec: Pick<Spec, 'volumes'
     const name = claimNameOf(podName, volume);
     return name === undefined ? [] : [{ name, isEphemeral: volume.ephemeral !== undefined }];
   });
+}
+
+export function volumeImagesOf(spec: Spec | undefined): string[] {
+  return spec?.volumes?.flatMap(({ image }) => image?.reference ?? []) ?? [];
+}
+
+function extendedRequestsOf({ initContainers = [], containers }: Spec): ExtendedRequest[] {
+  return [...initContainers, ...containers].flatMap(({ resources, restartPolicy }, container) => {
+    const isInit = container < initContainers.length && restartPolicy !== 'Always';
+    const amounts = toResources(resources?.requests);
+    return [...amounts.keys()]
+      .sort()
+      .map((resource, position) => ({ resource, count: amounts.get(resource)!, container, position, isInit }))
+      .filter(({ resource, count }) => count > 0 && canBeDeviceResource(resource));
+  });
+}
+
+const restartsAll = ({ restartPolicyRules }: Spec['containers'][number]) =>
+  restartPolicyRules?.some(({ action }) => action === 'RestartAllContainers');
+
+export function requiredFeaturesOf(spec: Spec | undefined): string[] {
+  const features: string[] = [];
+  if (spec?.containers.some(restartsAll) || spec?.initContainers?.some(restartsAll))
+    features.push('RestartAllContainersOnContainerExits');
+  if (spec?.hostNetwork && spec.hostUsers === false) features.push('UserNamespacesHostNetworkSupport');
+  return features;
 }
 
 /** Without namespaces the term means the namespace of the pod that has it; an empty namespace selector means all. */

@@ -23,6 +23,10 @@ export class Reports {
     this.#logger = logger;
   }
 
+  record(pod: Pod, type: 'Normal' | 'Warning', reason: string, message: string): void {
+    if (!this.#context.signal.aborted) this.#eventsOf(pod).record(pod, type, reason, message);
+  }
+
   placed(pod: Pod, nodeName: string): void {
     const { namespace, name } = pod.metadata!;
     this.#eventsOf(pod).record(pod, 'Normal', 'Scheduled', `Successfully assigned ${namespace}/${name} to ${nodeName}`);

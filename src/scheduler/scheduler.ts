@@ -127,7 +127,8 @@ class Scheduler {
       if (!signal.aborted)
         this.#logger.warn({ error: String(error) }, 'a claim was not changed; its pod is tried again later');
     };
-    if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), failed }))) return;
+    const record = this.#reports.record.bind(this.#reports);
+    if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), record, failed }))) return;
     this.#logger.info({ nodes: this.#known.nodes.size, waiting: this.#core.queue.size.active }, 'scheduling begins');
     // Not by a race with one promise for all turns: it would keep something of each.
     const stop = () => {

@@ -20,6 +20,18 @@ export interface ClaimUse {
   readonly isEphemeral: boolean;
 }
 
+/** What one container requests of a resource that a DeviceClass may provide. */
+export interface ExtendedRequest {
+  readonly resource: string;
+  readonly count: number;
+  /** Index of the container, with init containers first. */
+  readonly container: number;
+  /** Index of the resource among the container's sorted requests. */
+  readonly position: number;
+  /** It ends before the next container starts. A sidecar does not. */
+  readonly isInit: boolean;
+}
+
 export interface HostPort {
   readonly protocol: string;
   readonly ip: string;
@@ -83,6 +95,11 @@ export interface PodShape {
   readonly claims: readonly ClaimUse[];
   /** ResourceClaims of its namespace. */
   readonly deviceClaims: readonly DeviceClaimUse[];
+  readonly extendedRequests: readonly ExtendedRequest[];
+  /** What a node must list in `status.declaredFeatures`. */
+  readonly requiredFeatures: readonly string[];
+  /** `requests` differ from the spec, because a resize is not complete. */
+  readonly isResizing: boolean;
   /** Texts that stand for the node selector with the required affinity, and for the tolerations. */
   readonly nodesId: string;
   readonly tolerationsId: string;
@@ -112,6 +129,7 @@ export interface NodeFacts {
   readonly labels: Labels;
   readonly taints: readonly Taint[];
   readonly unschedulable: boolean;
+  readonly declaredFeatures: readonly string[];
   readonly allocatable: Amounts;
   /** How many pods it takes. */
   readonly maxPods: number;

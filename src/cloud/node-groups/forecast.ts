@@ -17,6 +17,9 @@ import { endsSoon } from './pods.ts';
 /** Longer than any pod backs off. */
 const backoffMs = 60_000;
 
+/** Of the features that scheduling depends on, those that a new machine's agent will declare. */
+const featuresOfNewNodes = ['RestartAllContainersOnContainerExits'];
+
 export interface Surroundings {
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
@@ -106,7 +109,7 @@ export class Forecast {
       const its = { namespace, name: `${name}-${nodeName}`, uid: `${uid}-${nodeName}`, labels: metadata?.labels };
       this.#core.setBound(this.#reader.read({ metadata: its, spec: { ...spec, nodeName } }));
     }
-    this.#core.setNode(toNodeFacts(node));
+    this.reopen(node);
   }
 
   remove(name: string): void {
@@ -119,7 +122,9 @@ export class Forecast {
     this.#core.setNode({ ...toNodeFacts(node), unschedulable: true });
   }
   reopen(node: Node): void {
-    this.#core.setNode(toNodeFacts(node));
+    const facts = toNodeFacts(node);
+    const isUndeclared = this.#young.has(facts.name) && facts.declaredFeatures.length === 0;
+    this.#core.setNode(isUndeclared ? { ...facts, declaredFeatures: featuresOfNewNodes } : facts);
   }
 
   podsOn(node: string): readonly PodInfo[] {
@@ -184,6 +189,8 @@ export class Forecast {
       storageClass: (name) => volumes.storageClass(name),
       canMount: (node, driver) => isYoung(node) || volumes.canMount(node, driver),
       volumeLimit: (node, driver) => volumes.volumeLimit(node, driver),
+      lacksDriver: (node, driver) => !isYoung(node) && volumes.lacksDriver(node, driver),
+      freeBytes: (className, node) => volumes.freeBytes(className, node),
       free: (className) => volumes.free(className),
       isTaken: (volume, claim) => volumes.isTaken(volume, claim),
       hasRoom: (claim, storageClass, node, ...rest) =>

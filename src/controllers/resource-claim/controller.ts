@@ -1,7 +1,13 @@
 /** Makes the ResourceClaims that pods ask for by a template, and takes devices back when the last pod of a claim is done. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { ResourceClaim, ResourceClaimTemplate } from '../../api/generated/types/resource-v1.ts';
-import { allocationFinalizer, consumersOf, deviceClaimsOf, isPodConsumer } from '../../api/meta/device-claims.ts';
+import {
+  allocationFinalizer,
+  claimNamesOf,
+  consumersOf,
+  deviceClaimsOf,
+  isPodConsumer,
+} from '../../api/meta/device-claims.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -17,8 +23,13 @@ const none: readonly string[] = [];
 
 /** Keys of its claims, or of its templates. */
 function named(pod: Pod, what: 'name' | 'template'): readonly string[] {
+  const names = what === 'name' ? claimNamesOf(pod) : templatesOf(pod);
+  return names.length === 0 ? none : names.map((name) => `${pod.metadata?.namespace}/${name}`);
+}
+
+function templatesOf(pod: Pod): readonly string[] {
   const uses = deviceClaimsOf(pod);
-  return uses.length === 0 ? none : uses.flatMap((use) => (use[what] ? `${pod.metadata?.namespace}/${use[what]}` : []));
+  return uses.length === 0 ? none : uses.flatMap(({ template }) => template ?? []);
 }
 
 export function claimTemplateController(context: ControllerContext): Runnable {

@@ -9,6 +9,7 @@ export class NodeEntry implements NodeInfo {
   labels: Labels = {};
   taints: NodeInfo['taints'] = [];
   unschedulable = false;
+  declaredFeatures: readonly string[] = [];
   allocatable: Amounts = noAmounts;
   maxPods = 0;
   images: NodeInfo['images'] = new Map();
@@ -33,13 +34,22 @@ export class NodeEntry implements NodeInfo {
     table.clear(slot);
   }
 
-  /** `kind`: it is new, or another one by labels, taints or cordon. `size`: it has more or less to give. */
+  /** `kind`: it is new, or another one by labels, taints, cordon or features. `size`: it has more or less to give. */
   setFacts(facts: NodeFacts): 'none' | 'size' | 'kind' {
-    const { labels, taints, unschedulable, allocatable, maxPods, images } = facts;
-    const kind = JSON.stringify([labels, taints, unschedulable]);
+    const { labels, taints, unschedulable, declaredFeatures, allocatable, maxPods, images } = facts;
+    const kind = JSON.stringify([labels, taints, unschedulable, declaredFeatures]);
     const size = JSON.stringify([allocatable.cpu, allocatable.memory, [...allocatable.others], maxPods]);
     const change = !this.exists || kind !== this.#kind ? 'kind' : size !== this.#size ? 'size' : 'none';
-    Object.assign(this, { labels, taints, unschedulable, allocatable, maxPods, images, exists: true });
+    Object.assign(this, {
+      labels,
+      taints,
+      unschedulable,
+      declaredFeatures,
+      allocatable,
+      maxPods,
+      images,
+      exists: true,
+    });
     this.#kind = kind;
     this.#size = size;
     this.#note();

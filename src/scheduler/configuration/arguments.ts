@@ -29,8 +29,8 @@ export interface PluginArguments {
       readonly whenUnsatisfiable: string;
     }[];
   };
-  readonly VolumeBinding?: { readonly bindTimeoutSeconds?: number };
-  readonly DynamicResources?: { readonly filterTimeout?: string };
+  readonly VolumeBinding?: { readonly bindTimeoutSeconds?: number; readonly shape?: readonly ShapePoint[] };
+  readonly DynamicResources?: { readonly filterTimeout?: string; readonly bindingTimeout?: string };
   readonly DefaultPreemption?: {
     readonly minCandidateNodesPercentage?: number;
     readonly minCandidateNodesAbsolute?: number;
@@ -97,8 +97,11 @@ const argumentFields: Readonly<Record<string, Fields>> = {
       }),
     ),
   },
-  VolumeBinding: { bindTimeoutSeconds: field({ type: 'number', min: 0, max: maxTimeoutSeconds }) },
-  DynamicResources: { filterTimeout: field(text) },
+  VolumeBinding: {
+    bindTimeoutSeconds: field({ type: 'number', min: 0, max: maxTimeoutSeconds }),
+    shape: field(points),
+  },
+  DynamicResources: { filterTimeout: field(text), bindingTimeout: field(text) },
   DefaultPreemption: {
     minCandidateNodesPercentage: percent,
     minCandidateNodesAbsolute: field({ type: 'number', min: 0, max: largest }),
@@ -121,10 +124,16 @@ export function checkArguments(
   }
   const where = `${file}: arguments of ${plugin}`;
   const fields = { ...typeFields, ...argumentFields[plugin] };
-  const { filterTimeout } = checkFields(args, fields, { file: where, folder: '', onUnknown });
+  const { filterTimeout, bindingTimeout } = checkFields(args, fields, { file: where, folder: '', onUnknown });
   if (plugin === 'DynamicResources' && filterTimeout !== undefined && !(timeoutMsOf(String(filterTimeout)) >= 0))
     throw new ConfigError(
       `${where}: filterTimeout is ${JSON.stringify(filterTimeout)}, but must be a time such as 10s`,
+    );
+  if (plugin !== 'DynamicResources' || bindingTimeout === undefined) return;
+  const seconds = timeoutMsOf(String(bindingTimeout)) / 1_000;
+  if (!(seconds >= 1 && seconds <= maxTimeoutSeconds))
+    throw new ConfigError(
+      `${where}: bindingTimeout is ${JSON.stringify(bindingTimeout)}, but must be a time from 1s to ${maxTimeoutSeconds / 3_600}h`,
     );
 }
 
@@ -135,7 +144,7 @@ export function optionsOf(args: PluginArguments): PluginOptions {
     ...constraint,
     isHard: whenUnsatisfiable === 'DoNotSchedule',
   }));
-  const { filterTimeout } = args.DynamicResources ?? {};
+  const { filterTimeout, bindingTimeout } = args.DynamicResources ?? {};
   const balanced = args.NodeResourcesBalancedAllocation?.resources?.map(({ name }) => name);
   return {
     scoringStrategy: fit?.scoringStrategy,
@@ -147,6 +156,8 @@ export function optionsOf(args: PluginArguments): PluginOptions {
     ignorePreferredTermsOfExistingPods: affinity?.ignorePreferredTermsOfExistingPods,
     defaultConstraints: defaultingType === 'List' ? constraints : undefined,
     bindTimeoutSeconds: args.VolumeBinding?.bindTimeoutSeconds,
+    storageShape: args.VolumeBinding?.shape,
+    bindingTimeoutMs: bindingTimeout === undefined ? undefined : timeoutMsOf(bindingTimeout),
     filterTimeoutMs: filterTimeout === undefined ? undefined : timeoutMsOf(filterTimeout),
     minCandidateNodesPercentage: preemption?.minCandidateNodesPercentage,
     minCandidateNodesAbsolute: preemption?.minCandidateNodesAbsolute,

@@ -26,7 +26,7 @@ export type PreFiltered<State> =
 
 /** What happened in the cluster, for {@link Plugin.mayCure}. */
 export type ClusterEvent =
-  /** It is new, or its labels, taints, cordon or allocatable resources are. */
+  /** It is new, or its labels, taints, cordon, features or allocatable resources are. */
   | { readonly type: 'node-changed'; readonly node: NodeInfo }
   /** Its domains may be gone with it, and the pods on it count no more. */
   | { readonly type: 'node-gone' }
@@ -90,7 +90,7 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
   /** Filter: why the pod cannot run there. */
   filter?(pod: PodInfo, node: NodeInfo, state: State): Refusal | undefined;
   /**
-   * Promises that `filter` looks only at labels, taints and cordon of the node, and treats pods with the same text
+   * Promises that `filter` looks only at labels, taints, cordon and features of the node, and treats pods with the same text
    * alike. They share one answer for each node.
    */
   sharedBy?(pod: PodInfo): string;

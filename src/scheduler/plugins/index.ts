@@ -8,6 +8,7 @@ import { type DynamicResourcesOptions, dynamicResources } from './dynamic-resour
 import { imageLocality } from './image-locality/index.ts';
 import { type InterPodAffinityOptions, interPodAffinity } from './inter-pod-affinity/index.ts';
 import { nodeAffinity } from './node-affinity/index.ts';
+import { nodeDeclaredFeatures } from './node-declared-features/index.ts';
 import { nodeName } from './node-name/index.ts';
 import { nodePorts } from './node-ports/index.ts';
 import { balancedAllocation } from './node-resources/balanced-allocation.ts';
@@ -48,12 +49,19 @@ export function defaultPlugins(options: PluginOptions = {}): Enabled[] {
   return [
     { plugin: schedulingGates },
     { plugin: prioritySort },
-    { plugin: nodeUnschedulable },
     { plugin: nodeName },
+    { plugin: nodeUnschedulable },
     { plugin: taintToleration, weight: 3 },
     { plugin: nodeAffinity(options.addedAffinity), weight: 2 },
     { plugin: nodePorts },
-    { plugin: nodeResourcesFit(options.scoringStrategy, options.ignoredResources, options.ignoredResourceGroups) },
+    {
+      plugin: nodeResourcesFit(
+        options.scoringStrategy,
+        options.ignoredResources,
+        options.ignoredResourceGroups,
+        options.devices,
+      ),
+    },
     { plugin: volumeRestrictions(options.volumes) },
     { plugin: nodeVolumeLimits(options.volumes) },
     { plugin: volumeBinding(options) },
@@ -65,5 +73,6 @@ export function defaultPlugins(options: PluginOptions = {}): Enabled[] {
     { plugin: balancedAllocation(options.balancedResources) },
     { plugin: imageLocality },
     { plugin: defaultBinder(options.client) },
+    { plugin: nodeDeclaredFeatures },
   ];
 }

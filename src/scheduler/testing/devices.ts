@@ -3,6 +3,8 @@ import type {
   DeviceClaim,
   DeviceClass,
   DeviceRequest,
+  DeviceTaintRule,
+  DeviceTaintSelector,
   ExactDeviceRequest,
   ResourceClaim,
   ResourceSlice,
@@ -62,4 +64,10 @@ export function claimOf(
     metadata: { namespace: 'default', name },
     spec: { devices: { requests, ...more } },
   };
+}
+
+/** Its name and its taint's key are `broken`. */
+export function taintRule(effect: string, deviceSelector: DeviceTaintSelector | undefined): DeviceTaintRule {
+  const spec = { deviceSelector, taint: { key: 'broken', effect } };
+  return { apiVersion, kind: 'DeviceTaintRule', metadata: { name: 'broken' }, spec };
 }

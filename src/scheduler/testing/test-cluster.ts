@@ -12,6 +12,7 @@ type NodeParts = Pick<NonNullable<Node['spec']>, 'taints' | 'unschedulable'> & {
   labels?: Record<string, string>;
   allocatable?: Record<string, string>;
   images?: Record<string, number>;
+  declaredFeatures?: string[];
 };
 
 interface PodParts extends Partial<PodSpec> {
@@ -37,11 +38,12 @@ export class TestCluster {
     this.decider = new Decider(new Framework(plugins), this.cluster, this.nominations);
   }
 
-  node(name: string, { labels, allocatable, images, ...spec }: NodeParts = {}): void {
+  node(name: string, { labels, allocatable, images, declaredFeatures, ...spec }: NodeParts = {}): void {
     const facts = toNodeFacts({
       metadata: { name, labels: { 'kubernetes.io/hostname': name, ...labels } },
       spec,
       status: {
+        declaredFeatures,
         allocatable: { cpu: '2', memory: '4Gi', pods: '110', ...allocatable },
         images: Object.entries(images ?? {}).map(([image, sizeBytes]) => ({ names: [image], sizeBytes })),
       },

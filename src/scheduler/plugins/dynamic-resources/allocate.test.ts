@@ -1,21 +1,17 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ResourceClaim, ResourceSlice } from '../../../api/generated/types/resource-v1.ts';
-import { claimOf, driver, gpuClass, gpus, gpusOf } from '../../testing/devices.ts';
-import { allocate } from './allocate.ts';
-import { Effort } from './effort.ts';
-import { DevicePools } from './pools.ts';
-import { Selectors } from './selectors.ts';
+import { allocateOn } from '../../testing/allocate-on.ts';
+import { claimOf, driver, gpuClass, gpus, gpusOf, taintRule } from '../../testing/devices.ts';
 
 const node = { name: 'a', labels: { rack: 'r1' } };
 const sameModel = { constraints: [{ matchAttribute: `${driver}/model` }] };
 
 function allocations(claims: ResourceClaim[], slices: ResourceSlice[], taken: string[] = [], deviceClass = gpuClass) {
-  const pools = new DevicePools();
-  for (const slice of slices) pools.add(slice);
-  const isTaken = (id: string) => taken.includes(id.split('/').at(-1)!);
-  const stock = { ...pools.on(node), deviceClass: () => deviceClass, isTaken, selectors: new Selectors() };
-  return allocate(claims, stock, new Effort())?.allocations;
+  const allocated = [
+    { devices: { results: taken.map((device) => ({ request: 'other', driver, pool: 'a', device })) } },
+  ];
+  return allocateOn(node, claims, { slices, allocated, deviceClass });
 }
 
 /** `request=device` of all claims; undefined: they cannot have what they ask for. */
@@ -157,4 +153,67 @@ test('devices are found whenever some assignment meets all requests', () => {
     }),
     { seed: 17, numRuns: 300 },
   );
+});
+
+const firstOf = (request: ReturnType<typeof gpus>, world: Parameters<typeof allocateOn>[2]) =>
+  allocateOn(node, [claimOf('c', { one: request })], world)?.[0];
+const withDevices = (devices: ResourceSlice['spec']['devices'], spec = {}) => [gpusOf('a', [], { devices, ...spec })];
+
+test.each([
+  ['NoSchedule', {}, undefined],
+  ['NoExecute', { device: 'gpu-0' }, 'gpu-1'],
+  ['NoSchedule', { driver: 'other.example.com' }, 'gpu-0'],
+  ['NoSchedule', { pool: 'b' }, 'gpu-0'],
+  ['NoSchedule', undefined, 'gpu-0'],
+  ['None', {}, 'gpu-0'],
+])('beside a rule with the effect %s for %j a claim gets %s', (effect, selector, device) => {
+  const world = { slices: [gpusOf('a', ['x', 'x'])], rules: [taintRule(effect, selector)] };
+  expect(firstOf(gpus(1), world)?.devices?.results?.[0]?.device).toBe(device);
+});
+
+test('a toleration must match key, value and effect, and is copied into the result', () => {
+  const taint = { key: 'k', value: 'v', effect: 'NoSchedule' };
+  const slices = withDevices([{ name: 'd', taints: [taint] }]);
+  const tolerating = (toleration: object) => firstOf({ ...gpus(1), tolerations: [toleration] }, { slices });
+  expect(tolerating(taint)?.devices?.results?.[0]?.tolerations).toEqual([taint]);
+  for (const other of [{ key: 'x' }, { value: 'x' }, { effect: 'NoExecute' }])
+    expect(tolerating({ ...taint, ...other })).toBeUndefined();
+});
+
+test('a device names its own nodes, or binds to the chosen one; those with binding conditions come last', () => {
+  const here = { nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: ['a'] }] }] };
+  const remote = {
+    name: 'remote',
+    allNodes: true,
+    bindsToNode: true,
+    bindingConditions: ['A'],
+    bindingFailureConditions: ['F'],
+  };
+  const from = (...devices: (typeof remote | { name: string; nodeName: string })[]) =>
+    firstOf(gpus(1), { slices: withDevices(devices, { nodeName: undefined, perDeviceNodeSelection: true }) });
+  expect(from(remote, { name: 'far', nodeName: 'b' })).toMatchObject({
+    nodeSelector: here,
+    devices: { results: [{ device: 'remote', bindingConditions: ['A'], bindingFailureConditions: ['F'] }] },
+  });
+  expect(from(remote, { name: 'near', nodeName: 'a' })).toMatchObject({
+    nodeSelector: here,
+    devices: { results: [{ device: 'near' }] },
+  });
+});
+
+test('a pool that lacks a consumed counter is invalid', () => {
+  const slices = withDevices([{ name: 'd', consumesCounters: [{ counterSet: 's', counters: { c: { value: '1' } } }] }]);
+  expect(() => firstOf(gpus(1), { slices })).toThrow('invalid resource pools were encountered');
+});
+
+test('a device is never allocated both whole and in shares', () => {
+  const [whole, shared] = [false, true].map((allowMultipleAllocations) =>
+    withDevices([{ name: 'd', allowMultipleAllocations }]),
+  );
+  const sharedOnly = { ...gpus(1), selectors: [{ cel: { expression: 'device.allowMultipleAllocations' } }] };
+  const share = firstOf(sharedOnly, { slices: shared! })!;
+  expect(firstOf(sharedOnly, { slices: whole! })).toBeUndefined();
+  expect(firstOf(gpus(1), { slices: shared!, allocated: [share] })).toBeDefined();
+  expect(firstOf(gpus(1), { slices: whole!, allocated: [share] })).toBeUndefined();
+  expect(firstOf(gpus(1), { slices: shared!, allocated: [firstOf(gpus(1), { slices: whole! })!] })).toBeUndefined();
 });

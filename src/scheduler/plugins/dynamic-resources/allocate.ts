@@ -1,23 +1,36 @@
-/** From claims and the devices of a node to what each claim gets (Kubernetes API, `AllocationResult`). Pure. */
+/** From claims and the devices of a node to what each claim gets (Kubernetes API, `AllocationResult`). Pure but for random share IDs. */
 import type { NodeSelector, NodeSelectorRequirement } from '../../../api/generated/types/core-v1.ts';
 import type {
   AllocationResult,
   DeviceAllocationConfiguration,
   DeviceClass,
-  DeviceRequest,
+  DeviceRequestAllocationResult,
+  DeviceTaint,
   ExactDeviceRequest,
   ResourceClaim,
 } from '../../../api/generated/types/resource-v1.ts';
+import { alternativesOf } from '../../../api/meta/device-claims.ts';
+import { preventsAllocation, type TaintRules } from '../../../api/meta/device-taints.ts';
+import { formatQuantity } from '../../../api/meta/quantity.ts';
 import { keyOf } from '../../../client/object-cache.ts';
+import { type Share, shareOf } from './capacity.ts';
 import { AllocationError, type Effort } from './effort.ts';
-import type { NodeDevices, Offered } from './pools.ts';
+import { Ledger } from './ledger.ts';
+import { type NodeDevices, type Offered, placeOf } from './pools.ts';
 import { type Alternative, type Met, maxDevices, search } from './search.ts';
 import type { Selectors } from './selectors.ts';
+import type { SharedUsage, UsageView } from './usage.ts';
+
+export { alternativesOf };
 
 export interface Stock extends NodeDevices {
   /** Of a class that exists. */
   deviceClass(name: string): DeviceClass;
+  /** A claim has the whole device. */
   isTaken(id: string): boolean;
+  /** Absent: no device is shared. */
+  readonly shared?: SharedUsage;
+  readonly rules?: TaintRules;
   readonly selectors: Selectors;
 }
 
@@ -30,16 +43,12 @@ export interface Allocated {
 
 interface Wish extends Alternative {
   readonly deviceClass: DeviceClass;
+  readonly tolerations: ExactDeviceRequest['tolerations'];
   readonly preference: number;
 }
 
 /** Of `firstAvailable`. */
 const maxAlternatives = 8;
-
-/** Each under the name that results give it. */
-export function alternativesOf({ name, exactly, firstAvailable }: DeviceRequest): [string, ExactDeviceRequest][] {
-  return exactly ? [[name, exactly]] : (firstAvailable ?? []).map((one) => [`${name}/${one.name}`, one]);
-}
 
 /** Undefined: the node has not got what they ask for. @throws AllocationError */
 export function allocate(claims: readonly ResourceClaim[], stock: Stock, effort: Effort): Allocated | undefined {
@@ -47,7 +56,7 @@ export function allocate(claims: readonly ResourceClaim[], stock: Stock, effort:
   const requests = claims.flatMap((claim, index) =>
     wishesOf(claim, stock, effort).map((alternatives) => ({ claim: index, alternatives })),
   );
-  const met = search(requests, effort);
+  const met = search(requests, new Ledger(usageOf(stock)), effort);
   if (!met && stock.unsound.some(({ state }) => state === 'invalid'))
     throw new AllocationError('invalid resource pools were encountered');
   if (!met) return undefined;
@@ -55,6 +64,7 @@ export function allocate(claims: readonly ResourceClaim[], stock: Stock, effort:
     allocationOf(
       claim,
       met.filter((one) => one.claim === index),
+      stock,
     ),
   );
   return { allocations, preference: met.reduce((sum, { alternative }) => sum + alternative.preference, 0) };
@@ -62,19 +72,35 @@ export function allocate(claims: readonly ResourceClaim[], stock: Stock, effort:
 
 /** For each request its alternatives. */
 function wishesOf(claim: ResourceClaim, stock: Stock, effort: Effort): Wish[][] {
-  const whose = `claim ${keyOf(claim)}`;
+  const whose = claim.metadata?.name ? `claim ${keyOf(claim)}` : 'claim for extended resources';
+  const usage = usageOf(stock);
   const { requests, constraints = [] } = claim.spec.devices ?? {};
-  const unknown = constraints.findIndex(({ matchAttribute }) => !matchAttribute);
-  if (unknown >= 0) throw new AllocationError(`${whose}, constraint #${unknown}: only matchAttribute is supported`);
+  const unknown = constraints.findIndex(
+    ({ matchAttribute, distinctAttribute }) => !matchAttribute && !distinctAttribute,
+  );
+  if (unknown >= 0)
+    throw new AllocationError(`${whose}, constraint #${unknown}: empty constraint (unsupported constraint type?)`);
   const wish = (name: string, wanted: ExactDeviceRequest, preference: number): Wish => {
     const deviceClass = stock.deviceClass(wanted.deviceClassName);
+    const { tolerations, capacity } = wanted;
     const isAdmin = wanted.adminAccess === true;
-    const isFree = ({ id }: Offered) => isAdmin || !stock.isTaken(id);
+    const shares = new Map<Offered, Share>();
+    const isFree = (offered: Offered) =>
+      (isAdmin || !isInUse(offered, usage)) &&
+      !taintsOf(offered, stock.rules).some((taint) => preventsAllocation(taint, tolerations));
+    const isLargeEnough = (offered: Offered) => {
+      const isShared = offered.device.allowMultipleAllocations === true;
+      if (!isShared && !capacity) return true;
+      const share = shareOf(offered.device, capacity);
+      if (share && isShared) shares.set(offered, share);
+      return share !== undefined;
+    };
     const isMeant = (offered: Offered) =>
       stock.selectors.meets(offered, deviceClass.spec.selectors ?? [], `class ${wanted.deviceClassName}`, effort) &&
-      stock.selectors.meets(offered, wanted.selectors ?? [], whose, effort);
+      stock.selectors.meets(offered, wanted.selectors ?? [], whose, effort) &&
+      isLargeEnough(offered);
     const own = constraints.filter((one) => concerns(one.requests, name));
-    const common = { name, isAdmin, deviceClass, preference, constraints: own };
+    const common = { name, isAdmin, deviceClass, preference, tolerations, shares, constraints: own };
     if (wanted.allocationMode !== 'All')
       return {
         ...common,
@@ -109,21 +135,53 @@ function concerns(names: readonly string[] | undefined, alternative: string): bo
   return !names?.length || names.includes(alternative) || names.includes(alternative.split('/')[0]!);
 }
 
-function allocationOf(claim: ResourceClaim, met: readonly Met<Wish>[]): AllocationResult {
-  const results = met.flatMap(({ alternative: { name, isAdmin }, devices }) =>
-    devices.map(({ slice, device }) => ({
-      request: name,
-      driver: slice.driver,
-      pool: slice.pool.name,
-      device: device.name,
-      ...(isAdmin && { adminAccess: true }),
-    })),
-  );
+function usageOf({ isTaken, shared }: Stock): UsageView {
+  return {
+    isTaken,
+    isUsed: (id) => shared?.isUsed(id) ?? isTaken(id),
+    consumed: (id, capacity) => shared?.consumed(id, capacity) ?? 0n,
+  };
+}
+
+/** A driver may have changed `allowMultipleAllocations` under existing allocations. */
+function isInUse({ id, device }: Offered, usage: UsageView): boolean {
+  return device.allowMultipleAllocations ? usage.isTaken(id) : usage.isUsed(id);
+}
+
+function taintsOf({ slice, device }: Offered, rules: TaintRules | undefined): DeviceTaint[] {
+  const selecting = rules?.selecting({ driver: slice.driver, pool: slice.pool.name, device: device.name }) ?? [];
+  return [...(device.taints ?? []), ...selecting.map(({ spec }) => spec.taint)];
+}
+
+function resultOf(offered: Offered, wish: Wish): DeviceRequestAllocationResult {
+  const { slice, device } = offered;
+  const { name, isAdmin, tolerations, shares } = wish;
+  const { bindingConditions, bindingFailureConditions } = device;
+  const share = shares.get(offered);
+  const consumed = [...(share ?? [])].map(([capacity, amount]) => [capacity, formatQuantity(amount)]);
+  return {
+    request: name,
+    driver: slice.driver,
+    pool: slice.pool.name,
+    device: device.name,
+    ...(isAdmin && { adminAccess: true }),
+    ...(tolerations?.length && { tolerations }),
+    ...(share && { shareID: crypto.randomUUID() }),
+    ...(consumed.length > 0 && { consumedCapacity: Object.fromEntries(consumed) }),
+    ...(bindingConditions?.length && { bindingConditions, bindingFailureConditions }),
+  };
+}
+
+function allocationOf(claim: ResourceClaim, met: readonly Met<Wish>[], stock: Stock): AllocationResult {
+  const results = met.flatMap(({ alternative, devices }) => devices.map((one) => resultOf(one, alternative)));
   const config = configOf(
     claim,
     met.map(({ alternative }) => alternative),
   );
-  const nodeSelector = nodesOf(met.flatMap(({ devices }) => devices));
+  const nodeSelector = nodesOf(
+    met.flatMap(({ devices }) => devices),
+    stock.nodeName,
+  );
   return {
     devices: { ...(results.length > 0 && { results }), ...(config.length > 0 && { config }) },
     ...(nodeSelector && { nodeSelector }),
@@ -146,12 +204,14 @@ function configOf({ spec }: ResourceClaim, taken: readonly Wish[]): DeviceAlloca
 }
 
 /** Those that reach all of the devices; undefined: every node does. */
-function nodesOf(devices: readonly Offered[]): NodeSelector | undefined {
-  const nodeName = devices.find(({ slice }) => slice.nodeName)?.slice.nodeName;
-  if (nodeName)
+function nodesOf(devices: readonly Offered[], nodeName: string): NodeSelector | undefined {
+  const termsOf = (offered: Offered) => placeOf(offered).nodeSelector?.nodeSelectorTerms ?? [];
+  // Alternative terms cannot be merged into one, but this node is known to match.
+  const isLocal = (offered: Offered) =>
+    placeOf(offered).nodeName || offered.device.bindsToNode || termsOf(offered).length > 1;
+  if (devices.some(isLocal))
     return { nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: [nodeName] }] }] };
-  // The selector of a slice has one term.
-  const terms = devices.flatMap(({ slice }) => slice.nodeSelector?.nodeSelectorTerms ?? []);
+  const terms = devices.flatMap(termsOf);
   if (terms.length === 0) return undefined;
   const matchExpressions = distinct(terms.flatMap((term) => term.matchExpressions ?? []));
   const matchFields = distinct(terms.flatMap((term) => term.matchFields ?? []));

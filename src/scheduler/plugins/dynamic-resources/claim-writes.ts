@@ -1,16 +1,24 @@
 /** What the scheduler writes into ResourceClaims. */
+import type { Pod, PodExtendedResourceClaimStatus } from '../../../api/generated/types/core-v1.ts';
 import type {
   AllocationResult,
   ResourceClaim,
   ResourceClaimConsumerReference,
 } from '../../../api/generated/types/resource-v1.ts';
-import { allocationFinalizer, consumersOf, isProtected, isReservedFor } from '../../../api/meta/device-claims.ts';
+import {
+  allocationFinalizer,
+  consumersOf,
+  isProtected,
+  isReservedFor,
+  shareKey,
+} from '../../../api/meta/device-claims.ts';
 import { ApiError, isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { keyOf, parseKey } from '../../../client/object-cache.ts';
 import type { ApiClient } from '../../../client/types.ts';
+import type { PodInfo } from '../../types.ts';
 
-export type ClaimClient = Pick<ApiClient, 'get' | 'update'>;
+export type ClaimClient = Pick<ApiClient, 'get' | 'create' | 'update' | 'patch' | 'delete'>;
 
 /** Lost races before the pod is decided anew. */
 const maxAttempts = 5;
@@ -45,7 +53,7 @@ function problemOf({ metadata, status }: ResourceClaim, known: ResourceClaim, wa
 }
 
 function devicesOf({ devices }: AllocationResult): string {
-  return (devices?.results ?? []).map(({ driver, pool, device }) => `${driver}/${pool}/${device}`).join();
+  return (devices?.results ?? []).map(shareKey).join();
 }
 
 async function reserve(
@@ -73,4 +81,35 @@ export async function deallocate(client: ClaimClient, claim: ResourceClaim): Pro
   } catch (error) {
     if (!isReason(error, 'Conflict') && !isReason(error, 'NotFound')) throw error;
   }
+}
+
+/** The API server lets it be replaced, but not removed. */
+export async function writeExtendedStatus(
+  client: ClaimClient,
+  { namespace, name, uid }: PodInfo,
+  extendedResourceClaimStatus: PodExtendedResourceClaimStatus,
+): Promise<void> {
+  const patch = { metadata: { uid }, status: { extendedResourceClaimStatus } };
+  await client.patch(resources.pods, { namespace, name }, 'merge', patch, 'status');
+}
+
+/** Of a pod that waits. @throws ApiError; Conflict if a binding whose answer was lost has succeeded */
+export async function deleteExtendedClaims(
+  client: ClaimClient,
+  pod: PodInfo,
+  claims: readonly ResourceClaim[],
+): Promise<void> {
+  const { spec } = await client.get<Pod>(resources.pods, parseKey(pod.key));
+  if (spec?.nodeName) throw new ApiError('Conflict', `pod ${pod.key} got bound in the meantime`);
+  const remove = async (claim: ResourceClaim) => {
+    const { uid, finalizers = [] } = claim.metadata!;
+    const metadata = { uid, finalizers: finalizers.filter((one) => one !== allocationFinalizer) };
+    try {
+      await client.patch(resources.resourceClaims, parseKey(keyOf(claim)), 'merge', { metadata });
+      await client.delete(resources.resourceClaims, parseKey(keyOf(claim)), { preconditions: { uid } });
+    } catch (error) {
+      if (!isReason(error, 'NotFound')) throw error;
+    }
+  };
+  await Promise.all(claims.map(remove));
 }

@@ -1,19 +1,24 @@
 /**
- * Where a pod can have the devices that its ResourceClaims ask for (dynamic resource allocation). A claim gets them
- * with the first pod that uses it; the pod is bound when its claims name it.
+ * Where a pod can have the devices that its ResourceClaims and its extended resources ask for (dynamic resource
+ * allocation). A claim gets them with the first pod that uses it; the pod is bound when its claims name it.
  */
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import { consumersOf, isPodConsumer, isProtected } from '../../../api/meta/device-claims.ts';
+import { systemClock } from '../../../lib/clock.ts';
 import type { ClusterView } from '../../cluster/cluster.ts';
 import { definePlugin, finalRefusal, type Plugin, type Refusal, scaleToBest } from '../../framework/plugin.ts';
 import type { NodeInfo, PodInfo } from '../../types.ts';
 import { type Allocated, allocate } from './allocate.ts';
-import { type ClaimClient, deallocate } from './claim-writes.ts';
-import type { DeviceView } from './device-view.ts';
+import { bindingState, defaultBindingTimeoutMs } from './binding-conditions.ts';
+import { deallocate } from './claim-writes.ts';
+import { type DeviceView, providingClass, usesDeviceClass } from './device-view.ts';
 import { AllocationError, defaultDeadEnds, Effort, maxDeadEnds } from './effort.ts';
-import type { KnownDevices } from './known-devices.ts';
+import { type ExtendedClaim, extendedClaimOf } from './extended-claim.ts';
 import { isAvailableOn, notMade, type PodClaims, readClaims } from './pod-claims.ts';
+import { type DeviceBinder, Reservations } from './reservations.ts';
 import { Selectors } from './selectors.ts';
+
+export type { DeviceBinder };
 
 export interface DynamicResourcesOptions {
   /** Absent: nobody looks at claims. */
@@ -22,21 +27,19 @@ export interface DynamicResourcesOptions {
   readonly deviceBinder?: DeviceBinder | undefined;
   /** See `effort.ts`. 0: as long as may be. */
   readonly filterTimeoutMs?: number | undefined;
+  /** How long after its allocation a device may take to meet its binding conditions. */
+  readonly bindingTimeoutMs?: number | undefined;
 }
 
-export interface DeviceBinder {
-  readonly known: KnownDevices;
-  readonly client: ClaimClient;
-  /** That very pod waits for this scheduler, and is on its way to no node. */
-  isUnplaced(key: string, uid: string): boolean;
-  /** Of a write that nobody waits for. */
-  failed(error: unknown): void;
-}
+type Found = Allocated & { readonly extended: ExtendedClaim | undefined };
 
 interface Attempt extends PodClaims {
+  readonly pod: PodInfo;
+  /** Of `allocated`, those whose binding conditions have failed or timed out. */
+  readonly failed: readonly ResourceClaim[];
   readonly effort: Effort;
   /** By node. */
-  readonly found: Map<NodeInfo, Allocated | Refusal>;
+  readonly found: Map<NodeInfo, Found | Refusal>;
   /** By reason: nodes that are refused for the same share one. */
   readonly refusals: Map<string, Refusal>;
 }
@@ -46,28 +49,53 @@ const tooFew = finalRefusal('cannot allocate all claims');
 
 export function dynamicResources(options: DynamicResourcesOptions): Plugin {
   const { devices, deviceBinder: binder, filterTimeoutMs = defaultDeadEnds } = options;
+  const { bindingTimeoutMs = defaultBindingTimeoutMs } = options;
   const deadEnds = Math.min(filterTimeoutMs || maxDeadEnds, maxDeadEnds);
+  const clock = binder?.clock ?? systemClock;
   const selectors = new Selectors();
-  /** Of pods on their way to a node. */
-  const reserved = new Map<string, readonly ResourceClaim[] | 'gone'>();
-  /** What the last search has found out. Scores and the reservation follow it at once. */
-  let last: { readonly pod: PodInfo; readonly attempt: Attempt } | undefined;
+  const reservations = binder && new Reservations(binder, bindingTimeoutMs);
+  /** What the last search has found out. Scores follow it at once. */
+  let last: Attempt | undefined;
   let namespaceLabels: ClusterView['namespaceLabels'] = () => undefined;
-  const isConcerned = ({ shape }: PodInfo) => devices !== undefined && shape.deviceClaims.length > 0;
+  const isConcerned = ({ shape }: PodInfo) =>
+    devices !== undefined && (shape.deviceClaims.length > 0 || usesDeviceClass(shape, devices));
+  const hasLeftovers = ({ shape, uid }: PodInfo) =>
+    shape.extendedRequests.length > 0 && (binder?.known.extendedClaimsOf(uid).length ?? 0) > 0;
 
   function begin(pod: PodInfo): Attempt | string {
     const claims = readClaims(pod, devices!, namespaceLabels(pod.namespace));
     if (typeof claims === 'string') return claims;
-    return { ...claims, effort: new Effort(deadEnds), found: new Map(), refusals: new Map() };
+    const failed = claims.allocated.filter(
+      (one) => bindingState(one, clock.nowMs(), bindingTimeoutMs).type === 'failed',
+    );
+    return { ...claims, pod, failed, effort: new Effort(deadEnds), found: new Map(), refusals: new Map() };
   }
 
-  function search({ allocated, waiting, effort, refusals }: Attempt, node: NodeInfo): Allocated | Refusal {
-    if (!allocated.every((claim) => isAvailableOn(claim, node))) return elsewhere;
+  function extendedOn(pod: PodInfo, node: NodeInfo): ExtendedClaim | undefined {
+    const classes = pod.shape.extendedRequests.flatMap(({ resource }) => {
+      const className = providingClass(resource, node, devices);
+      return className === undefined ? [] : [[resource, className] as const];
+    });
+    return classes.length > 0 ? extendedClaimOf(pod, new Map(classes)) : undefined;
+  }
+
+  function search({ pod, allocated, failed, waiting, effort, refusals }: Attempt, node: NodeInfo): Found | Refusal {
+    if (failed.length > 0 || !allocated.every((claim) => isAvailableOn(claim, node))) return elsewhere;
     const view = devices!;
-    const deviceClass = (name: string) => view.deviceClass(name)!;
+    const extended = extendedOn(pod, node);
+    // The status from an earlier attempt cannot be removed, and the node would wait for the claim that it names.
+    if (!extended && binder?.podOf(pod.key)?.status?.extendedResourceClaimStatus) return elsewhere;
+    const stock = {
+      ...view.on(node),
+      deviceClass: (name: string) => view.deviceClass(name)!,
+      isTaken: (id: string) => view.usage.isTaken(id),
+      shared: view.usage,
+      rules: view.rules,
+      selectors,
+    };
     try {
-      const stock = { ...view.on(node), deviceClass, isTaken: (id: string) => view.isTaken(id), selectors };
-      return allocate(waiting, stock, effort) ?? tooFew;
+      const found = allocate(extended ? [...waiting, extended.claim] : waiting, stock, effort);
+      return found ? { ...found, extended } : tooFew;
     } catch (error) {
       if (!(error instanceof AllocationError)) throw error;
       refusals.set(error.message, refusals.get(error.message) ?? finalRefusal(error.message));
@@ -75,16 +103,10 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
     }
   }
 
-  function on(attempt: Attempt, node: NodeInfo): Allocated | Refusal {
+  function on(attempt: Attempt, node: NodeInfo): Found | Refusal {
     const found = attempt.found.get(node) ?? search(attempt, node);
     attempt.found.set(node, found);
     return found;
-  }
-
-  function withdraw(pod: PodInfo): void {
-    const claims = reserved.get(pod.uid);
-    reserved.delete(pod.uid);
-    if (claims && claims !== 'gone') for (const claim of claims) binder?.known.withdraw(claim, pod);
   }
 
   return definePlugin<Attempt, Attempt>({
@@ -98,7 +120,7 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
       namespaceLabels = cluster.namespaceLabels;
       const attempt = begin(pod);
       if (typeof attempt === 'string') return { refusal: finalRefusal(attempt) };
-      last = { pod, attempt };
+      last = attempt;
       return { state: attempt };
     },
     filter(_pod, node, attempt) {
@@ -107,6 +129,7 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
     },
     /** Devices that keep the pod from other nodes, and that no pod uses yet, are given back: others may do. */
     postFilter(pod, { cluster }) {
+      if (binder && hasLeftovers(pod)) reservations?.deleteLeftovers(pod).catch(binder.failed);
       const attempt = binder && isConcerned(pod) ? begin(pod) : '';
       if (!binder || typeof attempt === 'string') return undefined;
       const isUnused = (claim: ResourceClaim) =>
@@ -115,39 +138,27 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
         );
       for (const claim of attempt.allocated) {
         if (!isProtected(claim) || binder.known.isPromised(claim) || !isUnused(claim)) continue;
-        if (!cluster.nodes.every((node) => isAvailableOn(claim, node)))
+        if (attempt.failed.includes(claim) || !cluster.nodes.every((node) => isAvailableOn(claim, node)))
           deallocate(binder.client, claim).catch(binder.failed);
       }
       return undefined;
     },
-    preScore: (pod) => (last?.pod === pod && last.attempt.waiting.some(hasAlternatives) ? last.attempt : undefined),
+    preScore: (pod) => (last?.pod === pod && last.waiting.some(hasAlternatives) ? last : undefined),
     score(_pod, node, attempt) {
       const found = on(attempt, node);
       return 'preference' in found ? found.preference : 0;
     },
     normalize: scaleToBest,
     reserve(pod, node) {
-      if (!isConcerned(pod) || !binder) return;
+      if (!reservations || !(isConcerned(pod) || hasLeftovers(pod))) return;
       const attempt = begin(pod);
       const found = typeof attempt === 'string' ? undefined : on(attempt, node);
-      if (typeof attempt === 'string' || !found || 'reasons' in found) {
-        reserved.set(pod.uid, 'gone');
-        return;
-      }
-      const { allocated, waiting } = attempt;
-      reserved.set(pod.uid, [...allocated, ...waiting]);
-      for (const claim of allocated) binder.known.promise(claim, claim.status!.allocation!, pod);
-      for (const [index, claim] of waiting.entries()) binder.known.promise(claim, found.allocations[index]!, pod);
+      const isFound = typeof attempt !== 'string' && found && !('reasons' in found);
+      reservations.reserve(pod, isFound ? { ...attempt, ...found } : undefined);
     },
-    unreserve: withdraw,
-    preBindPreFlight: ({ pod }) => reserved.has(pod.uid),
-    async preBind({ pod }) {
-      const claims = reserved.get(pod.uid);
-      if (!claims || !binder) return;
-      if (claims === 'gone') throw new Error('another pod has got its devices');
-      await Promise.all(claims.map((claim) => binder.known.keep(claim, binder.client)));
-      withdraw(pod);
-    },
+    unreserve: (pod) => reservations?.withdraw(pod),
+    preBindPreFlight: ({ pod }) => reservations?.has(pod) ?? false,
+    preBind: async (placement) => await reservations?.write(placement),
     curedBy: ['devices-changed', 'node-changed', 'namespace-changed'],
     mayCure: (event, pod) =>
       event.type !== 'devices-changed' ||

@@ -2,16 +2,19 @@
  * Claims, slices and classes as the scheduler knows them, with what it has promised and the informer does not show yet.
  * Invariant: a device that is promised counts as taken until its claim shows it, or it is sure that it never will.
  *
- * Nothing is watched before the first pod with a claim: most clusters have none, and older API servers not the kinds.
+ * Nothing is watched before the first pod with a claim or an extended resource: most clusters have none, and older API servers not the kinds.
  */
 import type {
   AllocationResult,
   DeviceClass,
+  DeviceTaintRule,
   ResourceClaim,
   ResourceClaimConsumerReference,
   ResourceSlice,
 } from '../../../api/generated/types/resource-v1.ts';
+import { classesByResource, extendedClaimOwner } from '../../../api/meta/class-resources.ts';
 import { consumersOf, isReservedFor } from '../../../api/meta/device-claims.ts';
+import { deviceTaintRules, TaintRules } from '../../../api/meta/device-taints.ts';
 import type { SelectableNode } from '../../../api/meta/node-selector.ts';
 import { ApiError } from '../../../api/status.ts';
 import { resources, type TypedObject } from '../../../api/types.ts';
@@ -22,7 +25,8 @@ import type { Clock } from '../../../lib/clock.ts';
 import type { PodInfo } from '../../types.ts';
 import { type ClaimClient, writeReservation } from './claim-writes.ts';
 import type { DeviceView } from './device-view.ts';
-import { DevicePools, type NodeDevices, takenBy } from './pools.ts';
+import { DevicePools, type NodeDevices } from './pools.ts';
+import { DeviceUsage } from './usage.ts';
 
 /** Told of a claim that has changed, by namespace/name; undefined: there may be another device for anybody. */
 export type DevicesChanged = (claim: string | undefined) => void;
@@ -45,19 +49,27 @@ interface Informers {
   readonly claims: Informer<ResourceClaim>;
   readonly slices: Informer<ResourceSlice>;
   readonly classes: Informer<DeviceClass>;
+  readonly rules: Informer<DeviceTaintRule>;
 }
 
 export class KnownDevices implements DeviceView {
+  /** By claims and promises. */
+  readonly usage = new DeviceUsage();
   readonly #set: InformerSet;
   readonly #clock: Clock;
   readonly #changed: DevicesChanged;
   #informers: Informers | undefined;
   readonly #pools = new DevicePools();
-  /** By how many claims and promises. */
-  readonly #taken = new Map<string, number>();
+  /** Both are rebuilt on first use after a change. */
+  #rules: TaintRules | undefined;
+  #classesByResource: ReadonlyMap<string, string> | undefined;
+  /** By the claim's uid: who waits for its next change. */
+  readonly #watchers = new Map<string, Set<() => void>>();
   /** Both by the claim's uid. */
   readonly #counted = new Map<string, AllocationResult>();
   readonly #promised = new Map<string, Promised>();
+  /** Promises that wait only for the informer to show their new claim. Any change of a claim checks them again. */
+  readonly #unseen = new Set<Promised>();
   #awaited: Promise<void> | undefined;
 
   constructor(informers: InformerSet, clock: Clock, changed: DevicesChanged) {
@@ -69,10 +81,22 @@ export class KnownDevices implements DeviceView {
   /** Begins to watch, unless it does. */
   follow(): void {
     if (this.#informers) return;
-    const claims = this.#set.of<ResourceClaim>(resources.resourceClaims);
-    const slices = this.#set.of<ResourceSlice>(resources.resourceSlices);
-    const classes = this.#set.of<DeviceClass>(resources.deviceClasses);
-    this.#informers = { claims, slices, classes };
+    const claims = this.#set.of<ResourceClaim>(resources.resourceClaims).optional();
+    const slices = this.#set.of<ResourceSlice>(resources.resourceSlices).optional();
+    const classes = this.#set.of<DeviceClass>(resources.deviceClasses).optional();
+    const rules = this.#set.of<DeviceTaintRule>(deviceTaintRules).optional();
+    this.#informers = { claims, slices, classes, rules };
+    claims.addIndexer('extended-owner', (claim) => [extendedClaimOwner(claim)?.uid ?? []].flat());
+    const classChanged = () => {
+      this.#classesByResource = undefined;
+    };
+    classes.addHandler({ add: classChanged, update: classChanged, delete: classChanged });
+    const ruleChanged = (rule: DeviceTaintRule, old?: DeviceTaintRule) => {
+      if (old && old.metadata?.generation === rule.metadata?.generation) return;
+      this.#rules = undefined;
+      this.#changed(undefined);
+    };
+    rules.addHandler({ add: ruleChanged, update: ruleChanged, delete: ruleChanged });
     claims.addHandler({
       add: (claim) => this.#claimChanged(undefined, claim),
       update: (claim, old) => this.#claimChanged(old, claim),
@@ -127,8 +151,49 @@ export class KnownDevices implements DeviceView {
     return this.#pools.on(node);
   }
 
-  isTaken(id: string): boolean {
-    return this.#taken.has(id);
+  classOf(resource: string): string | undefined {
+    this.#classesByResource ??= classesByResource(this.#informers?.classes.list() ?? []);
+    return this.#classesByResource.get(resource);
+  }
+
+  get rules(): TaintRules {
+    this.#rules ??= new TaintRules(this.#informers?.rules.list());
+    return this.#rules;
+  }
+
+  /** The claims that were created for the extended resources of the pod. */
+  extendedClaimsOf(podUid: string): ResourceClaim[] {
+    return this.#informers?.claims.byIndex('extended-owner', podUid) ?? [];
+  }
+
+  /** The newest state of a claim that was written. Undefined: it has been deleted since. */
+  latest(written: ResourceClaim): ResourceClaim | undefined {
+    const { claims } = this.#informers!;
+    const shown = claims.get(keyOf(written));
+    if (shown && uidOf(shown) === uidOf(written)) return revisionOf(shown) < revisionOf(written) ? written : shown;
+    return claims.revision < revisionOf(written) ? written : undefined;
+  }
+
+  /** Resolves when one of the claims changes, or after `timeoutMs`. */
+  async nextChange(claims: readonly ResourceClaim[], timeoutMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const cancel = this.#clock.setTimer(timeoutMs, resolve);
+    const uids = claims.map(uidOf);
+    for (const uid of uids) this.#watchers.set(uid, (this.#watchers.get(uid) ?? new Set()).add(resolve));
+    await promise;
+    cancel();
+    for (const uid of uids) {
+      this.#watchers.get(uid)?.delete(resolve);
+      if (this.#watchers.get(uid)?.size === 0) this.#watchers.delete(uid);
+    }
+  }
+
+  /** Counts the devices of a claim that is yet to be created, until the result is called, once. */
+  hold(allocation: AllocationResult): () => void {
+    this.usage.count(allocation, 1);
+    return () => {
+      if (this.usage.count(allocation, -1)) this.#changed(undefined);
+    };
   }
 
   isPromised(claim: ResourceClaim): boolean {
@@ -141,13 +206,13 @@ export class KnownDevices implements DeviceView {
     if (!promised) {
       promised = { claim, allocation, consumers: new Map(), open: 0, writing: Promise.resolve() };
       this.#promised.set(uidOf(claim), promised);
-      this.#count(allocation, 1);
+      this.usage.count(allocation, 1);
     }
     promised.consumers.set(uid, { resource: 'pods', name, uid });
   }
 
-  /** Writes what was promised. Pods that share a claim share its writes, too. @throws Error */
-  async keep(claim: ResourceClaim, client: ClaimClient): Promise<void> {
+  /** Writes what was promised. Pods that share a claim share its writes, too. Resolves to the written claim. @throws Error */
+  async keep(claim: ResourceClaim, client: ClaimClient): Promise<ResourceClaim> {
     const promised = this.#promised.get(uidOf(claim))!;
     const write = async () => {
       const { allocation, consumers } = promised;
@@ -162,6 +227,7 @@ export class KnownDevices implements DeviceView {
     try {
       await promised.writing;
       done();
+      return promised.claim;
     } catch (error) {
       const isRefused = error instanceof ApiError && error.code < 500;
       this.#clock.setTimer(isRefused ? 0 : doubtMs, done);
@@ -178,11 +244,17 @@ export class KnownDevices implements DeviceView {
   /** Ends a promise that nobody needs any more. */
   #settle(promised: Promised): void {
     const { claim, allocation, consumers, open } = promised;
-    const shown = this.#informers!.claims.get(keyOf(claim));
-    const isBehind = shown && uidOf(shown) === uidOf(claim) && revisionOf(shown) < revisionOf(claim);
-    if (consumers.size > 0 || open > 0 || isBehind) return;
+    if (consumers.size > 0 || open > 0 || this.#promised.get(uidOf(claim)) !== promised) return;
+    const { claims } = this.#informers!;
+    const shown = claims.get(keyOf(claim));
+    const isShown = shown !== undefined && uidOf(shown) === uidOf(claim);
+    if ((isShown ? revisionOf(shown) : claims.revision) < revisionOf(claim)) {
+      // The informer never shows a new claim that is deleted before a relist.
+      if (!isShown) this.#unseen.add(promised);
+      return;
+    }
     this.#promised.delete(uidOf(claim));
-    this.#changed(this.#count(allocation, -1) ? undefined : keyOf(claim));
+    this.#changed(this.usage.count(allocation, -1) ? undefined : keyOf(claim));
   }
 
   #claimChanged(old: ResourceClaim | undefined, claim: ResourceClaim | undefined): void {
@@ -191,21 +263,12 @@ export class KnownDevices implements DeviceView {
     const counted = this.#counted.get(uidOf(either));
     if (claim?.status?.allocation) this.#counted.set(uidOf(claim), claim.status.allocation);
     else this.#counted.delete(uidOf(either));
-    this.#count(claim?.status?.allocation, 1);
-    this.#changed(this.#count(counted, -1) ? undefined : keyOf(either));
+    this.usage.count(claim?.status?.allocation, 1);
+    this.#changed(this.usage.count(counted, -1) ? undefined : keyOf(either));
     const promised = this.#promised.get(uidOf(either));
     if (promised) this.#settle(promised);
-  }
-
-  /** True if that has freed a device. */
-  #count(allocation: AllocationResult | undefined, change: 1 | -1): boolean {
-    let hasFreed = false;
-    for (const id of takenBy(allocation)) {
-      const count = (this.#taken.get(id) ?? 0) + change;
-      if (count > 0) this.#taken.set(id, count);
-      else hasFreed = this.#taken.delete(id) || hasFreed;
-    }
-    return hasFreed;
+    for (const unseen of [...this.#unseen]) if (this.#unseen.delete(unseen)) this.#settle(unseen);
+    for (const wake of this.#watchers.get(uidOf(either)) ?? []) wake();
   }
 }
 

@@ -1,9 +1,14 @@
 /** The ResourceClaims of a pod, or why it can run nowhere with them, in Kubernetes' words. Pure. */
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
-import { consumersOf, isMadeFor, isReservedFor, maxConsumers } from '../../../api/meta/device-claims.ts';
+import {
+  alternativesOf,
+  consumersOf,
+  isMadeFor,
+  isReservedFor,
+  maxConsumers,
+} from '../../../api/meta/device-claims.ts';
 import { matchesAnyTerm, type SelectableNode } from '../../../api/meta/node-selector.ts';
 import type { Labels, PodInfo } from '../../types.ts';
-import { alternativesOf } from './allocate.ts';
 import type { DeviceView } from './device-view.ts';
 
 /** Only namespaces with it may reach devices that others use. */

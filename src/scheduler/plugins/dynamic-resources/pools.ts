@@ -1,18 +1,28 @@
 /** The devices that ResourceSlices offer, by the nodes that reach them. No I/O. */
 import type { AllocationResult, Device, ResourceSlice } from '../../../api/generated/types/resource-v1.ts';
 import { matchesAnyTerm, type SelectableNode } from '../../../api/meta/node-selector.ts';
+import { quantityOf } from './capacity.ts';
+
+/** One counter of a pool's `sharedCounters`. Amounts are in nano-units. */
+export interface SharedCounter {
+  readonly total: bigint;
+  /** All devices of the pool that consume it, on whichever node. */
+  readonly consumers: { readonly id: string; readonly amount: bigint }[];
+}
 
 export interface Offered {
   /** `driver/pool/device`. */
   readonly id: string;
   readonly device: Device;
   readonly slice: ResourceSlice['spec'];
+  readonly counters: readonly { readonly counter: SharedCounter; readonly amount: bigint }[];
 }
 
 export interface NodeDevices {
-  /** Of pools that are sound, by driver, pool and slice. */
+  readonly nodeName: string;
+  /** Of pools that are sound, by driver, pool and slice. Those with binding conditions come last: others are ready sooner. */
   readonly devices: readonly Offered[];
-  /** The others. `updating`: not all slices of its newest generation are there. `invalid`: it has a name twice. */
+  /** The others. `updating`: not all slices of its newest generation are there. `invalid`: it has a name twice, or lacks a counter. */
   readonly unsound: readonly { readonly pool: string; readonly state: 'updating' | 'invalid' }[];
 }
 
@@ -56,11 +66,16 @@ export class DevicePools {
     const unsound: NodeDevices['unsound'][number][] = [];
     for (const pool of [...new Set(near.map(poolOf))].sort()) {
       const { state, slices } = this.#pool(pool);
-      const reached = slices.filter(({ spec }) => reaches(node, spec));
-      if (state === 'sound') for (const slice of reached) devices.push(...slice.devices);
+      const reached = slices.flatMap(({ spec, devices: all }) => {
+        if (!spec.perDeviceNodeSelection) return reaches(node, spec) ? [all] : [];
+        const own = all.filter(({ device }) => reaches(node, device));
+        return own.length > 0 ? [own] : [];
+      });
+      if (state === 'sound') for (const some of reached) devices.push(...some);
       else if (reached.length > 0) unsound.push({ pool, state });
     }
-    return { devices, unsound };
+    const waits = ({ device }: Offered) => (device.bindingConditions?.length ? 1 : 0);
+    return { nodeName: node.name, devices: devices.sort((a, b) => waits(a) - waits(b)), unsound };
   }
 
   #placesOf(slice: ResourceSlice) {
@@ -82,28 +97,51 @@ function readPool(id: string, all: readonly ResourceSlice[]): Pool {
   const current = all
     .filter(({ spec }) => (spec.pool.generation ?? 0) === generation)
     .sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
-  const slices = current.map(({ spec }) => ({
-    spec,
-    devices: (spec.devices ?? [])
-      .filter(isPlain)
-      .map((device) => ({ id: `${id}/${device.name}`, device, slice: spec })),
-  }));
+  const sets = current.flatMap(({ spec }) => spec.sharedCounters ?? []);
+  const counters = new Map(
+    sets.flatMap((set) =>
+      Object.entries(set.counters ?? {}).map(([name, { value }]): [string, SharedCounter] => [
+        `${set.name}/${name}`,
+        { total: quantityOf(value).nanos, consumers: [] },
+      ]),
+    ),
+  );
+  let lacksCounter = false;
+  const offer = (device: Device, slice: ResourceSlice['spec']): Offered => {
+    const deviceId = `${id}/${device.name}`;
+    const consumed = (device.consumesCounters ?? []).flatMap(({ counterSet, counters: amounts }) =>
+      Object.entries(amounts ?? {}).flatMap(([name, { value }]) => {
+        const [counter, amount] = [counters.get(`${counterSet}/${name}`), quantityOf(value).nanos];
+        lacksCounter ||= !counter;
+        if (!counter || amount <= 0n) return [];
+        counter.consumers.push({ id: deviceId, amount });
+        return [{ counter, amount }];
+      }),
+    );
+    return { id: deviceId, device, slice, counters: consumed };
+  };
+  const slices = current.map(({ spec }) => ({ spec, devices: (spec.devices ?? []).map((one) => offer(one, spec)) }));
   if (current.length !== current[0]!.spec.pool.resourceSliceCount) return { state: 'updating', slices };
-  const names = current.flatMap(({ spec }) => (spec.devices ?? []).map(({ name }) => name));
-  return { state: new Set(names).size === names.length ? 'sound' : 'invalid', slices };
+  const isSound =
+    !lacksCounter && hasUniqueNames(sets) && hasUniqueNames(current.flatMap(({ spec }) => spec.devices ?? []));
+  return { state: isSound ? 'sound' : 'invalid', slices };
 }
 
-/** Parts of a device, and devices that have to be attached first, are alpha in Kubernetes 1.35: nobody gets them. */
-function isPlain({ consumesCounters, bindingConditions }: Device): boolean {
-  return !consumesCounters?.length && !bindingConditions?.length;
+function hasUniqueNames(items: readonly { readonly name: string }[]): boolean {
+  return new Set(items.map(({ name }) => name)).size === items.length;
 }
 
-function reaches(node: SelectableNode, { nodeName, allNodes, nodeSelector }: ResourceSlice['spec']): boolean {
+type Place = Pick<Device, 'nodeName' | 'allNodes' | 'nodeSelector'>;
+
+/** What says which nodes reach the device. */
+export const placeOf = ({ slice, device }: Offered): Place => (slice.perDeviceNodeSelection ? device : slice);
+
+function reaches(node: SelectableNode, { nodeName, allNodes, nodeSelector }: Place): boolean {
   if (nodeName) return nodeName === node.name;
   return allNodes === true || matchesAnyTerm(nodeSelector?.nodeSelectorTerms ?? [], node);
 }
 
-/** Ids of those that nobody else can have. Who only administers a device leaves it to others. */
+/** @deprecated A released export that knows no shares. Use `DeviceUsage`. */
 export function takenBy(allocation: AllocationResult | undefined): string[] {
   const results = allocation?.devices?.results ?? [];
   return results.flatMap(({ driver, pool, device, adminAccess }) => (adminAccess ? [] : `${driver}/${pool}/${device}`));

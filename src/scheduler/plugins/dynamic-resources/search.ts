@@ -6,7 +6,9 @@
  * at once.
  */
 import type { DeviceConstraint } from '../../../api/generated/types/resource-v1.ts';
+import type { Share } from './capacity.ts';
 import type { Effort } from './effort.ts';
+import type { Ledger } from './ledger.ts';
 import type { Offered } from './pools.ts';
 
 /** Of one claim. */
@@ -18,6 +20,8 @@ export interface Alternative {
   readonly name: string;
   /** Those that its selectors mean and that no other claim has. */
   readonly candidates: readonly Offered[];
+  /** Of the candidates that allow multiple allocations: what it would consume. */
+  readonly shares: ReadonlyMap<Offered, Share>;
   readonly count: number;
   /** It takes them from nobody. */
   readonly isAdmin: boolean;
@@ -38,15 +42,21 @@ export interface Met<A extends Alternative> {
 }
 
 /** One for each request; undefined: not all can be met. @throws AllocationError */
-export function search<A extends Alternative>(requests: readonly Request<A>[], effort: Effort): Met<A>[] | undefined {
+export function search<A extends Alternative>(
+  requests: readonly Request<A>[],
+  ledger: Ledger,
+  effort: Effort,
+): Met<A>[] | undefined {
   if (!areEnough(requests)) return undefined;
-  const searching = new Search(requests, effort);
+  const searching = new Search(requests, ledger, effort);
   return searching.meet(0) ? searching.met : undefined;
 }
 
 /** In all, whichever alternatives are taken. */
 function areEnough(requests: readonly Request<Alternative>[]): boolean {
-  const exclusive = requests.filter(({ alternatives }) => !alternatives.some(({ isAdmin }) => isAdmin));
+  const exclusive = requests.filter(
+    ({ alternatives }) => !alternatives.some(({ isAdmin, shares }) => isAdmin || shares.size > 0),
+  );
   const all = new Set(exclusive.flatMap(({ alternatives }) => alternatives.flatMap(({ candidates }) => candidates)));
   const least = exclusive.map(({ alternatives }) => Math.min(...alternatives.map(({ count }) => count)));
   return least.reduce((sum, count) => sum + count, 0) <= all.size;
@@ -55,14 +65,16 @@ function areEnough(requests: readonly Request<Alternative>[]): boolean {
 class Search<A extends Alternative> {
   readonly met: Met<A>[] = [];
   readonly #requests: readonly Request<A>[];
+  readonly #ledger: Ledger;
   readonly #effort: Effort;
   /** The claims that have chosen each. */
   readonly #chosen = new Map<Offered, number[]>();
   /** What the devices under each constraint have for its attribute. */
   readonly #values = new Map<DeviceConstraint, string[]>();
 
-  constructor(requests: readonly Request<A>[], effort: Effort) {
+  constructor(requests: readonly Request<A>[], ledger: Ledger, effort: Effort) {
     this.#requests = requests;
+    this.#ledger = ledger;
     this.#effort = effort;
   }
 
@@ -113,23 +125,29 @@ class Search<A extends Alternative> {
     return found === count;
   }
 
-  #fits(offered: Offered, { isAdmin, constraints }: Alternative, claim: number): boolean {
+  #fits(offered: Offered, { isAdmin, constraints, shares }: Alternative, claim: number): boolean {
     const claims = this.#chosen.get(offered) ?? [];
-    if (isAdmin ? claims.includes(claim) : claims.length > 0) return false;
+    const share = shares.get(offered);
+    if (!share && (isAdmin ? claims.includes(claim) : claims.length > 0)) return false;
+    if (!isAdmin && !this.#ledger.hasRoom(offered, share)) return false;
     return constraints.every((constraint) => {
       const value = attributeOf(offered, constraint);
-      return value !== undefined && value === (this.#values.get(constraint)?.[0] ?? value);
+      if (value === undefined) return false;
+      const others = this.#values.get(constraint) ?? [];
+      return constraint.matchAttribute ? value === (others[0] ?? value) : !others.includes(value);
     });
   }
 
   #take(offered: Offered, { claim, alternative, devices }: Met<A>): void {
     devices.push(offered);
+    if (!alternative.isAdmin) this.#ledger.take(offered, alternative.shares.get(offered));
     push(this.#chosen, offered, claim);
     for (const constraint of alternative.constraints) push(this.#values, constraint, attributeOf(offered, constraint)!);
   }
 
   #giveBack(offered: Offered, { alternative, devices }: Met<A>): void {
     devices.pop();
+    if (!alternative.isAdmin) this.#ledger.giveBack(offered, alternative.shares.get(offered));
     this.#chosen.get(offered)!.pop();
     for (const constraint of alternative.constraints) this.#values.get(constraint)!.pop();
   }
@@ -140,7 +158,8 @@ function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
 }
 
 /** Equal for the same value of the same type. A device may leave out the domain where that is its driver's. */
-function attributeOf({ device, slice }: Offered, { matchAttribute: name = '' }: DeviceConstraint): string | undefined {
+function attributeOf({ device, slice }: Offered, constraint: DeviceConstraint): string | undefined {
+  const name = constraint.matchAttribute || constraint.distinctAttribute || '';
   const short = name.startsWith(`${slice.driver}/`) ? name.slice(slice.driver.length + 1) : name;
   const attribute = device.attributes?.[name] ?? device.attributes?.[short];
   return attribute && JSON.stringify(attribute);

@@ -1,19 +1,23 @@
 import type { NodeColumns } from '../../cluster/node-table.ts';
 import { definePlugin, type Plugin, type Refusal } from '../../framework/plugin.ts';
 import type { NodeInfo, PodShape } from '../../types.ts';
+import { type DeviceView, providingClass, usesDeviceClass } from '../dynamic-resources/device-view.ts';
 import { type ScoringStrategy, strategyScore } from './strategies.ts';
 
 /**
  * Requests of all pods on a node stay within what it can give. Scores as `scoringStrategy` says, by default the free
- * share of cpu and memory.
+ * share of cpu and memory. Resources that a DeviceClass provides are left to DynamicResources.
  */
 export function nodeResourcesFit(
   scoringStrategy: ScoringStrategy = { type: 'LeastAllocated' },
   ignoredResources: readonly string[] = [],
   ignoredGroups: readonly string[] = [],
+  devices?: DeviceView,
 ): Plugin {
-  const ignored = (name: string) =>
-    ignoredResources.includes(name) || ignoredGroups.some((group) => name.startsWith(`${group}/`));
+  const ignored = (name: string, node: NodeInfo) =>
+    ignoredResources.includes(name) ||
+    ignoredGroups.some((group) => name.startsWith(`${group}/`)) ||
+    providingClass(name, node, devices) !== undefined;
   return definePlugin<NodeColumns, NodeColumns>({
     name: 'NodeResourcesFit',
     preFilter: (_pod, cluster) => ({ state: cluster.columns }),
@@ -21,8 +25,11 @@ export function nodeResourcesFit(
     localBy: ({ shape: { requests } }) => JSON.stringify([requests.cpu, requests.memory, ...requests.others]),
     preScore: (_pod, _nodes, cluster) => cluster.columns,
     score: strategyScore(scoringStrategy),
-    curedBy: ['node-changed', 'pod-gone'],
-    mayCure: (event, { shape }) => 'node' in event && !shortage(shape, event.node, event.node.columns, ignored),
+    curedBy: ['node-changed', 'pod-gone', 'devices-changed'],
+    mayCure: (event, { shape }) =>
+      event.type === 'devices-changed'
+        ? event.claim === undefined && devices !== undefined && usesDeviceClass(shape, devices)
+        : 'node' in event && !shortage(shape, event.node, event.node.columns, ignored),
   });
 }
 
@@ -37,7 +44,7 @@ function shortage(
   { requests }: PodShape,
   node: NodeInfo,
   columns: NodeColumns,
-  isIgnored: (resource: string) => boolean,
+  isIgnored: (resource: string, node: NodeInfo) => boolean,
 ): Refusal | undefined {
   const { slot } = node;
   let short = columns.podRoom[slot]! < 1 ? pods : 0;
@@ -55,7 +62,7 @@ function shortage(
   if (requests.others.size === 0) return short === 0 ? undefined : plainRefusal(short);
   const names: string[] = [];
   for (const [name, amount] of requests.others) {
-    if (isIgnored(name)) continue;
+    if (isIgnored(name, node)) continue;
     const capacity = node.allocatable.others.get(name) ?? 0;
     if (amount <= capacity - (node.requested.others.get(name) ?? 0)) continue;
     names.push(name);

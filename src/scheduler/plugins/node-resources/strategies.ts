@@ -67,9 +67,14 @@ function rateOf({ type, requestedToCapacityRatio }: ScoringStrategy): (share: nu
       return (share) => (Number.isFinite(share) ? maxScore * Math.min(1, share) : 0);
     case 'RequestedToCapacityRatio': {
       const points = requestedToCapacityRatio?.shape ?? [];
-      return (share) => (maxScore / highestPoint) * onLine(points, Math.min(1, share) * 100);
+      return (share) => shapeScore(points, share);
     }
   }
+}
+
+/** From 0 to 100, for a used share from 0 to 1. */
+export function shapeScore(points: readonly ShapePoint[], share: number): number {
+  return (maxScore / highestPoint) * onLine(points, Math.min(1, share) * 100);
 }
 
 function onLine(points: readonly ShapePoint[], utilization: number): number {

@@ -46,3 +46,14 @@ test('a node takes no more volumes of a driver than it can, and one that pods sh
   expect(cluster.decide(using('three'))).toContain(full);
   expect(cluster.decide(using('new'))).toContain(full);
 });
+
+test('a driver with preventPodSchedulingIfMissing keeps its pods from nodes without it', () => {
+  const decide = (preventPodSchedulingIfMissing: boolean, csiNodes: CSINode[]) => {
+    const drivers = [{ metadata: { name: driver }, spec: { preventPodSchedulingIfMissing } }];
+    const listed = { claims: [claim('one', 'one')], volumes: [volume('one')], storageClasses: [], drivers, csiNodes };
+    return new TestCluster({ a: {}, b: {} }, defaultPlugins({ volumes: listedVolumes(listed) })).decide(using('one'));
+  };
+  expect(decide(false, [])).toBe('a');
+  expect(decide(true, [])).toBe(`0/2 nodes are available: 2 ${driver} CSI driver is not installed on the node.`);
+  expect(decide(true, [limited('b', 1)])).toBe('b');
+});

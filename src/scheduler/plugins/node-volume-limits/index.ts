@@ -1,7 +1,7 @@
-/** A node takes only so many volumes of a CSI driver as the driver has said there (CSINode). */
+/** A node takes only so many volumes of a CSI driver as the driver has said there (CSINode), and none of a required driver that it lacks. */
 
 import { claimClass } from '../../../api/volume-binding/facts.ts';
-import { definePlugin, type Plugin, refusal } from '../../framework/plugin.ts';
+import { definePlugin, finalRefusal, type Plugin, type Refusal, refusal } from '../../framework/plugin.ts';
 import type { NodeInfo, PodInfo } from '../../types.ts';
 import type { VolumeView } from '../volume-binding/known-volumes.ts';
 
@@ -10,16 +10,29 @@ const full = refusal('node(s) exceed max volume count');
 /** By driver: its volumes. */
 type Volumes = Map<string, Set<string>>;
 
+interface Wanted {
+  readonly volumes: Volumes;
+  /** By driver. Nodes that lack the same one share the refusal. */
+  readonly missing: ReadonlyMap<string, Refusal>;
+}
+
 /** `view`: absent: nobody looks at claims. */
 export function nodeVolumeLimits(view: VolumeView | undefined): Plugin {
-  return definePlugin<Volumes>({
+  return definePlugin<Wanted>({
     name: 'NodeVolumeLimits',
     preFilter(pod) {
       if (!view || pod.shape.claims.length === 0) return 'skip';
-      const wanted = addVolumes(new Map(), pod, view);
-      return wanted.size > 0 ? { state: wanted } : 'skip';
+      const volumes = addVolumes(new Map(), pod, view);
+      const missing = new Map(
+        [...volumes.keys()].map((driver) => [
+          driver,
+          finalRefusal(`${driver} CSI driver is not installed on the node`),
+        ]),
+      );
+      return volumes.size > 0 ? { state: { volumes, missing } } : 'skip';
     },
-    filter(_pod, node, wanted) {
+    filter(_pod, node, { volumes: wanted, missing }) {
+      for (const [driver, lacking] of missing) if (view?.lacksDriver(node.name, driver)) return lacking;
       const limits = [...wanted.keys()].flatMap((driver) => {
         const limit = view?.volumeLimit(node.name, driver);
         return limit === undefined ? [] : [{ driver, limit }];

@@ -2,7 +2,7 @@
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, CSIStorageCapacity } from '../../../api/generated/types/storage-v1.ts';
 import { selectorMatches } from '../../../api/meta/label-selector.ts';
-import { compareQuantities, parseQuantity, type Quantity } from '../../../api/meta/quantity.ts';
+import { compareQuantities, parseQuantity, type Quantity, unitValue } from '../../../api/meta/quantity.ts';
 import { claimSize } from '../../../api/volume-binding/facts.ts';
 import { localDriver } from '../../../api/volume-binding/inventory.ts';
 import type { NodeInfo } from '../../types.ts';
@@ -32,6 +32,21 @@ export function hasRoom(
     const nanos = [claim, ...beside].reduce((sum, each) => sum + claimSize(each).nanos, 0n);
     return parseQuantity(String(one.capacity)).nanos >= nanos;
   });
+}
+
+/** Of the node's largest pool of the class. Undefined: the driver does not report its capacity. */
+export function freeBytes(
+  driver: CSIDriver | undefined,
+  known: readonly CSIStorageCapacity[],
+  { labels }: NodeInfo,
+): number | undefined {
+  if (driver?.spec.storageCapacity !== true) return undefined;
+  const sizes = known.flatMap(({ capacity, nodeTopology }) =>
+    capacity !== undefined && nodeTopology && selectorMatches(nodeTopology, labels)
+      ? unitValue(parseQuantity(String(capacity)))
+      : [],
+  );
+  return sizes.length > 0 ? Math.max(...sizes) : undefined;
 }
 
 /** May a claim fit that did not before? */

@@ -70,6 +70,31 @@ function world(listed: Partial<Listed>): TestCluster {
   return new TestCluster({ a: {}, b: {}, c: {} }, defaultPlugins({ volumes: view }));
 }
 
+test('the node with the most free storage is preferred, or the fullest by another shape', () => {
+  const drivers = [{ metadata: { name: made.provisioner }, spec: { storageCapacity: true } }];
+  const capacities = Object.entries({ a: '4Gi', b: '100Gi', c: '2Gi' }).map(([node, capacity]) => ({
+    storageClassName: 'made',
+    nodeTopology: { matchLabels: { 'kubernetes.io/hostname': node } },
+    capacity,
+  }));
+  const listed = {
+    claims: [claim('data', 'made')],
+    volumes: [],
+    storageClasses: [{ ...made, allowedTopologies: [] }],
+    drivers,
+    capacities,
+  };
+  expect(world(listed).decide(using('data'))).toBe('b');
+  const storageShape = [
+    { utilization: 0, score: 0 },
+    { utilization: 100, score: 10 },
+  ];
+  const packing = defaultPlugins({ volumes: listedVolumes(listed), storageShape });
+  expect(new TestCluster({ a: {}, b: {}, c: {} }, packing).decide(using('data'))).toBe('c');
+  const volumes = [volumeOn('a'), volumeOn('c', 'large', '10Gi')];
+  expect(world({ claims: [claim('data')], volumes }).decide(using('data'))).toBe('c');
+});
+
 test('a pod goes where its volume is, or where it can get one', () => {
   const disk = volumeOn('b');
   expect(world({ claims: [bound(claim('data'), disk)], volumes: [disk] }).decide(using('data'))).toBe('b');

@@ -8,8 +8,10 @@ import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import type { ApiClient } from '../../../client/types.ts';
 import { definePlugin, finalRefusal, type Plugin } from '../../framework/plugin.ts';
 import type { NodeInfo, PodInfo } from '../../types.ts';
+import type { ShapePoint } from '../node-resources/strategies.ts';
 import type { KnownVolumes, VolumeView } from './known-volumes.ts';
 import { type Choice, chooseOn, type PodClaims, readClaims } from './pod-claims.ts';
+import { defaultShape, storageScore } from './score.ts';
 
 export interface VolumeBindingOptions {
   /** Absent: nobody looks at claims. */
@@ -18,9 +20,13 @@ export interface VolumeBindingOptions {
   readonly volumeBinder?: { readonly known: KnownVolumes; readonly client: Pick<ApiClient, 'update'> } | undefined;
   /** How long a pod waits for volumes that are made for it, until it is tried again; default 600. */
   readonly bindTimeoutSeconds?: number | undefined;
+  /** From the used share of storage to a score. Absent or empty: the most free storage is best. */
+  readonly storageShape?: readonly ShapePoint[] | undefined;
 }
 
-export function volumeBinding({ volumes, volumeBinder, bindTimeoutSeconds = 600 }: VolumeBindingOptions): Plugin {
+export function volumeBinding(options: VolumeBindingOptions): Plugin {
+  const { volumes, volumeBinder, bindTimeoutSeconds = 600 } = options;
+  const storageShape = options.storageShape?.length ? options.storageShape : defaultShape;
   /** Of pods on their way to a node. */
   const choices = new Map<string, Choice | 'gone'>();
   const isConcerned = ({ shape }: PodInfo) => volumes !== undefined && shape.claims.length > 0;
@@ -30,7 +36,7 @@ export function volumeBinding({ volumes, volumeBinder, bindTimeoutSeconds = 600 
     choices.delete(key);
   };
 
-  return definePlugin<PodClaims>({
+  return definePlugin<PodClaims, PodClaims>({
     name: 'VolumeBinding',
     preFilter(pod) {
       if (!isConcerned(pod)) return 'skip';
@@ -40,6 +46,14 @@ export function volumeBinding({ volumes, volumeBinder, bindTimeoutSeconds = 600 
     filter(_pod, node, claims) {
       const choice = chooseOn(node, claims, volumes!);
       return 'reasons' in choice ? choice : undefined;
+    },
+    preScore(pod) {
+      const claims = isConcerned(pod) ? readClaims(pod, volumes!) : '';
+      return typeof claims !== 'string' && claims.waiting.length > 0 ? claims : undefined;
+    },
+    score(_pod, node, claims) {
+      const choice = chooseOn(node, claims, volumes!);
+      return 'reasons' in choice ? 0 : storageScore(choice, node, volumes!, storageShape);
     },
     reserve(pod, node) {
       if (!isConcerned(pod) || !volumeBinder) return;

@@ -9,7 +9,7 @@ import type { InformerSet } from '../../../client/informer-set.ts';
 import { keyOf } from '../../../client/object-cache.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { NodeInfo } from '../../types.ts';
-import { hasRoom, isMore } from './capacity.ts';
+import { freeBytes, hasRoom, isMore } from './capacity.ts';
 
 /** What plugins ask. */
 export interface VolumeView {
@@ -21,6 +21,10 @@ export interface VolumeView {
   canMount(node: string, driver: string): boolean;
   /** How many volumes of the driver the node takes; undefined: any number. */
   volumeLimit(node: string, driver: string): number | undefined;
+  /** The driver is not on the node, and its CSIDriver sets `preventPodSchedulingIfMissing`. */
+  lacksDriver(node: string, driver: string): boolean;
+  /** Free storage of the class that the node reaches; undefined: not reported. */
+  freeBytes(className: string, node: NodeInfo): number | undefined;
   /** Volumes of a class that a claim without one might get. */
   free(className: string): readonly PersistentVolume[];
   /** It is promised to another claim. */
@@ -114,6 +118,15 @@ export class KnownVolumes implements VolumeView {
     return limitOf(this.#csiNodes.get(node), driver);
   }
 
+  lacksDriver(node: string, driver: string): boolean {
+    return isMissingOn(this.#csiNodes.get(node), this.#drivers.get(driver));
+  }
+
+  freeBytes(className: string, node: NodeInfo): number | undefined {
+    const driver = this.#drivers.get(this.#classes.get(className)?.provisioner ?? '');
+    return freeBytes(driver, this.#capacities.byIndex('class', className), node);
+  }
+
   free(className: string): readonly PersistentVolume[] {
     return this.#volumes.byIndex('free', className);
   }
@@ -188,6 +201,11 @@ export function hasVolume(claim: PersistentVolumeClaim | undefined): boolean {
 
 export function limitOf(node: CSINode | undefined, driver: string): number | undefined {
   return node?.spec.drivers?.find(({ name }) => name === driver)?.allocatable?.count;
+}
+
+export function isMissingOn(node: CSINode | undefined, driver: CSIDriver | undefined): boolean {
+  if (!driver?.spec.preventPodSchedulingIfMissing) return false;
+  return !node?.spec.drivers?.some(({ name }) => name === driver.metadata?.name);
 }
 
 function isFree({ spec, status }: PersistentVolume): boolean {

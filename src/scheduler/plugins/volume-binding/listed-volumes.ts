@@ -2,8 +2,8 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/gener
 import type { CSIDriver, CSINode, CSIStorageCapacity, StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import { volumeClass } from '../../../api/volume-binding/facts.ts';
 import { keyOf } from '../../../client/object-cache.ts';
-import { hasRoom } from './capacity.ts';
-import { limitOf, type VolumeView } from './known-volumes.ts';
+import { freeBytes, hasRoom } from './capacity.ts';
+import { isMissingOn, limitOf, type VolumeView } from './known-volumes.ts';
 
 export interface Listed {
   readonly claims: readonly PersistentVolumeClaim[];
@@ -20,6 +20,7 @@ export function listedVolumes(listed: Listed): VolumeView {
   const { claims, volumes, storageClasses, drivers = [], capacities = [], csiNodes = [] } = listed;
   const claimsByKey = new Map(claims.map((claim) => [keyOf(claim), claim]));
   const volumesByName = new Map(volumes.map((volume) => [volume.metadata?.name, volume]));
+  const driverOf = (name: string | undefined) => drivers.find(({ metadata }) => metadata?.name === name);
   return {
     claim: (key) => claimsByKey.get(key),
     volume: (name) => volumesByName.get(name),
@@ -32,12 +33,24 @@ export function listedVolumes(listed: Listed): VolumeView {
       const found = csiNodes.find(({ metadata }) => metadata?.name === node);
       return limitOf(found, driver);
     },
+    lacksDriver: (node, driver) =>
+      isMissingOn(
+        csiNodes.find(({ metadata }) => metadata?.name === node),
+        driverOf(driver),
+      ),
+    freeBytes(className, node) {
+      const provisioner = storageClasses.find(({ metadata }) => metadata?.name === className)?.provisioner;
+      return freeBytes(
+        driverOf(provisioner),
+        capacities.filter(({ storageClassName }) => storageClassName === className),
+        node,
+      );
+    },
     free: (className) => volumes.filter((volume) => volumeClass(volume) === className),
     isTaken: () => false,
     hasRoom(claim, { metadata: { name } = {}, provisioner }, node, beside) {
-      const driver = drivers.find(({ metadata }) => metadata?.name === provisioner);
       const known = capacities.filter(({ storageClassName }) => storageClassName === name);
-      return hasRoom(claim, driver, known, node, beside);
+      return hasRoom(claim, driverOf(provisioner), known, node, beside);
     },
   };
 }

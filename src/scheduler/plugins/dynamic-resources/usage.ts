@@ -1,0 +1,63 @@
+/** Which devices are allocated, whole or in shares. An allocation may be counted twice: as a promise and in its claim. */
+import type { AllocationResult, DeviceRequestAllocationResult } from '../../../api/generated/types/resource-v1.ts';
+import { deviceId } from '../../../api/meta/device-taints.ts';
+import { parseQuantity } from '../../../api/meta/quantity.ts';
+
+/** Devices are named `driver/pool/device`. */
+export interface UsageView {
+  /** A claim has the whole device. */
+  isTaken(id: string): boolean;
+  /** A claim has the device or a share of it. */
+  isUsed(id: string): boolean;
+  /** By all shares, in nano-units. */
+  consumed(id: string, capacity: string): bigint;
+}
+
+export type SharedUsage = Omit<UsageView, 'isTaken'>;
+
+interface Use {
+  count: number;
+  readonly consumed: DeviceRequestAllocationResult['consumedCapacity'];
+}
+
+/** In place of a share's ID. */
+const whole = '';
+
+export class DeviceUsage implements UsageView {
+  /** By device, then by share. */
+  readonly #uses = new Map<string, Map<string, Use>>();
+
+  /** Returns whether that has freed something. Admin access uses nothing. */
+  count(allocation: AllocationResult | undefined, change: 1 | -1): boolean {
+    let hasFreed = false;
+    for (const result of allocation?.devices?.results ?? []) {
+      if (result.adminAccess) continue;
+      const { shareID = whole, consumedCapacity: consumed } = result;
+      const id = deviceId(result);
+      const uses = this.#uses.get(id) ?? new Map<string, Use>();
+      const use = uses.get(shareID) ?? { count: 0, consumed };
+      use.count += change;
+      if (use.count > 0) uses.set(shareID, use);
+      else hasFreed = uses.delete(shareID) || hasFreed;
+      if (uses.size > 0) this.#uses.set(id, uses);
+      else this.#uses.delete(id);
+    }
+    return hasFreed;
+  }
+
+  isTaken(id: string): boolean {
+    return this.#uses.get(id)?.has(whole) ?? false;
+  }
+
+  isUsed(id: string): boolean {
+    return this.#uses.has(id);
+  }
+
+  consumed(id: string, capacity: string): bigint {
+    let sum = 0n;
+    for (const { consumed } of this.#uses.get(id)?.values() ?? []) {
+      if (consumed && Object.hasOwn(consumed, capacity)) sum += parseQuantity(String(consumed[capacity])).nanos;
+    }
+    return sum;
+  }
+}
