@@ -1,0 +1,91 @@
+/** When the pods of a claim must leave because a device has a `NoExecute` taint, and what a rule reports of it. Pure. */
+import type { Pod } from '../../api/generated/types/core-v1.ts';
+import type { Condition } from '../../api/generated/types/meta-v1.ts';
+import type {
+  DeviceRequestAllocationResult,
+  DeviceTaint,
+  DeviceToleration,
+  ResourceClaim,
+  ResourceSlice,
+} from '../../api/generated/types/resource-v1.ts';
+import { allocatedDevices, alternativesOf } from '../../api/meta/device-claims.ts';
+import { type DeviceName, toleratesDeviceTaint } from '../../api/meta/device-taints.ts';
+import { isDeleting } from '../shared/owners.ts';
+import { isFinished } from '../shared/pods.ts';
+
+export const conditionType = 'EvictionInProgress';
+
+/** A finished pod holds no device, and deleting it would lose its logs. */
+export function isEvictable(pod: Pod): boolean {
+  return Boolean(pod.spec?.nodeName) && !isDeleting(pod) && !isFinished(pod);
+}
+
+/** Wall clock milliseconds from which the claim's pods are evicted. Infinite: never. */
+export function evictionTimeMs(claim: ResourceClaim, taintsOf: (device: DeviceName) => readonly DeviceTaint[]): number {
+  const times = allocatedDevices(claim).flatMap((device) =>
+    taintsOf(device)
+      .filter(({ effect }) => effect === 'NoExecute')
+      .map((taint) => (Date.parse(taint.timeAdded ?? '') || 0) + toleratedMs(taint, tolerationsOf(claim, device))),
+  );
+  return times.reduce((earliest, time) => Math.min(earliest, time), Infinity);
+}
+
+/** A toleration without a limit wins. Otherwise the shortest one does. */
+function toleratedMs(taint: DeviceTaint, tolerations: readonly DeviceToleration[]): number {
+  const seconds = tolerations
+    .filter((toleration) => toleratesDeviceTaint(toleration, taint))
+    .map(({ tolerationSeconds }) => tolerationSeconds ?? Infinity);
+  if (seconds.includes(Infinity)) return Infinity;
+  return seconds.length === 0 ? 0 : Math.max(0, Math.min(...seconds)) * 1_000;
+}
+
+/** A scheduler that ignores taints does not copy the request's tolerations into the allocation. */
+function tolerationsOf({ spec }: ResourceClaim, { request, tolerations }: DeviceRequestAllocationResult) {
+  if (tolerations) return tolerations;
+  const alternatives = (spec.devices?.requests ?? []).flatMap(alternativesOf);
+  return alternatives.find(([name]) => name === request)?.[1].tolerations ?? [];
+}
+
+/** Of the slices of one pool, those of its newest generation. */
+export function currentSlices(slices: readonly ResourceSlice[]): ResourceSlice[] {
+  const newest = slices.reduce((most, { spec }) => Math.max(most, spec.pool.generation ?? 0), 0);
+  return slices.filter(({ spec }) => (spec.pool.generation ?? 0) === newest);
+}
+
+export interface RuleEffects {
+  readonly publishedDevices: number;
+  readonly allocatedDevices: number;
+  /** The pods that the rule is to evict, or would evict with `NoExecute`. */
+  readonly pods: readonly Pod[];
+  /** By this leader. */
+  readonly evictedPods: number;
+}
+
+type Progress = Pick<Condition, 'status' | 'reason' | 'message'>;
+
+const counted = (count: number, noun: string) => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+/** The rule's `EvictionInProgress` condition, with Kubernetes' reasons and messages. */
+export function progressOf(effect: string, effects: RuleEffects): Progress {
+  const { pods, evictedPods } = effects;
+  const namespaces = new Set(pods.map(({ metadata }) => metadata?.namespace)).size;
+  const where = namespaces === 1 ? '1 namespace' : `${namespaces} different namespaces`;
+  const evicted = evictedPods > 0 ? [`${counted(evictedPods, 'pod')} evicted since starting the controller.`] : [];
+  const progress = (reason: string, ...sentences: string[]) => ({
+    status: reason === 'PodsPendingEviction' ? 'True' : 'False',
+    reason,
+    message: [...sentences, ...evicted].join(' '),
+  });
+  if (effect === 'None') {
+    return progress(
+      'NoEffect',
+      `${counted(effects.publishedDevices, 'published device')} selected.`,
+      `${counted(effects.allocatedDevices, 'allocated device')} selected.`,
+      `${counted(pods.length, 'pod')} would be evicted in ${where} if the effect was NoExecute.`,
+    );
+  }
+  if (effect !== 'NoExecute') return progress('OtherEffect', 'Eviction only happens for the NoExecute effect.');
+  if (pods.length === 0) return progress(evictedPods > 0 ? 'Completed' : 'NotStarted');
+  const subject = pods.length === 1 ? '1 pod needs' : `${pods.length} pods need`;
+  return progress('PodsPendingEviction', `${subject} to be evicted in ${where}.`);
+}
