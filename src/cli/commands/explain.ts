@@ -1,12 +1,15 @@
 /** `trimast explain POD`: for every node, which plugin refuses the pod, or which gives it how many points. */
 import type { Event, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
-import type { DeviceClass, ResourceClaim, ResourceSlice } from '../../api/generated/types/resource-v1.ts';
+import type { DeviceClass, DeviceTaintRule, ResourceClaim, ResourceSlice } from '../../api/generated/types/resource-v1.ts';
 import type { CSIDriver, CSINode, CSIStorageCapacity, StorageClass } from '../../api/generated/types/storage-v1.ts';
+import { deviceTaintRules } from '../../api/meta/device-taints.ts';
+import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { parseKey } from '../../client/object-cache.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { type ExplainedNode, explainPod } from '../../scheduler/explain.ts';
 import type { ListedDevices } from '../../scheduler/plugins/dynamic-resources/device-view.ts';
+import { toPodInfo } from '../../scheduler/pod-info.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { listAll } from '../api/list-all.ts';
 import { schedulerRules } from '../api/scheduler-rules.ts';
@@ -40,7 +43,8 @@ export async function explain(typed: string, options: ExplainOptions): Promise<v
         listAll<CSINode>(client, resources.csiNodes),
       ]);
     const storage = { claims, volumes, storageClasses, drivers, capacities, csiNodes };
-    const devices = pod.spec?.resourceClaims?.length ? await listDevices(client) : undefined;
+    const { deviceClaims, extendedRequests } = toPodInfo(pod).shape;
+    const devices = deviceClaims.length + extendedRequests.length > 0 ? await listDevices(client) : undefined;
     const explanation = explainPod(pod, { nodes, pods, namespaces, services, storage, devices }, rules);
     const nodeGroups = pod.spec?.nodeName ? undefined : await saidByNodeGroups(client, pod);
     if (output) {
@@ -53,12 +57,18 @@ export async function explain(typed: string, options: ExplainOptions): Promise<v
 }
 
 async function listDevices(client: ApiClient): Promise<ListedDevices> {
-  const [claims, classes, slices] = await Promise.all([
-    listAll<ResourceClaim>(client, resources.resourceClaims),
-    listAll<DeviceClass>(client, resources.deviceClasses),
-    listAll<ResourceSlice>(client, resources.resourceSlices),
+  // Older API servers lack these kinds.
+  const noneIfAbsent = (error: unknown) => {
+    if (isReason(error, 'NotFound')) return [];
+    throw error;
+  };
+  const [claims, classes, slices, rules] = await Promise.all([
+    listAll<ResourceClaim>(client, resources.resourceClaims).catch(noneIfAbsent),
+    listAll<DeviceClass>(client, resources.deviceClasses).catch(noneIfAbsent),
+    listAll<ResourceSlice>(client, resources.resourceSlices).catch(noneIfAbsent),
+    listAll<DeviceTaintRule>(client, deviceTaintRules).catch(noneIfAbsent),
   ]);
-  return { claims, classes, slices };
+  return { claims, classes, slices, rules };
 }
 
 /** Whether a machine comes for the pod, or why none does; undefined: there are no groups, or they have not looked at it. */
