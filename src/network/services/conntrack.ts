@@ -13,8 +13,7 @@ const maxOutputBytes = 64 * 2 ** 20;
 /** More ends than this in one look: all flows to their fronts go, those to living endpoints among them. */
 const maxEnds = 50;
 
-const listed = /^udp .*? dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+) dst=/;
-const addressOf = (backend: string) => backend.split(' . ')[0]!;
+const listed = /^udp .*? dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+) dst=\S+ sport=(\d+)/;
 
 /** The arguments of `conntrack` that forget what is stale of the flows that `conntrack -L` printed. Pure. */
 export function conntrackCommands(listing: string, flows: readonly StaleFlows[]): string[][] {
@@ -22,23 +21,23 @@ export function conntrackCommands(listing: string, flows: readonly StaleFlows[])
     flows.map(({ kind, front, kept, wasEmpty }) => {
       const parts = front.split(' . ');
       const key = kind === 'nodePort' ? parts[1]! : `${parts[0]} ${parts[2]}`;
-      return [key, { kept: new Set(kept.map(addressOf)), isNodePort: kind === 'nodePort', wasEmpty }];
+      return [key, { kept: new Set(kept), isNodePort: kind === 'nodePort', wasEmpty }];
     }),
   );
   const ends = new Map<string, string[]>();
   for (const line of listing.split('\n')) {
-    const [, address, port, end] = listed.exec(line) ?? [];
+    const [, address, port, end, endPort] = listed.exec(line) ?? [];
     const front = byFront.get(`${address} ${port}`) ?? byFront.get(port ?? '');
-    if (!address || !port || !end || !front || front.kept.has(end)) continue;
+    if (!address || !port || !end || !endPort || !front || front.kept.has(`${end} . ${endPort}`)) continue;
     // Somebody else's port of the same number, unless it may be ours from before there was an endpoint.
-    if (front.isNodePort && end === address && !front.wasEmpty) continue;
+    if (front.isNodePort && end === address && endPort === port && !front.wasEmpty) continue;
     const family = address.includes(':') ? 'ipv6' : 'ipv4';
     const args = ['-D', '-f', family, '-p', 'udp', '--orig-dst', address, '--orig-port-dst', port];
-    ends.set(`${address} ${port} ${end}`, [...args, '--reply-src', end]);
+    ends.set(`${address} ${port} ${end} ${endPort}`, [...args, '--reply-src', end, '--reply-port-src', endPort]);
   }
   const commands = [...ends.values()];
   if (commands.length <= maxEnds) return commands;
-  const fronts = commands.map((args) => args.slice(0, -2));
+  const fronts = commands.map((args) => args.slice(0, -4));
   return [...new Map(fronts.map((args) => [args.join(' '), args])).values()];
 }
 

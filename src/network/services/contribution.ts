@@ -97,7 +97,7 @@ class Builder {
         if (front.kind === 'cluster') this.#add('cluster-ips', front.key.split(' . ')[0]!, '');
         this.#front(front, cluster, local, backends.anywhere);
         this.#firewall(front);
-        if (port.protocol === 'UDP') this.#udp.push({ front, backends: [...new Set([...cluster, ...local])] });
+        if (port.protocol === 'UDP') this.#noteUdp(front, cluster, local);
       }
     }
     return {
@@ -108,6 +108,12 @@ class Builder {
       order: this.#order,
       udp: this.#udp,
     };
+  }
+
+  /** With the external policy Local, clients inside the cluster still reach every endpoint. */
+  #noteUdp(front: Front, cluster: readonly string[], local: readonly string[]): void {
+    const isLocalOnly = front.kind === 'cluster' && this.#subject.service.spec?.internalTrafficPolicy === 'Local';
+    this.#udp.push({ front, backends: isLocalOnly ? local : [...new Set([...cluster, ...local])] });
   }
 
   #add(set: string, key: string, value: string): void {
@@ -151,7 +157,7 @@ class Builder {
   #nodeFront(port: Front['port'], cluster: readonly string[], local: readonly string[], backends: Backends): void {
     const { service, family, ownDns, onNode } = this.#subject;
     const front: Front = { kind: 'nodePort', key: `${(port.protocol ?? 'TCP').toLowerCase()} . ${port.port}`, port };
-    if (port.protocol === 'UDP') this.#udp.push({ front, backends: [...new Set([...cluster, ...local])] });
+    if (port.protocol === 'UDP') this.#noteUdp(front, cluster, local);
     if (!backends.anywhere) return;
     const { ip } = words(family);
     const ofFamily = (address: string) => address.includes(':') === (family === 'IPv6');

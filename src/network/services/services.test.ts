@@ -300,8 +300,8 @@ describe('ServicePlanner', () => {
     const udp = { ports: [{ port: 53, protocol: 'UDP' }] };
     expect(world.plan().staleFlows).toEqual([]);
     // As `conntrack -L` prints them: to the Service, through its node port, and to others.
-    const flow = (front: string, port: number, end: string) =>
-      `udp      17 29 src=10.9.0.1 dst=${front} sport=40000 dport=${port} src=${end} dst=10.9.0.1 sport=53 dport=40000 [ASSURED] mark=0 use=1`;
+    const flow = (front: string, port: number, end: string, endPort = end === front ? port : 53) =>
+      `udp      17 29 src=10.9.0.1 dst=${front} sport=40000 dport=${port} src=${end} dst=10.9.0.1 sport=${endPort} dport=40000 [ASSURED] mark=0 use=1`;
     const listing = [
       flow('10.96.1.1', 53, '10.1.0.1'),
       flow('10.96.1.1', 53, '10.1.0.2').replace('src=10.1.0.2', '[UNREPLIED] src=10.1.0.2'),
@@ -313,8 +313,10 @@ describe('ServicePlanner', () => {
     const forgotten = (endpoints: Endpoint[]): string[] =>
       conntrackCommands(listing, world.put(slice('dns', endpoints, udp)).plan().staleFlows).map((args) => {
         const [front, port, end] = [args[6], args[8], args[10]];
-        expect(args).toEqual(
-          `-D -f ipv4 -p udp --orig-dst ${front} --orig-port-dst ${port} --reply-src ${end}`.split(' '),
+        expect(args.slice(0, -1)).toEqual(
+          `-D -f ipv4 -p udp --orig-dst ${front} --orig-port-dst ${port} --reply-src ${end} --reply-port-src`.split(
+            ' ',
+          ),
         );
         return `${front}:${port} ${end}`;
       });
@@ -331,6 +333,33 @@ describe('ServicePlanner', () => {
       '192.0.2.1:30053 10.1.0.1',
     ]);
     expect(forgotten([endpoint('10.1.0.2')])).toEqual([]);
+  });
+
+  describe('a UDP flow', () => {
+    const ports: ServicePort[] = [{ port: 53, protocol: 'UDP', nodePort: 30053 }];
+    const dns = (spec: ServiceSpec = {}) =>
+      service('dns', { type: 'NodePort', clusterIP: '10.96.1.1', ports, ...spec });
+    const endpoints = [endpoint('192.0.2.1', 'n1'), endpoint('10.1.1.1', 'n2')];
+    const on = (port: number) => slice('dns', endpoints, { ports: [{ port, protocol: 'UDP' }] });
+    const listing = [
+      'udp 17 9 src=10.9.0.1 dst=10.96.1.1 sport=4 dport=53 src=10.1.1.1 dst=10.9.0.1 sport=8080 dport=4',
+      'udp 17 9 src=10.9.0.1 dst=10.96.1.1 sport=5 dport=53 src=192.0.2.1 dst=10.9.0.1 sport=9090 dport=5',
+      'udp 17 9 src=10.9.0.1 dst=192.0.2.1 sport=4 dport=30053 src=192.0.2.1 dst=10.9.0.1 sport=8080 dport=4',
+    ].join('\n');
+    const forgottenAfter = (change: Service | EndpointSlice) => {
+      const world = new World().put(dns(), on(8080));
+      world.plan();
+      const commands = conntrackCommands(listing, world.put(change).plan().staleFlows);
+      return commands.map((args) => `${args[8]} ${args[10]}:${args[12]}`);
+    };
+
+    it('is forgotten when the target port changes, also of an endpoint on the host network', () => {
+      expect(forgottenAfter(on(9090))).toEqual(['53 10.1.1.1:8080', '30053 192.0.2.1:8080']);
+    });
+
+    it('to another node is forgotten when the internal traffic policy becomes Local', () => {
+      expect(forgottenAfter(dns({ internalTrafficPolicy: 'Local' }))).toContain('53 10.1.1.1:8080');
+    });
   });
 
   it('forgets all flows to a front where too many ends are gone', () => {
