@@ -25,6 +25,7 @@ import { createMounter, type Mounter } from './mounts.ts';
 import type { Projections } from './projections/index.ts';
 import { removeTree } from './remove-tree.ts';
 import { descriptorPath, openInside, readInside } from './safe-open.ts';
+import type { SeLinux } from './selinux/host.ts';
 import { isShown } from './shown.ts';
 import type { OnNode } from './sources/host-path.ts';
 import type { MountImage } from './sources/image.ts';
@@ -107,6 +108,8 @@ export interface DiskStorageOptions {
   readonly drivers?: DriverVolumes;
   /** Absent: volumes cannot project trust bundles or pod certificates. */
   readonly projections?: Projections;
+  /** Absent: SELinux is disabled. */
+  readonly seLinux?: SeLinux | undefined;
   /** Throws when no PersistentVolume may be mounted for the pod now. */
   readonly mayMount?: (podUid: string) => void;
   /** The Secret that a PersistentVolume names. Absent: there is none. */
@@ -208,7 +211,7 @@ class DiskStorage implements PodStorage {
       await mkdir(join(hostPath, '..'), { recursive: true, mode: 0o755 });
       await writeFile(hostPath, '');
       await chmod(hostPath, 0o666);
-      mounts.push({ containerPath: messagePath, hostPath, readOnly: false, propagation: 'private' });
+      mounts.push(this.#ownFile(messagePath, hostPath));
     }
     return mounts;
   }
@@ -335,6 +338,7 @@ class DiskStorage implements PodStorage {
       containerPath: mount.mountPath.startsWith('/') ? mount.mountPath : `/${mount.mountPath}`,
       hostPath: subPath ? await this.#showSubPath(folder, subPath, place, isWritable) : folder,
       readOnly: mount.readOnly === true || !isWritable,
+      ...((await this.#isRelabeled(request.pod.metadata.uid, volume)) && { isRelabeled: true }),
       isRecursivelyReadOnly: isRecursivelyReadOnly(mount, request.hasRecursiveReadOnly),
       propagation:
         mount.mountPropagation === 'Bidirectional'
@@ -374,7 +378,20 @@ class DiskStorage implements PodStorage {
       : hostsFile(pod, podIps, this.#options.clusterDomain);
     await writeFile(hostPath, text);
     await chmod(hostPath, 0o644);
-    return { containerPath: '/etc/hosts', hostPath, readOnly: false, propagation: 'private' };
+    return this.#ownFile('/etc/hosts', hostPath);
+  }
+
+  #ownFile(containerPath: string, hostPath: string): Mount {
+    const relabel = this.#options.seLinux && { isRelabeled: true };
+    return { containerPath, hostPath, readOnly: false, propagation: 'private', ...relabel };
+  }
+
+  /** Never paths of the host, images, or file systems whose label comes from a mount option. */
+  async #isRelabeled(podUid: string, volume: Volume): Promise<boolean> {
+    const { seLinux } = this.#options;
+    if (!seLinux || volume.image) return false;
+    if (!sourceOf(this.#sources, volume).outlivesPod) return true;
+    return seLinux.storesLabels(this.#placeOf(podUid, volume.name));
   }
 
   #messageFile(podUid: string, container: string, attempt: number): string {

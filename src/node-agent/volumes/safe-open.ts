@@ -100,6 +100,6 @@ async function makeFolder(parent: FileHandle, name: string, what: string): Promi
   const { mode } = await parent.stat();
   await mkdir(join(descriptorPath(parent), name));
   const handle = await step(parent, name, what);
-  await chmod(descriptorPath(handle), mode & 0o2777);
+  await chmod(descriptorPath(handle), mode & 0o3777);
   return handle;
 }

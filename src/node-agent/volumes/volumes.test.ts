@@ -23,6 +23,7 @@ import { mountPointsBelow } from './mounts.ts';
 import { volumePayload } from './payload.ts';
 import { createDiskStorage, hostsFile } from './pod-storage.ts';
 import { descriptorPath, openInside, readInside } from './safe-open.ts';
+import type { SeLinux } from './selinux/host.ts';
 import { FakeMounter } from './testing/fake-mounter.ts';
 
 let folder: string;
@@ -239,6 +240,65 @@ describe('DiskStorage', () => {
     expect(options('limited', 'small')).toBe(`mode=0777,size=${mebibyte}`);
     expect(options('limited', 'huge')).toBe(`mode=0777,size=${50 * mebibyte}`);
     expect(options('free', 'all')).toBe('mode=0777');
+  });
+
+  it('a subPath in a volume in memory has the sticky bit', async () => {
+    const container = testContainer('app', { volumeMounts: [{ name: 'v', mountPath: '/v', subPath: 'sub' }] });
+    const volumes = [{ name: 'v', emptyDir: { medium: 'Memory' } }];
+    const own = testPod({ containers: [container], volumes });
+    const disk = storage(new FakeMounter());
+    await disk.prepare(own, context(own), objects);
+    const request = { pod: own, container, attempt: 0, env: [], podIps: [], hasRecursiveReadOnly: false };
+    const [mount] = await disk.mounts(request);
+    expect((await stat(mount!.hostPath)).mode & 0o7777).toBe(0o1777);
+  });
+
+  it('mounts huge pages of the size that the medium names or the pod requests', async () => {
+    const mounted = async (medium: string, ...sizes: string[]) => {
+      const limits = Object.fromEntries(sizes.map((size) => [`hugepages-${size}`, '2Gi']));
+      const containers = [testContainer('app', { resources: { limits } })];
+      const own = testPod({ containers, volumes: [{ name: 'v', emptyDir: { medium } }] });
+      const mounter = new FakeMounter();
+      await storage(mounter).prepare(own, context(own), objects);
+      return [...mounter.mounted.values()].join();
+    };
+    expect(await mounted('HugePages', '2Mi')).toBe(`hugetlbfs nodev mode=0777 pagesize=${2 ** 21}`);
+    expect(await mounted('HugePages-1Gi', '2Mi', '1024Mi')).toBe(`hugetlbfs nodev mode=0777 pagesize=${2 ** 30}`);
+    await expect(mounted('HugePages', '2Mi', '1Gi')).rejects.toThrow('several page sizes');
+    await expect(mounted('HugePages-1Gi', '2Mi')).rejects.toThrow('requests no such huge pages');
+  });
+
+  it("with SELinux, the pod's own files are relabeled and paths of the host are not", async () => {
+    const volumes = [
+      { name: 'scratch', emptyDir: {} },
+      { name: 'config', configMap: { name: 'config' } },
+      { name: 'host', hostPath: { path: folder } },
+    ];
+    const container = testContainer('app', {
+      volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })),
+    });
+    const own = testPod({ containers: [container], volumes });
+    const relabeled = async (seLinux: SeLinux | undefined) => {
+      const places = { root: join(folder, 'pods'), memoryRoot: join(folder, 'secrets'), logsRoot: folder };
+      const disk = createDiskStorage({ ...places, clusterDomain: 'local', mounter: new FakeMounter(), seLinux });
+      await disk.prepare(own, context(own), objects);
+      const mounts = await disk.mounts({
+        pod: own,
+        container,
+        attempt: 0,
+        env: [],
+        podIps: [],
+        hasRecursiveReadOnly: false,
+      });
+      return mounts.filter((mount) => 'isRelabeled' in mount).map(({ containerPath }) => containerPath);
+    };
+    expect(await relabeled(undefined)).toEqual([]);
+    expect(await relabeled({ fileContext: 'u:r:t:s0', storesLabels: async () => false })).toEqual([
+      '/scratch',
+      '/config',
+      '/etc/hosts',
+      '/dev/termination-log',
+    ]);
   });
 
   it('fills the memory again after a reboot', async () => {

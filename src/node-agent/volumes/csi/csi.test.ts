@@ -25,6 +25,7 @@ import { unmountAll } from '../../testing/unmount-all.ts';
 import { KubeletFolder } from '../kubelet-folder.ts';
 import { createMounter } from '../mounts.ts';
 import { createDiskStorage, type PodStorage } from '../pod-storage.ts';
+import type { SeLinux } from '../selinux/host.ts';
 import { NodeCapability } from './driver.ts';
 import { CsiVolumes } from './index.ts';
 import { FakeDriver, type FakeDriverOptions } from './testing/fake-driver.ts';
@@ -110,13 +111,14 @@ const api: NodeApi = {
   },
 };
 
-async function startAgent(): Promise<PodStorage> {
+async function startAgent(seLinux?: SeLinux): Promise<PodStorage> {
   const kubelet = new KubeletFolder(join(folder, 'kubelet'));
   const issueToken = async ({ audience }: { audience: string }) => ({ token: `for ${audience}`, expiresAtMs: 0 });
   const drivers = new CsiVolumes({
     nodeName: 'node-1',
     folder: kubelet,
     mounter,
+    seLinux,
     cluster: async () => ({ api, issueToken }),
     onVolumesInUse: async (names) => {
       inUse = names;
@@ -330,6 +332,38 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(await start('uid-3', 4000)).toEqual([4000, 0o600]);
     expect(await start('uid-4', 5000)).toEqual([5000, 0o660]);
     expect(await stat(outside)).toMatchObject({ gid: 0, mode: 0o100600 });
+  });
+
+  describe('with seLinuxMount', () => {
+    const seLinux: SeLinux = { fileContext: 'u:r:t:s0', storesLabels: async () => false };
+    const labeled = (uid: string, level: string) => podOf(uid, { securityContext: { seLinuxOptions: { level } } });
+    const hasContext = ({ calls }: FakeDriver) =>
+      calls.map(({ request }) => JSON.stringify(request).includes('"context=\\"u:r:t:s0:c1,c2\\""'));
+    beforeEach(() => {
+      put('csidrivers', { metadata: { name }, spec: { attachRequired: false, seLinuxMount: true } } as CSIDriver);
+    });
+
+    it('mounts with the label of the pod, and holds back a pod with another label until the first is gone', async () => {
+      const storage = await startAgent(seLinux);
+      const driver = await startDriver();
+      await mkdir(driver.folderOf('vol'));
+      const [first, other] = [labeled('a', 's0:c1,c2'), labeled('b', 's0:c3')];
+      await prepare(storage, first);
+      await expect(prepare(storage, other)).rejects.toThrow('conflicting SELinux labels of volume "pv"');
+      expect(hasContext(driver)).toEqual([true, true]);
+      await storage.remove(first.metadata);
+      await prepare(storage, other);
+    });
+
+    it('shares a mount that was made without SELinux support', async () => {
+      const earlier = await startAgent();
+      const driver = await startDriver();
+      await mkdir(driver.folderOf('vol'));
+      await prepare(earlier, labeled('a', 's0:c1,c2'));
+      const storage = await startAgent(seLinux);
+      await eventually(() => prepare(storage, labeled('b', 's0:c1,c2')));
+      expect(hasContext(driver)).not.toContain(true);
+    });
   });
 
   it('applies fsGroup to a ReadWriteOncePod volume by default', async () => {

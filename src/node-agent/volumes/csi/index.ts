@@ -15,6 +15,8 @@ import type { WantedPod } from '../../pod/types.ts';
 import type { KubeletFolder } from '../kubelet-folder.ts';
 import type { Mounter } from '../mounts.ts';
 import { giveToGroup, groupOfVolume } from '../owner-group.ts';
+import type { SeLinux } from '../selinux/host.ts';
+import { contextOptions, mountLabel } from '../selinux/labels.ts';
 import { isShown } from '../shown.ts';
 import type { PersistentSource, ShowRequest } from '../sources/persistent.ts';
 import type { VolumeSource } from '../sources/source.ts';
@@ -47,6 +49,8 @@ export interface CsiOptions {
   readonly onDue?: (podUid: string) => void;
   /** A driver says that a volume of the pod is not well; again and again, as long as it says so. */
   readonly onProblem?: (podUid: string, reason: string, message: string) => void;
+  /** Absent: SELinux is disabled. */
+  readonly seLinux?: SeLinux | undefined;
   readonly lease?: MountLease | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -230,7 +234,7 @@ export class CsiVolumes {
     const csi = spec.csi!;
     const about = await this.#facts.driver(csi.driver);
     const isAttached = about?.spec.attachRequired !== false;
-    const volume: Published = {
+    const volume = await this.#withLabel(pod, about, {
       podUid: pod.metadata.uid,
       name,
       volume: basename(place),
@@ -238,7 +242,7 @@ export class CsiVolumes {
       handle: csi.volumeHandle,
       isDevice,
       isEphemeral: false,
-    };
+    });
     if (isAttached && isNew) await this.#announce(volume);
     const [attachment, stageSecrets, publishSecrets] = await Promise.all([
       isAttached ? this.#facts.attachment(name, csi) : {},
@@ -256,6 +260,17 @@ export class CsiVolumes {
       publishSecrets,
       place,
     };
+  }
+
+  /** A mount keeps its label. While an earlier agent's mount lasts, new pods share it and relabel its files. */
+  async #withLabel(pod: WantedPod, about: CSIDriver | undefined, volume: Published): Promise<Published> {
+    const { seLinux } = this.#options;
+    if (!seLinux || volume.isDevice) return volume;
+    const own = await this.#published.find(volume.podUid, volume.name);
+    const users = own ? [own] : await this.#published.others(volume);
+    if (users.some(({ seLinuxLabel }) => seLinuxLabel === undefined)) return volume;
+    const wanted = () => (about?.spec.seLinuxMount ? mountLabel(pod, volume.volume!, seLinux.fileContext) : '');
+    return { ...volume, seLinuxLabel: own?.seLinuxLabel ?? wanted() };
   }
 
   #inlineSource(): VolumeSource {
@@ -329,10 +344,11 @@ export class CsiVolumes {
     const driver = this.driver(volume.driver);
     const tokens = await this.#facts.tokens(pod, about);
     const areSecret = about?.spec.serviceAccountTokenInSecrets === true;
+    const mountOptions = [...use.mountOptions, ...contextOptions(volume.seLinuxLabel)];
     return {
       volume,
       driver,
-      capability: capabilityOf(use, driver.capabilities),
+      capability: capabilityOf({ ...use, mountOptions }, driver.capabilities),
       isReadOnly: use.isReadOnly,
       isAlone: use.accessModes.includes('ReadWriteOncePod'),
       attributes: request.attributes,

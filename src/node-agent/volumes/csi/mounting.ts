@@ -7,6 +7,7 @@ import { Node } from '../../../gen/csi/v1/csi_pb.ts';
 import { KeyedSemaphore } from '../../../lib/async/keyed-semaphore.ts';
 import { RpcError } from '../../../lib/grpc/rpc-error.ts';
 import type { Mounter } from '../mounts.ts';
+import { checkSameLabel } from '../selinux/labels.ts';
 import type { Texts } from '../volume-secret.ts';
 import { type Driver, NodeCapability } from './driver.ts';
 import type { Capability } from './facts.ts';
@@ -63,8 +64,10 @@ export class Mounting {
   publish(request: PublishRequest, prepare: (target: string, isShared: boolean) => Promise<void>): Promise<string> {
     const { volume } = request;
     return this.#turns.run(keyOf(volume), async () => {
-      if (request.isAlone && (await this.#volumes.others(volume)).length > 0)
+      const others = await this.#volumes.others(volume);
+      if (request.isAlone && others.length > 0)
         throw new Error('volume uses the ReadWriteOncePod access mode and is already in use by another pod');
+      for (const other of others) checkSameLabel(volume.name, volume.seLinuxLabel ?? '', other.seLinuxLabel ?? '');
       this.#lease?.mountsAt(volume.podUid, this.#volumes.stagingRootOf(volume));
       await this.#volumes.add(volume);
       this.#onChange();

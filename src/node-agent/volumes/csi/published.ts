@@ -21,6 +21,8 @@ export interface Published {
   readonly isDevice: boolean;
   /** Made for the pod, and gone with it. */
   readonly isEphemeral: boolean;
+  /** Its `context` mount option, or empty. Absent without SELinux, and in records of earlier versions. */
+  readonly seLinuxLabel?: string;
 }
 
 const RECORD = 'vol_data.json';

@@ -1,5 +1,5 @@
-/** A folder that is empty when the pod begins and goes with it: on the node's disk, or in memory. */
-import { chmod, chown, mkdir, stat } from 'node:fs/promises';
+/** A folder that is empty when the pod begins and goes with it: on the node's disk, in memory or in huge pages. */
+import { chmod, chown, lstat, mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { EmptyDirVolumeSource } from '../../../api/generated/types/core-v1.ts';
 import { podLimitsOf } from '../../cgroups/cgroup-plan.ts';
@@ -7,28 +7,44 @@ import { bytes } from '../../pod/qos.ts';
 import { isMountPoint, type Mounter } from '../mounts.ts';
 import { removeTree } from '../remove-tree.ts';
 import { showLink } from '../show-link.ts';
+import { hugePageOptions, isHugePageMedium } from './huge-pages.ts';
 import type { VolumeSource } from './source.ts';
+
+const SET_GROUP = 0o2000;
+/** Kubelet leaves the root of a tmpfs with the kernel's default mode, which has this bit. */
+const STICKY = 0o1000;
 
 /** `directoryOf`: where those on disk lie, with a link at their place. One that already lies at its place stays there. */
 export function emptyDirSource(mounter: Mounter, directoryOf?: (podUid: string) => string): VolumeSource {
   return {
     handles: ({ emptyDir }) => emptyDir !== undefined,
     isWritable: () => true,
-    usesPodDisk: ({ emptyDir }) => emptyDir?.medium !== 'Memory',
+    usesPodDisk: ({ emptyDir }) => !isInMemory(emptyDir),
     outlivesPod: false,
     async prepare({ pod, volume, place }) {
       const source = volume.emptyDir!;
+      const { medium } = source;
+      const found = await lstat(place).catch(() => undefined);
+      // An earlier agent has put huge pages on the disk, and containers have that directory.
+      if (found?.isSymbolicLink() && isInMemory(source)) return;
       const isNew = !(await stat(place).catch(() => undefined));
-      const isLinked = isNew && directoryOf !== undefined && source.medium !== 'Memory';
+      const isLinked = isNew && directoryOf !== undefined && !isInMemory(source);
       const path = isLinked ? join(directoryOf(pod.metadata.uid), volume.name) : place;
       await mkdir(path, { recursive: true });
-      if (source.medium === 'Memory' && !(await isMountPoint(mounter, place)))
-        await mounter.tmpfs(place, memoryOptions(source, podLimitsOf(pod, 0).memoryBytes));
-      // Later changes of mode are the pod's own business.
-      if (!isNew) return;
+      const needsMount = isInMemory(source) && !(await isMountPoint(mounter, place));
+      if (needsMount && isHugePageMedium(medium))
+        await mounter.mount({
+          type: 'hugetlbfs',
+          source: 'nodev',
+          target: place,
+          options: hugePageOptions(pod, medium),
+        });
+      else if (needsMount) await mounter.tmpfs(place, memoryOptions(source, podLimitsOf(pod, 0).memoryBytes));
+      // Later changes of mode are the pod's own business. After a reboot, a mount is new though its place is not.
+      if (!isNew && !needsMount) return;
       const group = pod.spec.securityContext?.fsGroup;
       if (group !== undefined) await chown(path, 0, group);
-      await chmod(path, group === undefined ? 0o777 : 0o2777);
+      await chmod(path, 0o777 | (group === undefined ? 0 : SET_GROUP) | (medium === 'Memory' ? STICKY : 0));
       if (isLinked) await showLink(path, place);
     },
     async release(podUid) {
@@ -38,6 +54,10 @@ export function emptyDirSource(mounter: Mounter, directoryOf?: (podUid: string) 
       await removeTree(directoryOf(podUid));
     },
   };
+}
+
+function isInMemory(source: EmptyDirVolumeSource | undefined): boolean {
+  return source?.medium === 'Memory' || isHugePageMedium(source?.medium);
 }
 
 /** `podBytes`: the pod's memory limit, 0 without one; what lies in memory counts towards it. */

@@ -3,6 +3,7 @@ import type { Volume } from '../../../api/generated/types/core-v1.ts';
 import type { MemoryFolder } from '../memory-folder.ts';
 import type { Mounter } from '../mounts.ts';
 import type { Projections } from '../projections/index.ts';
+import type { SeLinux } from '../selinux/host.ts';
 import type { VolumeState } from '../volume-state.ts';
 import { claimSource } from './claim.ts';
 import { emptyDirSource } from './empty-dir.ts';
@@ -26,6 +27,7 @@ export interface SourceOptions {
   /** Absent: there are no drivers. */
   readonly drivers?: DriverVolumes | undefined;
   readonly projections?: Projections | undefined;
+  readonly seLinux?: SeLinux | undefined;
   readonly mayMount?: ((podUid: string) => void) | undefined;
   /** Of PersistentVolumes. Absent: there is none. */
   readonly volumeSecret?: IscsiOptions['secret'] | undefined;
@@ -51,10 +53,11 @@ export function volumeSources({
   onNode = (path) => path,
   drivers,
   projections,
+  seLinux,
   mayMount,
   volumeSecret: secret = async () => ({}),
 }: SourceOptions): readonly VolumeSource[] {
-  const iscsi = iscsiSources({ mounter, podsRoot, secret });
+  const iscsi = iscsiSources({ mounter, podsRoot, secret, seLinux });
   const persistent = [
     persistentLocal(mounter, podsRoot),
     persistentHostPath(onNode),
@@ -76,6 +79,8 @@ export function volumeSources({
 /** @throws Error for a kind that there is none for */
 export function sourceOf(sources: readonly VolumeSource[], volume: Volume): VolumeSource {
   const source = sources.find((one) => one.handles(volume));
-  if (!source) throw new Error(`volume "${volume.name}" is of a kind that this node cannot provide`);
-  return source;
+  if (source) return source;
+  const kind = Object.keys(volume).find((field) => field !== 'name');
+  const advice = kind === undefined ? '' : `: ${kind} is not supported, use a CSI driver or an init container`;
+  throw new Error(`volume "${volume.name}" is of a kind that this node cannot provide${advice}`);
 }

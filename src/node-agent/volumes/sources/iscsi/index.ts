@@ -9,6 +9,8 @@ import { MissingObjectError } from '../../../pod/env.ts';
 import type { WantedPod } from '../../../pod/types.ts';
 import { formatIfEmpty } from '../../format.ts';
 import type { Mounter } from '../../mounts.ts';
+import type { SeLinux } from '../../selinux/host.ts';
+import { contextOptions, mountLabel } from '../../selinux/labels.ts';
 import { isShown } from '../../shown.ts';
 import { type SecretName, type Texts, textsOf } from '../../volume-secret.ts';
 import { mountForPod } from '../for-pod.ts';
@@ -26,6 +28,7 @@ export interface IscsiOptions {
   readonly podsRoot: string;
   /** Of a PersistentVolume. @throws Error when there is none, or the node may not have it */
   readonly secret: (name: SecretName) => Promise<Texts>;
+  readonly seLinux?: SeLinux | undefined;
   readonly iscsiadm?: Command | undefined;
   readonly machine?: Machine | undefined;
 }
@@ -45,7 +48,7 @@ interface Wanted {
 }
 
 export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; persistent: PersistentSource } {
-  const { mounter, podsRoot, iscsiadm, machine = thisMachine } = options;
+  const { mounter, podsRoot, seLinux, iscsiadm, machine = thisMachine } = options;
   const logins = new Logins(podsRoot, new Initiator(iscsiadm), machine.sys, machine.hasMultipath);
 
   async function show({ iscsi, secret, pod, place, isDevice, isReadOnly, mountOptions }: Wanted): Promise<void> {
@@ -101,7 +104,9 @@ export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; per
         const { secretRef, readOnly } = iscsi;
         const namespace = secretRef?.namespace || pod.metadata.namespace;
         const secret = secretRef?.name ? await options.secret({ name: secretRef.name, namespace }) : {};
-        const { mountOptions = [] } = spec;
+        const label = seLinux && !isDevice ? mountLabel(pod, basename(place), seLinux.fileContext) : undefined;
+        // The kernel refuses a second mount of the disk with another context.
+        const mountOptions = [...(spec.mountOptions ?? []), ...contextOptions(label)];
         await show({ iscsi, secret, pod, place, isDevice, isReadOnly: isReadOnly || readOnly === true, mountOptions });
       },
     },

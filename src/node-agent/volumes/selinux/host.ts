@@ -1,0 +1,31 @@
+/** What volumes need to know of the host's SELinux. */
+import { readFile, realpath } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { storesLabels } from './labels.ts';
+
+const DEFAULT_FILE_CONTEXT = 'system_u:object_r:container_file_t:s0';
+
+export interface SeLinux {
+  /** The policy's label for files of containers. */
+  readonly fileContext: string;
+  /** False for what is no mount point, such as a hostPath. */
+  storesLabels(target: string): Promise<boolean>;
+}
+
+/** Undefined if SELinux is disabled. Permissive mode counts as enabled. */
+export async function detectSeLinux(root = '/'): Promise<SeLinux | undefined> {
+  const read = (path: string) => readFile(join(root, path), 'utf8').catch(() => undefined);
+  const [enforce, label] = await Promise.all([read('sys/fs/selinux/enforce'), read('proc/self/attr/current')]);
+  // Every process is "kernel" until a policy is loaded.
+  if (enforce === undefined || !label?.includes(':')) return undefined;
+  const policy = /^\s*SELINUXTYPE=(\S+)/m.exec((await read('etc/selinux/config')) ?? '')?.[1] ?? 'targeted';
+  const contexts = (await read(`etc/selinux/${policy}/contexts/lxc_contexts`)) ?? '';
+  return {
+    fileContext: /^\s*file\s*=\s*"([^"]+)"/m.exec(contexts)?.[1] ?? DEFAULT_FILE_CONTEXT,
+    async storesLabels(target) {
+      // Only the directory above is resolved: the server of the mount itself may hang.
+      const real = join(await realpath(dirname(target)), basename(target));
+      return storesLabels(await readFile(join(root, 'proc/self/mountinfo'), 'utf8'), real);
+    },
+  };
+}

@@ -1,0 +1,27 @@
+/** The hugetlbfs mount of an emptyDir with the medium `HugePages` or `HugePages-SIZE`. Pure. */
+import { bytes } from '../../pod/qos.ts';
+import type { WantedPod } from '../../pod/types.ts';
+
+const RESOURCE = 'hugepages-';
+const SIZED_MEDIUM = 'HugePages-';
+
+export function isHugePageMedium(medium: string | undefined): medium is string {
+  return medium === 'HugePages' || medium?.startsWith(SIZED_MEDIUM) === true;
+}
+
+/** The pod's cgroup limits the pages, so the mount has no size. @throws Error unless one requested page size fits */
+export function hugePageOptions({ spec }: WantedPod, medium: string): string[] {
+  const names = [spec, ...spec.containers, ...(spec.initContainers ?? [])].flatMap(({ resources }) =>
+    Object.keys({ ...resources?.requests, ...resources?.limits }),
+  );
+  const requested = names.filter((name) => name.startsWith(RESOURCE)).map((name) => bytes(name.slice(RESOURCE.length)));
+  const named = medium === 'HugePages' ? undefined : bytes(medium.slice(SIZED_MEDIUM.length));
+  const [size, ...more] = new Set(requested.filter((one) => one === (named ?? one)));
+  if (size === undefined)
+    throw new Error(
+      `medium ${medium}: the pod requests no such huge pages: add a limit ${RESOURCE}SIZE to a container`,
+    );
+  if (more.length > 0)
+    throw new Error(`medium ${medium}: the pod requests several page sizes: name one with ${SIZED_MEDIUM}SIZE`);
+  return ['mode=0777', `pagesize=${size}`];
+}
