@@ -41,6 +41,7 @@ import { stopPodsOnHostShutdown } from './shutdown/host-shutdown.ts';
 import { clientRenewalErrors, serverRenewalErrors } from './stats/agent-metrics.ts';
 import { RegistryForwarder } from './streaming/forward-registry.ts';
 import { type StreamingServer, startStreamingServer } from './streaming/index.ts';
+import { systemLogsOf } from './streaming/system-logs/index.ts';
 import { TokenCallers } from './streaming/token-callers.ts';
 import { VolumeJobs } from './volume-jobs/index.ts';
 import { CsiVolumes } from './volumes/csi/index.ts';
@@ -52,6 +53,7 @@ import { createMounter } from './volumes/mounts.ts';
 import { createNoStorage } from './volumes/no-storage.ts';
 import { createDiskStorage } from './volumes/pod-storage.ts';
 import { Projections } from './volumes/projections/index.ts';
+import { detectSeLinux } from './volumes/selinux/host.ts';
 import { readVolumeSecret } from './volumes/volume-secret.ts';
 
 /** Of one pod: enough for every honest one, and few beside what the kernel has. */
@@ -164,7 +166,9 @@ async function startReal(
     clock,
     logger,
   });
+  const seLinux = await detectSeLinux();
   const drivers = new CsiVolumes({
+    seLinux,
     nodeName,
     folder: kubelet,
     mounter,
@@ -243,6 +247,7 @@ async function startReal(
       onNode: (path) => kubelet.onNode(config.podNetwork === false ? cniPathOnNode(path, cni) : path),
       drivers,
       projections,
+      seLinux,
       mayMount: (podUid) => volumeLeases.check(podUid),
       volumeSecret: async (name) => readVolumeSecret((await begun.promise).api, name),
       logs,
@@ -300,6 +305,7 @@ async function startReal(
     pods: started.lookup,
     idleTimeoutMs: config.streamIdleTimeoutMs,
     nodePages: started.pages,
+    systemLogs: systemLogsOf(config),
     hostPages: { doctor: createInspector(nodeHost(config, masters, networking)), firewall: networking.firewall },
     driver: (name) => drivers.driver(name),
     volumeJobs,

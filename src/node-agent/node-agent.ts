@@ -65,6 +65,7 @@ import { ManifestFolder } from './static-pods/manifest-folder.ts';
 import { Mirrors } from './static-pods/mirrors.ts';
 import { StatsCollector } from './stats/collector.ts';
 import { addNodeMetrics } from './stats/node-metrics.ts';
+import { TerminationCounter } from './stats/terminations.ts';
 import type { NodePages } from './streaming/handle-node-page.ts';
 import type { VolumeLeases } from './volumes/lease/volume-leases.ts';
 import type { PodStorage } from './volumes/pod-storage.ts';
@@ -259,6 +260,7 @@ class RunningNode implements NodeAgent {
     });
     const addresses =
       dataDir === undefined ? undefined : new AddressReservations(dataPaths(dataDir).ipam, runtime, logger);
+    const terminations = runtime.kind === 'hollow' ? undefined : new TerminationCounter();
     this.#pods = new PodManager({
       runtime,
       storage,
@@ -312,10 +314,12 @@ class RunningNode implements NodeAgent {
       publish: (pod, status, canWait) => {
         const known = isStatic(pod) ? this.#mirrors.of(pod) : pod;
         if (known) this.#session?.sendPodStatus(known, status, canWait);
+        terminations?.note(pod, status);
         options.logs?.podChanged(pod.metadata.uid);
         this.#pods.changed(pod.metadata.uid);
       },
       gone: (pod) => {
+        terminations?.forget(pod.metadata.uid);
         options.policies?.release(pod.metadata.uid);
         if (!isStatic(pod)) this.#session?.sendPodGone(pod);
       },
@@ -329,6 +333,7 @@ class RunningNode implements NodeAgent {
         hasGroupsPolicy: this.#hasGroupsPolicy === true,
       }),
       staticChanged: (pod) => {
+        terminations?.forget(pod.metadata.uid);
         if (!this.#pods.workers.has(pod.metadata.uid)) options.policies?.release(pod.metadata.uid);
         this.#mirrors.sync();
       },

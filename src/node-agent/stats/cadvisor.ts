@@ -1,9 +1,11 @@
 /** `/metrics/cadvisor`: what containers use, with cAdvisor's names and labels, from what the kernel counts for each. Pure. */
 import type { CgroupUsage, DiskTraffic } from '../cgroups/usage.ts';
 import { type Labels, MetricsText } from './metrics-text.ts';
-import type { InterfaceStats, Summary } from './summary.ts';
+import { pressureResources } from './pressure.ts';
+import type { InterfaceStats, PodStats, Summary } from './summary.ts';
 
 const NANO = 1e9;
+const MICRO = 1e6;
 
 /** Of one container, or of a pod as a whole, which has neither name nor image. */
 export interface MeasuredContainer {
@@ -115,7 +117,31 @@ export function cadvisorMetrics(
     ),
   );
   addTraffic(text, pods, byName);
+  const ofPods = pods.flatMap((pod) =>
+    [{ ...pod, name: '' }, ...pod.containers].flatMap((stats) => {
+      const labels = byName.get(`${pod.podRef.namespace}/${pod.podRef.name}/${stats.name}`);
+      return labels ? [[labels, stats] as const] : [];
+    }),
+  );
+  addPressure(text, [[root, node], ...ofPods]);
   return text.toString();
+}
+
+function addPressure(text: MetricsText, rows: readonly (readonly [Labels, Pick<PodStats, 'cpu' | 'memory' | 'io'>])[]) {
+  const kinds = [
+    ['stalled', 'full', 'all tasks'],
+    ['waiting', 'some', 'at least one task'],
+  ] as const;
+  for (const resource of pressureResources) {
+    for (const [name, kind, who] of kinds) {
+      const samples = rows.flatMap(([labels, stats]) => {
+        const psi = stats[resource]?.psi;
+        return psi ? [[labels, psi[kind].total / MICRO] as const] : [];
+      });
+      const help = `Time in which ${who} waited for ${resource}.`;
+      text.metric(`container_pressure_${resource}_${name}_seconds_total`, 'counter', help, samples);
+    }
+  }
 }
 
 /** A pod's network belongs to the pod as a whole. */

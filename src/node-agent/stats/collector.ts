@@ -3,6 +3,7 @@
  * {@link SAMPLE_INTERVAL_MS}; nobody has asked for a while: none. Disk usage is only walked when it is asked for, and not twice within
  * {@link DISK_INTERVAL_MS}.
  */
+import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import type { PodCgroups } from '../cgroups/cgroups.ts';
 import type { CgroupUsage } from '../cgroups/usage.ts';
@@ -15,7 +16,8 @@ import type { PodStorage } from '../volumes/pod-storage.ts';
 import type { MeasuredContainer } from './cadvisor.ts';
 import { type ClaimUsage, ClaimVolumes } from './claim-usage.ts';
 import { type DiskUsage, diskUsage, fileSystemUsage } from './disk-usage.ts';
-import { readInterfaces, readMachineMemory, readProcesses } from './proc.ts';
+import { readPressure, withPressure } from './pressure.ts';
+import { readInterfaces, readMachineMemory, readMachineSwap, readProcesses } from './proc.ts';
 import type {
   ContainerStats,
   CpuStats,
@@ -93,10 +95,11 @@ export class StatsCollector {
     const samples = [...pods()];
     const found: PodStats[] = [];
     for (const sampled of samples) {
-      const stats = await this.#pod(sampled, onlyCpuAndMemory ? undefined : { storage, layers });
-      if (!stats) continue;
+      const plain = await this.#pod(sampled, onlyCpuAndMemory ? undefined : { storage, layers });
+      if (!plain) continue;
       const claims = onlyCpuAndMemory ? [] : await this.#claimsOf(sampled.pod);
       const time = rfc3339(this.#options.clock.nowMs());
+      const stats = onlyCpuAndMemory ? plain : await this.#withPressure(sampled, plain, time);
       found.push(
         claims.length === 0
           ? stats
@@ -105,6 +108,15 @@ export class StatsCollector {
     }
     this.#forgetDisks(samples);
     return { node: await this.#node(onlyCpuAndMemory), pods: found };
+  }
+
+  async #withPressure({ pod, containers }: SampledPod, stats: PodStats, time: string): Promise<PodStats> {
+    const folder = this.#options.cgroups.folderOf(pod);
+    const own = stats.containers.map(async (container) => {
+      const { id } = containers.find(({ name }) => name === container.name)!;
+      return withPressure(container, await readPressure(join(folder, id)), time);
+    });
+    return withPressure({ ...stats, containers: await Promise.all(own) }, await readPressure(folder), time);
   }
 
   /** Every running container and its pod, as the kernel counts them now. */
@@ -249,6 +261,7 @@ export class StatsCollector {
       containers: stats,
       cpu: this.#cpu(uid, usage.cpuNs, time),
       memory: memoryStats(usage, time),
+      swap: { time, swapUsageBytes: usage.swapBytes },
       ...(interfaces.length > 0 && { network: networkStats(interfaces, time) }),
       ...(disk && {
         volume: volumeUsages.map(([volume, of]) => ({ name: volume, ...fsStats(of, time) })),
@@ -278,6 +291,7 @@ export class StatsCollector {
         ...memoryStats(usage, time),
         ...(limit !== undefined && { availableBytes: Math.max(0, limit - usage.workingSetBytes) }),
       },
+      swap: { time, swapUsageBytes: usage.swapBytes },
       ...(layer && { rootfs: fsStats(layer, time) }),
       ...(log !== undefined && { logs: fsStats(await diskUsage(log), time) }),
     };
@@ -294,7 +308,7 @@ export class StatsCollector {
   async #node(onlyCpuAndMemory: boolean): Promise<Summary['node']> {
     const { nodeName, bootedAtMs, cgroups, clock, dataDir, imageFileSystem } = this.#options;
     const time = rfc3339(clock.nowMs());
-    const [cpuNs, memory] = await Promise.all([cgroups.machineCpuNs(), readMachineMemory()]);
+    const [cpuNs, memory, swap] = await Promise.all([cgroups.machineCpuNs(), readMachineMemory(), readMachineSwap()]);
     const basic = {
       nodeName,
       startTime: rfc3339(bootedAtMs),
@@ -306,6 +320,7 @@ export class StatsCollector {
         workingSetBytes: memory.workingSetBytes,
         rssBytes: memory.rssBytes,
       },
+      swap: { time, ...swap },
     };
     if (onlyCpuAndMemory) return basic;
     const [own, processes, interfaces] = await Promise.all([
@@ -320,7 +335,7 @@ export class StatsCollector {
       inodesUsed: inodes - inodesFree,
     });
     return {
-      ...basic,
+      ...withPressure(basic, await readPressure(), time),
       ...(interfaces.length > 0 && { network: networkStats(interfaces, time) }),
       fs: { time, ...own, ...used(own) },
       ...(image && imageFs && { runtime: { imageFs: { time, ...imageFs, usedBytes: image.usedBytes } } }),

@@ -15,8 +15,18 @@ export async function readMachineMemory(): Promise<MachineMemory> {
   return parseMeminfo(await readFile('/proc/meminfo', 'utf8'));
 }
 
+export async function readMachineSwap(): Promise<{ swapUsageBytes: number; swapAvailableBytes: number }> {
+  const text = await readFile('/proc/meminfo', 'utf8');
+  const swapAvailableBytes = meminfoBytes(text, 'SwapFree');
+  return { swapUsageBytes: meminfoBytes(text, 'SwapTotal') - swapAvailableBytes, swapAvailableBytes };
+}
+
+function meminfoBytes(text: string, name: string): number {
+  return Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? 0) * 1024;
+}
+
 export function parseMeminfo(text: string): MachineMemory {
-  const bytes = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? 0) * 1024;
+  const bytes = (name: string) => meminfoBytes(text, name);
   const totalBytes = bytes('MemTotal');
   const usageBytes = totalBytes - bytes('MemFree');
   const workingSetBytes = Math.max(0, usageBytes - bytes('Inactive\\(file\\)'));

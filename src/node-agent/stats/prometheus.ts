@@ -1,6 +1,6 @@
 /** What Prometheus reads of a node, from its {@link Summary} and its probes: `/metrics/resource` and `/metrics/probes` with upstream's names. Pure. */
 import { type Labels, MetricsText } from './metrics-text.ts';
-import type { PodStats, Summary } from './summary.ts';
+import type { PodStats, Summary, SwapStats } from './summary.ts';
 
 const NANO = 1e9;
 
@@ -54,6 +54,22 @@ export function resourceMetrics({ node, pods }: Summary): string {
     'gauge',
     'Current working set of the pod in bytes',
     pods.flatMap((pod) => (pod.memory ? [[podLabels(pod), pod.memory.workingSetBytes] as const] : [])),
+  );
+  const swap = (of: string, rows: readonly (readonly [Labels, SwapStats | undefined])[]) =>
+    text.metric(
+      `${of}_swap_usage_bytes`,
+      'gauge',
+      `Swap that the ${of} uses, in bytes`,
+      rows.flatMap(([labels, stats]) => (stats ? [[labels, stats.swapUsageBytes] as const] : [])),
+    );
+  swap('node', [[{}, node.swap]]);
+  swap(
+    'pod',
+    pods.map((pod) => [podLabels(pod), pod.swap]),
+  );
+  swap(
+    'container',
+    containers.map(({ labels, container }) => [labels, container.swap]),
   );
   text.metric('scrape_error', 'gauge', '1 if there was an error while getting container metrics, 0 otherwise', [
     [{}, 0],

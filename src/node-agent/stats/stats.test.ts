@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readCgroupUsage } from '../cgroups/usage.ts';
 import { cadvisorMetrics } from './cadvisor.ts';
 import { diskUsage } from './disk-usage.ts';
+import { readPressure, withPressure } from './pressure.ts';
 import { parseMeminfo, parseNetDev } from './proc.ts';
 import { resourceMetrics } from './prometheus.ts';
 import type { Summary } from './summary.ts';
@@ -66,6 +67,24 @@ describe('readCgroupUsage', () => {
     });
     expect(await readCgroupUsage(folder, true, 'p')).toEqual(expected);
   });
+});
+
+it('reports the pressure of a cgroup in the summary and as metrics, as far as the kernel has it', async () => {
+  await files({
+    'cpu.pressure': 'some avg10=1.50 avg60=0.25 avg300=0.00 total=2500000\n',
+    'io.pressure':
+      'some avg10=0.00 avg60=0.00 avg300=0.00 total=9\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=500000\n',
+  });
+  const time = '2026-01-01T00:00:00Z';
+  const memory = { time, usageBytes: 0, workingSetBytes: 0, rssBytes: 0 };
+  const plain: Summary['node'] = { nodeName: 'n', startTime: time, cpu: { time, usageCoreNanoSeconds: 0 }, memory };
+  const node = withPressure(plain, await readPressure(folder), time);
+  expect(node.cpu.psi?.some).toEqual({ avg10: 1.5, avg60: 0.25, avg300: 0, total: 2_500_000 });
+  expect(node.memory).toEqual(memory);
+  const text = cadvisorMetrics({ node, pods: [] }, [], { cpus: 1, memoryBytes: 1, deviceName: String });
+  expect(text).toMatch(/^container_pressure_cpu_waiting_seconds_total\{.*id="\/".*\} 2.5$/m);
+  expect(text).toMatch(/^container_pressure_io_stalled_seconds_total\{.*\} 0.5$/m);
+  expect(text).not.toContain('container_pressure_memory');
 });
 
 it('diskUsage counts a file once, however many names it has', async () => {

@@ -10,6 +10,8 @@ export interface NodeStats {
   readonly startTime: string;
   readonly cpu: CpuStats;
   readonly memory: MemoryStats;
+  readonly io?: IoStats;
+  readonly swap?: SwapStats;
   readonly network?: NetworkStats;
   readonly fs?: FsStats;
   readonly runtime?: { readonly imageFs?: FsStats };
@@ -22,6 +24,8 @@ export interface PodStats {
   readonly containers: readonly ContainerStats[];
   readonly cpu?: CpuStats;
   readonly memory?: MemoryStats;
+  readonly io?: IoStats;
+  readonly swap?: SwapStats;
   readonly network?: NetworkStats;
   readonly volume?: readonly VolumeStats[];
   readonly 'ephemeral-storage'?: FsStats;
@@ -33,6 +37,8 @@ export interface ContainerStats {
   readonly startTime: string;
   readonly cpu: CpuStats;
   readonly memory: MemoryStats;
+  readonly io?: IoStats;
+  readonly swap?: SwapStats;
   readonly rootfs?: FsStats;
   readonly logs?: FsStats;
 }
@@ -42,6 +48,7 @@ export interface CpuStats {
   /** Over the time since the sample before; absent while there is none. */
   readonly usageNanoCores?: number;
   readonly usageCoreNanoSeconds: number;
+  readonly psi?: PsiStats;
 }
 
 export interface MemoryStats {
@@ -53,6 +60,34 @@ export interface MemoryStats {
   readonly rssBytes: number;
   readonly pageFaults?: number;
   readonly majorPageFaults?: number;
+  readonly psi?: PsiStats;
+}
+
+export interface IoStats {
+  readonly time: string;
+  readonly psi: PsiStats;
+}
+
+export interface SwapStats {
+  readonly time: string;
+  readonly swapUsageBytes: number;
+  /** Only of the node. */
+  readonly swapAvailableBytes?: number;
+}
+
+/** The time in which all tasks, or at least one, waited for a resource. */
+export interface PsiStats {
+  readonly full: PsiData;
+  readonly some: PsiData;
+}
+
+export interface PsiData {
+  /** In microseconds, as the kernel counts it. */
+  readonly total: number;
+  /** In percent of the last 10, 60 and 300 seconds. */
+  readonly avg10: number;
+  readonly avg60: number;
+  readonly avg300: number;
 }
 
 export interface FsStats {

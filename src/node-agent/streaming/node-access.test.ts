@@ -10,6 +10,7 @@ test.each([
   ['GET', '/healthz/ping', 'get healthz|proxy'],
   ['GET', '/configz', 'get configz|proxy'],
   ['GET', '/containerLogs/a/b/c', 'get proxy'],
+  ['GET', '/logs/syslog', 'get log'],
   ['GET', '/doctor', 'get proxy'],
   ['GET', '/firewall', 'get proxy'],
   ['POST', '/exec/a/b/c', 'create proxy'],

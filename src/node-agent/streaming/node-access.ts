@@ -38,6 +38,8 @@ export function accessTo(route: Route, method = 'GET'): NodeAccess | undefined {
       const finer = finerThanProxy[route.what];
       return { verb, subresources: [...(finer === undefined ? [] : [finer]), 'proxy'] };
     }
+    case 'systemLogs':
+      return { verb, subresources: ['log'] };
     case 'host':
     case 'logs':
       return { verb, subresources: ['proxy'] };

@@ -15,6 +15,7 @@ export type Route =
   | { readonly kind: 'volumeJobs' | 'volumeImage'; readonly id: string }
   | { readonly kind: 'host'; readonly what: HostPage }
   | { readonly kind: 'node'; readonly what: NodePage; readonly query: URLSearchParams }
+  | { readonly kind: 'systemLogs'; readonly path: string; readonly query: URLSearchParams }
   | { readonly kind: 'restart'; readonly query: URLSearchParams }
   | { readonly kind: 'logs' | 'exec' | 'attach'; readonly path: ContainerPath; readonly query: URLSearchParams }
   | { readonly kind: 'connect'; readonly namespace: string; readonly pod: string; readonly port: number }
@@ -53,6 +54,7 @@ export function parseRoute(url: string): Route {
   const page = nodePages.find((one) => one === plain);
   if (page !== undefined) return { kind: 'node', what: page, query };
   if (plain === 'doctor' || plain === 'firewall') return { kind: 'host', what: plain };
+  if (first === 'logs') return { kind: 'systemLogs', path: decodeSegments(path).slice(1).join('/'), query };
   if (plain === 'restart') return { kind: 'restart', query };
   if (plain === 'addresses') return { kind: 'addresses' };
   if (first === 'content' && namespace && pod === undefined && digestPattern.test(namespace))

@@ -11,6 +11,7 @@
  *   /registry/… (no kubelet has it: blobs of the cluster's image registry, `src/registry/blobs/node-server.ts`)
  *   GET /doctor, /firewall (no kubelet has them: measurements of this host, `src/doctor`)
  *   GET /healthz, /pods, /configz, /stats/summary, /metrics, /metrics/resource, /metrics/cadvisor, /metrics/probes
+ *   GET /logs/PATH, /logs/?query=SERVICE
  *   GET /containerLogs/NAMESPACE/POD/CONTAINER
  *   GET, upgraded: /connect/NAMESPACE/POD/PORT (a raw TCP connection; no kubelet has it)
  *   GET or POST, upgraded: /exec/NAMESPACE/POD/CONTAINER, /attach/NAMESPACE/POD/CONTAINER, /portForward/NAMESPACE/POD
@@ -49,6 +50,7 @@ import { handleRemovedLogs } from './handle-removed-logs.ts';
 import { handleRestart } from './handle-restart.ts';
 import { handleUpgrade, type StreamingBackend } from './handle-upgrade.ts';
 import { type HostPage, parseRoute, type Route } from './routes.ts';
+import { handleSystemLogs, type SystemLogs } from './system-logs/index.ts';
 import { refuseUpgrade } from './upgrade.ts';
 
 const keepAliveMs = 30_000;
@@ -73,6 +75,8 @@ export interface StreamingServerOptions extends CallersOptions {
   readonly nodePages?: NodePages | undefined;
   /** Absent on a hollow node. */
   readonly hostPages?: Readonly<Record<HostPage, () => Promise<object>>> | undefined;
+  /** Absent: `/logs/` is not served. */
+  readonly systemLogs?: SystemLogs | undefined;
   /** Finds a CSI driver of this node. @throws Error when it is not there */
   readonly driver?: ((name: string) => Pick<Driver, 'call'>) | undefined;
   /** Absent: this node has no local volumes. */
@@ -182,6 +186,8 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
         response.writeHead(200, { 'content-type': 'application/json' }).end(body);
       } else if (route.kind === 'node') {
         await handleNodePage(options.nodePages, route.what, route.query, response);
+      } else if (route.kind === 'systemLogs') {
+        await handleSystemLogs(options.systemLogs, route.path, route.query, response);
       } else if (route.kind === 'logs') {
         await handleLogs(pods, route.path, route.query, response, Date.now());
       } else {

@@ -1,0 +1,45 @@
+/** Files and directories below the node's log directory. Pods can write there, so no link is followed out of it. */
+import { createReadStream } from 'node:fs';
+import { type FileHandle, opendir } from 'node:fs/promises';
+import type { Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { ApiError } from '../../../api/status.ts';
+import { descriptorPath, openInside } from '../../volumes/safe-open.ts';
+
+const MAX_LISTED_ENTRIES = 10_000;
+/** Of a larger file, the end is sent. */
+const MAX_FILE_BYTES = 1024 ** 3;
+
+/** Undefined if the path does not exist or leads out of the directory. The caller closes the handle. */
+export function openLog(directory: string, path: string): Promise<FileHandle | undefined> {
+  return openInside(directory, path).catch((error: NodeJS.ErrnoException) => {
+    // `openInside` refuses a path with an error that has no code.
+    const isBadPath = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG', 'ERR_INVALID_ARG_VALUE', undefined];
+    if (isBadPath.includes(error.code)) return undefined;
+    throw error;
+  });
+}
+
+/** Copies what the file holds now, without ending `output`. @throws ApiError for a device, pipe or socket */
+export async function copyLog(handle: FileHandle, output: Writable): Promise<void> {
+  const stats = await handle.stat();
+  if (!stats.isFile()) throw new ApiError('BadRequest', 'only regular files can be read as logs');
+  if (stats.size === 0) return;
+  const range = { start: Math.max(0, stats.size - MAX_FILE_BYTES), end: stats.size - 1 };
+  await pipeline(createReadStream(descriptorPath(handle), range), output, { end: false });
+}
+
+/** HTML with one link per entry, as kubelet's file server sends it. `base` precedes each link. */
+export async function listLogs(handle: FileHandle, base: string): Promise<string> {
+  const lines: string[] = [];
+  for await (const entry of await opendir(descriptorPath(handle))) {
+    if (lines.length === MAX_LISTED_ENTRIES) {
+      lines.push(`Only ${MAX_LISTED_ENTRIES} entries are listed.\n`);
+      break;
+    }
+    const slash = entry.isDirectory() ? '/' : '';
+    const text = entry.name.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+    lines.push(`<a href="${base}${encodeURIComponent(entry.name)}${slash}">${text}${slash}</a>\n`);
+  }
+  return `<!doctype html>\n<pre>\n${lines.sort().join('')}</pre>\n`;
+}

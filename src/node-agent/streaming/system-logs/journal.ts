@@ -1,0 +1,47 @@
+/** Reads the host's journal through journalctl. */
+import { execFile, spawn } from 'node:child_process';
+import type { Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
+
+const TIMEOUT_MS = 30_000;
+export const MAX_JOURNAL_BYTES = 64 * 2 ** 20;
+const MAX_ERROR_CHARS = 4_096;
+
+/** The units that have logged; none on a host without journalctl. */
+export async function journalUnits(journalctl: string): Promise<ReadonlySet<string>> {
+  const limits = { timeout: TIMEOUT_MS, maxBuffer: MAX_JOURNAL_BYTES };
+  try {
+    return new Set((await promisify(execFile)(journalctl, ['--field=_SYSTEMD_UNIT'], limits)).stdout.split('\n'));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return new Set();
+    throw error;
+  }
+}
+
+/** Does not end `output`. The status has been sent by then, so errors and truncation are its last line. */
+export async function copyJournal(journalctl: string, args: readonly string[], output: Writable): Promise<void> {
+  const child = spawn(journalctl, ['--utc', '--no-pager', '--output=short-precise', ...args], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: TIMEOUT_MS,
+  });
+  let problem = '';
+  const note = (text: unknown) => {
+    problem = `${problem}${text}`.slice(0, MAX_ERROR_CHARS);
+  };
+  child.on('error', note);
+  child.stderr.on('data', note);
+  const closed = new Promise((resolve) => child.on('close', resolve));
+  async function* limited() {
+    let bytes = 0;
+    for await (const chunk of child.stdout as AsyncIterable<Buffer>) {
+      bytes += chunk.length;
+      if (bytes > MAX_JOURNAL_BYTES) child.kill();
+      else yield chunk;
+    }
+    await closed;
+    if (child.killed) yield `\ntruncated at ${TIMEOUT_MS / 1000} s or ${MAX_JOURNAL_BYTES} bytes: narrow the query\n`;
+    else yield problem;
+  }
+  await pipeline(limited, output, { end: false }).finally(() => child.kill());
+}
