@@ -49,6 +49,8 @@ stream_server_address = "127.0.0.1"
 stream_server_port = "0"
 enable_unprivileged_ports = true
 enable_unprivileged_icmp = true
+# DRA drivers and device plugins pass devices through CDI. containerd 1.6 ignores this, and 2.0 has it on by default.
+enable_cdi = true
 
 [plugins."io.containerd.grpc.v1.cri".cni]
 # The first address is of the family that is configured first.
