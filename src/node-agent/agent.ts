@@ -15,6 +15,7 @@ import { policyPod } from '../network/policies/index.ts';
 import { keepCertificates } from '../pki/renewal/keeper.ts';
 import { CacheClient } from '../registry/sharing/index.ts';
 import type { AgentConfig } from './config.ts';
+import { NodeDevices } from './devices/index.ts';
 import { readProviders } from './images/credential-providers.ts';
 import { NodeImages } from './images/image-sharing.ts';
 import { masterApis, registryHosts } from './images/master-apis.ts';
@@ -253,6 +254,15 @@ async function startReal(
       logs,
     }),
     volumeLeases,
+    exclusiveCpus: policy.cpus,
+    devices: new NodeDevices({
+      nodeName,
+      folder: kubelet,
+      stateDir: paths.devices,
+      requireCdi: async () => (await import('./devices/cdi-support.ts')).requireCdi(socket),
+      clock,
+      logger: logger.child({ part: 'devices' }),
+    }),
     logs,
     wantedFile: paths.wanted,
     wantedSecretsFile: join(paths.secrets, 'wanted.json'),

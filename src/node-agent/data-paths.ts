@@ -14,6 +14,8 @@ export function dataPaths(dataDir: string) {
     wireguard: join(dataDir, 'wireguard'),
     /** What pods know as /var/lib/kubelet. */
     kubelet: join(dataDir, 'kubelet'),
+    /** Which pod has which device. */
+    devices: join(dataDir, 'devices'),
     images: join(dataDir, 'images.json'),
     /** What containerd reads of registries (`config_path`). */
     registries: join(dataDir, 'registries'),

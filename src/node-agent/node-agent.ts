@@ -24,6 +24,8 @@ import { podRanges } from '../network/pods/plan.ts';
 import type { PodCgroups } from './cgroups/cgroups.ts';
 import type { ImageSettings } from './config.ts';
 import { dataPaths } from './data-paths.ts';
+import type { NodeDevices } from './devices/index.ts';
+import type { ExclusiveCpus } from './devices/types.ts';
 import { EventRecorder } from './event-recorder.ts';
 import { NO_PRESSURE } from './eviction/thresholds.ts';
 import { Housekeeping, type HousekeepingSettings } from './housekeeping/housekeeping.ts';
@@ -103,6 +105,10 @@ export interface NodeAgentOptions {
   readonly volumeLeases?: VolumeLeases;
   /** Absent on hollow nodes. */
   readonly cgroups?: PodCgroups;
+  /** Absent on hollow nodes. */
+  readonly devices?: NodeDevices;
+  /** For the pod-resources API. Absent without the static CPU policy. */
+  readonly exclusiveCpus?: ExclusiveCpus | undefined;
   /** Its file system is the node's. Absent on hollow nodes. */
   readonly dataDir?: string;
   /** Of this node, for its metrics. */
@@ -198,6 +204,7 @@ class RunningNode implements NodeAgent {
   #reportedAtMs = 0;
   #volumesInUse: readonly string[];
   #balancerPorts: PortReport | undefined;
+  #deviceAmounts: string | undefined;
   #areVolumesKnown = Promise.resolve();
   #problem: string | undefined;
   #shutdownAtMs: number | undefined;
@@ -310,6 +317,7 @@ class RunningNode implements NodeAgent {
       tokens: this.#tokens,
       volumeLeases: options.volumeLeases,
       cgroups: options.cgroups,
+      devices: options.devices,
       recordEvent,
       publish: (pod, status, canWait) => {
         const known = isStatic(pod) ? this.#mirrors.of(pod) : pod;
@@ -431,6 +439,12 @@ class RunningNode implements NodeAgent {
     });
     const { api } = this.#session;
     this.#options.logs?.start({ pod: (uid) => this.#pods.workers.get(uid)?.pod, api });
+    await this.#options.devices?.start({
+      api,
+      activePods: () => [...this.#pods.workers.values()].flatMap(({ admitted }) => admitted ?? []),
+      exclusiveCpus: this.#options.exclusiveCpus,
+      onChange: () => this.#devicesChanged(),
+    });
     this.#pods.start();
     // What was wanted before the restart is wanted until a master says otherwise.
     const known = [...this.#wanted.values()];
@@ -454,6 +468,14 @@ class RunningNode implements NodeAgent {
     const before = this.#balancerPorts ?? { served: [], inUse: { program: [], hostPort: [] } };
     if (JSON.stringify(report) === JSON.stringify(before)) return;
     this.#balancerPorts = report;
+    this.#checkHealthIn(0);
+  }
+
+  #devicesChanged(): void {
+    this.#pods.devicesChanged();
+    const amounts = JSON.stringify(this.#options.devices?.amounts());
+    if (amounts === this.#deviceAmounts) return;
+    this.#deviceAmounts = amounts;
     this.#checkHealthIn(0);
   }
 
@@ -512,6 +534,7 @@ class RunningNode implements NodeAgent {
     this.#mirrors.stop();
     this.#tokens?.stop();
     await this.#pods.stop();
+    await this.#options.devices?.stop();
     await this.#cache?.flush();
     this.#options.runtime.close();
   }
@@ -575,7 +598,12 @@ class RunningNode implements NodeAgent {
     this.#problem = health.notReady?.message;
     const nowMs = clock.nowMs();
     // As of now: it may have changed during the look.
-    const now = { ...health, volumesInUse: this.#volumesInUse, balancerPorts: this.#balancerPorts };
+    const now = {
+      ...health,
+      volumesInUse: this.#volumesInUse,
+      balancerPorts: this.#balancerPorts,
+      devices: this.#options.devices?.amounts(),
+    };
     const status = nodeStatus(this.#identity(), now, this.#status, nowMs);
     const changed = !sameNodeStatus(status, this.#status);
     if (changed || nowMs - this.#reportedAtMs >= STATUS_REPEAT_MS) {

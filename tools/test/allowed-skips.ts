@@ -20,6 +20,10 @@ export const allowedSkips: readonly AllowedSkip[] = [
     file: 'e2e/node/kernel.full.e2e.ts',
     reason: 'emulates a machine for up to two hours: set TRIMAST_KERNEL_TESTS=1',
   },
+  {
+    file: 'e2e/node/devices.full.e2e.ts',
+    reason: "needs Kubernetes' test drivers in TRIMAST_DEVICE_DRIVERS, and containerd with CDI in TRIMAST_CONTAINERD",
+  },
   { file: 'e2e/node/other-containerd.full.e2e.ts', reason: 'needs a second containerd in TRIMAST_CONTAINERD' },
   {
     file: 'e2e/compat/etcd-compare.full.e2e.ts',

@@ -1,8 +1,12 @@
 /** What pod workers need of the node's devices, whether a device plugin or a DRA driver provides them. */
 import type { Container, ResourceStatus } from '../../api/generated/types/core-v1.ts';
 import type { Resources } from '../../api/meta/pod-resources.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { WantedPod } from '../pod/types.ts';
 import type { Device, Mount } from '../runtime/runtime.ts';
+import type { NodeApi } from '../session/node-api.ts';
+import type { KubeletFolder } from '../volumes/kubelet-folder.ts';
 
 /** What is added to a container so that it can use its devices. */
 export interface ContainerEdits {
@@ -42,4 +46,35 @@ export interface PodDevices {
   healthOf(pod: WantedPod, container: Container): ResourceStatus[];
   /** For admission: the devices that are healthy or in use, for each resource whose plugin is connected. */
   usable(): Resources;
+}
+
+/** The resources of device plugins, as the Node's status lists them. */
+export interface DeviceAmounts {
+  readonly capacity: Readonly<Record<string, string>>;
+  readonly allocatable: Readonly<Record<string, string>>;
+}
+
+/** The CPUs that the static CPU policy gives to single containers. */
+export interface ExclusiveCpus {
+  ofContainer(podUid: string, container: string): readonly number[];
+  allocatable(): readonly number[];
+}
+
+/** What the device code needs of the running node. */
+export interface NodeAccess {
+  readonly api: NodeApi;
+  /** The pods that are admitted and have not finished. */
+  readonly activePods: () => WantedPod[];
+  readonly exclusiveCpus?: ExclusiveCpus | undefined;
+  /** A plugin or driver has come or gone, a device's health has changed, or devices were released. */
+  readonly onChange: () => void;
+}
+
+export interface ManagerOptions extends Pick<NodeAccess, 'api' | 'onChange'> {
+  readonly nodeName: string;
+  readonly folder: KubeletFolder;
+  /** The checkpoint. */
+  readonly file: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
 }

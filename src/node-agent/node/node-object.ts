@@ -4,6 +4,7 @@ import { providedAddressAnnotation, uninitializedTaint } from '../../api/kinds/n
 import { type PortReport, reportToCondition } from '../../api/kinds/service/node-load-balancer.ts';
 import { type Resources, toResources } from '../../api/meta/pod-resources.ts';
 import { canonicalQuantity } from '../../api/meta/quantity.ts';
+import type { DeviceAmounts } from '../devices/types.ts';
 import type { FieldContext } from '../pod/fields.ts';
 import { rfc3339 } from '../pod/status.ts';
 import type { RuntimeHandler } from '../runtime/runtime.ts';
@@ -36,6 +37,7 @@ export interface NodeHealth {
   readonly handlers?: readonly RuntimeHandler[];
   readonly hasGroupsPolicy?: boolean | undefined;
   readonly volumesInUse?: readonly string[];
+  readonly devices?: DeviceAmounts | undefined;
   /** Undefined until a LoadBalancer Service has wanted a port of this node. */
   readonly balancerPorts?: PortReport | undefined;
 }
@@ -86,6 +88,14 @@ function machineAmounts(machine: Machine): Amounts {
   return found;
 }
 
+function withDevices(machine: Amounts, devices: DeviceAmounts | undefined): Amounts {
+  if (!devices) return machine;
+  return {
+    capacity: { ...machine.capacity, ...devices.capacity },
+    allocatable: { ...machine.allocatable, ...devices.allocatable },
+  };
+}
+
 export function nodeStatus(
   identity: NodeIdentity,
   health: NodeHealth,
@@ -97,7 +107,7 @@ export function nodeStatus(
       ...[identity.address, ...(identity.moreAddresses ?? [])].map((address) => ({ type: 'InternalIP', address })),
       { type: 'Hostname', address: identity.name },
     ],
-    ...machineAmounts(identity.machine),
+    ...withDevices(machineAmounts(identity.machine), health.devices),
     conditions: conditions(health).map((condition) => {
       const before = previous?.conditions?.find(({ type }) => type === condition.type);
       const now = rfc3339(nowMs);

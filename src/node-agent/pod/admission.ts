@@ -2,9 +2,11 @@
 
 import type { ContainerPort, Node } from '../../api/generated/types/core-v1.ts';
 import { qosClass } from '../../api/kinds/pod/qos.ts';
+import { deviceClassResourcePrefix } from '../../api/meta/extended-resources.ts';
 import { matchesAnyTerm } from '../../api/meta/node-selector.ts';
 import { podRequests, type Resources } from '../../api/meta/pod-resources.ts';
 import { tolerates } from '../../api/meta/tolerates.ts';
+import { isBackedByClaim } from '../devices/requests.ts';
 import { isCritical } from '../eviction/rank.ts';
 import type { Pressure } from '../eviction/thresholds.ts';
 import { isStatic } from '../static-pods/annotations.ts';
@@ -19,6 +21,8 @@ export interface Rejection {
 export interface NodeCapacity {
   /** cpu in millicores, the rest in base units; `pods` included. What is not named here is none of the node's business. */
   readonly allocatable: Resources;
+  /** See `PodDevices.usable`. Absent on hollow nodes. */
+  readonly devices?: Resources | undefined;
   /** Sysctls that pods may set beyond the safe ones; `net.x.*` stands for all that begin so. */
   readonly allowedUnsafeSysctls: readonly string[];
   /** What the node is short of. */
@@ -37,6 +41,7 @@ export function admit(pod: WantedPod, others: readonly WantedPod[], node: NodeCa
     checkSysctls(pod, node) ??
     checkMachine(pod, node) ??
     checkFit(pod, others, node) ??
+    checkDevices(pod, others, node) ??
     checkAffinity(pod, node) ??
     checkPorts(pod, others) ??
     checkTaints(pod, node)
@@ -55,9 +60,23 @@ export function checkFit(pod: WantedPod, others: readonly WantedPod[], node: Nod
   }
   for (const [name, requested] of requests) {
     const capacity = allocatable.get(name);
-    // Of what the agent does not provide others (device plugins) keep count.
+    // Extended resources are counted by `checkDevices`, or by the scheduler alone.
     if (requested === 0 || capacity === undefined) continue;
     if ((used.get(name) ?? 0) + requested > capacity) return tooLittle(name, requested, used.get(name) ?? 0, capacity);
+  }
+  return undefined;
+}
+
+/** A pod whose plugin is not connected is admitted, and waits for it. */
+function checkDevices(pod: WantedPod, others: readonly WantedPod[], { devices }: NodeCapacity): Rejection | undefined {
+  if (!devices) return undefined;
+  for (const name of requestsOf(pod).keys()) {
+    // Only the scheduler can turn a request for a device class into a claim.
+    const capacity = name.startsWith(deviceClassResourcePrefix) ? 0 : devices.get(name);
+    const countOf = (one: WantedPod) => (isBackedByClaim(one, name) ? 0 : (requestsOf(one).get(name) ?? 0));
+    if (capacity === undefined || countOf(pod) === 0) continue;
+    const used = others.reduce((sum, other) => sum + countOf(other), 0);
+    if (used + countOf(pod) > capacity) return tooLittle(name, countOf(pod), used, capacity);
   }
   return undefined;
 }

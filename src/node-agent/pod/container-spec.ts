@@ -30,6 +30,9 @@ export interface ContainerContext {
   readonly env: readonly { readonly name: string; readonly value: string }[];
   readonly mounts: readonly Mount[];
   readonly devices?: readonly Device[];
+  readonly cdiDevices?: readonly string[];
+  /** Those of device plugins. */
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly nodeMemoryBytes: number;
   /** Where `localhostProfile` is looked for. */
   readonly seccompDir: string;
@@ -68,6 +71,7 @@ export function containerSpec(pod: WantedPod, container: Container, context: Con
     env: context.env,
     mounts: context.mounts,
     ...(context.devices?.length && { devices: context.devices }),
+    ...(context.cdiDevices?.length && { cdiDevices: context.cdiDevices }),
     labels: {
       [runtimeLabels.podName]: name,
       [runtimeLabels.podNamespace]: namespace,
@@ -75,6 +79,7 @@ export function containerSpec(pod: WantedPod, container: Container, context: Con
       [runtimeLabels.containerName]: container.name,
     },
     annotations: {
+      ...context.annotations,
       [annotationKeys.restartCount]: String(context.attempt),
       [annotationKeys.hash]: containerHash(container),
       [annotationKeys.terminationMessagePath]: terminationMessagePath(container),

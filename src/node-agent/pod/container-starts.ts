@@ -1,8 +1,9 @@
 /** Starts the containers of one pod, and remembers which could not be started and whose postStart hook still runs. */
 import type { Container } from '../../api/generated/types/core-v1.ts';
+import { withEdits } from '../devices/edits.ts';
 import { runHandler } from '../probes/handlers.ts';
 import { isStatic } from '../static-pods/annotations.ts';
-import { containerSpec, RunAsNonRootError } from './container-spec.ts';
+import { type ContainerContext, containerSpec, RunAsNonRootError } from './container-spec.ts';
 import type { ContainerStops } from './container-stops.ts';
 import type { CurrentPod } from './current-pod.ts';
 import { containerEnv, MissingObjectError, type PodObjects } from './env.ts';
@@ -93,7 +94,7 @@ export class ContainerStarts {
     const { hasRecursiveReadOnly } = this.#sandbox;
     const mounts = await storage.mounts({ pod, container, attempt, env, podIps, hasRecursiveReadOnly });
     const devices = await storage.devices(pod, container);
-    return containerSpec(given, container, {
+    const own: ContainerContext = {
       attempt,
       streak,
       round,
@@ -107,7 +108,8 @@ export class ContainerStarts {
       seccompDir: node.seccompDir,
       hasAppArmor: node.capacity.hasAppArmor === true,
       nodeMemoryBytes: node.memoryBytes,
-    });
+    };
+    return containerSpec(given, container, withEdits(own, await context.devices?.editsFor(pod, container)));
   }
 
   /** @throws Error when the container whose processes it is to see does not run. */

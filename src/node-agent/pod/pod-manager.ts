@@ -3,6 +3,7 @@
  * safety net. Pods that run here and are not wanted are stopped, but only once a master has confirmed the whole set.
  */
 
+import { mayUseDevices } from '../devices/requests.ts';
 import { NO_PRESSURE, type Pressure } from '../eviction/thresholds.ts';
 import { type Listing, type PodRef, type RuntimeEvent, runtimeLabels } from '../runtime/runtime.ts';
 import type { WantedChange } from '../session/wanted-set.ts';
@@ -65,7 +66,13 @@ export class PodManager {
     const { capacity } = context.node;
     this.#context = {
       ...context,
-      admit: (pod) => admit(pod, this.#others(pod), { ...capacity, ...context.nodeNow?.(), pressure: this.#pressure }),
+      admit: (pod) =>
+        admit(pod, this.#others(pod), {
+          ...capacity,
+          ...context.nodeNow?.(),
+          pressure: this.#pressure,
+          devices: context.devices?.usable(),
+        }),
       userIds: new UserIds(context.runtime),
       judgeResize: (pod) => {
         const verdict = judgeResize(pod, this.#others(pod), capacity);
@@ -184,6 +191,12 @@ export class PodManager {
     const worker = this.workers.get(podUid);
     if (this.#context.volumeLeases?.mustLetGo(podUid)) worker?.wake();
     else worker?.objectsChanged();
+  }
+
+  /** A device plugin or driver has come or gone, or something about its devices has changed. */
+  devicesChanged(): void {
+    for (const [uid, worker] of this.workers)
+      if (this.#context.devices?.holds(uid) || mayUseDevices(worker.pod)) worker.devicesChanged();
   }
 
   /** Tells those who follow a pod (`logs -f`) that it may have changed. */
@@ -332,7 +345,7 @@ export class PodManager {
     this.#cleansAgain = this.#cleansOrphans;
     if (this.#cleansOrphans) return;
     this.#cleansOrphans = true;
-    const { runtime, storage, cgroups, volumeLeases, logger, clock } = this.#context;
+    const { runtime, storage, cgroups, volumeLeases, devices, logger, clock } = this.#context;
     try {
       const listing = await runtime.list();
       this.#foundFirst ??= new Set([
@@ -347,7 +360,11 @@ export class PodManager {
       const orphans = new Map(listing.sandboxes.map(({ pod }) => [pod.uid, pod]));
       for (const pod of await storage.list())
         if (!orphans.has(pod.uid) || pod.name === '') orphans.set(pod.uid, orphans.get(pod.uid) ?? pod);
-      for (const uid of [...((await cgroups?.list()) ?? []), ...(volumeLeases?.pods ?? [])])
+      for (const uid of [
+        ...((await cgroups?.list()) ?? []),
+        ...(volumeLeases?.pods ?? []),
+        ...(devices?.holders() ?? []),
+      ])
         if (!orphans.has(uid)) orphans.set(uid, { uid, namespace: '', name: '' });
       const waiting = this.#successorUids();
       for (const { uid, namespace, name } of orphans.values()) {

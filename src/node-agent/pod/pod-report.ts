@@ -1,5 +1,6 @@
 /** What masters are told of one pod: its status, whenever it has changed. */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
+import { whileHoldingDevices, withDeviceHealth } from '../devices/status.ts';
 import { podStarts } from '../stats/agent-metrics.ts';
 import type { CurrentPod } from './current-pod.ts';
 import type { Step } from './plan.ts';
@@ -49,7 +50,7 @@ export class PodReport {
     const isQuiet = isStartingUp(observed, next, this.hasTold);
     // Nothing is told, and nothing has run of which the status would be the only memory.
     if (isQuiet && this.hasTold && this.#isStarting && observed.containers.length === 0) return;
-    const status = podStatus({
+    let status = podStatus({
       pod: given,
       observed,
       // It is no end of the pod.
@@ -60,6 +61,8 @@ export class PodReport {
       nowMs: context.clock.nowMs(),
       hasRecursiveReadOnly,
     });
+    if (context.devices) status = withDeviceHealth(status, before, wanted, context.devices);
+    if (context.devices?.holds(wanted.metadata.uid)) status = whileHoldingDevices(status, before?.phase);
     this.#status = status;
     if (this.#isStarting && status.phase === 'Running') {
       this.#isStarting = false;

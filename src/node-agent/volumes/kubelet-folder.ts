@@ -20,6 +20,15 @@ export class KubeletFolder {
     return join(this.root, 'plugins_registry');
   }
 
+  /** The agent's `kubelet.sock` for device plugins, and their own sockets. */
+  get devicePlugins(): string {
+    return join(this.root, 'device-plugins');
+  }
+
+  get podResources(): string {
+    return join(this.root, 'pod-resources');
+  }
+
   get pods(): string {
     return join(this.root, 'pods');
   }

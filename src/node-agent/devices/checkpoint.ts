@@ -1,0 +1,73 @@
+/**
+ * A JSON file that survives a power loss: it is replaced as a whole, and synced before `save` resolves.
+ *
+ * A file that cannot be read is never overwritten, because it may list devices that running pods use.
+ */
+import { mkdir, open, readFile, rename } from 'node:fs/promises';
+import { dirname } from 'node:path';
+
+const FORMAT = 1;
+
+export class Checkpoint<T extends object> {
+  readonly #file: string;
+  readonly #snapshot: () => T;
+  #problem: Error | undefined;
+  #running: Promise<unknown> = Promise.resolve();
+  #queued: Promise<void> | undefined;
+
+  constructor(file: string, snapshot: () => T) {
+    this.#file = file;
+    this.#snapshot = snapshot;
+  }
+
+  /** Why the file could not be loaded. No devices may be handed out while it is set. */
+  get problem(): Error | undefined {
+    return this.#problem;
+  }
+
+  /** Passes the content to `restore`, if there is any. A failure of either shows in {@link problem}. */
+  async load(restore: (state: T) => void): Promise<void> {
+    try {
+      const { format, ...state } = JSON.parse(await readFile(this.#file, 'utf8'));
+      if (format !== FORMAT) throw new Error(`unknown format ${format}`);
+      restore(state);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
+      const remedy = 'Drain the node, delete the file and restart the agent';
+      this.#problem = new Error(`cannot read ${this.#file}: ${(error as Error).message}. ${remedy}`);
+    }
+  }
+
+  /** Resolves once the state as of this call, or a later one, is on disk. Concurrent calls share a write. */
+  save(): Promise<void> {
+    if (this.#problem) return Promise.reject(this.#problem);
+    if (this.#queued) return this.#queued;
+    const write = this.#running.then(() => {
+      this.#queued = undefined;
+      return this.#write(JSON.stringify({ format: FORMAT, ...this.#snapshot() }));
+    });
+    this.#queued = write;
+    // Callers see the failure through `write`.
+    this.#running = write.catch(() => undefined);
+    return write;
+  }
+
+  async #write(text: string): Promise<void> {
+    const folder = dirname(this.#file);
+    const temporary = `${this.#file}.tmp`;
+    if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await sync(dirname(folder), 'r');
+    await sync(temporary, 'w', text);
+    await rename(temporary, this.#file);
+    await sync(folder, 'r');
+  }
+}
+
+async function sync(path: string, flags: 'r' | 'w', text?: string): Promise<void> {
+  const handle = await open(path, flags, 0o600);
+  try {
+    if (text !== undefined) await handle.writeFile(text);
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}

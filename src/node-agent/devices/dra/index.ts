@@ -1,0 +1,178 @@
+/**
+ * Has DRA drivers prepare the ResourceClaims of pods, and unprepare them after the last pod.
+ *
+ * Invariants: a claim is on disk before its driver is asked to prepare it, and stays there until the driver has
+ * unprepared it; calls for one claim never overlap; a claim that any pod holds is not unprepared.
+ */
+import type { Container, ResourceHealth, ResourceStatus } from '../../../api/generated/types/core-v1.ts';
+import { KeyedSemaphore } from '../../../lib/async/keyed-semaphore.ts';
+import type { WantedPod } from '../../pod/types.ts';
+import { Checkpoint } from '../checkpoint.ts';
+import type { ManagerOptions } from '../types.ts';
+import type { ClaimRef, Driver, PreparedDevice } from './driver.ts';
+import { Drivers } from './drivers.ts';
+import { type AllocatedClaim, type ClaimUse, claimUses, devicesOfUse, fetchClaims } from './pod-claims.ts';
+
+interface Claim extends AllocatedClaim {
+  /** Undefined unless all of its drivers have prepared it. */
+  devices?: readonly PreparedDevice[] | undefined;
+}
+
+/** Claim UIDs by local name. */
+type PodClaims = Readonly<Record<string, string>>;
+
+interface State {
+  readonly drivers: readonly string[];
+  readonly claims: readonly Claim[];
+  /** By pod UID. */
+  readonly pods: Readonly<Record<string, PodClaims>>;
+}
+
+export interface UsedClaim extends ClaimUse {
+  readonly claim: ClaimRef;
+  readonly devices: readonly PreparedDevice[];
+}
+
+export class DynamicResources {
+  readonly drivers: Drivers;
+  readonly #options: ManagerOptions;
+  readonly #checkpoint: Checkpoint<State>;
+  readonly #claims = new Map<string, Claim>();
+  readonly #pods = new Map<string, PodClaims>();
+  /** Claims that this process has had prepared. What a driver did for an earlier one may have been lost in a reboot. */
+  readonly #prepared = new Set<string>();
+  readonly #turns = new KeyedSemaphore();
+
+  constructor(options: ManagerOptions) {
+    this.#options = options;
+    this.drivers = new Drivers(options, () => this.#checkpoint.save());
+    this.#checkpoint = new Checkpoint<State>(options.file, () => ({
+      drivers: this.drivers.known,
+      claims: [...this.#claims.values()],
+      pods: Object.fromEntries(this.#pods),
+    }));
+  }
+
+  async load(): Promise<void> {
+    await this.#checkpoint.load(({ drivers, claims, pods }) => {
+      for (const claim of claims) this.#claims.set(claim.uid, claim);
+      for (const [uid, own] of Object.entries(pods)) this.#pods.set(uid, own);
+      this.drivers.restore(drivers);
+    });
+    const { problem } = this.#checkpoint;
+    if (problem) this.#options.logger.error({ err: problem }, 'DRA drivers are disabled');
+  }
+
+  stop(): void {
+    this.drivers.stop();
+  }
+
+  /** By pod UID. */
+  get pods(): ReadonlyMap<string, unknown> {
+    return this.#pods;
+  }
+
+  async prepare(pod: WantedPod): Promise<void> {
+    if (this.#checkpoint.problem) throw this.#checkpoint.problem;
+    const byLocalName = await fetchClaims(pod, this.#options.api);
+    const fetched = new Map([...byLocalName.values()].map((claim) => [claim.uid, claim]));
+    await this.#exclusively([...fetched.keys()], async () => {
+      const claims = [...fetched.values()].map((claim) => this.#recordOf(claim));
+      const due = claims.filter(({ uid }) => !this.#prepared.has(uid));
+      // Before anything is recorded, so that a pod whose driver was never installed can be deleted.
+      const batches = this.#byDriver(due);
+      for (const claim of claims) this.#claims.set(claim.uid, claim);
+      this.#pods.set(pod.metadata.uid, Object.fromEntries([...byLocalName].map(([name, { uid }]) => [name, uid])));
+      await this.#checkpoint.save();
+      if (due.length === 0) return;
+      const results = await callAll(batches, (driver, refs) => driver.prepare(refs));
+      for (const claim of due) claim.devices = results.flatMap((byClaim) => byClaim.get(claim.uid) ?? []);
+      await this.#checkpoint.save();
+      for (const { uid } of due) this.#prepared.add(uid);
+    });
+  }
+
+  async cdiDevicesFor(pod: WantedPod, container: Container): Promise<string[]> {
+    if (claimUses(pod, container).length === 0) return [];
+    const own = this.#pods.get(pod.metadata.uid);
+    // Its sandbox is from an agent that did not prepare claims.
+    if (!own || Object.values(own).some((uid) => !this.#claims.get(uid)?.devices)) await this.prepare(pod);
+    return this.used(pod, container).flatMap(({ devices }) => devices.flatMap(({ cdiDevices }) => cdiDevices));
+  }
+
+  async release(podUid: string): Promise<void> {
+    const own = this.#pods.get(podUid);
+    if (!own) return;
+    const uids = [...new Set(Object.values(own))];
+    await this.#exclusively(uids, async () => {
+      const shared = new Set([...this.#pods].flatMap(([uid, claims]) => (uid === podUid ? [] : Object.values(claims))));
+      const unused = uids.flatMap((uid) => (shared.has(uid) ? [] : (this.#claims.get(uid) ?? [])));
+      const batches = this.#byDriver(unused);
+      // Even if the call fails, a pod that comes later must have them prepared again.
+      for (const { uid } of unused) this.#prepared.delete(uid);
+      await callAll(batches, (driver, refs) => driver.unprepare(refs));
+      for (const { uid } of unused) this.#claims.delete(uid);
+      this.#pods.delete(podUid);
+    });
+    this.#options.onChange();
+    // A stale entry is harmless, since the next agent releases it again. A full disk must not keep the pod.
+    await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
+  }
+
+  used(pod: WantedPod, container: Container): UsedClaim[] {
+    const own = new Map(Object.entries(this.#pods.get(pod.metadata.uid) ?? {}));
+    return claimUses(pod, container).flatMap((use) => {
+      const claim = this.#claims.get(own.get(use.localName) ?? '');
+      return claim?.devices ? { ...use, claim, devices: devicesOfUse(claim.devices, use) } : [];
+    });
+  }
+
+  healthOf(pod: WantedPod, container: Container): ResourceStatus[] {
+    return this.used(pod, container).flatMap(({ statusName, devices }) => {
+      const byId = new Map<string, ResourceHealth>();
+      for (const { driver, pool, device, cdiDevices } of devices) {
+        const resourceID = cdiDevices[0] ?? `${driver}/${pool}/${device}`;
+        const health = this.drivers.find(driver)?.health.of(pool, device) ?? { health: 'Unknown' };
+        // Devices can share a CDI name, and a fault of any of them must show.
+        if (!byId.has(resourceID) || health.health === 'Unhealthy') byId.set(resourceID, { resourceID, ...health });
+      }
+      return byId.size > 0 ? { name: statusName, resources: [...byId.values()] } : [];
+    });
+  }
+
+  /** @throws Error while a force-deleted pod still holds the claim's earlier devices */
+  #recordOf(claim: AllocatedClaim): Claim {
+    const known = this.#claims.get(claim.uid) ?? claim;
+    if (known.allocation === claim.allocation) return known;
+    throw new Error(`ResourceClaim "${claim.name}" is still prepared with other devices, for a pod that is stopping`);
+  }
+
+  /** @throws Error when a driver is not connected */
+  #byDriver(claims: readonly Claim[]): Map<Driver, ClaimRef[]> {
+    const batches = new Map<Driver, ClaimRef[]>();
+    for (const { namespace, name, uid, drivers } of claims) {
+      for (const driver of drivers.map((one) => this.drivers.get(one)))
+        batches.set(driver, [...(batches.get(driver) ?? []), { namespace, name, uid }]);
+    }
+    return batches;
+  }
+
+  /** Takes the claims' turns in sorted order, so that two pods cannot wait for each other. */
+  #exclusively(claimUids: readonly string[], work: () => Promise<void>): Promise<void> {
+    const [first, ...rest] = claimUids.toSorted();
+    return first === undefined ? work() : this.#turns.run(first, () => this.#exclusively(rest, work));
+  }
+}
+
+/** Waits for all calls even if one fails, so that none is under way when the claims' turns end. */
+async function callAll<T>(
+  batches: ReadonlyMap<Driver, ClaimRef[]>,
+  call: (driver: Driver, claims: ClaimRef[]) => Promise<T>,
+): Promise<T[]> {
+  const drivers = [...batches.keys()];
+  const outcomes = await Promise.allSettled([...batches].map(([driver, claims]) => call(driver, claims)));
+  return outcomes.map((outcome, index) => {
+    if (outcome.status === 'fulfilled') return outcome.value;
+    throw new Error(`DRA driver ${drivers[index]!.name}: ${outcome.reason.message}`, { cause: outcome.reason });
+  });
+}

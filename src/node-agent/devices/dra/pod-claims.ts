@@ -1,0 +1,76 @@
+/** Which ResourceClaims a pod may use, and which of their devices each container gets. */
+import type { Container, Pod } from '../../../api/generated/types/core-v1.ts';
+import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
+import { deviceClaimsOf, isMadeFor, isReservedFor } from '../../../api/meta/device-claims.ts';
+import { resources } from '../../../api/types.ts';
+import type { WantedPod } from '../../pod/types.ts';
+import type { NodeApi } from '../../session/node-api.ts';
+import type { ClaimRef, PreparedDevice } from './driver.ts';
+
+/** The local name of the claim that the scheduler makes for extended resources. No pod can use it itself. */
+const EXTENDED = '(extended resources)';
+
+export interface AllocatedClaim extends ClaimRef {
+  readonly drivers: readonly string[];
+  /** Changes when the claim is allocated other devices. */
+  readonly allocation: string;
+}
+
+/** A container's use of a claim. */
+export interface ClaimUse {
+  /** As in the pod's `resourceClaims`. */
+  readonly localName: string;
+  /** Undefined means all of the claim's requests. */
+  readonly request: string | undefined;
+  /** Its name in `allocatedResourcesStatus`. */
+  readonly statusName: string;
+}
+
+/** By local name. @throws Error when one is missing, or is not the pod's to use */
+export async function fetchClaims(pod: WantedPod, api: NodeApi): Promise<Map<string, AllocatedClaim>> {
+  const { namespace, uid: podUid } = pod.metadata;
+  let uses = deviceClaimsOf(pod);
+  // A pod that names its node arrives before its claims are created.
+  if (uses.some(({ name }) => name === undefined))
+    uses = deviceClaimsOf({ ...pod, status: (await api.get<Pod>(resources.pods, pod.metadata)).status });
+  const extended = pod.status?.extendedResourceClaimStatus?.resourceClaimName;
+  const all = [...uses, ...(extended ? [{ localName: EXTENDED, name: extended, template: undefined }] : [])];
+  const claims = all.map(async ({ localName, name, template }) => {
+    if (name === undefined) throw new Error(`the ResourceClaim for "${localName}" has not been created yet`);
+    const claim = await api.get<ResourceClaim>(resources.resourceClaims, { namespace, name });
+    if (template !== undefined && !isMadeFor(claim, podUid))
+      throw new Error(`ResourceClaim "${name}" was not created for this pod`);
+    const results = claim.status?.allocation && (claim.status.allocation.devices?.results ?? []);
+    if (!results) throw new Error(`ResourceClaim "${name}" is not allocated: let the scheduler place the pod`);
+    if (!isReservedFor(claim, podUid)) throw new Error(`ResourceClaim "${name}" is not reserved for this pod`);
+    const drivers = [...new Set(results.map(({ driver }) => driver))];
+    const allocation = results.map((one) => [one.request, one.driver, one.pool, one.device].join(' ')).join();
+    return [localName, { namespace, name, uid: claim.metadata?.uid ?? '', drivers, allocation }] as const;
+  });
+  return new Map(await Promise.all(claims));
+}
+
+export function claimUses({ status }: WantedPod, container: Container): ClaimUse[] {
+  const own = (container.resources?.claims ?? []).map(({ name, request }) => ({
+    localName: name,
+    request: request || undefined,
+    statusName: request ? `claim:${name}/${request}` : `claim:${name}`,
+  }));
+  const { resourceClaimName, requestMappings = [] } = status?.extendedResourceClaimStatus ?? {};
+  const extended = requestMappings
+    .filter(({ containerName }) => containerName === container.name)
+    .map(({ requestName: request }) => ({
+      localName: EXTENDED,
+      request,
+      statusName: `claim:${resourceClaimName}/${request}`,
+    }));
+  return [...own, ...extended];
+}
+
+export function devicesOfUse(devices: readonly PreparedDevice[], { request }: ClaimUse): PreparedDevice[] {
+  // A driver may name a subrequest, as `request/subrequest`.
+  const main = (name: string) => name.split('/')[0];
+  return devices.filter(
+    ({ requests }) => request === undefined || requests.length === 0 || requests.map(main).includes(main(request)),
+  );
+}

@@ -1,0 +1,46 @@
+/** Chooses the devices of one resource for the containers of one pod. */
+
+export interface DeviceRequest {
+  readonly container: string;
+  readonly count: number;
+  /** An init container that is no sidecar: later containers can use its devices. */
+  readonly runsToCompletion: boolean;
+  /** What it had before a reboot, and keeps where possible. */
+  readonly previous: readonly string[];
+}
+
+/** Asks the plugin which `count` of `available` go together best. `available` includes `required`. */
+export type Prefer = (available: string[], required: string[], count: number) => Promise<readonly string[]>;
+
+/**
+ * `requests` are in start order, and `free` are the healthy devices that no other pod holds. Containers that can run at
+ * the same time never share a device, whatever the plugin prefers.
+ *
+ * @returns the IDs for each request
+ * @throws Error when there are too few
+ */
+export async function chooseDevices(
+  requests: readonly DeviceRequest[],
+  free: readonly string[],
+  prefer: Prefer | undefined,
+): Promise<string[][]> {
+  const unused = new Set(free);
+  const reusable = new Set<string>();
+  const result: string[][] = [];
+  for (const { container, count, runsToCompletion, previous } of requests) {
+    const required = [...new Set([...reusable, ...previous.filter((id) => unused.has(id))])].slice(0, count);
+    const available = new Set([...required, ...unused]);
+    if (available.size < count)
+      throw new Error(`container "${container}" requests ${count}, but ${available.size} are healthy and free`);
+    const preferred = prefer && required.length < count ? await prefer([...available], required, count) : [];
+    const ranked = new Set([...required, ...preferred.filter((id) => available.has(id)), ...available]);
+    const ids = [...ranked].slice(0, count);
+    for (const id of ids) {
+      unused.delete(id);
+      if (runsToCompletion) reusable.add(id);
+      else reusable.delete(id);
+    }
+    result.push(ids);
+  }
+  return result;
+}

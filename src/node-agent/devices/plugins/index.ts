@@ -1,0 +1,223 @@
+/**
+ * Gives pods the devices of device plugins.
+ *
+ * Invariants: a device belongs to at most one pod; its assignment is on disk before a container gets it; a pod keeps
+ * its devices until it is released, whatever happens to the plugin or the agent.
+ */
+import type { Container, ResourceStatus } from '../../../api/generated/types/core-v1.ts';
+import { isExtendedResource } from '../../../api/meta/extended-resources.ts';
+import type { Resources } from '../../../api/meta/pod-resources.ts';
+import { canonicalQuantity } from '../../../api/meta/quantity.ts';
+import { KeyedSemaphore } from '../../../lib/async/keyed-semaphore.ts';
+import { isSidecar, type WantedPod } from '../../pod/types.ts';
+import { Checkpoint } from '../checkpoint.ts';
+import { extendedRequests, startOrder } from '../requests.ts';
+import type { ContainerEdits, DeviceAmounts, ManagerOptions } from '../types.ts';
+import { chooseDevices } from './choose.ts';
+import { Inventory, type Resource } from './inventory.ts';
+import { Plugin } from './plugin.ts';
+
+const API_VERSION = 'v1beta1';
+/** A qualified name. The API server would refuse the Node's whole status for any other. */
+const RESOURCE_NAME =
+  /^(?=[^/]{1,244}\/)([a-z\d]([-a-z\d]*[a-z\d])?(\.(?!\/)|\/))+[A-Za-z\d]([-\w.]{0,61}[A-Za-z\d])?$/;
+
+/** The devices of one resource that one container has. */
+export interface Assignment {
+  readonly container: string;
+  readonly resource: string;
+  readonly ids: readonly string[];
+  readonly edits: ContainerEdits;
+  readonly needsPreStart: boolean;
+}
+
+interface State {
+  readonly resources: readonly string[];
+  /** By pod UID. */
+  readonly pods: Readonly<Record<string, readonly Assignment[]>>;
+}
+
+export class DevicePlugins {
+  readonly #options: ManagerOptions;
+  readonly #inventory: Inventory;
+  readonly #checkpoint: Checkpoint<State>;
+  readonly #pods = new Map<string, readonly Assignment[]>();
+  /** Pods that this process has allocated for. What a plugin did for an earlier one may have been lost in a reboot. */
+  readonly #allocated = new Set<string>();
+  /** One allocation at a time for each resource. */
+  readonly #turns = new KeyedSemaphore();
+
+  constructor(options: ManagerOptions) {
+    this.#options = options;
+    this.#inventory = new Inventory(options.clock, options.logger, options.onChange);
+    this.#checkpoint = new Checkpoint<State>(options.file, () => ({
+      resources: [...this.resources.keys()],
+      pods: Object.fromEntries(this.#pods),
+    }));
+  }
+
+  async load(): Promise<void> {
+    await this.#checkpoint.load(({ resources, pods }) => {
+      for (const resource of resources) this.#inventory.add(resource);
+      for (const [uid, assignments] of Object.entries(pods)) this.#pods.set(uid, [...assignments]);
+    });
+    const { problem } = this.#checkpoint;
+    if (problem) this.#options.logger.error({ err: problem }, 'device plugins are disabled');
+  }
+
+  stop(): void {
+    this.#inventory.stop();
+  }
+
+  get resources(): ReadonlyMap<string, Resource> {
+    return this.#inventory.resources;
+  }
+
+  /** By pod UID. */
+  get pods(): ReadonlyMap<string, readonly Assignment[]> {
+    return this.#pods;
+  }
+
+  /** Returns the function that deregisters the plugin. @throws Error why it is refused */
+  async register(resource: string, versions: readonly string[], socket: string): Promise<() => void> {
+    if (!versions.includes(API_VERSION))
+      throw new Error(
+        `the plugin has API version ${versions.join(', ') || 'none'}, and this node needs ${API_VERSION}`,
+      );
+    if (!isExtendedResource(resource) || resource.split('/').length !== 2 || !RESOURCE_NAME.test(resource))
+      throw new Error(`"${resource}" is not a valid extended resource name, such as example.com/gpu`);
+    const plugin = await Plugin.connect(socket);
+    try {
+      this.#inventory.add(resource);
+      // Before the resource is advertised, so that the next agent makes its pods wait for the plugin.
+      await this.#checkpoint.save();
+    } catch (error) {
+      plugin.close();
+      throw error;
+    }
+    return this.#inventory.attach(resource, plugin);
+  }
+
+  async prepare(pod: WantedPod): Promise<void> {
+    if (this.#allocated.has(pod.metadata.uid)) return;
+    const resources = new Set(startOrder(pod).flatMap((container) => this.#resourcesOf(pod, container)));
+    for (const resource of resources) await this.#allocate(pod, resource);
+    if (resources.size > 0) this.#allocated.add(pod.metadata.uid);
+  }
+
+  async editsFor(pod: WantedPod, container: Container): Promise<ContainerEdits[]> {
+    const edits: ContainerEdits[] = [];
+    for (const resource of this.#resourcesOf(pod, container)) {
+      const find = () => this.assignments(pod, container).find((one) => one.resource === resource);
+      // The pod started before the resource had a plugin.
+      if (!find()) await this.#allocate(pod, resource);
+      const assignment = find()!;
+      if (assignment.needsPreStart)
+        await about(resource, () => this.#inventory.connected(resource).plugin.preStart(assignment.ids));
+      edits.push(assignment.edits);
+    }
+    return edits;
+  }
+
+  async release(podUid: string): Promise<void> {
+    if (!this.#pods.delete(podUid)) return;
+    this.#allocated.delete(podUid);
+    this.#options.onChange();
+    // A stale entry is harmless, since the next agent releases it again. A full disk must not keep the pod.
+    await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
+  }
+
+  assignments({ metadata }: WantedPod, { name }: Container): Assignment[] {
+    return this.#pods.get(metadata.uid)?.filter(({ container }) => container === name) ?? [];
+  }
+
+  healthOf(pod: WantedPod, container: Container): ResourceStatus[] {
+    return this.assignments(pod, container).map(({ resource, ids }) => {
+      const { devices, isConnected } = this.resources.get(resource) ?? {};
+      const health = (id: string) => (devices?.get(id)?.isHealthy ? 'Healthy' : 'Unhealthy');
+      return {
+        name: resource,
+        resources: ids.map((id) => ({ resourceID: id, health: isConnected ? health(id) : 'Unknown' })),
+      };
+    });
+  }
+
+  usable(): Resources {
+    const connected = [...this.resources].filter(([, { isConnected }]) => isConnected);
+    return new Map(
+      connected.map(([name, resource]) => [name, this.#held(name).union(new Set(healthyIds(resource))).size]),
+    );
+  }
+
+  amounts(): DeviceAmounts {
+    const list = (count: (resource: Resource) => number) =>
+      Object.fromEntries([...this.resources].map(([name, one]) => [name, canonicalQuantity(String(count(one)))]));
+    return { capacity: list(({ devices }) => devices.size), allocatable: list((one) => healthyIds(one).length) };
+  }
+
+  /** @throws Error when it is unknown which resources have plugins */
+  #resourcesOf(pod: WantedPod, container: Container): string[] {
+    const requested = extendedRequests(pod, container).map(([name]) => name);
+    if (requested.length > 0 && this.#checkpoint.problem) throw this.#checkpoint.problem;
+    return requested.filter((name) => this.resources.has(name));
+  }
+
+  #held(resource: string, exceptPod?: string): Set<string> {
+    const others = [...this.#pods].flatMap(([uid, assignments]) => (uid === exceptPod ? [] : assignments));
+    return new Set(others.flatMap((one) => (one.resource === resource ? one.ids : [])));
+  }
+
+  #allocate(pod: WantedPod, resource: string): Promise<void> {
+    const { uid } = pod.metadata;
+    const work = async () => {
+      const assigned = await this.#assign(pod, resource);
+      const before = this.#pods.get(uid);
+      this.#pods.set(uid, [...(before ?? []).filter((one) => one.resource !== resource), ...assigned]);
+      try {
+        await this.#checkpoint.save();
+      } catch (error) {
+        if (before) this.#pods.set(uid, before);
+        else this.#pods.delete(uid);
+        throw error;
+      }
+    };
+    return about(resource, () => this.#turns.run(resource, work));
+  }
+
+  async #assign(pod: WantedPod, resource: string): Promise<Assignment[]> {
+    const { plugin, devices } = this.#inventory.connected(resource);
+    const requests = startOrder(pod).flatMap((container) => {
+      const count = new Map(extendedRequests(pod, container)).get(resource);
+      const runsToCompletion = !pod.spec.containers.includes(container) && !isSidecar(container);
+      const previous = this.assignments(pod, container).find((one) => one.resource === resource)?.ids ?? [];
+      return count === undefined ? [] : { container: container.name, count, runsToCompletion, previous };
+    });
+    const held = this.#held(resource, pod.metadata.uid);
+    const free = healthyIds({ devices, isConnected: true }).filter((id) => !held.has(id));
+    const assigned: Assignment[] = [];
+    for (const [index, ids] of (await chooseDevices(requests, free, plugin.prefer)).entries()) {
+      // One call for each container, as kubelet does it: some plugins answer only the first request of a call.
+      const edits = await plugin.allocate(ids, (path) => this.#options.folder.onNode(path));
+      assigned.push({
+        container: requests[index]!.container,
+        resource,
+        ids,
+        edits,
+        needsPreStart: plugin.needsPreStart,
+      });
+    }
+    return assigned;
+  }
+}
+
+export function healthyIds({ devices, isConnected }: Resource): string[] {
+  return isConnected ? [...devices].flatMap(([id, { isHealthy }]) => (isHealthy ? id : [])) : [];
+}
+
+async function about(resource: string, work: () => Promise<void>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    throw new Error(`resource ${resource}: ${(error as Error).message}`, { cause: error });
+  }
+}

@@ -1,0 +1,31 @@
+/** Which devices a pod asks for. Pure. */
+import type { Container, Pod } from '../../api/generated/types/core-v1.ts';
+import { isExtendedResource } from '../../api/meta/extended-resources.ts';
+import { toResources } from '../../api/meta/pod-resources.ts';
+import type { WantedPod } from '../pod/types.ts';
+
+export function usesClaims({ spec, status }: WantedPod): boolean {
+  return (spec.resourceClaims?.length ?? 0) > 0 || status?.extendedResourceClaimStatus !== undefined;
+}
+
+/** Whether the scheduler has satisfied the pod's requests for this resource with a ResourceClaim. */
+export function isBackedByClaim({ status }: Pod, resource: string): boolean {
+  return status?.extendedResourceClaimStatus?.requestMappings.some((one) => one.resourceName === resource) ?? false;
+}
+
+/** The container's extended resources that a device plugin may provide, with their counts. */
+export function extendedRequests(pod: WantedPod, { resources }: Container): [string, number][] {
+  // Requests and limits of extended resources are equal, and a manifest may give only the limits.
+  const amounts = Object.entries({ ...resources?.limits, ...resources?.requests });
+  const extended = amounts.filter(([name]) => isExtendedResource(name) && !isBackedByClaim(pod, name));
+  return [...toResources(Object.fromEntries(extended))].filter(([, count]) => count > 0);
+}
+
+/** In the order in which they start. */
+export function startOrder({ spec }: WantedPod): Container[] {
+  return [...(spec.initContainers ?? []), ...spec.containers];
+}
+
+export function mayUseDevices(pod: WantedPod): boolean {
+  return usesClaims(pod) || startOrder(pod).some((container) => extendedRequests(pod, container).length > 0);
+}

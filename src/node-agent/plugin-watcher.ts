@@ -1,0 +1,170 @@
+/**
+ * Plugins register by creating a socket in `plugins_registry`, and deregister by removing it. The kernel reports both.
+ * A plugin that does not answer holds up no other one, and is asked again.
+ */
+import { type FSWatcher, watch } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type PluginInfo, Registration } from '../gen/kubernetes/pluginregistration/v1/api_pb.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { Logger } from '../lib/logger.ts';
+import { DriverSocket } from './volumes/csi/driver-socket.ts';
+
+const ANSWER_TIMEOUT_MS = 5_000;
+const FIRST_RETRY_MS = 250;
+const MAX_RETRY_MS = 30_000;
+const MAX_PLUGINS = 200;
+
+/** The values of `PluginInfo.type` that the device code handles. */
+export const devicePluginTypes: readonly string[] = ['DevicePlugin', 'DRAPlugin'];
+
+export interface RegisteredPlugin {
+  readonly name: string;
+  /** Called once, when its socket is gone or the watcher stops. */
+  close(): void;
+}
+
+export interface PluginWatcherOptions<P> {
+  readonly folder: string;
+  /** Plugins of other types are left to another watcher. */
+  handles(type: string): boolean;
+  /** `endpoint` is the socket that it serves, as the plugin names it. @throws Error why it is refused */
+  connect(info: PluginInfo, endpoint: string): Promise<P>;
+  readonly onChange?: () => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+interface Entry<P> {
+  /** Identifies the socket: a plugin that restarts creates a new one. */
+  readonly identity: string;
+  plugin?: P;
+  cancelRetry?: () => void;
+}
+
+export class PluginWatcher<P extends RegisteredPlugin> {
+  readonly #options: PluginWatcherOptions<P>;
+  /** By socket name, oldest first. */
+  readonly #entries = new Map<string, Entry<P>>();
+  #watcher: FSWatcher | undefined;
+  #scanning: Promise<void> | undefined;
+  #isStale = false;
+  #stopped = false;
+
+  constructor(options: PluginWatcherOptions<P>) {
+    this.#options = options;
+  }
+
+  /** @throws Error when the directory cannot be watched */
+  async start(): Promise<void> {
+    const { folder, logger } = this.#options;
+    this.#watcher = watch(folder, () => void this.#scan());
+    this.#watcher.on('error', (error) => logger.error({ err: error }, 'folder of plugins cannot be followed'));
+    await this.#scan();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#watcher?.close();
+    for (const name of [...this.#entries.keys()]) this.#forget(name);
+  }
+
+  /** Oldest first. */
+  plugins(): P[] {
+    return [...this.#entries.values()].flatMap(({ plugin }) => plugin ?? []);
+  }
+
+  #scan(): Promise<void> {
+    this.#isStale = true;
+    this.#scanning ??= this.#read().finally(() => {
+      this.#scanning = undefined;
+    });
+    return this.#scanning;
+  }
+
+  async #read(): Promise<void> {
+    const { folder, logger, onChange } = this.#options;
+    while (this.#isStale && !this.#stopped) {
+      this.#isStale = false;
+      const found = await socketsIn(folder);
+      if (this.#stopped) return;
+      if (found.size > MAX_PLUGINS)
+        logger.warn({ plugins: found.size, MAX_PLUGINS }, 'more plugins than a node may have');
+      let hasLost = false;
+      for (const [name, { identity }] of this.#entries)
+        if (found.get(name) !== identity) hasLost = this.#forget(name) || hasLost;
+      for (const [name, identity] of [...found].slice(0, MAX_PLUGINS)) {
+        if (this.#entries.has(name)) continue;
+        const entry: Entry<P> = { identity };
+        this.#entries.set(name, entry);
+        void this.#attempt(name, entry, 0);
+      }
+      if (hasLost) onChange?.();
+    }
+  }
+
+  /** Never rejects. */
+  async #attempt(name: string, entry: Entry<P>, failures: number): Promise<void> {
+    const { folder, clock, logger, onChange } = this.#options;
+    const isCurrent = () => !this.#stopped && this.#entries.get(name) === entry;
+    try {
+      const plugin = await this.#register(join(folder, name));
+      if (!plugin) return;
+      if (!isCurrent()) return plugin.close();
+      entry.plugin = plugin;
+      logger.info({ driver: plugin.name }, 'driver registered');
+      onChange?.();
+    } catch (error) {
+      if (!isCurrent()) return;
+      logger[failures === 0 ? 'warn' : 'debug'](
+        { err: error, socket: name },
+        'plugin not registered, will be asked again',
+      );
+      const delayMs = Math.min(FIRST_RETRY_MS * 2 ** Math.min(failures, 16), MAX_RETRY_MS);
+      entry.cancelRetry = clock.setTimer(delayMs, () => void this.#attempt(name, entry, failures + 1));
+    }
+  }
+
+  /** Tells the plugin the outcome. Undefined for a plugin of another type. @throws Error why it is not registered */
+  async #register(path: string): Promise<P | undefined> {
+    const socket = new DriverSocket(path);
+    // The outcome stands whether or not the plugin wants to hear it.
+    const tell = (pluginRegistered: boolean, error = '') =>
+      socket
+        .call(Registration.method.notifyRegistrationStatus, { pluginRegistered, error }, ANSWER_TIMEOUT_MS)
+        .catch(() => undefined);
+    try {
+      const info = await socket.call(Registration.method.getInfo, {}, ANSWER_TIMEOUT_MS);
+      if (!this.#options.handles(info.type)) return undefined;
+      try {
+        const plugin = await this.#options.connect(info, info.endpoint || path);
+        await tell(true);
+        return plugin;
+      } catch (error) {
+        await tell(false, (error as Error).message);
+        throw error;
+      }
+    } finally {
+      socket.close();
+    }
+  }
+
+  /** Whether a registered plugin has gone with it. */
+  #forget(name: string): boolean {
+    const { plugin, cancelRetry } = this.#entries.get(name) ?? {};
+    this.#entries.delete(name);
+    cancelRetry?.();
+    plugin?.close();
+    if (plugin && !this.#stopped) this.#options.logger.info({ driver: plugin.name }, 'driver gone');
+    return plugin !== undefined;
+  }
+}
+
+async function socketsIn(folder: string): Promise<Map<string, string>> {
+  const found = new Map<string, string>();
+  for (const name of await readdir(folder).catch(() => [])) {
+    const stats = await stat(join(folder, name)).catch(() => undefined);
+    if (stats?.isSocket() && !name.startsWith('.')) found.set(name, `${stats.ino} ${stats.birthtimeMs}`);
+  }
+  return found;
+}
