@@ -60,6 +60,14 @@ const housekeeping = {
     default: '80',
     meaning: 'Image garbage collection stops at this disk usage.',
   },
+  imageMaximumGcAgeSeconds: {
+    type: 'number',
+    min: 120,
+    max: largest,
+    default: 'no limit',
+    meaning:
+      'Pulled images that stay unused for this long are removed, whatever the disk usage. A restart of the agent resets the count.',
+  },
   containerLogMaxBytes: { ...count, default: '10485760', meaning: "A container's log is rotated at this size." },
   containerLogMaxFiles: { ...count, default: '5', meaning: 'Files of a log, the current one included; at least 2.' },
   unsentLogMaxBytes: {
@@ -154,6 +162,11 @@ export const agentSettingFields = {
     meaning:
       '`static` gives [exclusive CPUs](../use/pods.md#exclusive-cpus) to Guaranteed pods that request whole CPUs.',
   },
+  cpuManagerPolicyOptions: {
+    type: 'list',
+    of: { type: 'text', values: ['full-pcpus-only', 'strict-cpu-reservation'] },
+    meaning: '`full-pcpus-only` assigns only whole cores. `strict-cpu-reservation` keeps pods off the reserved CPUs.',
+  },
   swapBehavior: {
     type: 'text',
     values: ['NoSwap', 'LimitedSwap'],
@@ -165,6 +178,20 @@ export const agentSettingFields = {
     values: ['RuntimeDefault', 'Unconfined'],
     default: 'RuntimeDefault',
     meaning: "The seccomp profile of containers that name none. kubelet's default is `Unconfined`.",
+  },
+  seLinux: {
+    type: 'boolean',
+    default: 'false',
+    meaning:
+      "Makes `init`, `join` and `up` set containerd's `enable_selinux`. The host needs the package `container-selinux`.",
+  },
+  maxContainerRestartSeconds: {
+    type: 'number',
+    min: 1,
+    max: 300,
+    default: '300',
+    meaning:
+      "The longest backoff between restarts of a container, as kubelet's `crashLoopBackOff.maxContainerRestartPeriod`.",
   },
   maxPods: { ...count, default: '110', meaning: 'Maximum number of pods on this node.' },
   allowedUnsafeSysctls: {

@@ -44,6 +44,8 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly labels?: Readonly<Record<string, string>>;
   /** Each `KEY[=VALUE]:EFFECT`. They count only when the Node is created. */
   readonly taints?: readonly string[];
+  /** For the commands that write containerd's configuration. Default false. */
+  readonly seLinux?: boolean;
   readonly tlsPolicy?: TlsPolicy;
   /** Exec, attach and port-forward connections without traffic end after this time. Default never. */
   readonly streamIdleTimeoutMs?: number;

@@ -295,6 +295,7 @@ class RunningNode implements NodeAgent {
         },
         name: identity.name,
         hostIp: identity.address,
+        moreHostIps: identity.moreAddresses?.slice(0, 1),
         memoryBytes: identity.machine.memoryBytes,
         allocatable: allocatable(identity.machine),
         capacity: {

@@ -11,6 +11,8 @@ export interface ContainerdConfigOptions {
   readonly sandboxImage: string;
   /** `<dir>/<registry host>/hosts.toml` says how to reach a registry. */
   readonly registryConfigDir: string;
+  /** Containers get SELinux labels. */
+  readonly seLinux?: boolean | undefined;
 }
 
 export function renderContainerdConfig(options: ContainerdConfigOptions): string {
@@ -51,6 +53,8 @@ enable_unprivileged_ports = true
 enable_unprivileged_icmp = true
 # DRA drivers and device plugins pass devices through CDI. containerd 1.6 ignores this, and 2.0 has it on by default.
 enable_cdi = true
+disable_hugetlb_controller = false
+enable_selinux = ${options.seLinux === true}
 
 [plugins."io.containerd.grpc.v1.cri".cni]
 # The first address is of the family that is configured first.

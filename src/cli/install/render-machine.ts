@@ -97,7 +97,12 @@ export function renderWorker(paths: MachinePaths, worker: WorkerDescription): Ag
   };
 }
 
-export function renderMachineContainerd(paths: MachinePaths, cniBinDir: string, cniConfDir = paths.cniConfDir): string {
+export function renderMachineContainerd(
+  paths: MachinePaths,
+  cniBinDir: string,
+  cniConfDir = paths.cniConfDir,
+  seLinux = false,
+): string {
   return renderContainerdConfig({
     root: paths.containerdData,
     state: paths.containerdState,
@@ -105,6 +110,7 @@ export function renderMachineContainerd(paths: MachinePaths, cniBinDir: string, 
     cniConfDir,
     cniBinDir,
     sandboxImage,
+    seLinux,
     registryConfigDir: dataPaths(paths.agentData).registries,
   });
 }

@@ -62,10 +62,11 @@ export async function setUpWorker(
  * configuration names them as paths of the host. Ours stays out of them, where other runtimes would pick it up.
  */
 function prepareCni(paths: MachinePaths, { settings }: JoinedWorker): string {
-  if (settings?.podNetwork !== false) return renderMachineContainerd(paths, cniBinDir());
+  if (settings?.podNetwork !== false)
+    return renderMachineContainerd(paths, cniBinDir(), paths.cniConfDir, settings?.seLinux);
   mkdirSync(standardCni.confDir, { recursive: true });
   copyMissingPlugins(cniBinDir(), standardCni.binDir);
-  return renderMachineContainerd(paths, standardCni.binDir, standardCni.confDir);
+  return renderMachineContainerd(paths, standardCni.binDir, standardCni.confDir, settings.seLinux);
 }
 
 /** That of every sandbox, and a small one for trying out; no registry is needed for them. */

@@ -16,6 +16,7 @@ import { type Cpu, readTopology } from './topology.ts';
 /** Under kubelet's names. */
 export interface CpuSettings {
   readonly cpuManagerPolicy?: 'none' | 'static';
+  readonly cpuManagerPolicyOptions?: readonly ('full-pcpus-only' | 'strict-cpu-reservation')[];
   /** As `0-1`: never given to a container exclusively, and not allocatable. */
   readonly reservedSystemCPUs?: string;
 }
@@ -42,6 +43,7 @@ export class CpuManager {
   /** Those that a container can get exclusively. */
   readonly #assignable: readonly Cpu[];
   readonly #file: string;
+  readonly #options: NonNullable<CpuSettings['cpuManagerPolicyOptions']>;
   readonly #assigned = new Map<string, PodCpus>();
   readonly #saved = new Set<string>();
   readonly #listeners = new Set<() => void>();
@@ -52,6 +54,7 @@ export class CpuManager {
     this.#topology = topology;
     this.#file = options.file;
     this.isStatic = options.cpuManagerPolicy === 'static';
+    this.#options = (this.isStatic && options.cpuManagerPolicyOptions) || [];
     const reserved = this.isStatic ? reservedCpus(topology, options) : topology.map(({ id }) => id);
     this.#assignable = topology.filter(({ id }) => !reserved.includes(id));
     this.#restore();
@@ -83,8 +86,20 @@ export class CpuManager {
   assign(pod: WantedPod): Rejection | undefined {
     const { initContainers = [], containers } = pod.spec;
     if (!this.isStatic || this.#assigned.has(pod.metadata.uid)) return undefined;
-    if ([...initContainers, ...containers].every((container) => exclusiveCount(pod, container) === 0)) return undefined;
-    const free = this.#free(this.#assignable);
+    const counts = [...initContainers, ...containers].map((container) => exclusiveCount(pod, container));
+    if (counts.every((count) => count === 0)) return undefined;
+    let free = this.#free(this.#assignable);
+    if (this.#options.includes('full-pcpus-only')) {
+      const threads = Math.max(...coresOf(this.#topology).map(({ length }) => length));
+      if (counts.some((count) => count % threads !== 0))
+        return {
+          reason: 'SMTAlignmentError',
+          message: `whole cores are required: request a multiple of ${threads} CPUs`,
+        };
+      free = coresOf(free)
+        .filter(({ length }) => length === threads)
+        .flat();
+    }
     const cpus = pickForPod(pod, free);
     if (!cpus) {
       const message = `not enough cpus available to satisfy request: ${free.length} are free for exclusive use`;
@@ -137,9 +152,16 @@ export class CpuManager {
   }
 
   #updateShared(): void {
-    this.#shared = formatCpuList(this.#free(this.#topology).map(({ id }) => id));
+    const unreserved = this.#options.includes('strict-cpu-reservation') ? this.#free(this.#assignable) : [];
+    // Pods without requests fit on a node whose CPUs are all assigned, and they have to run somewhere.
+    const shared = unreserved.length > 0 ? unreserved : this.#free(this.#topology);
+    this.#shared = formatCpuList(shared.map(({ id }) => id));
     for (const listener of this.#listeners) listener();
   }
+}
+
+function coresOf(cpus: readonly Cpu[]): Cpu[][] {
+  return [...Map.groupBy(cpus, ({ core }) => core).values()];
 }
 
 /** At least one, so that the shared pool is never empty. */

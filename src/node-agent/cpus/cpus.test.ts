@@ -119,6 +119,21 @@ describe('CpuManager', () => {
     expect((await createCpuManager(options))?.isStatic).toBe(false);
   });
 
+  it('assigns only whole cores with full-pcpus-only', () => {
+    const manager = start({ reservedSystemCPUs: '0-1', cpuManagerPolicyOptions: ['full-pcpus-only'] });
+    expect(manager.assign(pod('odd', '3'))?.reason).toBe('SMTAlignmentError');
+    expect(manager.assign(pod('a', '12'))).toBeUndefined();
+    expect(manager.cpusOf('other', 'app')).toBe('0-1,8-9');
+    expect(manager.assign(pod('b', '2'))?.reason).toBe('UnexpectedAdmissionError');
+  });
+
+  it('keeps pods off the reserved CPUs with strict-cpu-reservation, while there are others', () => {
+    const manager = start({ reservedSystemCPUs: '0', cpuManagerPolicyOptions: ['strict-cpu-reservation'] });
+    expect(manager.cpusOf('other', 'app')).toBe('1-15');
+    manager.assign(pod('a', '15'));
+    expect(manager.cpusOf('other', 'app')).toBe('0');
+  });
+
   it('refuses reserved CPUs that the machine lacks', () => {
     expect(() => start({ reservedSystemCPUs: '15-16' })).toThrow('the online CPUs are 0-15');
   });

@@ -32,6 +32,8 @@ export interface HousekeepingSettings extends LogSettings, EvictionSettings {
   /** Percent of the images' disk in use. Default 85 and 80. */
   readonly imageGcHighThresholdPercent?: number;
   readonly imageGcLowThresholdPercent?: number;
+  /** Absent: unused images stay while the disk has room. */
+  readonly imageMaximumGcAgeSeconds?: number;
   /** Of one container. Default 10 MiB and 5. */
   readonly containerLogMaxBytes?: number;
   readonly containerLogMaxFiles?: number;
@@ -86,6 +88,7 @@ export class Housekeeping {
       used: () => usedImages(workers.values()),
       highPercent: settings.imageGcHighThresholdPercent ?? 85,
       lowPercent: settings.imageGcLowThresholdPercent ?? 80,
+      maxAgeSeconds: settings.imageMaximumGcAgeSeconds,
       onList: options.onImages,
       wasPulled: options.wasPulled,
       clock,

@@ -14,6 +14,8 @@ export interface ImageCollectorOptions {
   /** Percent of the images' disk in use: from where on images are removed, and down to where. */
   readonly highPercent: number;
   readonly lowPercent: number;
+  /** An image that is unused for this long is removed even while there is room. */
+  readonly maxAgeSeconds?: number | undefined;
   /** By the agent; others stay, for they may have come from nowhere that is still there. */
   readonly wasPulled: (id: string) => boolean;
   /** After each listing. */
@@ -44,8 +46,10 @@ export class ImageCollector {
 
   /** @throws RuntimeError */
   async look(): Promise<void> {
-    const { runtime, highPercent, lowPercent } = this.#options;
+    const { runtime, highPercent, lowPercent, maxAgeSeconds } = this.#options;
     await this.#note();
+    if (maxAgeSeconds !== undefined && (await this.#remove(Number.POSITIVE_INFINITY, maxAgeSeconds * 1000)) > 0)
+      await this.#note();
     this.#path = (await runtime.imageFileSystem()).path;
     // Its folder may not be visible from here.
     const disk = await fileSystemUsage(this.#path).catch(() => undefined);
@@ -72,11 +76,11 @@ export class ImageCollector {
     }
   }
 
-  async #remove(bytesToFree: number): Promise<number> {
+  async #remove(bytesToFree: number, minAgeMs = MIN_AGE_MS): Promise<number> {
     const { runtime, used, wasPulled, clock, logger } = this.#options;
     const input = { wasPulled, images: this.#images, used: used(), lastUsedMs: this.#lastUsedMs, nowMs: clock.nowMs() };
     let freed = 0;
-    for (const image of imagesToRemove({ ...input, bytesToFree, minAgeMs: MIN_AGE_MS })) {
+    for (const image of imagesToRemove({ ...input, bytesToFree, minAgeMs })) {
       try {
         await runtime.removeImage(image.id);
         freed += image.sizeBytes;

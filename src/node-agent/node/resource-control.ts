@@ -37,12 +37,21 @@ export async function startResourceControl(
     hasExclusiveCpus: (podUid) => cpus?.hasExclusiveCpus(podUid) === true,
   });
   const features = readCgroupFeatures(podsCgroup(parent));
-  const { defaultSeccompProfile = 'RuntimeDefault', swapBehavior = 'NoSwap' } = settings;
+  const { defaultSeccompProfile = 'RuntimeDefault', swapBehavior = 'NoSwap', maxContainerRestartSeconds } = settings;
   if (swapBehavior === 'LimitedSwap' && !(features.isV2 && features.hasSwap))
     options.logger.warn('swapBehavior LimitedSwap has no effect: it needs cgroup v2 with swap accounting');
   const swapBytes = machine.info.swap?.capacity ?? 0;
   return {
     cgroups,
-    policy: { defaultSeccompProfile, swapBehavior, cgroups: features, memoryBytes, swapBytes, hugePages, cpus },
+    policy: {
+      defaultSeccompProfile,
+      swapBehavior,
+      maxContainerRestartSeconds,
+      cgroups: features,
+      memoryBytes,
+      swapBytes,
+      hugePages,
+      cpus,
+    },
   };
 }

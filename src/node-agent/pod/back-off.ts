@@ -12,13 +12,16 @@ const IMAGE_BACK_OFF_MS = 10_000;
 const RETRY_MS = 1_000;
 const MAX_RETRY_MS = 60_000;
 
-/** When a container that ended may be started again, and the streak of the one that follows. */
-export function nextRestart(container: RuntimeContainer): { atMs: number; streak: number } {
+/** When a container that ended may be started again, and the streak of the one that follows. `maxMs`: the node's own cap. */
+export function nextRestart(
+  container: RuntimeContainer,
+  maxMs = MAX_RESTART_BACK_OFF_MS,
+): { atMs: number; streak: number } {
   const streak = streakOf(container);
   const endedAtMs = container.finishedAtMs || container.createdAtMs;
   const ranMs = container.startedAtMs > 0 ? endedAtMs - container.startedAtMs : 0;
   if (ranMs >= BACK_OFF_RESET_MS) return { atMs: endedAtMs, streak: 1 };
-  return { atMs: endedAtMs + restartDelayMs(streak), streak: streak + 1 };
+  return { atMs: endedAtMs + Math.min(maxMs, restartDelayMs(streak)), streak: streak + 1 };
 }
 
 /** The wait after `streak` restarts in a row. */

@@ -20,6 +20,8 @@ import type { UserIds } from './user-ids.ts';
 export interface NodeFacts {
   readonly name: string;
   readonly hostIp: string;
+  /** Of the other family, on a dual-stack node. */
+  readonly moreHostIps?: readonly string[] | undefined;
   readonly memoryBytes: number;
   readonly allocatable: { readonly cpu: string; readonly memory: string; readonly ephemeralStorage: string };
   readonly capacity: NodeCapacity;

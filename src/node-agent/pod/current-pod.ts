@@ -38,12 +38,19 @@ export class CurrentPod {
 
   get ips(): readonly string[] {
     const isReady = this.seen.sandboxes[0]?.ready === true;
-    return this.wanted.spec.hostNetwork && isReady ? [this.context.node.hostIp] : this.seen.ips;
+    const { hostIp, moreHostIps = [] } = this.context.node;
+    return this.wanted.spec.hostNetwork && isReady ? [hostIp, ...moreHostIps] : this.seen.ips;
   }
 
   /** How long it may take to end when nothing else is said. */
   get graceMs(): number {
     return (this.wanted.spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_S) * 1000;
+  }
+
+  /** Between restarts of a container; undefined for the default. */
+  get maxBackOffMs(): number | undefined {
+    const seconds = this.context.node.policy?.maxContainerRestartSeconds;
+    return seconds === undefined ? undefined : seconds * 1000;
   }
 
   /** For logs. */
@@ -56,8 +63,8 @@ export class CurrentPod {
   }
 
   fields(): FieldContext {
-    const { name: nodeName, hostIp, allocatable } = this.context.node;
-    return { pod: this.given, podIps: this.ips, hostIp, nodeName, allocatable };
+    const { name: nodeName, hostIp, moreHostIps, allocatable } = this.context.node;
+    return { pod: this.given, podIps: this.ips, hostIp, moreHostIps, nodeName, allocatable };
   }
 
   /** `container`: of the pod, whom the event is about. */

@@ -2,12 +2,13 @@
 
 import type { ResourceFieldSelector } from '../../api/generated/types/core-v1.ts';
 import { parseQuantity } from '../../api/meta/quantity.ts';
-import type { WantedPod } from './types.ts';
+import { allContainers, type WantedPod } from './types.ts';
 
 export interface FieldContext {
   readonly pod: WantedPod;
   readonly podIps: readonly string[];
   readonly hostIp: string;
+  readonly moreHostIps?: readonly string[] | undefined;
   readonly nodeName: string;
   /** Stand-ins for limits that are not set. */
   readonly allocatable: { readonly cpu: string; readonly memory: string; readonly ephemeralStorage: string };
@@ -40,8 +41,9 @@ export function fieldValue(path: string, context: FieldContext): string {
     case 'status.podIPs':
       return context.podIps.join(',');
     case 'status.hostIP':
-    case 'status.hostIPs':
       return context.hostIp;
+    case 'status.hostIPs':
+      return [context.hostIp, ...(context.moreHostIps ?? [])].join(',');
     default:
       throw new Error(`unsupported fieldPath "${path}"`);
   }
@@ -63,7 +65,7 @@ export function resourceValue(
 ): string {
   const name = selector.containerName ?? ownContainer;
   const { spec } = context.pod;
-  const container = [...spec.containers, ...(spec.initContainers ?? [])].find((candidate) => candidate.name === name);
+  const container = allContainers(context.pod).find((candidate) => candidate.name === name);
   if (!container) throw new Error(`resourceFieldRef names container "${name}", which is not in the pod`);
   const [kind, ...rest] = selector.resource.split('.');
   const resource = rest.join('.');

@@ -14,6 +14,8 @@ export interface PolicySettings {
   readonly defaultSeccompProfile?: 'RuntimeDefault' | 'Unconfined';
   /** Default NoSwap. */
   readonly swapBehavior?: 'NoSwap' | 'LimitedSwap';
+  /** Caps the back-off between restarts. Default 300. */
+  readonly maxContainerRestartSeconds?: number | undefined;
 }
 
 export interface NodePolicy extends PolicySettings {

@@ -79,6 +79,8 @@ export interface PlanInput {
   /** The pod holds devices. They are released once its sandbox has stopped for good. */
   readonly hasDevices?: boolean;
   readonly nowMs: number;
+  /** Between restarts of a container. Absent: the default. */
+  readonly maxBackOffMs?: number | undefined;
   /** The fingerprint of a container's spec, as in its annotation. */
   readonly hashOf: (container: Container) => string;
 }
@@ -288,7 +290,12 @@ function planRestartAll(input: PlanInput, waits: Waits): Step | undefined {
     return stopAll(input, alive, nowMs, 'Restarting all containers') ?? { do: 'wait', untilMs: nowMs + KILL_CHECK_MS };
   const isBackingOff = [...(pod.spec.initContainers ?? []), ...pod.spec.containers].some((container) => {
     const run = newestOf(observed.containers, container.name);
-    return run && isSuperseded(run) && restartsAll(container, run.exitCode) && waits.until(nextRestart(run).atMs);
+    return (
+      run &&
+      isSuperseded(run) &&
+      restartsAll(container, run.exitCode) &&
+      waits.until(nextRestart(run, input.maxBackOffMs).atMs)
+    );
   });
   return isBackingOff ? waits.step() : undefined;
 }
@@ -330,7 +337,7 @@ function planContainer(
     const resize = resizeOf(input, container, current);
     if (!restart && !resize?.needsRestart) return undefined;
     const isBystander = isSuperseded(current) && !restartsAll(container, current.exitCode);
-    const next = resize || isBystander ? { atMs: 0, streak: 0 } : nextRestart(current);
+    const next = resize || isBystander ? { atMs: 0, streak: 0 } : nextRestart(current, input.maxBackOffMs);
     if (here && waits.until(next.atMs)) return undefined;
     streak = next.streak;
   }

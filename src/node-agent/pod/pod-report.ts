@@ -58,7 +58,9 @@ export class PodReport {
       isLeased: context.volumeLeases?.has(wanted.metadata.uid) === true,
       previous: before,
       hostIp: context.node.hostIp,
+      moreHostIps: context.node.moreHostIps,
       nowMs: context.clock.nowMs(),
+      maxBackOffMs: this.#pod.maxBackOffMs,
       hasRecursiveReadOnly,
     });
     if (context.devices) status = withDeviceHealth(status, before, wanted, context.devices);

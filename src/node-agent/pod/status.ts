@@ -35,7 +35,9 @@ export interface StatusInput {
   readonly ending: Ending | undefined;
   readonly previous: PodStatus | undefined;
   readonly hostIp: string;
+  readonly moreHostIps?: readonly string[] | undefined;
   readonly nowMs: number;
+  readonly maxBackOffMs?: number | undefined;
   readonly hasRecursiveReadOnly: boolean;
   /** It ends when the node has no lease for its volumes. */
   readonly isLeased?: boolean;
@@ -63,7 +65,7 @@ export function podStatus(input: StatusInput): PodStatus {
       phase === ending.phase &&
       ending.reason !== '' && { reason: ending.reason, message: ending.message }),
     hostIP: input.hostIp,
-    hostIPs: [{ ip: input.hostIp }],
+    hostIPs: [input.hostIp, ...(input.moreHostIps ?? [])].map((address) => ({ ip: address })),
     ...(ip !== undefined && { podIP: ip, podIPs: ips.map((address) => ({ ip: address })) }),
     startTime: previous?.startTime ?? rfc3339(input.nowMs),
     qosClass: podQos(pod),
@@ -285,7 +287,7 @@ function restartWait(
   if (!isSuperseded(ended) && !shouldRestart(container, pod.spec.restartPolicy, ended.exitCode, kind)) return undefined;
   const problem = startProblem(observed, container.name);
   if (problem) return problem;
-  const next = nextRestart(ended);
+  const next = nextRestart(ended, input.maxBackOffMs);
   if (isSuperseded(ended) && (next.atMs <= nowMs || !restartsAll(container, ended.exitCode)))
     return { reason: 'RestartingAllContainers', message: 'All containers of the pod are being restarted' };
   if (next.atMs <= nowMs) return undefined;

@@ -543,3 +543,42 @@ describe('a resize of pod-level resources', () => {
     expect(last()?.resources).toEqual({ requests: { cpu: '1', memory: '11Mi' }, limits: { memory: '21Mi' } });
   });
 });
+
+it("caps the back-off at the node's setting", async () => {
+  const cgroups = { isV2: false, hasSwap: false, hasHugetlb: false };
+  const policy = { cgroups, memoryBytes: 1, swapBytes: 0, hugePages: [], maxContainerRestartSeconds: 2 };
+  start(testPod(), { node: { ...context().node, policy } });
+  for (const attempt of [0, 1]) {
+    await until(() => runtime.calls.includes(`start app ${attempt}`));
+    await settle();
+    runtime.exit('app', 1);
+  }
+  await until(() => waiting() === 'CrashLoopBackOff');
+  expect(last()?.containerStatuses?.[0]?.state?.waiting?.message).toContain('back-off 2s');
+  await settle();
+  clock.advance(2_000);
+  await until(() => runtime.calls.includes('start app 2'));
+});
+
+it('gives a pod both addresses of a dual-stack node', async () => {
+  const env = [{ name: 'HOST', valueFrom: { fieldRef: { fieldPath: 'status.hostIPs' } } }];
+  const pod = testPod({ hostNetwork: true, containers: [testContainer('app', { env })] });
+  start(pod, { node: { ...context().node, moreHostIps: ['2001:db8::1'] } });
+  await until(() => last()?.phase === 'Running');
+  const both = [{ ip: '192.0.2.1' }, { ip: '2001:db8::1' }];
+  expect([last()?.hostIPs, last()?.podIPs]).toEqual([both, both]);
+  expect([...runtime.specs.values()][0]?.env).toEqual([{ name: 'HOST', value: '192.0.2.1,2001:db8::1' }]);
+});
+
+it('keeps a pod running and initialized while its sidecar is down', async () => {
+  start(testPod({ initContainers: [testContainer('sidecar', { restartPolicy: 'Always' })] }));
+  await until(() => last()?.phase === 'Running');
+  await settle();
+  statuses = [];
+  runtime.exit('sidecar', 1);
+  await until(() => runtime.calls.includes('start sidecar 1'));
+  const initialized = ({ conditions }: PodStatus) => conditions?.find(({ type }) => type === 'Initialized')?.status;
+  expect(new Set(statuses.map((status) => `${status.phase} ${initialized(status)}`))).toEqual(
+    new Set(['Running True']),
+  );
+});

@@ -222,6 +222,7 @@ export class PodWorker {
       hasVolumes: this.#hasVolumes,
       hasDevices: this.#context.devices?.holds(pod.uid) === true,
       nowMs: this.#context.clock.nowMs(),
+      maxBackOffMs: pod.maxBackOffMs,
       hashOf: containerHash,
     };
     const next = plan(input);

@@ -91,6 +91,7 @@ function containerdConfig(cluster: Cluster, member: Member, paths: ClusterPaths)
     cniConfDir: paths.cniConfDir(worker),
     cniBinDir: hasOwnPlugins ? paths.cniBinDir(worker) : stockCniDirectory(),
     sandboxImage,
+    seLinux: cluster.agent?.seLinux,
     registryConfigDir: dataPaths(paths.memberData(worker)).registries,
   });
 }
