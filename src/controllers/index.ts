@@ -16,6 +16,7 @@ import { cronJobController } from './cron-job/controller.ts';
 import { customResourceDefinitionController } from './custom-resource-definitions/controller.ts';
 import { daemonSetController } from './daemon-set/controller.ts';
 import { deploymentController } from './deployment/controller.ts';
+import { deviceTaintEvictionController } from './device-taint-eviction/controller.ts';
 import { disruptionController } from './disruption/controller.ts';
 import { endpointsController } from './endpoints/controller.ts';
 import { endpointSliceMirroringController } from './endpoints/mirror-controller.ts';
@@ -193,6 +194,7 @@ const controllers: Record<string, (context: ControllerContext, env: Environment)
   'volume-expander': (its) => volumeExpanderController(its),
   'ephemeral-volume': (its) => ephemeralVolumeController(its),
   'resource-claim': (its) => together(claimTemplateController(its), resourceClaimController(its)),
+  'device-taint-eviction': (its) => deviceTaintEvictionController(its),
   'volume-attachment': (its) => together(volumeAttachmentController(its), attachedVolumesController(its)),
   'volume-takeover': (its) => volumeTakeoverController(its),
   'volume-attacher': (its, { options }) => withDrivers(options, (call) => volumeAttacherController(its, call)),

@@ -41,6 +41,7 @@ const theirNames: Readonly<Record<string, readonly string[]>> = {
   'volume-expander': ['persistentvolume-expander-controller persistentvolume-expander'],
   'ephemeral-volume': ['ephemeral-volume-controller'],
   'resource-claim': ['resourceclaim-controller resource-claim-controller'],
+  'device-taint-eviction': ['device-taint-eviction-controller'],
   'volume-attachment': ['persistentvolume-attach-detach-controller attachdetach'],
   'storage-protection': [
     'persistentvolumeclaim-protection-controller pvc-protection',
@@ -56,7 +57,6 @@ const onlyByName: readonly string[] = ['bootstrap-signer', 'token-cleaner'];
 const notHere: readonly string[] = [
   'legacy-serviceaccount-token-cleaner-controller legacy-service-account-token-cleaner',
   'ttl-controller ttl',
-  'device-taint-eviction-controller',
   'storageversion-garbage-collector-controller storage-version-gc',
   'selinux-warning-controller',
   'podgroup-protection-controller',

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { Pod, ResourceQuota } from '../../api/generated/types/core-v1.ts';
+import type { DeviceClass } from '../../api/generated/types/resource-v1.ts';
 import { evaluatorFor } from '../../api/quota/evaluator.ts';
 import { isReason } from '../../api/status.ts';
 import type { KubernetesObject, TypedObject } from '../../api/types.ts';
@@ -38,6 +39,9 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
     ({ object, isGone }) =>
       isGone ? [] : loop.objects.list().filter((quota) => customResources(quota, [object]).length > 0),
   );
+  // A class gives its devices the name of an extended resource. Older API servers have no classes.
+  const classKind = all.find(({ group, resource }) => group === 'resource.k8s.io' && resource === 'deviceclasses');
+  const classes = classKind && loop.watches<DeviceClass>(classKind, () => loop.objects.list());
   loop.objects.addHandler({
     update: (quota, old) => {
       if (!isDeepStrictEqual(quota.spec, old.spec)) loop.wake([quota]);
@@ -79,7 +83,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
           return { resource, objects: items as KubernetesObject[] };
         }),
       );
-      const status = planStatus(quota, measured, loop.nowMs);
+      const status = planStatus(quota, measured, loop.nowMs, (className) => classes?.get(className));
       if (!sameStatus(quota.status, status)) await client.update(quotas, { ...quota, status }, 'status');
       return { requeueAfterMs: customs.length > 0 ? customMs : resyncMs };
     } catch (error) {

@@ -1,8 +1,9 @@
 /** What a ResourceQuota's status must say, given all objects that it may measure. */
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
-import type { ResourceQuota, ResourceQuotaStatus } from '../../api/generated/types/core-v1.ts';
+import type { Pod, ResourceQuota, ResourceQuotaStatus } from '../../api/generated/types/core-v1.ts';
+import type { ResourceClaim } from '../../api/generated/types/resource-v1.ts';
 import { type Amounts, add, formatAmounts, mask, parseAmounts, zero } from '../../api/quota/amounts.ts';
-import { evaluatorFor } from '../../api/quota/evaluator.ts';
+import { evaluatorFor, type QuotaContext } from '../../api/quota/evaluator.ts';
 import { scopesOf } from '../../api/quota/scopes.ts';
 import type { GroupVersionResource, KubernetesObject } from '../../api/types.ts';
 
@@ -36,7 +37,18 @@ export interface Measured {
   readonly objects: readonly KubernetesObject[];
 }
 
-export function planStatus(quota: ResourceQuota, measured: readonly Measured[], nowMs: number): ResourceQuotaStatus {
+export function planStatus(
+  quota: ResourceQuota,
+  measured: readonly Measured[],
+  nowMs: number,
+  deviceClass: QuotaContext['deviceClass'] = () => undefined,
+): ResourceQuotaStatus {
+  const objectsOf = (name: string) => measured.find(({ resource }) => resource.resource === name)?.objects ?? [];
+  const context: QuotaContext = {
+    deviceClass,
+    pod: (name) => objectsOf('pods').find(({ metadata }) => metadata?.name === name) as Pod | undefined,
+    claims: () => objectsOf('resourceclaims') as unknown as ResourceClaim[],
+  };
   const hard = parseAmounts(quota.spec?.hard);
   const selectors = scopesOf(quota);
   let used: Amounts = {};
@@ -46,7 +58,7 @@ export function planStatus(quota: ResourceQuota, measured: readonly Measured[], 
     used = add(used, Object.fromEntries(names.map((name) => [name, zero])));
     for (const object of objects) {
       if (!selectors.every((selector) => evaluator.inScope(selector, object))) continue;
-      used = add(used, mask(evaluator.usage(object, nowMs), names));
+      used = add(used, mask(evaluator.usage(object, nowMs, context), names));
     }
   }
   return { hard: formatAmounts(hard), used: formatAmounts(used) };

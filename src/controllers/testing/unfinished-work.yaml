@@ -132,3 +132,4 @@
   spec: {}
 - { kind: PodCertificateRequest, metadata: { name: stale, creationTimestamp: *past }, spec: {} }
 - { kind: StorageVersionMigration, metadata: { name: maps }, spec: { resource: { resource: configmaps } } }
+- { kind: DeviceTaintRule, metadata: { name: broken }, spec: { taint: { key: broken, effect: NoExecute } } }
