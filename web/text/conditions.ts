@@ -18,6 +18,9 @@ const sentences: Readonly<Record<string, readonly [yes: string, no: string]>> = 
   'Node.NetworkUnavailable': ['Network unavailable', 'Network available'],
   'CustomResourceDefinition.NamesAccepted': ['Names accepted', 'Names not accepted'],
   'CustomResourceDefinition.Established': ['Established', 'Not established'],
+  'CustomResourceDefinition.StorageMigrating': ['Migration running', 'No migration running'],
+  'HorizontalPodAutoscaler.ScaledToZero': ['Scaled to zero', 'Not scaled to zero'],
+  'PersistentVolumeClaim.Unused': ['Not used by a pod', 'Used by a pod'],
   Ready: ['Ready', 'Not ready'],
   Complete: ['Complete', 'Not complete'],
   Failed: ['Failed', 'Not failed'],
@@ -27,6 +30,15 @@ const sentences: Readonly<Record<string, readonly [yes: string, no: string]>> = 
 /** Types of which it is good when they are not so. */
 const unwelcome =
   /(Pressure|Unavailable|Failure|FailureTarget|Failed|Suspended|DisruptionTarget|Remaining|Degraded|Stalled|NonStructuralSchema)$/;
+
+/** Either state is normal. */
+const neutral: ReadonlySet<string> = new Set([
+  'CustomResourceDefinition.StorageMigrating',
+  'DeviceTaintRule.EvictionInProgress',
+  'HorizontalPodAutoscaler.ScaledToZero',
+  'PersistentVolumeClaim.Unused',
+  'StorageVersionMigration.Running',
+]);
 
 export interface PlainCondition {
   readonly text: string;
@@ -47,5 +59,6 @@ export function describeCondition(
     : known
       ? known[isTrue ? 0 : 1]
       : `${words(type)}: ${isTrue ? 'yes' : 'no'}`;
-  return { text, isGood: isKnown && isTrue !== unwelcome.test(type), detail: message || reason };
+  const isGood = isKnown && (neutral.has(`${kind}.${type}`) || isTrue !== unwelcome.test(type));
+  return { text, isGood, detail: message || reason };
 }

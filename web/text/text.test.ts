@@ -50,6 +50,7 @@ test('conditions say what they mean, and whether that is good', () => {
   expect(say('Node', 'MemoryPressure', 'False')).toBe('+ No memory pressure');
   expect(say('Deployment', 'Available', 'False')).toBe('- Minimum replicas unavailable');
   expect(say('Node', 'Ready', 'Unknown')).toBe('- Ready: unknown');
+  expect(say('PersistentVolumeClaim', 'Unused', 'False')).toBe('+ Used by a pod');
   expect(say('Boat', 'EngineRunning', 'True')).toBe('+ Engine running: yes');
 });
 
