@@ -14,20 +14,19 @@ export interface PodKey {
 }
 
 interface KeyType {
-  generate(): Promise<{ privateKey: KeyObject; publicKey: KeyObject }>;
+  generate(done: (error: Error | null, publicKey: KeyObject, privateKey: KeyObject) => void): void;
   readonly digest: string | null;
   /** The content of the signature's AlgorithmIdentifier, in hexadecimal. */
   readonly algorithm: string;
 }
 
-const generate = promisify(generateKeyPair);
 const rsa = (modulusLength: number): KeyType => ({
-  generate: () => generate('rsa', { modulusLength }),
+  generate: (done) => generateKeyPair('rsa', { modulusLength }, done),
   digest: 'sha256',
   algorithm: '06092a864886f70d01010b0500',
 });
 const ecdsa = (namedCurve: string, digest: string, algorithm: string): KeyType => ({
-  generate: () => generate('ec', { namedCurve }),
+  generate: (done) => generateKeyPair('ec', { namedCurve }, done),
   digest,
   algorithm,
 });
@@ -37,7 +36,7 @@ const keyTypes = new Map<string, KeyType>([
   ['ECDSAP256', ecdsa('P-256', 'sha256', '06082a8648ce3d040302')],
   ['ECDSAP384', ecdsa('P-384', 'sha384', '06082a8648ce3d040303')],
   ['ECDSAP521', ecdsa('P-521', 'sha512', '06082a8648ce3d040304')],
-  ['ED25519', { generate: () => generate('ed25519', undefined), digest: null, algorithm: '06032b6570' }],
+  ['ED25519', { generate: (done) => generateKeyPair('ed25519', {}, done), digest: null, algorithm: '06032b6570' }],
 ]);
 
 /** An RSA key takes seconds, on the small thread pool that also serves all of the agent's file I/O. */
@@ -51,7 +50,11 @@ export async function createPodKey(keyType: string, signal?: AbortSignal): Promi
   const type = keyTypes.get(keyType);
   if (!type) throw new Error(`unknown keyType "${keyType}": use one of ${[...keyTypes.keys()].join(', ')}`);
   const isSlow = keyType.startsWith('RSA');
-  const { privateKey, publicKey } = await (isSlow ? rsaTurns.run(type.generate, signal) : type.generate());
+  const generate = () =>
+    new Promise<[KeyObject, KeyObject]>((resolve, reject) =>
+      type.generate((error, ...keys) => (error ? reject(error) : resolve(keys))),
+    );
+  const [publicKey, privateKey] = await (isSlow ? rsaTurns.run(generate, signal) : generate());
   const publicDer = publicKey.export({ type: 'spki', format: 'der' });
   const signed = element(derTags.sequence, VERSION_AND_SUBJECT, publicDer, NO_ATTRIBUTES);
   const algorithm = element(derTags.sequence, Buffer.from(type.algorithm, 'hex'));
