@@ -205,6 +205,26 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(drivers()).toEqual([]));
   });
 
+  it('is asked for its volume limit again if its CSIDriver names a period', async () => {
+    put('csidrivers', { metadata: { name }, spec: { nodeAllocatableUpdatePeriodSeconds: 60 } } as CSIDriver);
+    await startAgent();
+    const driver = await startDriver({ maxVolumes: 7 });
+    await eventually(() => expect(drivers()?.[0]?.allocatable).toEqual({ count: 7 }));
+    driver.maxVolumes = 5;
+    aMomentLater();
+    await eventually(() => expect(drivers()?.[0]?.allocatable).toEqual({ count: 5 }));
+  });
+
+  it('applies fsGroup to an inline volume with an fsType', async () => {
+    put('csidrivers', { metadata: { name }, spec: { volumeLifecycleModes: ['Ephemeral'] } } as CSIDriver);
+    const storage = await startAgent();
+    await startDriver();
+    const volumes = [{ name: 'data', csi: { driver: name, fsType: 'ext4' } }];
+    const pod = podOf('a', { volumes, securityContext: { fsGroup: 1234 } });
+    await prepare(storage, pod);
+    expect((await stat(await shownTo(storage, pod))).gid).toBe(1234);
+  });
+
   it('keeps an emptyDir where backup agents look, counts it there, and removes it with the pod', async () => {
     const storage = await startAgent();
     const scratch = { name: 'data', emptyDir: {} };

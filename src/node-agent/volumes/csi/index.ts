@@ -31,6 +31,7 @@ import { NodeReport } from './node-report.ts';
 import { type Published, PublishedVolumes } from './published.ts';
 import { Registrations } from './registrations.ts';
 import { Republishing } from './republishing.ts';
+import { VolumeLimits } from './volume-limits.ts';
 
 /** Then the pod says what it waits for, and tries again. */
 const NOTICE_TIMEOUT_MS = 10_000;
@@ -79,6 +80,7 @@ export class CsiVolumes {
   readonly #registrations: Registrations;
   readonly #report: NodeReport;
   readonly #facts: ClusterFacts;
+  readonly #limits: VolumeLimits;
   readonly #published: PublishedVolumes;
   readonly #mounting: Mounting;
   readonly #republishing: Republishing;
@@ -87,7 +89,7 @@ export class CsiVolumes {
   constructor(options: CsiOptions) {
     const { folder, mounter, cluster, nodeName, clock, logger } = options;
     this.#options = options;
-    this.#registrations = new Registrations({ folder, clock, logger, onChange: () => this.#report.changed() });
+    this.#registrations = new Registrations({ folder, clock, logger, onChange: () => this.#driversChanged() });
     this.#report = new NodeReport({
       nodeName,
       api: async () => (await cluster()).api,
@@ -96,6 +98,12 @@ export class CsiVolumes {
       logger,
     });
     this.#facts = new ClusterFacts(options);
+    this.#limits = new VolumeLimits({
+      about: (name) => this.#facts.driver(name),
+      onChange: () => this.#report.changed(),
+      clock,
+      logger,
+    });
     this.#published = new PublishedVolumes(folder);
     this.#mounting = new Mounting(this.#published, mounter, () => void this.#tellInUse(), options.lease);
     this.#republishing = new Republishing(clock, (podUid) => options.onDue?.(podUid));
@@ -116,6 +124,12 @@ export class CsiVolumes {
     this.#republishing.stop();
     this.#registrations.stop();
     this.#report.stop();
+    this.#limits.follow([]);
+  }
+
+  #driversChanged(): void {
+    this.#report.changed();
+    this.#limits.follow(this.#registrations.drivers());
   }
 
   /** @throws Error when it is not there */
@@ -309,7 +323,7 @@ export class CsiVolumes {
       },
       about,
       attachment: {},
-      use: useOf({ csi: { driver, volumeHandle: '', fsType, readOnly } }, pod, false),
+      use: useOf({ accessModes: ['ReadWriteOnce'], csi: { driver, volumeHandle: '', fsType, readOnly } }, pod, false),
       attributes: volumeAttributes ?? {},
       stageSecrets: {},
       publishSecrets: await this.#facts.secret(nodePublishSecretRef && { namespace, name: nodePublishSecretRef.name }),

@@ -68,6 +68,8 @@ export class FakeDriver {
   usage: MessageInitShape<typeof NodeGetVolumeStatsResponseSchema> = {};
   /** What is wrong with every volume, in the way of earlier versions. */
   problem: string | undefined;
+  /** Overrides the option while the driver runs. */
+  maxVolumes: number | undefined;
   /** What the agent has said of the registration. */
   registered: boolean | undefined;
 
@@ -100,7 +102,7 @@ export class FakeDriver {
     this.#serve(Node, {
       nodeGetInfo: () => ({
         nodeId,
-        maxVolumesPerNode: BigInt(maxVolumes),
+        maxVolumesPerNode: BigInt(this.maxVolumes ?? maxVolumes),
         ...(segments && { accessibleTopology: { segments } }),
       }),
       nodeGetCapabilities: () => ({ capabilities: can(nodeCan) }),

@@ -1,0 +1,65 @@
+/** Asks drivers for the node's volume limit again, as often as their CSIDriver's `nodeAllocatableUpdatePeriodSeconds` says. */
+import type { CSIDriver } from '../../../api/generated/types/storage-v1.ts';
+import { Node } from '../../../gen/csi/v1/csi_pb.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { Driver } from './driver.ts';
+
+/** A node cannot watch CSIDrivers through its session, so a period that is set later is noticed within this time. */
+const RECHECK_MS = 300_000;
+const MAX_PERIOD_MS = 24 * 3_600_000;
+const ANSWER_TIMEOUT_MS = 10_000;
+
+export interface VolumeLimitsOptions {
+  readonly about: (driver: string) => Promise<CSIDriver | undefined>;
+  /** A driver's `info` has another limit. */
+  readonly onChange: () => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class VolumeLimits {
+  readonly #options: VolumeLimitsOptions;
+  /** The values cancel the timers. */
+  readonly #followed = new Map<Driver, (() => void) | undefined>();
+
+  constructor(options: VolumeLimitsOptions) {
+    this.#options = options;
+  }
+
+  /** Follows exactly these drivers from now on. */
+  follow(drivers: readonly Driver[]): void {
+    for (const [driver, cancel] of this.#followed) {
+      if (drivers.includes(driver)) continue;
+      cancel?.();
+      this.#followed.delete(driver);
+    }
+    for (const driver of drivers.filter((one) => !this.#followed.has(one))) {
+      this.#followed.set(driver, undefined);
+      void this.#update(driver, false);
+    }
+  }
+
+  /** Never rejects. */
+  async #update(driver: Driver, isDue: boolean): Promise<void> {
+    const { about, clock, logger } = this.#options;
+    let delayMs = RECHECK_MS;
+    try {
+      const seconds = (await about(driver.name))?.spec.nodeAllocatableUpdatePeriodSeconds;
+      if (seconds) delayMs = Math.min(seconds * 1000, MAX_PERIOD_MS);
+      if (seconds && isDue) await this.#readLimit(driver);
+    } catch (error) {
+      logger.warn({ err: error, driver: driver.name }, 'volume limit not updated, will be tried again');
+    }
+    if (!this.#followed.has(driver)) return;
+    const cancel = clock.setTimer(delayMs, () => void this.#update(driver, true));
+    this.#followed.set(driver, cancel);
+  }
+
+  async #readLimit({ call, info }: Driver): Promise<void> {
+    const { maxVolumesPerNode } = await call(Node.method.nodeGetInfo, {}, ANSWER_TIMEOUT_MS);
+    if (maxVolumesPerNode === info.maxVolumesPerNode) return;
+    info.maxVolumesPerNode = maxVolumesPerNode;
+    this.#options.onChange();
+  }
+}
