@@ -69,7 +69,7 @@ describe.each(Object.keys(leaves))('a key of type %s', (keyType) => {
 test('the signature algorithm must fit the key', () => {
   // The algorithm is outside the signed part. ecdsa-with-SHA256 becomes Ed25519, padded with an OCTET STRING.
   const stubPKCS10Request = alteredStub('ECDSAP256', (der) =>
-    der.write('06032b65700403000000', der.lastIndexOf('06082a8648ce3d040302', undefined, 'hex'), 'hex'),
+    der.write('06032b65700403000000', der.lastIndexOf(Buffer.from('06082a8648ce3d040302', 'hex')), 'hex'),
   );
   expect(findings(name, requestOf({ stubPKCS10Request }))).toEqual([expect.stringContaining('invalid signature')]);
 });
