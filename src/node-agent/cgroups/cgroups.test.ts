@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { testContainer, testPod } from '../testing/pods.ts';
 import { cpuWeight, largerLimits, podCgroup, podLimitsOf } from './cgroup-plan.ts';
 import { createCgroups } from './cgroups.ts';
+import { readCgroupFeatures } from './features.ts';
 
 const amounts = (cpu: string, memory: string) => ({ requests: { cpu, memory }, limits: { cpu, memory } });
 const pod = (uid: string, ...resources: object[]) =>
@@ -69,6 +70,14 @@ describe('createCgroups', () => {
     await cgroups.apply(pod('a', amounts('500m', '50')));
     expect((await read('memory/p/kubepods/poda/memory.limit_in_bytes')).slice(0, 2)).toBe('50');
     expect((await cgroups.list()).sort()).toEqual(['a', 'b']);
+  });
+
+  it('makes folders only in the trees of v1 that are mounted', async () => {
+    await folder('pids', ['cgroup.procs']);
+    await folder('hugetlb', []);
+    await createCgroups(options());
+    expect([await readdir(join(root, 'pids/p')), await readdir(join(root, 'hugetlb'))]).toEqual([['kubepods'], []]);
+    expect(readCgroupFeatures('/p', root).hasHugetlb).toBe(false);
   });
 
   it('limits huge pages and lifts the quota for exclusive CPUs in v2, and spares a running pod that asks for no pages', async () => {

@@ -213,7 +213,8 @@ class Cgroups implements PodCgroups {
 
   async #makeV1(folder: string, limits: CgroupLimits): Promise<void> {
     for (const controller of LIMITED) {
-      if (!(await exists(join(this.#root, controller)))) continue;
+      // systemd leaves an empty, read-only directory for a controller that it could not mount.
+      if (!(await exists(join(this.#root, controller, 'cgroup.procs')))) continue;
       await mkdir(join(this.#root, controller, folder), { recursive: true });
     }
     await this.#writeShares(folder, limits.cpuShares);

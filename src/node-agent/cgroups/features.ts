@@ -12,7 +12,7 @@ export interface CgroupFeatures {
 export function readCgroupFeatures(folder: string, root = '/sys/fs/cgroup'): CgroupFeatures {
   const has = (...path: string[]) => existsSync(join(root, ...path));
   if (!has('cgroup.controllers'))
-    return { isV2: false, hasSwap: has('memory/memory.memsw.limit_in_bytes'), hasHugetlb: has('hugetlb') };
+    return { isV2: false, hasSwap: has('memory/memory.memsw.limit_in_bytes'), hasHugetlb: has('hugetlb/cgroup.procs') };
   const controllers = readFileSync(join(root, 'cgroup.controllers'), 'utf8').split(/\s/);
   return { isV2: true, hasSwap: has(folder, 'memory.swap.max'), hasHugetlb: controllers.includes('hugetlb') };
 }
