@@ -53,7 +53,7 @@ export async function controllers(options: ControllersOptions): Promise<void> {
           certificateSigner: signing && createCertificateSigner(signing, authorizer),
           nodeLifecycle: {
             graceMs: options.nodeMonitorGracePeriod,
-            lastSeen: nodeLeases(informers, systemClock),
+            lastSeen: nodeLeases(informers, systemClock, { client, graceMs: options.nodeMonitorGracePeriod }),
           },
         };
         // These are made by the controller manager itself, also in a stock cluster.

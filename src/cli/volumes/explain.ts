@@ -102,7 +102,7 @@ function boundProblems(
     sentences.push(`It is ${Math.round((100 * usage.usedBytes) / usage.capacityBytes)} % full: ${advice}.`);
   }
   for (const { type, message } of claim.status?.conditions ?? [])
-    sentences.push(`It is to change (${type})${message ? `: ${sentence(message)}` : '.'}`);
+    if (type !== 'Unused') sentences.push(`It is to change (${type})${message ? `: ${sentence(message)}` : '.'}`);
   for (const pod of users) {
     const event = lastWarning(pod, facts, ['FailedMount', 'FailedAttachVolume', 'VolumeConditionAbnormal']);
     if (event) sentences.push(`Pod ${pod.metadata?.name} says: ${sentence(event.message)}`);
