@@ -54,6 +54,13 @@ test.each<[string, KubernetesObject, string[]]>([
     ['metadata.name: Kubernetes reserves names ending with ".static.k8s.io" for static manifest-based configurations'],
   ],
   [
+    'MutatingWebhookConfiguration',
+    { webhooks: [{ rules: [{ apiGroups: ['', 'authentication.k8s.io'], resources: ['pods', 'tokenreviews'] }] }] },
+    [
+      'webhooks[0].rules[0]: tokenreviews.authentication.k8s.io is excluded from admission webhooks; this rule will have no effect',
+    ],
+  ],
+  [
     'PersistentVolume',
     {
       spec: {

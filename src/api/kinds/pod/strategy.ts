@@ -15,6 +15,7 @@ import { setPodDefaults } from './defaults.ts';
 import { setPodLevelDefaults } from './pod-level-resources.ts';
 import { qosClass } from './qos.ts';
 import { prepareResize, validateResize } from './resize.ts';
+import { ephemeralContainerWarnings } from './tolerated-errors.ts';
 import { validateNewPod, validatePod } from './validate.ts';
 import { validatePodStatus } from './validate-status.ts';
 import { validatePodUpdate } from './validate-update.ts';
@@ -23,8 +24,11 @@ import { podWarnings } from './warnings.ts';
 const hostnameUse = "this is used in the Pod's hostname, which can result in surprising behavior";
 
 export const podStrategy = typedStrategy<Pod>({
-  // Updates of pods come from programs.
-  warnings: (pod, old) => (old ? [] : [...nameWarnings(pod.metadata?.name, hostnameUse), ...podWarnings(pod)]),
+  warnings(pod, old) {
+    // Other updates of pods come from programs.
+    if (old) return ephemeralContainerWarnings(pod.spec, old.spec);
+    return [...nameWarnings(pod.metadata?.name, hostnameUse), ...podWarnings(pod)];
+  },
   setDefaults: setPodDefaults,
 
   prepareForCreate(pod) {

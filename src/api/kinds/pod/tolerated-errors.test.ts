@@ -43,3 +43,14 @@ test.each([
 test('a fileKeyRef to a missing volume is refused', () => {
   expect(check({ env }).errors).toEqual(['spec.containers[0].env[0].valueFrom.fileKeyRef.volumeName: Not found: "v"']);
 });
+
+test('an ephemeral container is warned of what it cannot have, once', () => {
+  const containers = [{ name: 'a', image: 'b' }];
+  const ephemeralContainers = [{ name: 'debug', image: 'b', ports: [{ containerPort: 80 }] }];
+  const pod = create('Pod', { spec: { containers, ephemeralContainers } });
+  const { strategy } = kind('Pod');
+  expect(strategy.warnings!(pod, create('Pod', { spec: { containers } }))).toEqual([
+    expect.stringContaining('spec.ephemeralContainers[0].ports: Forbidden'),
+  ]);
+  expect(strategy.warnings!(pod, pod)).toEqual([]);
+});

@@ -4,14 +4,24 @@
  */
 import type { FieldError } from '../../definition.ts';
 import type { PodSpec } from '../../generated/types/core-v1.ts';
-import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
+import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { ambiguousIp } from '../ambiguous-addresses.ts';
-import { atMost, each, oneOf, requiredOneOf, unique } from '../checks.ts';
+import { atMost, each, oneOf, present, requiredOneOf, unique } from '../checks.ts';
 import { containersOf, type PlacedContainer } from './placed-containers.ts';
-import { validatePodLevelResources } from './pod-level-resources.ts';
+import { hasAmounts, validatePodLevelResources } from './pod-level-resources.ts';
 
 const maxRestartRules = 20;
 const maxExitCodes = 255;
+const notEphemeral = [
+  'ports',
+  'resizePolicy',
+  'restartPolicy',
+  'restartPolicyRules',
+  'lifecycle',
+  'livenessProbe',
+  'readinessProbe',
+  'startupProbe',
+];
 
 export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
   const errors = [
@@ -25,7 +35,20 @@ export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
     ...each(`${field}.dnsConfig.nameservers`, spec.dnsConfig?.nameservers, (ip, at) => ambiguousIp(at, ip)),
     ...each(`${field}.hostAliases`, spec.hostAliases, ({ ip }, at) => ambiguousIp(`${at}.ip`, ip)),
   ];
-  return errors.map((error) => `${error.field}: ${error.message} (Kubernetes rejects this)`);
+  return errors.map(asWarning);
+}
+
+/** Of the ephemeral containers that an update adds. */
+export function ephemeralContainerWarnings(spec: PodSpec | undefined, old: PodSpec | undefined): string[] {
+  return each('spec.ephemeralContainers', spec?.ephemeralContainers, (container, field) => {
+    if (old?.ephemeralContainers?.some(({ name }) => name === container.name)) return [];
+    const names = [...present(container, notEphemeral), ...(hasAmounts(container.resources) ? ['resources'] : [])];
+    return names.map((name) => fieldForbidden(`${field}.${name}`, 'cannot be set for an Ephemeral Container'));
+  }).map(asWarning);
+}
+
+function asWarning({ field, message }: FieldError): string {
+  return `${field}: ${message} (Kubernetes rejects this)`;
 }
 
 function validateRestartRules({ container, field }: PlacedContainer): FieldError[] {

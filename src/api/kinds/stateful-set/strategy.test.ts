@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StatefulSet } from '../../generated/types/apps-v1.ts';
-import { create, update } from '../testing/harness.ts';
+import { context, create, kind, update } from '../testing/harness.ts';
 
 const labels = { app: 'db' };
 const template = { metadata: { labels }, spec: { containers: [{ name: 'a', image: 'b' }] } };
@@ -20,4 +20,18 @@ test('an update names each immutable field that it changes', () => {
     Object.assign((changed as StatefulSet).spec!, { replicas: 3, serviceName: 'x', podManagementPolicy: 'Parallel' });
   });
   expect(fields).toEqual(['spec.serviceName', 'spec.podManagementPolicy']);
+});
+
+test('a stored set without maxUnavailable gets it only when its spec changes', () => {
+  const { strategy } = kind('StatefulSet');
+  const stored = create('StatefulSet', set);
+  delete (stored as StatefulSet).spec!.updateStrategy!.rollingUpdate!.maxUnavailable;
+  const afterScaling = (replicas: number) => {
+    const next = structuredClone(stored);
+    (next as StatefulSet).spec!.replicas = replicas;
+    strategy.setDefaults!(next);
+    strategy.prepareForUpdate!(next, stored, context);
+    return (next as StatefulSet).spec?.updateStrategy?.rollingUpdate?.maxUnavailable;
+  };
+  expect([afterScaling(1), afterScaling(2)]).toEqual([undefined, 1]);
 });

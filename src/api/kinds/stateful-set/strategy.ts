@@ -4,7 +4,7 @@ import type { StatefulSet } from '../../generated/types/apps-v1.ts';
 import { setClaimDefaults } from '../persistent-volume-claim/defaults.ts';
 import { setPodSpecDefaults } from '../pod/defaults.ts';
 import { templateWarnings } from '../pod/warnings.ts';
-import { firstGeneration, keepAllButStatus, keepStatus, moveGeneration, typedStrategy } from '../strategy.ts';
+import { firstGeneration, keepAllButStatus, keepStatus, moveGeneration, sameJson, typedStrategy } from '../strategy.ts';
 import { claimSpecWarnings } from '../volume/warnings.ts';
 import { validateCollisionCount, validateReplicaCounts } from '../workload/status.ts';
 import { validateNewStatefulSet, validateStatefulSet, validateStatefulSetUpdate } from './validate.ts';
@@ -24,7 +24,6 @@ export const statefulSetStrategy = typedStrategy<StatefulSet>({
     }
     if (spec.updateStrategy.type === 'RollingUpdate' && spec.updateStrategy.rollingUpdate) {
       spec.updateStrategy.rollingUpdate.partition ??= 0;
-      spec.updateStrategy.rollingUpdate.maxUnavailable ??= 1;
     }
     spec.persistentVolumeClaimRetentionPolicy ??= {};
     spec.persistentVolumeClaimRetentionPolicy.whenDeleted ||= 'Retain';
@@ -41,10 +40,12 @@ export const statefulSetStrategy = typedStrategy<StatefulSet>({
   },
   prepareForCreate(statefulSet) {
     statefulSet.status = { replicas: 0, availableReplicas: 0 };
+    setMaxUnavailable(statefulSet);
     firstGeneration(statefulSet);
   },
   prepareForUpdate(statefulSet, old) {
     keepStatus(statefulSet, old);
+    if (!sameJson(statefulSet.spec, old.spec)) setMaxUnavailable(statefulSet);
     moveGeneration(statefulSet, old);
   },
   prepareForStatusUpdate: keepAllButStatus,
@@ -66,3 +67,12 @@ export const statefulSetStrategy = typedStrategy<StatefulSet>({
     return warnings;
   },
 });
+
+/**
+ * With this default, a rollout also replaces pods that are already unavailable. A stored StatefulSet gets it only with
+ * a change of its spec, so that an upgrade does not resume a stuck rollout.
+ */
+function setMaxUnavailable({ spec }: StatefulSet): void {
+  const { type, rollingUpdate } = spec?.updateStrategy ?? {};
+  if (type === 'RollingUpdate' && rollingUpdate) rollingUpdate.maxUnavailable ??= 1;
+}

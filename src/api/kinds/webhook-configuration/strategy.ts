@@ -6,6 +6,7 @@ import { staticNameWarnings } from '../admission-policy/name-warnings.ts';
 import { each, unique } from '../checks.ts';
 import { firstGeneration, sameJson, typedStrategy } from '../strategy.ts';
 import { validateWebhook } from './validate.ts';
+import { excludedResourceWarnings } from './warnings.ts';
 
 const timeoutSeconds = 10;
 const servicePort = 443;
@@ -21,7 +22,10 @@ export function webhookStrategy(mutating: boolean): Strategy {
       const generation = sameJson(configuration.webhooks, old.webhooks) ? before : before + 1;
       configuration.metadata = { ...configuration.metadata, generation };
     },
-    warnings: staticNameWarnings,
+    warnings: (configuration) => [
+      ...staticNameWarnings(configuration),
+      ...excludedResourceWarnings(configuration.webhooks),
+    ],
     validate: ({ webhooks }) => [
       ...each('webhooks', webhooks, validateWebhook),
       ...unique(
