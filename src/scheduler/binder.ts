@@ -14,6 +14,8 @@ const maxInFlight = 5_000;
 export interface BinderHandlers {
   bound(placement: Placement): void;
   failed(placement: Placement, error: Error): void;
+  /** The pod waits for Permit or PreBind until `ended` resolves. */
+  waits?(placement: Placement, ended: Promise<unknown>): void;
   /** Permit refused. */
   refused(placement: Placement, reason: string): void;
 }
@@ -57,9 +59,12 @@ export class Binder {
     const ready: Placement[] = [];
     for (const placement of placements) {
       const pending = this.#prepare(placement);
-      if (!pending) ready.push(placement);
-      else
-        void pending.then((isReady) => (isReady ? this.#bind([placement], this.#frameworkOf(placement)) : undefined));
+      if (!pending) {
+        ready.push(placement);
+        continue;
+      }
+      this.#handlers.waits?.(placement, pending);
+      void pending.then((isReady) => (isReady ? this.#bind([placement], this.#frameworkOf(placement)) : undefined));
     }
     for (const [framework, alike] of Map.groupBy(ready, (one) => this.#frameworkOf(one))) {
       void this.#bind(alike, framework);

@@ -54,6 +54,15 @@ export class Reports {
     if (!isWriting) await this.#writeInOrder(pod);
   }
 
+  /** The pod is about to be bound there. The binding clears it. */
+  async nominate(pod: Pod, nominatedNodeName: string): Promise<void> {
+    const uid = pod.metadata!.uid!;
+    const isWriting = this.#next.has(uid);
+    if (!isWriting && pod.status?.nominatedNodeName === nominatedNodeName) return;
+    this.#next.set(uid, { ...this.#next.get(uid), nominatedNodeName });
+    if (!isWriting) await this.#writeInOrder(pod);
+  }
+
   /** One write at a time, so that the last word stays. */
   async #writeInOrder(pod: Pod): Promise<void> {
     const uid = pod.metadata!.uid!;
@@ -117,10 +126,12 @@ export class Reports {
     }
   }
 
-  /** Expected when the pod has just gone, or this scheduler no longer leads. */
+  /** Expected when the pod has just gone or been bound, or this scheduler no longer leads. */
   #failed(pod: Pod, error: unknown, what: string): void {
     if (this.#context.signal.aborted) return;
-    const isExpected = error instanceof ApiError && (error.reason === 'NotFound' || error.reason === 'Conflict');
+    const isExpected =
+      error instanceof ApiError &&
+      (error.reason === 'NotFound' || error.reason === 'Conflict' || error.message.includes('already bound'));
     this.#logger[isExpected ? 'debug' : 'warn']({ pod: pod.metadata?.name, error: String(error) }, what);
   }
 

@@ -30,6 +30,9 @@ const busyPaceMs = 100;
 /** For so long after a takeover nothing is gathered: pods have waited for a leader already. */
 const hurryMs = 1_000;
 
+/** A pod that waits this long for volumes or devices shows its node, for autoscalers and the next leader. */
+const nominateAfterMs = 1_000;
+
 /** Victims are gathered like bindings, but no more than these: pods wait for them to go. */
 const victimsAtOnce = 100;
 
@@ -106,6 +109,10 @@ class Scheduler {
     this.#binder = new Binder(core, {
       bound: (placement) => this.#bound(placement),
       failed: (placement, error) => this.#bindingFailed(placement, error),
+      waits: (placement, ended) => {
+        const cancel = (options.clock ?? systemClock).setTimer(nominateAfterMs, () => this.#nominate(placement));
+        void ended.then(cancel);
+      },
       refused: (placement, reason) => this.#refused(placement, reason),
     });
     this.#consultations = new Consultations({
@@ -246,6 +253,12 @@ class Scheduler {
     this.#core.queue.done(pod.key);
     const object = this.#known.pods.get(pod.key);
     if (object) this.#reports.placed(object, nodeName);
+  }
+
+  #nominate({ pod, nodeName }: Placement): void {
+    const object = this.#known.pods.get(pod.key);
+    if (this.#context.signal.aborted || object?.metadata?.uid !== pod.uid || object.spec?.nodeName) return;
+    void this.#reports.nominate(object, nodeName);
   }
 
   #refused(placement: Placement, message: string): void {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { writeYaml } from '../../lib/yaml/index.ts';
+import { listedDevices } from '../plugins/dynamic-resources/device-view.ts';
 import { asking, TestCluster } from '../testing/test-cluster.ts';
 import { readConfiguration } from './read.ts';
 
@@ -102,6 +103,7 @@ test.each([
     'hardPodAffinityWeight is 101, but must be a whole number from 0',
   ],
   ['DynamicResources', { filterTimeout: 'soon' }, 'filterTimeout is "soon", but must be a time'],
+  ['DynamicResources', { bindingTimeout: '10ms' }, 'bindingTimeout is "10ms", but must be a time from 1s'],
   [
     'NodeAffinity',
     { addedAffinity: { requiredDuringSchedulingIgnoredDuringExecution: {} } },
@@ -110,4 +112,15 @@ test.each([
 ])('a mistake in the arguments of %s is told', (name, args, message) => {
   expect(() => cluster({}, name, args)).toThrow(`scheduler.yaml: arguments of ${name}: `);
   expect(() => cluster({}, name, args)).toThrow(message);
+});
+
+test('without DynamicResources, a DeviceClass serves no extended resource', () => {
+  const profiles = [{ plugins: { multiPoint: { disabled: [{ name: 'DynamicResources' }] } } }];
+  const whole = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'KubeSchedulerConfiguration', profiles };
+  const make = readConfiguration(writeYaml(whole), 'scheduler.yaml', (message) => expect.fail(message));
+  const classes = [{ metadata: { name: 'gpu' }, spec: { extendedResourceName: gpu } }];
+  const [profile] = make({ devices: listedDevices({ claims: [], slices: [], classes }) });
+  expect(new TestCluster({ a: {} }, profile!.plugins).decide(requesting({ [gpu]: '1' }))).toContain(
+    `Insufficient ${gpu}`,
+  );
 });

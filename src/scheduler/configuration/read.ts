@@ -83,7 +83,9 @@ function makeProfile(
     managedResources.filter((one) => one.ignoredByScheduler).map(({ name }) => name),
   );
   const ignoredResources = [...(own.ignoredResources ?? []), ...ofExtenders];
-  const known = defaultPlugins({ ...tools, ...own, ignoredResources });
+  // NodeResourcesFit must not leave a resource to a plugin that is disabled.
+  const allocates = isOn('DynamicResources', sets.filter, isOn('DynamicResources', sets.multiPoint, true));
+  const known = defaultPlugins({ ...tools, ...own, ignoredResources, devices: allocates ? tools.devices : undefined });
   const names = new Set(known.map(({ plugin }) => plugin.name));
   for (const { enabled = [] } of Object.values(sets)) {
     const stranger = enabled.find(({ name }) => !names.has(name));
@@ -103,17 +105,18 @@ function makeProfile(
   };
 }
 
+function isOn(name: string, set: PluginSet | undefined, otherwise: boolean): boolean {
+  if (set?.enabled?.some((one) => one.name === name)) return true;
+  return set?.disabled?.some((one) => one.name === name || one.name === '*') ? false : otherwise;
+}
+
 /** The plugin without the extension points that are disabled. */
 function configured({ plugin, weight }: Enabled, sets: NonNullable<ProfileConfiguration['plugins']>): Enabled {
   const { name } = plugin;
-  const isOn = (set: PluginSet | undefined, otherwise: boolean) => {
-    if (set?.enabled?.some((one) => one.name === name)) return true;
-    return set?.disabled?.some((one) => one.name === name || one.name === '*') ? false : otherwise;
-  };
-  const everywhere = isOn(sets.multiPoint, true);
+  const everywhere = isOn(name, sets.multiPoint, true);
   const kept: Partial<Record<keyof Plugin, unknown>> = { ...plugin };
   for (const [point, methods] of Object.entries(extensionPoints)) {
-    if (!isOn(sets[point as ExtensionPoint], everywhere)) for (const method of methods) delete kept[method];
+    if (!isOn(name, sets[point as ExtensionPoint], everywhere)) for (const method of methods) delete kept[method];
   }
   const weightOf = (set: PluginSet | undefined) => set?.enabled?.find((one) => one.name === name)?.weight;
   return { plugin: kept as unknown as Plugin, weight: weightOf(sets.score) || weightOf(sets.multiPoint) || weight };

@@ -7,7 +7,7 @@ import type {
   DeviceSelector,
   DeviceToleration,
 } from '../../generated/types/resource-v1.ts';
-import { fieldInvalid, fieldRequired, fieldTooLong, fieldWrong } from '../../meta/field-error.ts';
+import { fieldInvalid, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
 import { dns1123Label, dns1123Subdomain, validLabelValue, validQualifiedName } from '../../meta/names.ts';
 import { atMost, each, matches, oneOf, requiredName, requiredOneOf, unique } from '../checks.ts';
 import { validateDriverName } from '../persistent-volume/validate-source.ts';
@@ -47,19 +47,22 @@ export function claimWarnings(claim: DeviceClaim | undefined, field: string): st
     each(`${here}.tolerations`, wanted?.tolerations, ({ operator, value }, at) =>
       operator === 'Exists' && value ? [fieldInvalid(`${at}.value`, value, 'must be empty for operator `Exists`')] : [],
     );
-  return asWarnings([
+  const ignored = (claim?.constraints ?? []).flatMap(({ matchAttribute, distinctAttribute }, index) =>
+    matchAttribute && distinctAttribute
+      ? `${field}.constraints[${index}].distinctAttribute: has no effect beside matchAttribute`
+      : [],
+  );
+  const rejected = asWarnings([
     ...each(`${field}.requests`, claim?.requests, ({ exactly, firstAvailable }, here) => [
       ...ignoredValues(exactly, `${here}.exactly`),
       ...each(`${here}.firstAvailable`, firstAvailable, ignoredValues),
     ]),
-    ...each(`${field}.constraints`, claim?.constraints, ({ matchAttribute, distinctAttribute }, here) => [
+    ...each(`${field}.constraints`, claim?.constraints, ({ matchAttribute }, here) => [
       ...(matchAttribute ? validateFullAttributeName(`${here}.matchAttribute`, matchAttribute) : []),
-      ...(matchAttribute && distinctAttribute
-        ? [fieldWrong(`${here}.distinctAttribute`, 'is ignored beside matchAttribute')]
-        : []),
     ]),
     ...each(`${field}.config`, claim?.config, checkConfigSize),
   ]);
+  return [...ignored, ...rejected];
 }
 
 export function checkConfigSize({ opaque }: DeviceClaimConfiguration, field: string): FieldError[] {

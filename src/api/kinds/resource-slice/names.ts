@@ -77,5 +77,5 @@ export function validateBinding(binding: Binding, field: string): FieldError[] {
 
 /** For rules that Kubernetes enforces, but that objects in use with Trimast may break. */
 export function asWarnings(errors: readonly FieldError[]): string[] {
-  return errors.map(({ field, message }) => `${field}: ${message}`);
+  return errors.map(({ field, message }) => `${field}: ${message} (Kubernetes rejects this)`);
 }

@@ -6,4 +6,5 @@ test('a node that has a large image of the pod is preferred; a tag is understood
   const world = new TestCluster({ a: {}, b: { images }, c: {} });
   const using = (image: string) => ({ containers: [{ name: 'c', image }] });
   expect(world.decide(using('registry.example:5000/big'))).toBe('b');
+  expect(world.decide({ volumes: [{ name: 'v', image: { reference: 'registry.example:5000/big' } }] })).toBe('b');
 });

@@ -1,7 +1,8 @@
 /** Pods with ResourceClaims on the real API and store, with scheduler and controllers under the rights of their accounts. */
 import { afterEach, expect, test } from 'vitest';
-import type { Node, Pod, PodSpec } from '../../../api/generated/types/core-v1.ts';
-import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
+import type { Event, Node, Pod, PodSpec, ResourceQuota } from '../../../api/generated/types/core-v1.ts';
+import type { DeviceTaintRule, ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
+import { deviceTaintRules } from '../../../api/meta/device-taints.ts';
 import { ApiError } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { createLocalClient } from '../../../apiserver/local-client.ts';
@@ -12,10 +13,11 @@ import { controllerNames, startControllers } from '../../../controllers/index.ts
 import { silentLogger as logger } from '../../../lib/logger.ts';
 import { Prng } from '../../../lib/prng.ts';
 import { startScheduler } from '../../../scheduler/scheduler.ts';
-import { claimOf, gpuClass, gpus, gpusOf } from '../../../scheduler/testing/devices.ts';
+import { claimOf, gpuClass, gpus, gpusOf, taintRule } from '../../../scheduler/testing/devices.ts';
 
 const namespace = 'default';
 const patience = { timeout: 60_000, interval: 10 };
+const running = ['resource-claim', 'garbage-collector', 'device-taint-eviction', 'resource-quota'];
 const leaders: AbortController[] = [];
 afterEach(() => {
   for (const leader of leaders.splice(0)) leader.abort();
@@ -24,8 +26,12 @@ afterEach(() => {
 const fromTemplate = { resourceClaims: [{ name: 'gpu', resourceClaimTemplateName: 'one' }] };
 const sharing = (resourceClaimName: string) => ({ resourceClaims: [{ name: 'gpu', resourceClaimName }] });
 
-/** `models`: of the devices of each node. `meddle` may stand between the scheduler and the API. */
-async function setUp(models: Record<string, string[]>, meddle = (client: ApiClient) => client) {
+/** `models`: of the devices of each node. `meddle` may stand between the scheduler and the API, and its twin before the controllers' caches. */
+async function setUp(
+  models: Record<string, string[]>,
+  meddle = (client: ApiClient) => client,
+  meddleWithControllers = (client: ApiClient) => client,
+) {
   const { api, client, proposer } = await createTestApi({ policy: true });
   for (const [name, own] of Object.entries(models)) {
     const metadata = { name, labels: { name } };
@@ -60,9 +66,9 @@ async function setUp(models: Record<string, string[]>, meddle = (client: ApiClie
       nodeLifecycle: { lastSeen: async () => [] },
       network: { podCidr: '10.244.0.0/16', nodeCidrMaskSize: 24 },
       caPem: 'PEM',
-      disabled: controllerNames.filter((name) => name !== 'resource-claim' && name !== 'garbage-collector'),
+      disabled: controllerNames.filter((name) => !running.includes(name)),
     };
-    await startControllers({ client, clientOf, term, signal }, options, logger);
+    await startControllers({ client: meddleWithControllers(client), clientOf, term, signal }, options, logger);
     for (const last of leaders.splice(0, leaders.length, leader)) last.abort();
   }
   await lead();
@@ -209,6 +215,229 @@ test('what a pod lacks is said, and it goes on when that is there', async () => 
   await allowAdmin('true');
   await expect.poll(world.places, patience).toEqual(['a']);
 });
+
+/** A client on which one verb is replaced. */
+const replacing =
+  <Verb extends keyof ApiClient>(replaced: Verb, by: (client: ApiClient) => unknown) =>
+  (client: ApiClient) =>
+    new Proxy(client, {
+      get: (target, verb: keyof ApiClient) => (verb === replaced ? by(target) : target[verb]?.bind(target)),
+    });
+
+type World = Awaited<ReturnType<typeof setUp>>;
+
+const setDevices = (world: World, name: string, devices: object[]) =>
+  world.client.patch(resources.resourceSlices, { name }, 'merge', { spec: { devices } });
+const podOf = (world: World, name: string) => world.client.get<Pod>(resources.pods, { namespace, name });
+const disrupted = async (world: World) =>
+  (await world.client.list<Pod>(resources.pods)).items
+    .filter(
+      ({ metadata, status }) =>
+        metadata?.deletionTimestamp &&
+        status?.conditions?.some(({ reason }) => reason === 'DeletionByDeviceTaintManager'),
+    )
+    .map(({ metadata }) => metadata?.name);
+const eventMessages = async (world: World) =>
+  (await world.client.list<Event>(resources.events)).items.map(({ message }) => message);
+
+test('a rule keeps pods from a device until it is deleted', async () => {
+  const world = await setUp({ a: ['x'] });
+  await world.client.create(deviceTaintRules, taintRule('NoSchedule', { pool: 'a' }));
+  await world.run('p', fromTemplate);
+  await expect.poll(world.places, patience).toEqual([noneLeft(1)]);
+  await world.client.delete(deviceTaintRules, { name: 'broken' });
+  await expect.poll(world.places, patience).toEqual(['a']);
+});
+
+test('a rule reports a dry run, then evicts the pods that do not tolerate it, and the others when their time is over', async () => {
+  const world = await setUp({ a: ['x', 'x', 'x'] });
+  const tolerant = { key: 'broken', operator: 'Exists', effect: 'NoExecute' };
+  const tolerations = { never: [], hour: [{ ...tolerant, tolerationSeconds: 3_600 }], always: [tolerant] };
+  for (const [name, own] of Object.entries(tolerations)) {
+    await world.client.create(resources.resourceClaims, claimOf(name, { gpu: { ...gpus(1), tolerations: own } }));
+    await world.run(name, sharing(name));
+  }
+  await expect.poll(world.places, patience).toEqual(['a', 'a', 'a']);
+  const key = { name: 'broken' };
+  const progress = async () => {
+    const [condition] = (await world.client.get<DeviceTaintRule>(deviceTaintRules, key)).status?.conditions ?? [];
+    return `${condition?.status} ${condition?.reason}: ${condition?.message}`;
+  };
+  const change = (taint: object) => world.client.patch(deviceTaintRules, key, 'merge', { spec: { taint } });
+
+  await world.client.create(deviceTaintRules, taintRule('None', {}));
+  await expect
+    .poll(progress, patience)
+    .toBe(
+      'False NoEffect: 3 published devices selected. 3 allocated devices selected. 2 pods would be evicted in 1 namespace if the effect was NoExecute.',
+    );
+  expect(await disrupted(world)).toEqual([]);
+
+  await change({ effect: 'NoExecute' });
+  await expect
+    .poll(progress, patience)
+    .toBe(
+      'True PodsPendingEviction: 1 pod needs to be evicted in 1 namespace. 1 pod evicted since starting the controller.',
+    );
+  expect(await disrupted(world)).toEqual(['never']);
+
+  await change({ timeAdded: '2020-01-01T00:00:00Z' });
+  await expect.poll(progress, patience).toBe('False Completed: 2 pods evicted since starting the controller.');
+  expect(await disrupted(world)).toEqual(['hour', 'never']);
+});
+
+test("a driver's taint evicts when the toleration ends, with an API server that has no rules", async () => {
+  const older = replacing(
+    'list',
+    (client): ApiClient['list'] =>
+      (resource, options) =>
+        resource.resource === 'devicetaintrules'
+          ? Promise.reject(new ApiError('NotFound', 'no such kind'))
+          : client.list(resource, options),
+  );
+  const world = await setUp({ a: ['x'] }, older, older);
+  const tolerations = [{ operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 2 }];
+  await world.client.create(resources.resourceClaims, claimOf('c', { gpu: { ...gpus(1), tolerations } }));
+  await world.run('p', sharing('c'));
+  await expect.poll(world.places, patience).toEqual(['a']);
+  await setDevices(world, 'a', [{ name: 'gpu-0', taints: [{ key: 'hot', effect: 'NoExecute' }] }]);
+  await expect.poll(() => disrupted(world), patience).toEqual(['p']);
+});
+
+test('pods share a device up to its capacity, and a released share goes to the next', async () => {
+  const world = await setUp({ a: [] });
+  await setDevices(world, 'a', [
+    { name: 'nic', allowMultipleAllocations: true, capacity: { bandwidth: { value: '10G' } } },
+  ]);
+  const run = async (name: string) => {
+    await world.client.create(
+      resources.resourceClaims,
+      claimOf(name, { nic: { ...gpus(1), capacity: { requests: { bandwidth: '5G' } } } }),
+    );
+    await world.run(name, sharing(name));
+  };
+  await Promise.all(['p1', 'p2'].map(run));
+  await expect.poll(world.places, patience).toEqual(['a', 'a']);
+  await run('p3');
+  await expect.poll(world.places, patience).toEqual(['a', 'a', noneLeft(1)]);
+  await world.remove('p1');
+  await expect.poll(world.places, patience).toEqual(['a', 'a']);
+});
+
+test('a pod is bound when its device is attached, and gets another one if that fails', async () => {
+  const world = await setUp({ a: [] });
+  const remote = (name: string) => [{ name, bindingConditions: ['Attached'], bindingFailureConditions: ['Failed'] }];
+  const report = (device: string, type: string) => {
+    const conditions = [
+      { type, status: 'True', reason: 'Fabric', message: '', lastTransitionTime: '2026-01-01T00:00:00Z' },
+    ];
+    const status = { devices: [{ driver: 'gpu.example.com', pool: 'a', device, conditions }] };
+    return world.client.patch(resources.resourceClaims, { namespace, name: 'c' }, 'merge', { status }, 'status');
+  };
+  await setDevices(world, 'a', remote('first'));
+  await world.client.create(resources.resourceClaims, claimOf('c', { gpu: gpus(1) }));
+  await world.run('p', sharing('c'));
+  await expect
+    .poll(() => eventMessages(world), patience)
+    .toContain('waiting for binding conditions for device on node a');
+  await expect.poll(async () => (await podOf(world, 'p')).status?.nominatedNodeName, patience).toBe('a');
+  await setDevices(world, 'a', remote('second'));
+  await report('first', 'Failed');
+  await expect.poll(world.devices, patience).toEqual(['a/second']);
+  expect((await podOf(world, 'p')).spec?.nodeName).toBeUndefined();
+  await report('second', 'Attached');
+  await expect.poll(world.places, patience).toEqual(['a']);
+});
+
+const gpuResource = 'example.com/gpu';
+const requesting = (count: number, resource = gpuResource) => ({
+  containers: [
+    { name: 'c', image: 'i', resources: { requests: { [resource]: `${count}` }, limits: { [resource]: `${count}` } } },
+  ],
+});
+const nameClass = (world: World) =>
+  world.client.patch(resources.deviceClasses, { name: 'gpu' }, 'merge', {
+    spec: { extendedResourceName: gpuResource },
+  });
+
+test("an extended resource comes from a class, or from a node's device plugin", async () => {
+  const world = await setUp({ a: ['x', 'x', 'x'], b: [] });
+  await world.run('p1', requesting(2));
+  await expect.poll(world.places, patience).toEqual([expect.stringContaining(`2 Insufficient ${gpuResource}`)]);
+  await nameClass(world);
+  await expect.poll(world.places, patience).toEqual(['a']);
+  expect((await podOf(world, 'p1')).status?.extendedResourceClaimStatus).toEqual({
+    resourceClaimName: (await world.claims())[0]!.metadata?.name,
+    requestMappings: [{ containerName: 'c', resourceName: gpuResource, requestName: 'container-0-request-0' }],
+  });
+  await world.run('p2', requesting(1, 'deviceclass.resource.kubernetes.io/gpu'));
+  await expect.poll(world.places, patience).toEqual(['a', 'a']);
+  await world.run('p3', requesting(1));
+  await expect.poll(world.places, patience).toEqual(['a', 'a', noneLeft(2)]);
+  await world.client.patch(
+    resources.nodes,
+    { name: 'b' },
+    'merge',
+    { status: { allocatable: { [gpuResource]: '1' } } },
+    'status',
+  );
+  await expect.poll(world.places, patience).toEqual(['a', 'a', 'b']);
+  expect(await world.devices()).toEqual(['a/gpu-0', 'a/gpu-1', 'a/gpu-2']);
+  await world.client.patch(
+    resources.pods,
+    { namespace, name: 'p1' },
+    'merge',
+    { status: { phase: 'Succeeded' } },
+    'status',
+  );
+  await expect.poll(world.devices, patience).toEqual(['a/gpu-2']);
+});
+
+test('the claim of a failed binding does not keep its pod from the only device, and a quota counts that once', async () => {
+  let refusals = 1;
+  const refusingOnce = replacing(
+    'bind',
+    (client): ApiClient['bind'] =>
+      (pod, node) =>
+        refusals-- > 0 ? Promise.reject(new ApiError('Forbidden', 'not yet')) : client.bind(pod, node),
+  );
+  const world = await setUp({ a: ['x'] }, refusingOnce);
+  await nameClass(world);
+  const quotas = { group: '', version: 'v1', resource: 'resourcequotas' };
+  const [name, limited] = ['gpus', `requests.${gpuResource}`];
+  await world.client.create<ResourceQuota>(quotas, {
+    apiVersion: 'v1',
+    kind: 'ResourceQuota',
+    metadata: { namespace, name },
+    spec: { hard: { [limited]: '1' } },
+  });
+  const used = async () => (await world.client.get<ResourceQuota>(quotas, { namespace, name })).status?.used?.[limited];
+  await expect.poll(used, patience).toBe('0');
+  await world.run('p', requesting(1));
+  await expect.poll(world.places, patience).toEqual(['a']);
+  expect(await world.claims()).toHaveLength(1);
+  expect(await used()).toBe('1');
+  await expect(world.client.create(resources.resourceClaims, claimOf('more', { gpu: gpus(1) }))).rejects.toThrow(
+    'exceeded quota',
+  );
+});
+
+test('leaders end between any two writes: each pod with an extended resource ends up with a device of its own', async () => {
+  const prng = new Prng(41);
+  const world = await setUp({ a: Array(6).fill('x'), b: Array(6).fill('x') });
+  await nameClass(world);
+  for (let step = 0; step < 12; step++) {
+    await world.run(`p${step}`, requesting(1));
+    for (let turn = prng.integer(0, 30); turn > 0; turn--) await new Promise(setImmediate);
+    await world.lead();
+  }
+  await expect.poll(async () => (await world.places()).join(''), patience).toMatch(/^[ab]{12}$/);
+  expect(new Set(await world.devices()).size).toBe(12);
+  const named = (await world.client.list<Pod>(resources.pods)).items.map(
+    ({ status }) => status?.extendedResourceClaimStatus?.resourceClaimName,
+  );
+  expect(named.sort()).toEqual((await world.claims()).map(({ metadata }) => metadata?.name).sort());
+}, 180_000);
 
 test('leaders end between any two writes: no device is given twice, no pod gets two claims, and none is left', async () => {
   const prng = new Prng(17);
