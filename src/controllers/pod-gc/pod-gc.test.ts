@@ -27,7 +27,9 @@ it('removes the pods of a node that is deleted, and no others', async () => {
   await h.client.until(() => names().length === 2);
   expect(names()).toEqual(['c', 'd']);
   const told = h.client.calls.filter(({ subresource }) => subresource === 'status').map(({ body }) => body);
-  const conditions = [expect.objectContaining({ type: 'DisruptionTarget', reason: 'DeletionByPodGC' })];
+  const conditions = [
+    expect.objectContaining({ type: 'DisruptionTarget', reason: 'DeletionByPodGC', observedGeneration: 1 }),
+  ];
   expect(told).toEqual(Array(2).fill(expect.objectContaining({ status: { phase: 'Failed', conditions } })));
 });
 

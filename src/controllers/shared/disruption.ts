@@ -18,10 +18,11 @@ export async function noteDisruption(
   disruption: Disruption,
   more: PodStatus = {},
 ): Promise<void> {
-  const { namespace, name, uid } = metadata!;
+  const { namespace, name, uid, generation } = metadata!;
   const condition = {
     type: 'DisruptionTarget',
     status: 'True',
+    observedGeneration: generation,
     lastTransitionTime: timestamp(clock.nowMs()),
     ...disruption,
   };
