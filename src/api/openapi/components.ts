@@ -50,7 +50,8 @@ function restore(schema: Schema, referred: string[]): object {
   const result: Record<string, unknown> = { ...rest };
   if (items) result.items = restore(items, referred);
   if (additionalProperties) result.additionalProperties = restore(additionalProperties, referred);
-  if (properties) {
+  // Go clients drop an empty map, so the document would not survive their round trip.
+  if (properties && Object.keys(properties).length > 0) {
     result.properties = Object.fromEntries(
       Object.entries(properties).map(([name, property]) => [name, restore(property, referred)]),
     );

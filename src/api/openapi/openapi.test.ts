@@ -43,8 +43,8 @@ describe.each(Object.keys(index.paths))('%s', (path) => {
     for (const reference of references) expect(document.components.schemas).toHaveProperty([reference]);
   });
 
-  test('no operation has an empty list of parameters', () => {
-    expect(JSON.stringify(document.paths)).not.toContain('"parameters":[]');
+  test('has no empty list or map that Go clients would drop', () => {
+    expect(JSON.stringify(document).match(/"(parameters|properties|required)":(\[\]|\{\})/g)).toBeNull();
   });
 
   test('every PATCH tells kind, field validation and strategic merge, which kubectl looks for', () => {
