@@ -4,7 +4,6 @@ import { definitionOf, specOf, versionOf } from '../../api/custom-resources/test
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { type GroupVersionResource, type KubernetesObject, resources } from '../../api/types.ts';
-import { objectKey } from '../../apiserver/keys.ts';
 import { createTestApi } from '../../apiserver/testing/test-api.ts';
 import type { ApiClient, ListOptions, ObjectKey } from '../../client/types.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
@@ -80,7 +79,9 @@ async function setUp(count: number) {
         .map(({ type, message }) => `${type}: ${message}`)
         .join('\n'),
     storedAs() {
-      const values = keys.flatMap(({ namespace, name }) => store.get(objectKey(things, namespace, name))?.value ?? []);
+      const values = keys.flatMap(
+        ({ namespace, name }) => store.get(`/registry/example.com/things/${namespace}/${name}`)?.value ?? [],
+      );
       return [...new Set(values.map((value) => JSON.parse(Buffer.from(value).toString()).apiVersion))].sort();
     },
     async definition() {

@@ -2,19 +2,22 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Secret } from '../../api/generated/types/core-v1.ts';
-import { resources } from '../../api/types.ts';
-import { Encryption } from '../../apiserver/encryption/index.ts';
-import { createLocalClient } from '../../apiserver/local-client.ts';
-import { ResourceApi } from '../../apiserver/resource-api.ts';
-import { admin, namespace } from '../../apiserver/testing/test-api.ts';
-import { systemClock } from '../../lib/clock.ts';
-import { silentLogger } from '../../lib/logger.ts';
-import { createServiceAccountKey } from '../../pki/service-account-key.ts';
-import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
-import { contextFor } from '../testing/harness.ts';
-import { storageVersionMigrationController, storageVersionMigrations } from './controller.ts';
-import { hasEnded, type Migration } from './plan.ts';
+import type { Secret } from '../../../api/generated/types/core-v1.ts';
+import { resources } from '../../../api/types.ts';
+import { Encryption } from '../../../apiserver/encryption/index.ts';
+import { createLocalClient } from '../../../apiserver/local-client.ts';
+import { ResourceApi } from '../../../apiserver/resource-api.ts';
+import { admin, namespace } from '../../../apiserver/testing/test-api.ts';
+import {
+  storageVersionMigrationController,
+  storageVersionMigrations,
+} from '../../../controllers/storage-version-migration/controller.ts';
+import { hasEnded, type Migration } from '../../../controllers/storage-version-migration/plan.ts';
+import { contextFor } from '../../../controllers/testing/harness.ts';
+import { systemClock } from '../../../lib/clock.ts';
+import { silentLogger } from '../../../lib/logger.ts';
+import { createServiceAccountKey } from '../../../pki/service-account-key.ts';
+import { createMemoryStore } from '../../../store/testing/memory-proposer.ts';
 
 it('a migration of Secrets stores them under the current key', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'migration-'));
