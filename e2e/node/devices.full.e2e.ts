@@ -7,10 +7,11 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { PodResourcesLister } from '../../src/gen/kubernetes/podresources/v1/api_pb.ts';
-import { PluginClient } from '../../src/node-agent/devices/plugin-client.ts';
+import { GrpcClient } from '../../src/lib/grpc/service.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
 import { loadProgram } from '../support/program-image.ts';
 import { claim, draDriver, driverName, pod, resourceName, samplePlugin } from './devices-manifests.ts';
@@ -51,8 +52,9 @@ describe.skipIf(drivers === undefined || containerd === undefined)('devices', ()
     });
   };
   const podResources = async (podName: string) => {
-    const client = await PluginClient.connect(join(cluster.dir, 'data/worker-1/kubelet/pod-resources/kubelet.sock'));
-    const answer = client.call(PodResourcesLister.method.get, { podName, podNamespace: 'default' }, 10_000);
+    const socket = join(cluster.dir, 'data/worker-1/kubelet/pod-resources/kubelet.sock');
+    const client = new GrpcClient(PodResourcesLister, `unix:${socket}`, credentials.createInsecure());
+    const answer = client.unary(PodResourcesLister.method.get, { podName, podNamespace: 'default' });
     return (await answer.finally(() => client.close())).podResources!.containers[0]!;
   };
   const sample = (name: string) => pod(name, { limits: { [resourceName]: 1 } });

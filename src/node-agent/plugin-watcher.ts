@@ -6,6 +6,7 @@ import { type FSWatcher, watch } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type PluginInfo, Registration } from '../gen/kubernetes/pluginregistration/v1/api_pb.ts';
+import { KeyedSemaphore } from '../lib/async/keyed-semaphore.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { DriverSocket } from './volumes/csi/driver-socket.ts';
@@ -46,6 +47,8 @@ export class PluginWatcher<P extends RegisteredPlugin> {
   readonly #options: PluginWatcherOptions<P>;
   /** By socket name, oldest first. */
   readonly #entries = new Map<string, Entry<P>>();
+  /** By socket name: the attempt for a replaced socket must not finish after that for its successor. */
+  readonly #turns = new KeyedSemaphore();
   #watcher: FSWatcher | undefined;
   #scanning: Promise<void> | undefined;
   #isStale = false;
@@ -108,7 +111,9 @@ export class PluginWatcher<P extends RegisteredPlugin> {
     const { folder, clock, logger, onChange } = this.#options;
     const isCurrent = () => !this.#stopped && this.#entries.get(name) === entry;
     try {
-      const plugin = await this.#register(join(folder, name));
+      const plugin = await this.#turns.run(name, async () =>
+        isCurrent() ? this.#register(join(folder, name)) : undefined,
+      );
       if (!plugin) return;
       if (!isCurrent()) return plugin.close();
       entry.plugin = plugin;

@@ -17,7 +17,7 @@ import type { KubeletFolder } from '../volumes/kubelet-folder.ts';
 import type { DynamicResources } from './dra/index.ts';
 import { mergeEdits, NO_EDITS, needsCdi } from './edits.ts';
 import type { DevicePlugins } from './plugins/index.ts';
-import { usesClaims } from './requests.ts';
+import { reportedDevices, usesClaims } from './requests.ts';
 import {
   type ContainerEdits,
   type DeviceAmounts,
@@ -74,7 +74,7 @@ export class NodeDevices implements PodDevices {
   }
 
   async prepare(pod: WantedPod): Promise<void> {
-    await this.#plugins?.prepare(pod).catch((error) => {
+    await (await this.#pluginsFor(pod))?.prepare(pod).catch((error) => {
       throw new DeviceError('FailedAllocateDevices', error);
     });
     if (!usesClaims(pod)) return;
@@ -84,7 +84,7 @@ export class NodeDevices implements PodDevices {
   }
 
   async editsFor(pod: WantedPod, container: Container): Promise<ContainerEdits | undefined> {
-    const ofPlugins = (await this.#plugins?.editsFor(pod, container)) ?? [];
+    const ofPlugins = (await (await this.#pluginsFor(pod))?.editsFor(pod, container)) ?? [];
     const cdiDevices = usesClaims(pod) ? await (await this.#loadClaims()).cdiDevicesFor(pod, container) : [];
     if (ofPlugins.length === 0 && cdiDevices.length === 0) return undefined;
     const edits = mergeEdits([...ofPlugins, { ...NO_EDITS, cdiDevices }]);
@@ -156,6 +156,10 @@ export class NodeDevices implements PodDevices {
     this.#closers.push(await listenOnDemand(join(folder.podResources, 'kubelet.sock'), load, logger));
   }
 
+  async #pluginsFor(pod: WantedPod): Promise<DevicePlugins | undefined> {
+    return this.#plugins ?? (reportedDevices(pod).length > 0 ? this.#loadPlugins() : undefined);
+  }
+
   #loadPlugins(): Promise<DevicePlugins> {
     this.#loadingPlugins ??= import('./plugins/index.ts').then(async ({ DevicePlugins }) => {
       const plugins = new DevicePlugins(this.#managerOptions(PLUGINS_FILE));
@@ -178,7 +182,7 @@ export class NodeDevices implements PodDevices {
 
   #managerOptions(name: string): ManagerOptions {
     const { nodeName, folder, stateDir, clock, logger } = this.#options;
-    const { api, onChange } = this.#node!;
-    return { nodeName, folder, file: join(stateDir, name), api, onChange, clock, logger };
+    const { api, activePods, onChange } = this.#node!;
+    return { nodeName, folder, file: join(stateDir, name), api, activePods, onChange, clock, logger };
   }
 }

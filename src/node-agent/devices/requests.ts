@@ -21,6 +21,16 @@ export function extendedRequests(pod: WantedPod, { resources }: Container): [str
   return [...toResources(Object.fromEntries(extended))].filter(([, count]) => count > 0);
 }
 
+/** The devices of plugins that the pod's status lists. They count where the checkpoint has been lost. */
+export function reportedDevices({ status }: Pod): { container: string; resource: string; ids: string[] }[] {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return containers.flatMap(({ name: container, allocatedResourcesStatus = [] }) =>
+    allocatedResourcesStatus
+      .filter(({ name }) => !name.startsWith('claim:'))
+      .map(({ name, resources = [] }) => ({ container, resource: name, ids: resources.map((one) => one.resourceID) })),
+  );
+}
+
 /** In the order in which they start. */
 export function startOrder({ spec }: WantedPod): Container[] {
   return [...(spec.initContainers ?? []), ...spec.containers];

@@ -25,7 +25,7 @@ export class DeviceError extends Error {
   readonly reason: 'FailedAllocateDevices' | 'FailedPrepareDynamicResources';
 
   constructor(reason: DeviceError['reason'], cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause });
+    super(cause instanceof Error ? cause.message : String(cause));
     this.reason = reason;
   }
 }
@@ -70,7 +70,7 @@ export interface NodeAccess {
   readonly onChange: () => void;
 }
 
-export interface ManagerOptions extends Pick<NodeAccess, 'api' | 'onChange'> {
+export interface ManagerOptions extends Pick<NodeAccess, 'api' | 'activePods' | 'onChange'> {
   readonly nodeName: string;
   readonly folder: KubeletFolder;
   /** The checkpoint. */

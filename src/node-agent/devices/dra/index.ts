@@ -173,6 +173,6 @@ async function callAll<T>(
   const outcomes = await Promise.allSettled([...batches].map(([driver, claims]) => call(driver, claims)));
   return outcomes.map((outcome, index) => {
     if (outcome.status === 'fulfilled') return outcome.value;
-    throw new Error(`DRA driver ${drivers[index]!.name}: ${outcome.reason.message}`, { cause: outcome.reason });
+    throw new Error(`DRA driver ${drivers[index]!.name}: ${outcome.reason.message}`);
   });
 }

@@ -11,7 +11,7 @@ import { canonicalQuantity } from '../../../api/meta/quantity.ts';
 import { KeyedSemaphore } from '../../../lib/async/keyed-semaphore.ts';
 import { isSidecar, type WantedPod } from '../../pod/types.ts';
 import { Checkpoint } from '../checkpoint.ts';
-import { extendedRequests, startOrder } from '../requests.ts';
+import { extendedRequests, reportedDevices, startOrder } from '../requests.ts';
 import type { ContainerEdits, DeviceAmounts, ManagerOptions } from '../types.ts';
 import { chooseDevices } from './choose.ts';
 import { Inventory, type Resource } from './inventory.ts';
@@ -109,7 +109,7 @@ export class DevicePlugins {
     const edits: ContainerEdits[] = [];
     for (const resource of this.#resourcesOf(pod, container)) {
       const find = () => this.assignments(pod, container).find((one) => one.resource === resource);
-      // The pod started before the resource had a plugin.
+      // The pod started before the resource had a plugin, or the checkpoint was lost.
       if (!find()) await this.#allocate(pod, resource);
       const assignment = find()!;
       if (assignment.needsPreStart)
@@ -159,11 +159,15 @@ export class DevicePlugins {
   #resourcesOf(pod: WantedPod, container: Container): string[] {
     const requested = extendedRequests(pod, container).map(([name]) => name);
     if (requested.length > 0 && this.#checkpoint.problem) throw this.#checkpoint.problem;
-    return requested.filter((name) => this.resources.has(name));
+    return requested.filter(
+      (name) => this.resources.has(name) || reportedDevices(pod).some((one) => one.resource === name),
+    );
   }
 
   #held(resource: string, exceptPod?: string): Set<string> {
-    const others = [...this.#pods].flatMap(([uid, assignments]) => (uid === exceptPod ? [] : assignments));
+    const recorded = [...this.#pods].flatMap(([uid, assignments]) => (uid === exceptPod ? [] : assignments));
+    const isUnrecorded = ({ metadata: { uid } }: WantedPod) => uid !== exceptPod && !this.#pods.has(uid);
+    const others = [...recorded, ...this.#options.activePods().filter(isUnrecorded).flatMap(reportedDevices)];
     return new Set(others.flatMap((one) => (one.resource === resource ? one.ids : [])));
   }
 
@@ -186,10 +190,11 @@ export class DevicePlugins {
 
   async #assign(pod: WantedPod, resource: string): Promise<Assignment[]> {
     const { plugin, devices } = this.#inventory.connected(resource);
+    const before = [...(this.#pods.get(pod.metadata.uid) ?? []), ...reportedDevices(pod)];
     const requests = startOrder(pod).flatMap((container) => {
       const count = new Map(extendedRequests(pod, container)).get(resource);
       const runsToCompletion = !pod.spec.containers.includes(container) && !isSidecar(container);
-      const previous = this.assignments(pod, container).find((one) => one.resource === resource)?.ids ?? [];
+      const previous = before.find((one) => one.container === container.name && one.resource === resource)?.ids ?? [];
       return count === undefined ? [] : { container: container.name, count, runsToCompletion, previous };
     });
     const held = this.#held(resource, pod.metadata.uid);
@@ -218,6 +223,6 @@ async function about(resource: string, work: () => Promise<void>): Promise<void>
   try {
     await work();
   } catch (error) {
-    throw new Error(`resource ${resource}: ${(error as Error).message}`, { cause: error });
+    throw new Error(`resource ${resource}: ${(error as Error).message}`);
   }
 }

@@ -1,4 +1,7 @@
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import http2 from 'node:http2';
+import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -67,6 +70,16 @@ describe('registration', () => {
       );
     },
   );
+
+  it('answers a client that sends the path of the socket as its authority', async () => {
+    const socket = join(node.folder.devicePlugins, 'kubelet.sock');
+    const session = http2.connect('http://localhost', { createConnection: () => createConnection(socket) });
+    node.own({ stop: () => session.destroy() });
+    const head = { ':method': 'POST', ':authority': socket, ':path': '/v1beta1.Registration/Register' };
+    const emptyMessage = Buffer.alloc(5);
+    const call = session.request({ ...head, 'content-type': 'application/grpc' }).end(emptyMessage);
+    expect((await once(call, 'response'))[0]['grpc-message']).toContain('the endpoint "" does not name');
+  });
 
   it('refuses another API version', async () => {
     await expect(node.own(new FakeDevicePlugin(both)).register(node.folder, gpu, 'v2')).rejects.toThrow(
@@ -161,6 +174,19 @@ describe('a restart of the agent', () => {
     const plugin = await register({ c: 'Healthy', d: 'Healthy', b: 'Healthy' });
     expect(await run(podWith('one', 2))).toBe('b,c');
     expect(plugin.calls).toEqual(['allocate b,c']);
+  });
+
+  it('goes by the status of running pods when the checkpoint is gone', async () => {
+    const allocatedResourcesStatus = [{ name: gpu, resources: [{ resourceID: 'a' }] }];
+    const running = { ...podWith('one'), status: { containerStatuses: [{ name: 'app', allocatedResourcesStatus }] } };
+    node.activePods = [running as WantedPod];
+    await expect(editsOf(node.activePods[0]!)).rejects.toThrow('not registered');
+    await register({ ...both, c: 'Healthy' });
+    expect(await run(podWith('two'))).toBe('b');
+    await node.devices.release('two');
+    await register({ c: 'Healthy', ...both, d: 'Healthy' });
+    await until(() => amounts() === '4/4');
+    expect((await editsOf(node.activePods[0]!))?.env.IDS).toBe('a');
   });
 
   it('keeps an unreadable checkpoint, and starts no pod that may need a device', async () => {
