@@ -104,6 +104,18 @@ it('sees an exit that the runtime reports before it shows it', async () => {
   await master.until(() => phase('web') === 'Succeeded');
 }, 5_000);
 
+it('reports its pods and itself as not ready before a shutdown, and leaves the containers running', async () => {
+  const runtime = new FakeRuntime(Date.now);
+  const agent = await start(runtime);
+  master.set(testPod());
+  await master.until(() => phase('web') === 'Running');
+  await (await agent.withdraw()).reported;
+  expect(JSON.stringify(master.podStatus('web'))).toMatch(/"type":"Ready","status":"False"[^}]*"NodeShutdown"/);
+  const ofNode = master.updates.findLast(({ kind }) => kind === StatusUpdate_Kind.NODE_STATUS);
+  expect(JSON.stringify(ofNode?.object)).toContain('node is shutting down');
+  expect(agent.lookup.findContainer('default', 'web')?.state).toBe('running');
+});
+
 describe('a restarted agent', () => {
   it('keeps its pods without any master, and stops what is not wanted once a master has said so', async () => {
     const runtime = new FakeRuntime(Date.now);

@@ -248,6 +248,8 @@ export class PodManager {
     const worker = new PodWorker(pod, this.#context, this.#foundFirst?.has(uid) === false);
     this.workers.set(uid, worker);
     void worker.done.then(() => {
+      // The pod is still there, and stays known while the host shuts down.
+      if (this.#abort.signal.aborted) return;
       if (this.workers.get(uid) === worker) this.workers.delete(uid);
       this.#deferred.delete(uid);
       this.#strangers?.delete(uid);
@@ -343,7 +345,7 @@ export class PodManager {
    */
   async #removeOrphans(): Promise<void> {
     this.#cleansAgain = this.#cleansOrphans;
-    if (this.#cleansOrphans) return;
+    if (this.#cleansOrphans || this.#abort.signal.aborted) return;
     this.#cleansOrphans = true;
     const { runtime, storage, cgroups, volumeLeases, devices, logger, clock } = this.#context;
     try {
