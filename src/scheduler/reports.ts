@@ -44,6 +44,7 @@ export class Reports {
     const condition = {
       type: 'PodScheduled',
       status: 'False',
+      observedGeneration: pod.metadata!.generation,
       reason,
       message,
       lastTransitionTime: known?.status === 'False' ? known.lastTransitionTime : this.#now(),
@@ -78,6 +79,7 @@ export class Reports {
     const condition = {
       type: 'DisruptionTarget',
       status: 'True',
+      observedGeneration: victim.metadata!.generation,
       reason: 'PreemptionByScheduler',
       message: `${nameOf(preemptor)}: preempting to accommodate a higher priority pod`,
       lastTransitionTime: this.#now(),

@@ -67,6 +67,7 @@ test('a pod that fits nowhere says why, and is bound when a node joins', async (
       {
         type: 'PodScheduled',
         status: 'False',
+        observedGeneration: 1,
         reason: 'Unschedulable',
         message: '0/1 nodes are available: 1 Insufficient cpu.',
       },
