@@ -70,7 +70,7 @@ export function defaultPlugins(options: PluginOptions = {}): Enabled[] {
     { plugin: interPodAffinity(options), weight: 2 },
     { plugin: dynamicResources(options), weight: 2 },
     { plugin: defaultPreemption(options) },
-    { plugin: balancedAllocation(options.balancedResources) },
+    { plugin: balancedAllocation(options.balancedResources, options.devices) },
     { plugin: imageLocality },
     { plugin: defaultBinder(options.client) },
     { plugin: nodeDeclaredFeatures },

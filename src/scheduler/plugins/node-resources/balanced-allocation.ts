@@ -2,10 +2,12 @@ import { amountOf } from '../../cluster/amounts.ts';
 import type { NodeColumns } from '../../cluster/node-table.ts';
 import { definePlugin, maxScore, type Plugin } from '../../framework/plugin.ts';
 import type { Amounts, NodeInfo } from '../../types.ts';
-import { isScored } from './strategies.ts';
+import type { DeviceView } from '../dynamic-resources/device-view.ts';
+import { resourceUse, shareWith, type UseOf } from './resource-use.ts';
 
 /** Prefers nodes whose resources would be used to about the same share. `names`: default cpu and memory. */
-export function balancedAllocation(names?: readonly string[]): Plugin {
+export function balancedAllocation(names?: readonly string[], devices?: DeviceView): Plugin {
+  const useOf = resourceUse(devices);
   const asksFor = (requests: Amounts) =>
     names ? names.some((name) => amountOf(requests, name) > 0) : requests.cpu + requests.memory > 0;
   return definePlugin<undefined, NodeColumns>({
@@ -13,15 +15,14 @@ export function balancedAllocation(names?: readonly string[]): Plugin {
     // What asks for nothing would gather where the balance is best already.
     preScore: ({ shape }, _nodes, { columns }) => (asksFor(shape.requests) ? columns : undefined),
     score: ({ shape: { requests } }, node, columns) =>
-      maxScore * (1 - (names ? deviationOf(names, requests, node) : deviationOfTwo(requests, node, columns))),
+      maxScore * (1 - (names ? deviationOf(names, requests, node, useOf) : deviationOfTwo(requests, node, columns))),
   });
 }
 
 /** The standard deviation of the used shares, with the pod. */
-function deviationOf(names: readonly string[], requests: Amounts, node: NodeInfo): number {
+function deviationOf(names: readonly string[], requests: Amounts, node: NodeInfo, useOf: UseOf): number {
   const shares = names
-    .filter((name) => isScored(name, requests, node))
-    .map((name) => (amountOf(node.requested, name) + amountOf(requests, name)) / amountOf(node.allocatable, name))
+    .flatMap((name) => shareWith(name, amountOf(requests, name), node, useOf) ?? [])
     .map((share) => Math.min(1, share));
   if (shares.length < 2) return 0;
   const mean = shares.reduce((sum, share) => sum + share, 0) / shares.length;

@@ -2,6 +2,7 @@ import type { NodeColumns } from '../../cluster/node-table.ts';
 import { definePlugin, type Plugin, type Refusal } from '../../framework/plugin.ts';
 import type { NodeInfo, PodShape } from '../../types.ts';
 import { type DeviceView, providingClass, usesDeviceClass } from '../dynamic-resources/device-view.ts';
+import { resourceUse } from './resource-use.ts';
 import { type ScoringStrategy, strategyScore } from './strategies.ts';
 
 /**
@@ -24,7 +25,7 @@ export function nodeResourcesFit(
     filter: ({ shape }, node, columns) => shortage(shape, node, columns, ignored),
     localBy: ({ shape: { requests } }) => JSON.stringify([requests.cpu, requests.memory, ...requests.others]),
     preScore: (_pod, _nodes, cluster) => cluster.columns,
-    score: strategyScore(scoringStrategy),
+    score: strategyScore(scoringStrategy, resourceUse(devices)),
     curedBy: ['node-changed', 'pod-gone', 'devices-changed'],
     mayCure: (event, { shape }) =>
       event.type === 'devices-changed'

@@ -3,6 +3,7 @@ import { amountOf } from '../../cluster/amounts.ts';
 import type { NodeColumns } from '../../cluster/node-table.ts';
 import { maxScore, wholePoints } from '../../framework/plugin.ts';
 import type { Amounts, NodeInfo, PodInfo } from '../../types.ts';
+import { resourceUse, shareWith, type UseOf, usedByAll } from './resource-use.ts';
 
 interface WeightedResource {
   readonly name: string;
@@ -27,35 +28,39 @@ const highestPoint = 10;
 
 type Score = (pod: PodInfo, node: NodeInfo, columns: NodeColumns) => number;
 
-export function strategyScore(strategy: ScoringStrategy): Score {
+export function strategyScore(strategy: ScoringStrategy, useOf: UseOf = resourceUse()): Score {
   const rate = rateOf(strategy);
   const resources = strategy.resources ?? defaultResources;
   return (pod, node, columns) => {
     let sum = 0;
     let weights = 0;
     for (const { name, weight = 1 } of resources) {
-      if (name !== 'cpu' && name !== 'memory' && !isScored(name, pod.shape.requests, node)) continue;
-      sum += weight * wholePoints(rate(usedShare(pod, node, columns, name)));
+      const share = usedShare(pod, node, columns, name, useOf);
+      if (share === undefined) continue;
+      sum += weight * wholePoints(rate(share));
       weights += weight;
     }
     return weights > 0 ? sum / weights : 0;
   };
 }
 
-/** What every pod uses, whether it asks for it or not. */
-const usedByAll: ReadonlySet<string> = new Set(['cpu', 'memory', 'ephemeral-storage']);
-
-/** A resource counts where the node has it and the pod uses it: a pod without a GPU is not drawn to those of others. */
+/** @deprecated A released export that knows no DeviceClass. Use `shareWith`. */
 export function isScored(name: string, requests: Amounts, node: NodeInfo): boolean {
   return amountOf(node.allocatable, name) > 0 && (usedByAll.has(name) || amountOf(requests, name) > 0);
 }
 
 /** With the pod; of cpu and memory what scoring assumes. */
-function usedShare({ shape }: PodInfo, node: NodeInfo, columns: NodeColumns, name: string): number {
+function usedShare(
+  { shape }: PodInfo,
+  node: NodeInfo,
+  columns: NodeColumns,
+  name: string,
+  useOf: UseOf,
+): number | undefined {
   const { slot } = node;
   if (name === 'cpu') return (columns.cpuScored[slot]! + shape.scoredUse.cpu) / columns.cpuCapacity[slot]!;
   if (name === 'memory') return (columns.memoryScored[slot]! + shape.scoredUse.memory) / columns.memoryCapacity[slot]!;
-  return (amountOf(node.requested, name) + amountOf(shape.requests, name)) / amountOf(node.allocatable, name);
+  return shareWith(name, amountOf(shape.requests, name), node, useOf);
 }
 
 /** From the used share of a resource to its score. */

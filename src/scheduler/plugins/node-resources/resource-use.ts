@@ -1,0 +1,47 @@
+/** How much of a resource a node has and its pods use, for scoring. A DeviceClass's resource is counted in devices. */
+import { amountOf } from '../../cluster/amounts.ts';
+import type { NodeInfo } from '../../types.ts';
+import { type DeviceView, providingClass } from '../dynamic-resources/device-view.ts';
+import { AllocationError, Effort } from '../dynamic-resources/effort.ts';
+import { Selectors } from '../dynamic-resources/selectors.ts';
+
+export interface ResourceUse {
+  readonly allocatable: number;
+  readonly requested: number;
+}
+
+export type UseOf = (resource: string, node: NodeInfo) => ResourceUse;
+
+const nothing: ResourceUse = { allocatable: 0, requested: 0 };
+
+export function resourceUse(devices?: DeviceView): UseOf {
+  const selectors = new Selectors();
+  return (resource, node) => {
+    const className = providingClass(resource, node, devices);
+    if (!devices || className === undefined)
+      return { allocatable: amountOf(node.allocatable, resource), requested: amountOf(node.requested, resource) };
+    const own = devices.deviceClass(className)?.spec.selectors ?? [];
+    const effort = new Effort();
+    try {
+      const selected = devices.on(node).devices.filter((one) => selectors.meets(one, own, className, effort));
+      return { allocatable: selected.length, requested: selected.filter(({ id }) => devices.usage.isUsed(id)).length };
+    } catch (error) {
+      // DynamicResources reports a selector that fails.
+      if (error instanceof AllocationError) return nothing;
+      throw error;
+    }
+  };
+}
+
+/** What every pod uses, whether it asks for it or not. */
+export const usedByAll: ReadonlySet<string> = new Set(['cpu', 'memory', 'ephemeral-storage']);
+
+/**
+ * The used share with the pod. Undefined: the node lacks the resource or the pod does not use it, so that a pod without
+ * a GPU is not drawn to those of others.
+ */
+export function shareWith(resource: string, wanted: number, node: NodeInfo, useOf: UseOf): number | undefined {
+  if (wanted === 0 && !usedByAll.has(resource)) return undefined;
+  const { allocatable, requested } = useOf(resource, node);
+  return allocatable > 0 ? (requested + wanted) / allocatable : undefined;
+}
