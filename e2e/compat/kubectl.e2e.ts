@@ -188,6 +188,27 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await cluster.kubectl('version')).toContain('Server Version');
   });
 
+  test('server-side apply, cp, port-forward, drain, top and can-i', async () => {
+    const settings = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'applied' }, data: { a: 'b' } });
+    expect(await kubectl('apply --server-side -f -', settings)).toContain('serverside-applied');
+    const pod = (await settledPods())[0]!.replace('pod/', '');
+    const copy = join(cluster.dir, `copy-${minor}`);
+    await kubectl(`exec -i ${pod} -- sh`, 'mkdir -p /www; echo served >/www/page; httpd -p 8080 -h /www');
+    await kubectl(`cp ${pod}:/www/page ${copy}`);
+    expect(readFileSync(copy, 'utf8')).toBe('served\n');
+    const forward = cluster.spawnKubectl(['-n', namespace, 'port-forward', pod, ':8080']);
+    try {
+      const port = /:(\d+) ->/.exec(String(await once(forward.stdout, 'data')))![1];
+      expect(await (await fetch(`http://127.0.0.1:${port}/page`)).text()).toBe('served\n');
+    } finally {
+      forward.kill();
+    }
+    const node = await kubectl(`get pod ${pod} -o jsonpath={.spec.nodeName}`);
+    expect(await kubectl(`drain ${node} --pod-selector=app=web --dry-run=server`)).toContain(`evicting pod ${namespace}/${pod}`);
+    await waitFor('the usage of the node', async () => (await kubectl(`top node ${node}`)).includes(node));
+    expect(await kubectl('auth can-i create pods')).toBe('yes\n');
+  });
+
   test('delete removes a pod (replaced), then the namespace with everything in it', async () => {
     const [pod] = (await kubectl('get pods -l app=web -o name')).trim().split('\n');
     expect(await kubectl(`delete ${pod}`)).toContain('deleted');

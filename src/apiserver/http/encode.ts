@@ -138,7 +138,7 @@ export function* encodeList(listed: ListedObjects, options: EncodeOptions): Gene
   }
   // An empty one ends with `[]}`, in which the items have their place.
   const head = JSON.stringify(listOf(listed, metadata, options, [])).slice(0, -2);
-  if (as === 'object') yield* encodeStored(head, items);
+  if (as === 'object') yield* encodeStored(head, items, definition.custom ? undefined : typeMembersOf(definition));
   else if (as === 'Table') {
     const tableOptions = { version: metaVersion, includeObject, nowMs };
     const { rowOrder } = definition;
@@ -167,8 +167,13 @@ function listOf(
   return { kind: definition.listKind, apiVersion: apiVersionOf(definition), metadata, items };
 }
 
-/** Items as they are stored: copied once. */
-function* encodeStored(head: string, items: readonly ObjectRecord[]): Generator<Buffer> {
+/** How a stored object begins, up to the comma before its metadata. */
+function typeMembersOf(definition: ResourceDefinition): Buffer {
+  return Buffer.from(JSON.stringify({ apiVersion: apiVersionOf(definition), kind: definition.kind }).slice(0, -1));
+}
+
+/** Items as they are stored: copied once. As upstream, items of a built-in kind go without `omitted`, their type. */
+function* encodeStored(head: string, items: readonly ObjectRecord[], omitted: Buffer | undefined): Generator<Buffer> {
   let chunk = Buffer.allocUnsafe(Math.max(chunkBytes, Buffer.byteLength(head)));
   let used = chunk.write(head);
   for (const [index, record] of items.entries()) {
@@ -179,7 +184,12 @@ function* encodeStored(head: string, items: readonly ObjectRecord[]): Generator<
       used = 0;
     }
     if (index > 0) chunk[used++] = comma;
-    used = appendRecord(chunk, used, record);
+    const { value, revision } = record;
+    const start = used;
+    const isTyped = omitted && value.length > omitted.length && omitted.compare(value, 0, omitted.length) === 0;
+    used = appendRecord(chunk, used, isTyped ? { value: value.subarray(omitted.length), revision } : record);
+    // In the place of the comma.
+    chunk[start] = openingBrace;
   }
   if (used > 0) yield chunk.subarray(0, used);
   yield listEnd;
@@ -212,6 +222,7 @@ function* encodeTexts(
 }
 
 const comma = 0x2c;
+const openingBrace = 0x7b;
 const listEnd = Buffer.from(']}\n');
 const eventEnd = Buffer.from('}\n');
 const eventHeads = {

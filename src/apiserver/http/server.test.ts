@@ -193,6 +193,12 @@ test('lists: selectors, limit and continue over the wire', async () => {
   expect((await http.call('GET', `${configMaps}?resourceVersion=x`)).status).toBe(400);
 });
 
+test('only the list says of which built-in kind its items are', async () => {
+  const { apiVersion: _, kind: __, ...item } = await created(fresh(), { a: 'b' }, { untyped: 'yes' });
+  const { body } = await http.call('GET', `${configMaps}?labelSelector=untyped`);
+  expect([body.kind, body.items]).toEqual(['ConfigMapList', [item]]);
+});
+
 test('tables and metadata-only forms', async () => {
   const name = fresh();
   await created(name);
