@@ -42,7 +42,11 @@ export function versionsOf(core: ApiCore, definition: ResourceDefinition): Versi
     if (apiVersion === apiVersionOf(definition)) return definition;
     const [group, version] = apiVersion.includes('/') ? apiVersion.split('/', 2) : ['', apiVersion];
     const other = core.registry.findKind({ group: group!, version: version!, kind: definition.kind });
-    return other && storageOf(other) === storageOf(definition) ? other : undefined;
+    if (other) return storageOf(other) === storageOf(definition) ? other : undefined;
+    // A stored version that is switched off (MutatingAdmissionPolicy v1beta1) still owns fields.
+    if (!definition.stored || apiVersion !== apiVersionOf(definition.stored)) return undefined;
+    const schema = core.schemas.definitionOfKind(apiVersion, definition.kind);
+    return schema === undefined ? undefined : { ...definition, version: version!, schema, stored: undefined };
   };
   const seen = (as: ResourceDefinition, stored: KubernetesObject) => ({
     object: fromStored(as, stored),

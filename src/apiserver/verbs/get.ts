@@ -7,6 +7,7 @@ import { type ObjectRecord, recordOf } from '../object-record.ts';
 import { awaitFreshness, readFreshness } from '../resource-version.ts';
 import { authorize, findDefinition, type NamedTarget, resolve, storageNamespace } from '../target.ts';
 import type { RequestContext } from '../types.ts';
+import { componentName, componentStatus, isComponentStatus } from '../virtual/component-status.ts';
 
 export interface GetOptions {
   readonly resourceVersion?: string | undefined;
@@ -31,6 +32,8 @@ export async function readObject(
   options: GetOptions = {},
 ): Promise<ObjectRecord> {
   const definition = findDefinition(core, target);
+  if (isComponentStatus(definition) && target.name === componentName)
+    return componentStatus(core.store, context.signal);
   await awaitFreshness(core.store, readFreshness(options.resourceVersion), context.signal);
   const item = core.store.get(objectKey(definition, storageNamespace(definition, target), target.name));
   if (!item) throw notFound(definition, target.name);

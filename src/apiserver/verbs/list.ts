@@ -12,6 +12,7 @@ import { awaitFreshness, type Freshness, listFreshness } from '../resource-versi
 import { fromStoreError } from '../store-errors.ts';
 import { authorize, resolve, storageNamespace, type Target } from '../target.ts';
 import type { RequestContext } from '../types.ts';
+import { componentStatus, isComponentStatus } from '../virtual/component-status.ts';
 
 export interface ListRequest extends SelectorOptions {
   readonly resourceVersion?: string | undefined;
@@ -53,6 +54,11 @@ export async function listAuthorized(
   }
   const filter = objectFilter(definition, request);
   const freshness = listFreshness(request);
+  if (isComponentStatus(definition)) {
+    const record = await componentStatus(core.store, context.signal);
+    const isWanted = filter.matches?.(decodeLean(record)) ?? true;
+    return { definition, items: isWanted ? [record] : [], revision: record.revision };
+  }
   const token = request.continue ? decodeContinue(request.continue) : undefined;
   if (token && request.resourceVersion && request.resourceVersion !== '0') {
     throw new ApiError('BadRequest', 'specifying resource version is not allowed when using continue');
