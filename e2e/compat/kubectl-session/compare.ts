@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, 
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isReadOnly, parseSteps, type Step } from './parse.ts';
+import { withoutNewLines } from './release-differences.ts';
 import { format, runStep, type Side } from './run.ts';
 
 export interface Difference {
@@ -82,15 +83,16 @@ async function compareIn(scratch: string, request: Request): Promise<Report> {
     const asks = isReadOnly(step.command) ? asksMax : 1;
     let mine = '';
     let reference = '';
+    const isSame = () => !ours || withoutNewLines(mine, step.command) === withoutNewLines(reference, step.command);
     for (let count = 0; count < asks; count++) {
       if (count > 0) await new Promise((resolve) => setTimeout(resolve, askAgainAfterMs));
       const [our, their] = await Promise.all([ours && ask(ours), theirs && ask(theirs)]);
       mine = our ? format(our) : '';
       reference = their ? format(their) : recordedAnswer(recorded, index, step);
-      if (mine === reference || !ours) break;
+      if (isSame()) break;
     }
     answers.push(`$ ${step.command}\n${reference}\n`);
-    const same = !ours || mine === reference;
+    const same = isSame();
     if (!same) differences.push({ step, ours: mine, theirs: reference });
     request.onStep?.(step, same);
   }

@@ -1,8 +1,10 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, webcrypto, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
+import { x509 } from '../../pki/x509-library.ts';
 import { startHttpHarness } from '../testing/http-harness.ts';
+import { certificateUser } from './client-certificate.ts';
 import { parseServiceAccountKeys } from './service-account-keys.ts';
 
 let http: Awaited<ReturnType<typeof startHttpHarness>>;
@@ -120,7 +122,20 @@ test('a browser sends its token as a subprotocol, which the answer does not repe
   socket.terminate();
 });
 
+test("a certificate's subject may carry the user's UID", async () => {
+  const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    name: 'CN=ann, 1.3.6.1.4.1.57683.2=id-7',
+    keys: await webcrypto.subtle.generateKey(algorithm, false, ['sign', 'verify']),
+    signingAlgorithm: algorithm,
+  });
+  const { subject } = new X509Certificate(certificate.toString('pem')).toLegacyObject();
+  expect(certificateUser({ authorized: true, subject })).toMatchObject({ name: 'ann', uid: 'id-7' });
+});
+
 test('refused requests for tokens', async () => {
+  const ofAnother = { metadata: { uid: 'deleted' }, spec: {} };
+  expect((await http.call('POST', `${accounts}/robot/token`, { body: ofAnother })).status).toBe(409);
   expect((await request({ expirationSeconds: 60 })).body.details.causes[0]).toMatchObject({
     field: 'spec.expirationSeconds',
   });

@@ -5,13 +5,14 @@ import { ApiError } from '../../api/status.ts';
 import { type DatedCertificate, issuedAtMs } from '../../lib/tls/issued-at.ts';
 import { type Credential, identities, type UserInfo } from '../types.ts';
 
+/** Kubernetes' attribute for a user's UID. */
+const uidAttribute = '1.3.6.1.4.1.57683.2';
+
 /** The part of a TLS socket that says who is at the other end. */
 export interface PeerCertificateSource {
   /** The chain was verified against our CA during the handshake. */
   readonly authorized: boolean;
-  readonly subject:
-    | { readonly CN?: string | string[] | undefined; readonly O?: string | string[] | undefined }
-    | undefined;
+  readonly subject: { readonly [name in 'CN' | 'O' | typeof uidAttribute]?: string | string[] | undefined } | undefined;
   /** What is wrong with the certificate, where that is known. */
   readonly problem?: string | undefined;
   readonly dates?: DatedCertificate | undefined;
@@ -46,7 +47,13 @@ export function certificateUser(peer: PeerCertificateSource): UserInfo | undefin
   if (!authorized || typeof name !== 'string' || name === '') throw new ApiError('Unauthorized', 'Unauthorized');
   const organizations = subject.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];
   const groups = [...organizations, identities.authenticatedGroup];
-  return { name, groups, ...(dates && { credential: credentialOf(name, dates) }) };
+  const uid = subject[uidAttribute];
+  return {
+    name,
+    groups,
+    ...(typeof uid === 'string' && uid !== '' && { uid }),
+    ...(dates && { credential: credentialOf(name, dates) }),
+  };
 }
 
 const renewedByCluster = /^(system:node:|trimast:|(kubernetes-admin|etcd-client)$)/;

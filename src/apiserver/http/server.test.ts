@@ -639,7 +639,7 @@ test('a long list in every form: whole, compressed or not, as a table, as metada
   const path = '/api/v1/namespaces/long/configmaps';
   const plain = await http.call('GET', path);
   expect(plain.body.metadata.resourceVersion).toBe(resourceVersion);
-  expect(plain.body.items).toEqual(shown);
+  expect(plain.body.items).toEqual(shown.map(({ apiVersion: _, kind: __, ...item }) => item));
   const table = await http.call('GET', path, { headers: { accept: tableAccept } });
   expect(table.body.rows.map(({ object }: { object: object }) => object)).toEqual(
     shown.map(({ metadata }) => ({ kind: 'PartialObjectMetadata', apiVersion: 'meta.k8s.io/v1', metadata })),

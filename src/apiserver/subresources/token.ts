@@ -73,6 +73,11 @@ export async function requestToken(
     return decodeLean(recordOf(item));
   };
   const account = find(resources.serviceAccounts as never, target.namespace, target.name);
+  const [wantedUid, accountUid] = [request.metadata?.uid, account.metadata?.uid];
+  if (wantedUid && wantedUid !== accountUid) {
+    const why = `the UID in the token request (${wantedUid}) does not match the UID of the service account (${accountUid})`;
+    throw conflict({ group: tokenRequestKind.group, resource: tokenRequestKind.kind }, name, why);
+  }
   const bound: { pod?: BoundObject; secret?: BoundObject; node?: BoundObject } = {};
   if (boundObjectRef) {
     const { kind = '', name = '', uid } = boundObjectRef;

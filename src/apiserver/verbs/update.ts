@@ -149,7 +149,7 @@ export async function replaceObject(
     const late = !management.applied && subresource !== undefined;
     setManagedFields(object, old, late ? track() : early);
     validateChanged(definition, object, old, subresource, by);
-    if (subresource === undefined && context.warn) {
+    if ((subresource === undefined || subresource === 'ephemeralcontainers') && context.warn) {
       for (const warning of definition.strategy.warnings?.(object, old) ?? []) context.warn(warning);
     }
     await core.admission.validate(request);
