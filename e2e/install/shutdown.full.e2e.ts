@@ -1,9 +1,10 @@
-/** A machine with systemd that is master and worker: its shutdown stops pods gracefully, a restart of its services does not. */
+/** A machine with systemd that is master and worker: its shutdown takes pods out of their Services and stops them gracefully, a restart of its services does not. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Pod } from '../../src/api/generated/types/core-v1.ts';
+import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
+import type { EndpointSlice } from '../../src/api/generated/types/discovery-v1.ts';
 import { waitFor } from '../support/cluster.ts';
 import type { Machine } from '../support/machines/machine.ts';
 import { MachineSet } from '../support/machines/machine-set.ts';
@@ -33,8 +34,45 @@ const trimast = (...args: string[]) => machine.must(...trimastCommand, ...args);
 const statusOf = async (name: string) => (JSON.parse(await trimast('get', 'pod', name, '-o', 'json')) as Pod).status;
 const log = () => machine.must('sh', '-c', 'cat /var/lib/trimast/agent/kubelet/pods/*/volumes/*/*/mount/log');
 
-test('pods get their grace period when the machine shuts down, and outlive a restart of its services', async () => {
-  await trimast('init', '--worker');
+const nodeOf = async () => (JSON.parse(await trimast('get', 'nodes', '-o', 'json')) as { items: Node[] }).items[0]!;
+
+async function endpointsReady(): Promise<string> {
+  const { items } = JSON.parse(await trimast('get', 'endpointslices', '-o', 'json')) as { items: EndpointSlice[] };
+  const slices = items.filter(({ metadata }) => metadata?.labels?.['kubernetes.io/service-name'] === 'web');
+  return slices
+    .flatMap(({ endpoints }) => endpoints ?? [])
+    .map(({ conditions }) => conditions?.ready)
+    .join();
+}
+
+/** On SIGTERM the pod holds up the shutdown until the test releases it. */
+const web = `
+apiVersion: v1
+kind: Service
+metadata: { name: web }
+spec: { selector: { app: web }, ports: [{ port: 80 }] }
+---
+apiVersion: v1
+kind: Pod
+metadata: { name: web, labels: { app: web } }
+spec:
+  terminationGracePeriodSeconds: 200
+  containers:
+    - name: web
+      image: trimast.local/busybox
+      command: [sh, -c, "trap 'touch /host/stopping; until [ -e /host/release ]; do sleep 1; done; exit' TERM; sleep infinity & wait"]
+      volumeMounts: [{ name: host, mountPath: /host }]
+  volumes: [{ name: host, hostPath: { path: /root/web, type: DirectoryOrCreate } }]
+`;
+
+test('pods leave the endpoints and get their grace period when the machine shuts down, and outlive a restart of its services', async () => {
+  await trimast('init', '--worker', '--node-label', 'tier=db', '--node-taint', 'dedicated=db:PreferNoSchedule');
+  expect(await nodeOf()).toMatchObject({
+    metadata: { labels: { tier: 'db' } },
+    spec: { taints: expect.arrayContaining([{ key: 'dedicated', value: 'db', effect: 'PreferNoSchedule' }]) },
+  });
+  await machine.writeFile('/root/web.yaml', web);
+  await trimast('apply', '-f', '/root/web.yaml');
   await machine.writeFile('/root/pods.json', savingPods());
   await trimast('apply', '-f', '/root/pods.json');
   await waitFor('the store to start', async () => (await log()) === 'started\n', 120_000);
@@ -44,11 +82,23 @@ test('pods get their grace period when the machine shuts down, and outlive a res
   const starts = () => machine.must('journalctl', '-u', 'trimast-agent', '--grep', 'agent runs', '-o', 'cat');
   await waitFor('the agent to run again', async () => (await starts()).trim().split('\n').length === 2);
 
+  await waitFor('the endpoint to be ready', async () => (await endpointsReady()) === 'true');
+
   await machine.must('systemctl', 'poweroff');
+  await waitFor('SIGTERM', async () => (await machine.run('test', '-e', '/root/web/stopping')).code === 0, 60_000);
+  expect((await statusOf('web'))?.conditions).toContainEqual(
+    expect.objectContaining({ type: 'Ready', status: 'False', reason: 'NodeShutdown' }),
+  );
+  await waitFor('the pod to leave the endpoints', async () => (await endpointsReady()) === 'false');
+  expect((await nodeOf()).status?.conditions).toContainEqual(
+    expect.objectContaining({ type: 'Ready', status: 'False', message: 'node is shutting down' }),
+  );
+  await machine.must('touch', '/root/web/release');
   await waitFor('the machine to be off', async () => !machine.isOn, 120_000);
   await machine.powerOff();
   await machine.powerOn();
   await waitFor('the store to start again', async () => (await log()).match(/started/g)?.length === 2, 120_000);
   expect(await log()).toBe(logAfterRestart);
   await waitFor('the job to fail', async () => (await statusOf('job'))?.phase === 'Failed');
+  await waitFor('the endpoint to return', async () => (await endpointsReady()) === 'true', 120_000);
 }, 480_000);
