@@ -56,7 +56,7 @@ export function allocate(claims: readonly ResourceClaim[], stock: Stock, effort:
   const requests = claims.flatMap((claim, index) =>
     wishesOf(claim, stock, effort).map((alternatives) => ({ claim: index, alternatives })),
   );
-  const met = search(requests, new Ledger(usageOf(stock)), effort);
+  const met = search(requests, effort, new Ledger(usageOf(stock)));
   if (!met && stock.unsound.some(({ state }) => state === 'invalid'))
     throw new AllocationError('invalid resource pools were encountered');
   if (!met) return undefined;
@@ -157,7 +157,7 @@ function resultOf(offered: Offered, wish: Wish): DeviceRequestAllocationResult {
   const { slice, device } = offered;
   const { name, isAdmin, tolerations, shares } = wish;
   const { bindingConditions, bindingFailureConditions } = device;
-  const share = shares.get(offered);
+  const share = shares?.get(offered);
   const consumed = [...(share ?? [])].map(([capacity, amount]) => [capacity, formatQuantity(amount)]);
   return {
     request: name,

@@ -8,8 +8,9 @@
 import type { DeviceConstraint } from '../../../api/generated/types/resource-v1.ts';
 import type { Share } from './capacity.ts';
 import type { Effort } from './effort.ts';
-import type { Ledger } from './ledger.ts';
+import { Ledger } from './ledger.ts';
 import type { Offered } from './pools.ts';
+import { DeviceUsage } from './usage.ts';
 
 /** Of one claim. */
 export const maxDevices = 32;
@@ -21,7 +22,7 @@ export interface Alternative {
   /** Those that its selectors mean and that no other claim has. */
   readonly candidates: readonly Offered[];
   /** Of the candidates that allow multiple allocations: what it would consume. */
-  readonly shares: ReadonlyMap<Offered, Share>;
+  readonly shares?: ReadonlyMap<Offered, Share>;
   readonly count: number;
   /** It takes them from nobody. */
   readonly isAdmin: boolean;
@@ -44,8 +45,8 @@ export interface Met<A extends Alternative> {
 /** One for each request; undefined: not all can be met. @throws AllocationError */
 export function search<A extends Alternative>(
   requests: readonly Request<A>[],
-  ledger: Ledger,
   effort: Effort,
+  ledger = new Ledger(new DeviceUsage()),
 ): Met<A>[] | undefined {
   if (!areEnough(requests)) return undefined;
   const searching = new Search(requests, ledger, effort);
@@ -55,7 +56,7 @@ export function search<A extends Alternative>(
 /** In all, whichever alternatives are taken. */
 function areEnough(requests: readonly Request<Alternative>[]): boolean {
   const exclusive = requests.filter(
-    ({ alternatives }) => !alternatives.some(({ isAdmin, shares }) => isAdmin || shares.size > 0),
+    ({ alternatives }) => !alternatives.some(({ isAdmin, shares }) => isAdmin || (shares?.size ?? 0) > 0),
   );
   const all = new Set(exclusive.flatMap(({ alternatives }) => alternatives.flatMap(({ candidates }) => candidates)));
   const least = exclusive.map(({ alternatives }) => Math.min(...alternatives.map(({ count }) => count)));
@@ -127,7 +128,7 @@ class Search<A extends Alternative> {
 
   #fits(offered: Offered, { isAdmin, constraints, shares }: Alternative, claim: number): boolean {
     const claims = this.#chosen.get(offered) ?? [];
-    const share = shares.get(offered);
+    const share = shares?.get(offered);
     if (!share && (isAdmin ? claims.includes(claim) : claims.length > 0)) return false;
     if (!isAdmin && !this.#ledger.hasRoom(offered, share)) return false;
     return constraints.every((constraint) => {
@@ -140,14 +141,14 @@ class Search<A extends Alternative> {
 
   #take(offered: Offered, { claim, alternative, devices }: Met<A>): void {
     devices.push(offered);
-    if (!alternative.isAdmin) this.#ledger.take(offered, alternative.shares.get(offered));
+    if (!alternative.isAdmin) this.#ledger.take(offered, alternative.shares?.get(offered));
     push(this.#chosen, offered, claim);
     for (const constraint of alternative.constraints) push(this.#values, constraint, attributeOf(offered, constraint)!);
   }
 
   #giveBack(offered: Offered, { alternative, devices }: Met<A>): void {
     devices.pop();
-    if (!alternative.isAdmin) this.#ledger.giveBack(offered, alternative.shares.get(offered));
+    if (!alternative.isAdmin) this.#ledger.giveBack(offered, alternative.shares?.get(offered));
     this.#chosen.get(offered)!.pop();
     for (const constraint of alternative.constraints) this.#values.get(constraint)!.pop();
   }
