@@ -53,6 +53,7 @@ import { ImagePuller } from './pod/pull-image.ts';
 import { runtimeHandler } from './pod/runtime-handler.ts';
 import type { WantedPod } from './pod/types.ts';
 import type { PodLookup } from './pod-lookup.ts';
+import { probeEvent } from './probes/probe-event.ts';
 import { ProbeManager } from './probes/probe-manager.ts';
 import type { Runtime, RuntimeHandler } from './runtime/runtime.ts';
 import type { MasterList } from './session/master-list.ts';
@@ -229,20 +230,10 @@ class RunningNode implements NodeAgent {
       runtime,
       clock,
       onChange: (podUid) => this.#pods.wake(podUid),
-      onFailure: (target, kind, { message, isUnknown }) => {
+      onFailure: (target, kind, result) => {
         const worker = this.#pods.workers.get(target.podUid);
-        const title = kind.charAt(0).toUpperCase() + kind.slice(1);
-        if (worker)
-          recordEvent(
-            worker.pod,
-            'Warning',
-            'Unhealthy',
-            `${title} probe ${isUnknown ? 'errored and resulted in unknown state' : 'failed'}: ${message}`.slice(
-              0,
-              1024,
-            ),
-            target.container.name,
-          );
+        const { reason, message } = probeEvent(kind, result);
+        if (worker) recordEvent(worker.pod, 'Warning', reason, message, target.container.name);
       },
     });
     if (runtime.kind !== 'hollow') {

@@ -30,6 +30,8 @@ export interface HandlerResult {
   readonly message: string;
   /** It could not be tried: that says nothing of the container. */
   readonly isUnknown?: boolean;
+  /** It counts as a success, but the message says why that may be wrong. */
+  readonly isWarning?: boolean;
 }
 
 /** Never throws: whatever goes wrong is a failed result. */
@@ -78,7 +80,9 @@ async function runHttp(action: HTTPGetAction, target: HandlerTarget, timeoutMs: 
     path: path.startsWith('/') ? path : `/${path}`,
     headers,
   };
-  const status = await probeHttp(question, action.scheme === 'HTTPS', timeoutMs);
+  const { status, body = '' } = await probeHttp(question, action.scheme === 'HTTPS', timeoutMs);
+  if (status >= 300 && status < 400)
+    return { ok: true, isWarning: true, message: `Probe terminated redirects, Response body: ${body}` };
   return { ok: status >= 200 && status < 400, message: `HTTP probe failed with statuscode: ${status}` };
 }
 

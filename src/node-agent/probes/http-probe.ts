@@ -5,8 +5,8 @@ import { type HttpAnswer, type HttpQuestion, httpAnswer, isRedirect } from './ht
 
 const maxRequests = 10;
 
-/** The status of the last response. `timeoutMs` covers all requests. @throws Error that names the failed URL */
-export async function probeHttp(first: HttpQuestion, isHttps: boolean, timeoutMs: number): Promise<number> {
+/** The last response. `timeoutMs` covers all requests. @throws Error that names the failed URL */
+export async function probeHttp(first: HttpQuestion, isHttps: boolean, timeoutMs: number): Promise<HttpAnswer> {
   const deadlineMs = performance.now() + timeoutMs;
   let [question, scheme] = [first, isHttps ? 'https:' : 'http:'];
   for (let requests = 1; ; requests++) {
@@ -14,10 +14,11 @@ export async function probeHttp(first: HttpQuestion, isHttps: boolean, timeoutMs
     const url = `${scheme}//${isIPv6(host) ? `[${host}]` : host}:${port}${path}`;
     try {
       const leftMs = Math.max(1, Math.ceil(deadlineMs - performance.now()));
-      const { status, location } = await (scheme === 'https:' ? httpsAnswer : httpAnswer)(question, leftMs);
-      if (!location) return status;
+      const answer = await (scheme === 'https:' ? httpsAnswer : httpAnswer)(question, leftMs);
+      const { location } = answer;
+      if (!location) return answer;
       const next = new URL(location, url);
-      if (next.hostname !== new URL(url).hostname) return status;
+      if (next.hostname !== new URL(url).hostname) return answer;
       if (requests === maxRequests) throw new Error(`stopped after ${maxRequests} redirects`);
       question = redirected(question, next, URL.canParse(location));
       scheme = next.protocol;

@@ -1,6 +1,6 @@
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { httpStatus } from './http-status.ts';
+import { httpAnswer, httpStatus } from './http-status.ts';
 
 let server: Server | undefined;
 afterEach(() => server?.close());
@@ -29,6 +29,12 @@ it('sends one request and reads a status that comes in pieces, behind interim an
   const { port, heard } = await answering('HTTP/1.1 103 Early Hints\r\nlink: x\r\n\r\nHTTP/1.', '1 404 Not Found\r\n');
   expect(await ask(port)).toBe(404);
   expect(heard()).toBe(`GET /a?b=c HTTP/1.1\r\nhost: 127.0.0.1:${port}\r\naccept: */*\r\n\r\n`);
+});
+
+it('keeps the body that arrives with a redirect', async () => {
+  const { port } = await answering('HTTP/1.1 302 Found\r\nLocation: /b\r\n\r\nmoved');
+  const answer = await httpAnswer({ host: '127.0.0.1', port, path: '/', headers: {} }, 5_000);
+  expect(answer).toEqual({ status: 302, location: '/b', body: 'moved' });
 });
 
 it('lets a probe name another host, and say nothing more than a header', async () => {

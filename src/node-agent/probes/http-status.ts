@@ -16,6 +16,8 @@ export interface HttpAnswer {
   readonly status: number;
   /** Only of a redirect. */
   readonly location?: string | undefined;
+  /** Only of a redirect: as much as arrived with the head. A probe does not wait for more. */
+  readonly body?: string | undefined;
 }
 
 /** A status line and the head of an interim answer are far shorter. */
@@ -79,7 +81,8 @@ function parseAnswer(answer: string): HttpAnswer | undefined {
     const headEnd = /\n\r?\n/.exec(answer.slice(from));
     if (!headEnd) return undefined;
     const head = answer.slice(from, from + headEnd.index);
-    if (isRedirect(status)) return { status, location: /^location:(.*)/im.exec(head)?.[1]?.trim() };
     from += headEnd.index + headEnd[0].length;
+    if (isRedirect(status))
+      return { status, location: /^location:(.*)/im.exec(head)?.[1]?.trim(), body: answer.slice(from) };
   }
 }

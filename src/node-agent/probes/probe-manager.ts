@@ -26,7 +26,7 @@ export interface ProbeManagerOptions {
   readonly clock: Clock;
   /** A verdict of one of the pod's containers changed. */
   readonly onChange: (podUid: string) => void;
-  /** A probe failed: for an event. */
+  /** A probe failed, or succeeded with a warning: for an event. */
   readonly onFailure: (target: ProbeTarget, kind: ProbeKind, result: HandlerResult) => void;
 }
 
@@ -168,7 +168,7 @@ export class ProbeManager {
           ? afterResult(other, result.isUnknown ? undefined : result.ok, clock.monotonicMs())
           : other,
       );
-      if (!result.ok) onFailure(target, state.kind, result);
+      if (!result.ok || result.isWarning) onFailure(target, state.kind, result);
       if (JSON.stringify(this.verdict(target.containerId)) !== before) onChange(target.podUid);
     }
     entry.dueAtMs = earliestDue(entry.states, entry.inFlight);

@@ -49,8 +49,20 @@ describe('runHandler', () => {
     expect(await get('/go?to=/ok')).toMatchObject({ ok: true, message: expect.stringContaining('204') });
     expect(await get('/go?to=/broken')).toEqual({ ok: false, message: 'HTTP probe failed with statuscode: 500' });
     expect(await get(`/go?to=http://${ownHost}:${port}/broken`)).toMatchObject({ ok: false });
-    expect(await get(`/go?to=http://other.invalid:${port}/broken`)).toMatchObject({ ok: true });
+    expect(await get(`/go?to=http://other.invalid:${port}/broken`)).toMatchObject({ ok: true, isWarning: true });
     expect(await get('/loop')).toEqual({ ok: false, message: expect.stringContaining('stopped after 10 redirects') });
+  });
+
+  it('joins repeated headers, and leaves out a default one that is set to nothing', async () => {
+    const heard = new Promise<object>((resolve) => server.once('request', ({ headers }) => resolve(headers)));
+    const httpHeaders = [
+      { name: 'X-A', value: '1' },
+      { name: 'x-a', value: '2' },
+      { name: 'Accept', value: '' },
+    ];
+    await run({ httpGet: { port, path: '/ok', httpHeaders } });
+    expect(await heard).toMatchObject({ 'x-a': '1, 2' });
+    expect(await heard).not.toHaveProperty('accept');
   });
 
   it('opens TCP connections', async () => {
