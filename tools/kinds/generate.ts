@@ -33,6 +33,8 @@ function generate(version: string): void {
   writeRbac(release);
   const lines = readResources(release).filter(isStable).map(discoveryLine);
   writeFileSync(join(projectRoot, 'src/api/discovery/testdata/kubernetes.txt'), `${lines.join('\n')}\n`);
+  const enabledGates = Object.keys(upstream.gates).filter((name) => upstream.gates[name]!.default);
+  writeFileSync(join(projectRoot, 'src/api/support/testdata/default-gates.txt'), `${enabledGates.sort().join('\n')}\n`);
   console.log(`${Object.keys(merged.schemas).length} definitions from Kubernetes ${release.version}`);
   console.log('Next: define the new kinds, then run node tools/kinds/generate-grpc.ts');
 }

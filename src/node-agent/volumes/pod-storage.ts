@@ -11,7 +11,7 @@ import type { Container, Volume, VolumeMount } from '../../api/generated/types/c
 import { claimNameOf } from '../../api/meta/pod-claims.ts';
 import type { NodeLogs } from '../logs/node-logs.ts';
 import { terminationMessagePath } from '../pod/container-spec.ts';
-import { expandReferences, MissingObjectError, type PodObjects } from '../pod/env.ts';
+import { MissingObjectError, type PodObjects } from '../pod/env.ts';
 import type { FieldContext } from '../pod/fields.ts';
 import { isRecursivelyReadOnly } from '../pod/read-only-mounts.ts';
 import type { WantedPod } from '../pod/types.ts';
@@ -31,6 +31,7 @@ import type { OnNode } from './sources/host-path.ts';
 import type { MountImage } from './sources/image.ts';
 import { type DriverVolumes, sourceOf, volumeSources } from './sources/index.ts';
 import type { VolumeSource } from './sources/source.ts';
+import { subPathOf } from './sub-path.ts';
 import type { SecretName, Texts } from './volume-secret.ts';
 import type { VolumeState } from './volume-state.ts';
 
@@ -330,8 +331,7 @@ class DiskStorage implements PodStorage {
     const folder = await this.#shownAt(this.#placeOf(request.pod.metadata.uid, volume.name));
     const source = sourceOf(this.#sources, volume);
     const isWritable = source.isWritable(volume);
-    const known = new Map(request.env.map(({ name, value }) => [name, value]));
-    const subPath = mount.subPathExpr !== undefined ? expandReferences(mount.subPathExpr, known) : mount.subPath;
+    const subPath = subPathOf(mount, request.env);
     const place = join(this.#options.root, request.pod.metadata.uid, 'subpaths', request.container.name, String(index));
     if (subPath && source.outlivesPod) await expectAnswer(folder);
     return {

@@ -13,6 +13,7 @@ import type {
   Volume,
 } from '../../generated/types/core-v1.ts';
 import type { ObjectMeta } from '../../generated/types/meta-v1.ts';
+import { unsupportedPodFields } from '../../support/unsupported-fields.ts';
 import { ipWarnings } from '../address-warnings.ts';
 import { deprecatedNodeLabel, nodeTermWarnings } from '../node-label-warnings.ts';
 import { claimSpecWarnings, fractionWarnings, oldVolumeWarnings } from '../volume/warnings.ts';
@@ -96,8 +97,7 @@ function warningsOf(meta: ObjectMeta | undefined, spec: PodSpec | undefined, pla
     ),
     ...(spec.hostAliases ?? []).flatMap(({ ip }, index) => ipWarnings(`${place.spec}.hostAliases[${index}].ip`, ip)),
     ...toleratedErrorWarnings(spec, place.spec),
-    // Dropping it would change stored templates and cause rollouts.
-    ...(spec.workloadRef ? [`${place.spec}.workloadRef: has no effect; Kubernetes removed this alpha field`] : []),
+    ...unsupportedPodFields(spec, place.spec),
   ];
 }
 

@@ -1,6 +1,7 @@
 /** What is accepted of volumes and claims, and does not do what it says. In the words of Kubernetes. */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../generated/types/core-v1.ts';
 import { canonicalQuantity, milliValue, parseQuantity } from '../../meta/quantity.ts';
+import { unsupportedClaimFields, unsupportedVolumeFields } from '../../support/unsupported-fields.ts';
 import { nodeTermWarnings } from '../node-label-warnings.ts';
 
 const classAnnotation = 'volume.beta.kubernetes.io/storage-class';
@@ -46,9 +47,7 @@ export function claimSpecWarnings(spec: PersistentVolumeClaim['spec'], field: st
   return [
     ...fractionWarnings(spec?.resources?.requests, `${field}.resources.requests`, ['storage']),
     ...fractionWarnings(spec?.resources?.limits, `${field}.resources.limits`, ['storage']),
-    ...(spec?.dataSourceRef?.namespace
-      ? [`${field}.dataSourceRef.namespace: a data source in another namespace is not supported`]
-      : []),
+    ...unsupportedClaimFields(spec, field),
   ];
 }
 
@@ -78,5 +77,6 @@ export function persistentVolumeWarnings({ metadata, spec = {} }: PersistentVolu
       : []),
     ...terms.flatMap((term, index) => nodeTermWarnings(term, `spec.nodeAffinity.required.nodeSelectorTerms[${index}]`)),
     ...oldVolumeWarnings(spec, 'spec'),
+    ...unsupportedVolumeFields(spec, 'spec'),
   ];
 }
