@@ -157,8 +157,10 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     await touchWorkloads(7);
     const after = await everything(masters[0]!);
     const byUid = new Map(after.map((object) => [object.metadata?.uid, object]));
-    // The fixtures' CronJob and the masters' Leases come and go by themselves.
-    const lasting = before.filter(({ kind }) => !['Job', 'Lease', 'CertificateSigningRequest'].includes(kind!));
+    // Objects of these kinds expire, and the APIService of the version that was switched off goes with it.
+    const lasting = before
+      .filter(({ kind }) => !['Job', 'Lease', 'CertificateSigningRequest'].includes(kind!))
+      .filter(({ metadata }) => metadata?.name !== 'v1beta1.admissionregistration.k8s.io');
     expect(lasting.filter(({ metadata }) => !byUid.has(metadata?.uid)).map(nameOf)).toEqual([]);
     expect(created.length).toBeGreaterThan(30);
     for (const object of lasting.filter(({ metadata }) => created.some((one) => one.metadata?.uid === metadata?.uid)))
