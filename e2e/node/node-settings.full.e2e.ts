@@ -4,7 +4,7 @@ import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
-import { parseCpuList } from '../../src/node-agent/cpus/cpu-list.ts';
+import { parseCpuList } from '../../src/lib/cpu-list.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'trimast-node-settings-'));

@@ -1,6 +1,7 @@
 /** The rules for an agent's settings that the types of `config-fields.ts` cannot express. Pure. */
+
+import { parseCpuList } from '../lib/cpu-list.ts';
 import type { AgentSettings } from './config.ts';
-import { parseCpuList } from './cpus/cpu-list.ts';
 import { SIGNAL_NAMES, type SignalName, thresholdOf } from './eviction/thresholds.ts';
 import { parseTaints } from './node/registration.ts';
 

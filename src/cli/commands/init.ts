@@ -22,7 +22,6 @@ import { planMachineBackup, serviceDirectoryProblem } from '../install/machine-b
 import { MachinePaths } from '../install/machine-paths.ts';
 import { issueMasterCertificates, issueNodeCertificate } from '../install/master-certificates.ts';
 import { setMasterLabel } from '../install/master-label.ts';
-import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../install/node-options.ts';
 import { preflight, preflightEncryption } from '../install/preflight.ts';
 import { networkProblem, presentProblem, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, refuse, sayWhereItListens } from '../install/prepare.ts';
@@ -36,6 +35,7 @@ import { waitFor } from '../install/wait.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { readPart } from '../local-cluster/read-part.ts';
 import { chooseUser } from '../master-user/choose-user.ts';
+import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../node-options.ts';
 import { Progress } from '../progress.ts';
 import { backupAdvice, type ScheduleOptions } from '../recovery/backup-schedule.ts';
 import { afterRestoreAdvice } from '../recovery/find-backup.ts';

@@ -16,7 +16,6 @@ import { identityFrom } from '../install/identity.ts';
 import { joinAsMaster } from '../install/join-as-master.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { setMasterLabel } from '../install/master-label.ts';
-import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../install/node-options.ts';
 import { preflight, preflightEncryption } from '../install/preflight.ts';
 import { overlapProblem, presentProblem, type Roles, rightsProblem } from '../install/preflight-rules.ts';
 import { choosePlace, type Place, portsOf, refuse, sayWhereItListens } from '../install/prepare.ts';
@@ -25,6 +24,7 @@ import { machineServices } from '../install/services.ts';
 import { type JoinedWorker, setUpWorker, waitForNode } from '../install/set-up-worker.ts';
 import { undoOnFailure, undoWorkerOnFailure } from '../install/undo.ts';
 import { withLock } from '../local-cluster/lock.ts';
+import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../node-options.ts';
 import { Progress } from '../progress.ts';
 
 export interface JoinOptions extends NodeOptions {

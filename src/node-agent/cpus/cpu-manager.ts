@@ -6,10 +6,10 @@
  * created. By then the pod has a directory, so a later agent finds and releases it even if it was deleted meanwhile.
  */
 import { existsSync } from 'node:fs';
+import { formatCpuList, parseCpuList } from '../../lib/cpu-list.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { Rejection } from '../pod/admission.ts';
 import type { WantedPod } from '../pod/types.ts';
-import { formatCpuList, parseCpuList } from './cpu-list.ts';
 import { exclusiveCount, type PodCpus, pickCpus, pickForPod } from './pick.ts';
 import { type Cpu, readTopology } from './topology.ts';
 

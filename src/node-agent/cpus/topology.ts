@@ -1,7 +1,7 @@
 /** Which of the machine's CPUs share a core, a socket and a NUMA node. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { parseCpuList } from './cpu-list.ts';
+import { parseCpuList } from '../../lib/cpu-list.ts';
 
 /** One hardware thread. */
 export interface Cpu {

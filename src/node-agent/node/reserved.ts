@@ -1,6 +1,6 @@
 /** What of a machine is not for pods: what the system and the cluster's programs are left, and what the node never lets itself run out of. Pure. */
 import { toResources } from '../../api/meta/pod-resources.ts';
-import { parseCpuList } from '../cpus/cpu-list.ts';
+import { parseCpuList } from '../../lib/cpu-list.ts';
 import type { CpuSettings } from '../cpus/cpu-manager.ts';
 import { DEFAULT_THRESHOLDS, type SignalName, thresholdOf } from '../eviction/thresholds.ts';
 import type { Machine } from './machine.ts';

@@ -1,8 +1,8 @@
 /** The settings of a new node, from `--agent-config`, `--node-label` and `--node-taint`. */
-import type { AgentSettings } from '../../node-agent/config.ts';
-import { labelProblem, parseTaints } from '../../node-agent/node/registration.ts';
-import { CliError } from '../cli-error.ts';
-import { readAgentSettings } from '../local-cluster/read-part.ts';
+import type { AgentSettings } from '../node-agent/config.ts';
+import { labelProblem, parseTaints } from '../node-agent/node/registration.ts';
+import { CliError } from './cli-error.ts';
+import { readAgentSettings } from './local-cluster/read-part.ts';
 
 export interface NodeOptions {
   /** A file. */
