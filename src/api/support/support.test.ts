@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import schemas from '../generated/schemas.json' with { type: 'json' };
 import { ephemeralContainerWarnings } from '../kinds/pod/tolerated-errors.ts';
 import { create, kind } from '../kinds/testing/harness.ts';
 
@@ -14,6 +13,14 @@ const linesOf = (name: string) =>
   read(`src/api/support/testdata/${name}`)
     .split('\n')
     .filter((line) => line !== '' && !line.startsWith('#'));
+
+const schemas = JSON.parse(read('src/api/generated/schemas.json'));
+
+interface Schema {
+  $ref?: string;
+  items?: Schema;
+  additionalProperties?: Schema;
+}
 
 const roots = [
   'core.v1.PodSpec',
@@ -64,9 +71,9 @@ const nameOf = (field: string) => field.slice(field.lastIndexOf('.') + 1);
 /** Every field below the roots, without descending into those that are not implemented. */
 function reachableFields(): string[] {
   const types = new Set(roots.map((root) => `io.k8s.api.${root}`));
-  const fields = [];
+  const fields: string[] = [];
   for (const type of types) {
-    for (const [name, schema] of Object.entries(schemas[type].properties ?? {})) {
+    for (const [name, schema] of Object.entries<Schema>(schemas[type].properties ?? {})) {
       const field = `${type.split('.').slice(-3).join('.')}.${name}`;
       fields.push(field);
       const inner = (schema.items ?? schema.additionalProperties ?? schema).$ref;
@@ -95,7 +102,7 @@ describe('fields of pods, Services and workloads', () => {
     const named = new RegExp(`\\.${nameOf(field)}: `, 'i');
     const deployment = { metadata: { name: 'd' }, spec: { template: pod(spec) } };
     for (const [name, object] of Object.entries({ Pod: pod(spec), Deployment: deployment })) {
-      expect(kind(name).strategy.warnings(create(name, object), undefined)).toContainEqual(
+      expect(kind(name).strategy.warnings?.(create(name, object), undefined)).toContainEqual(
         expect.stringMatching(named),
       );
     }
@@ -103,7 +110,10 @@ describe('fields of pods, Services and workloads', () => {
   });
 
   test.each(Object.entries(notEphemeral))('%s of an ephemeral container causes a warning', (name, value) => {
-    const warnings = ephemeralContainerWarnings(pod({ ephemeralContainers: [{ name: 'd', [name]: value }] }).spec, {});
+    const warnings = ephemeralContainerWarnings(
+      pod({ ephemeralContainers: [{ name: 'd', [name]: value }] }).spec,
+      undefined,
+    );
     expect(warnings).toEqual([expect.stringContaining(`.${name}: Forbidden`)]);
   });
 });
