@@ -69,7 +69,10 @@ describe.skipIf(!hasRelease(released))(`gRPC clients of ${released}`, () => {
     expect((await call(storage, 'GetCSIDriver', { name: 'a.test' })).spec.attachRequired).toBe(true);
     const patch = '{"metadata":{"labels":{"by":"released"}}}';
     await call(storage, 'PatchCSIDriver', { name: 'a.test', type: 'PATCH_TYPE_MERGE', patch });
-    expect(await cluster.json('get csidriver a.test')).toMatchObject({ metadata: { labels: { by: 'released' } }, spec });
+    expect(await cluster.json('get csidriver a.test')).toMatchObject({
+      metadata: { labels: { by: 'released' } },
+      spec,
+    });
   });
 
   test('create, watch, update and delete', async () => {
@@ -84,7 +87,10 @@ describe.skipIf(!hasRelease(released))(`gRPC clients of ${released}`, () => {
     for await (const message of watch.on('error', () => undefined).iterator({ destroyOnReturn: false }))
       if (message.object?.data && changes.push(message) >= 2) break;
     watch.cancel();
-    expect(changes.map(({ type, object }) => `${type} ${object.data.a}`)).toEqual(['CHANGE_TYPE_MODIFIED 2', 'CHANGE_TYPE_DELETED 2']);
+    expect(changes.map(({ type, object }) => `${type} ${object.data.a}`)).toEqual([
+      'CHANGE_TYPE_MODIFIED 2',
+      'CHANGE_TYPE_DELETED 2',
+    ]);
   });
 
   test("the release's example for the resource service sees its Deployment become available", async () => {

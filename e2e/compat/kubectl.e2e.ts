@@ -189,7 +189,12 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
   });
 
   test('server-side apply, cp, port-forward, drain, top and can-i', async () => {
-    const settings = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'applied' }, data: { a: 'b' } });
+    const settings = JSON.stringify({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'applied' },
+      data: { a: 'b' },
+    });
     expect(await kubectl('apply --server-side -f -', settings)).toContain('serverside-applied');
     const pod = (await settledPods())[0]!.replace('pod/', '');
     const copy = join(cluster.dir, `copy-${minor}`);
@@ -204,7 +209,9 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
       forward.kill();
     }
     const node = await kubectl(`get pod ${pod} -o jsonpath={.spec.nodeName}`);
-    expect(await kubectl(`drain ${node} --pod-selector=app=web --dry-run=server`)).toContain(`evicting pod ${namespace}/${pod}`);
+    expect(await kubectl(`drain ${node} --pod-selector=app=web --dry-run=server`)).toContain(
+      `evicting pod ${namespace}/${pod}`,
+    );
     await waitFor('the usage of the node', async () => (await kubectl(`top node ${node}`)).includes(node));
     expect(await kubectl('auth can-i create pods')).toBe('yes\n');
   });

@@ -136,7 +136,10 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     const name = (await client.list(resources.nodes)).items[0]!.metadata!.name!;
     const status = { nodeInfo: { runningInUserNamespace: false } };
     await client.patch(resources.nodes, { name }, 'merge', { status }, 'status');
-    await client.create(of('storage.k8s.io', 'csinodes'), { metadata: { name: 'plain' }, spec: { drivers: [] } } as KubernetesObject);
+    await client.create(of('storage.k8s.io', 'csinodes'), {
+      metadata: { name: 'plain' },
+      spec: { drivers: [] },
+    } as KubernetesObject);
     await touchWorkloads(6);
     const unknown = (await everything(first)).flatMap((object) => {
       const schema = oldSchemas.definitionOfKind(object.apiVersion!, object.kind!)!;
@@ -170,7 +173,9 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     expect(containersOf(after)).toEqual(containersOf(before));
     const binding = after.find(({ kind }) => kind === 'MutatingAdmissionPolicyBinding');
     expect(binding?.metadata?.annotations).toHaveProperty(['trimast.io/inactive']);
-    await client.get(of('rbac.authorization.k8s.io', 'clusterroles'), { name: 'system:cluster-trust-bundle-discovery' });
+    await client.get(of('rbac.authorization.k8s.io', 'clusterroles'), {
+      name: 'system:cluster-trust-bundle-discovery',
+    });
   }, 400_000);
 });
 

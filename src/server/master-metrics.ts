@@ -32,7 +32,9 @@ export function addMasterMetrics(metrics: MetricsRegistry, options: MasterMetric
   gauge('trimast_store_revision', 'Revision of the state here.', () => store.revision);
   gauge('trimast_store_compacted_revision', 'History up to here is gone.', () => store.compactedRevision);
   const build = { name: 'kubernetes_build_info', help: 'What runs here.', type: 'gauge' as const };
-  metrics.sampled({ ...build, labels: ['git_version', 'major', 'minor'] }, () => [[[version, versionInfo.major, versionInfo.minor], 1]]);
+  metrics.sampled({ ...build, labels: ['git_version', 'major', 'minor'] }, () => [
+    [[version, versionInfo.major, versionInfo.minor], 1],
+  ]);
   const size = { name: 'apiserver_storage_size_bytes', help: 'What the store takes.', type: 'gauge' as const };
   metrics.sampled({ ...size, labels: ['storage_cluster_id'] }, () => {
     const { allocatedBytes, bytes } = store.usage();

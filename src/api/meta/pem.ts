@@ -18,7 +18,8 @@ export function pemBlocks(text: string): PemBlock[] {
     else if (!open) continue;
     else if (line.startsWith('-----END ')) {
       const { base64, ...head } = open;
-      const isWellFormed = line === `-----END ${head.type}-----` && base64.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(base64);
+      const isWellFormed =
+        line === `-----END ${head.type}-----` && base64.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(base64);
       if (isWellFormed) blocks.push({ ...head, der: Buffer.from(base64, 'base64') });
       open = undefined;
     } else if (open.base64 === '' && line.includes(':')) open.hasHeaders = true;

@@ -1,6 +1,11 @@
 /** `trimast explain POD`: for every node, which plugin refuses the pod, or which gives it how many points. */
 import type { Event, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
-import type { DeviceClass, DeviceTaintRule, ResourceClaim, ResourceSlice } from '../../api/generated/types/resource-v1.ts';
+import type {
+  DeviceClass,
+  DeviceTaintRule,
+  ResourceClaim,
+  ResourceSlice,
+} from '../../api/generated/types/resource-v1.ts';
 import type { CSIDriver, CSINode, CSIStorageCapacity, StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { deviceTaintRules } from '../../api/meta/device-taints.ts';
 import { isReason } from '../../api/status.ts';

@@ -111,7 +111,11 @@ export const rows: readonly Row[] = [
       ],
     ],
     fixed: [
-      [{ spec: { serviceName: 'other', selector, template: template() } }, 'spec.volumeClaimTemplates', 'spec.serviceName'],
+      [
+        { spec: { serviceName: 'other', selector, template: template() } },
+        'spec.volumeClaimTemplates',
+        'spec.serviceName',
+      ],
       [
         {
           spec: {

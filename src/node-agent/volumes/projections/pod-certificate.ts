@@ -158,7 +158,9 @@ export class PodCertificate {
   #failed(error: Error): number {
     if (this.#abort.signal.aborted) return 0;
     const { source, warn } = this.#options;
-    const hint = isReason(error, 'NotFound') ? ' (the service account must exist, and all masters must be upgraded)' : '';
+    const hint = isReason(error, 'NotFound')
+      ? ' (the service account must exist, and all masters must be upgraded)'
+      : '';
     this.#problem = `no certificate could be requested from signer "${source.signerName}": ${error.message}${hint}`;
     // Without a certificate, the failed mount reports it.
     if (this.#state.current) warn('FailedCertificateRefresh', this.#problem);
