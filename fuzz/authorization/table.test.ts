@@ -151,7 +151,8 @@ it('reviews answer in the words of the real one', async () => {
 /** Which of several bindings that allow something is named first is chance with the real one. */
 function isSame(ours: Explicit['status'] | undefined, real: Explicit['status']): boolean {
   const text = JSON.stringify(ours);
-  if (text === JSON.stringify(real)) return true;
+  // Trimast does not put the authorizer's name before a reason (docs/reference/differences.md).
+  if (text === JSON.stringify({ ...real, reason: real.reason?.replace(/^(rbac|node): /gm, '') })) return true;
   const allowed = 'RBAC: allowed by ';
   const both = ours?.reason?.startsWith(allowed) && real.reason?.startsWith(allowed);
   return both === true && ours?.allowed === real.allowed;

@@ -25,6 +25,11 @@ export async function agent(options: { config: string }): Promise<void> {
   loadLateParts(async () => {
     await import('../../lib/tls/explain-connection.ts');
     await import('../../node-agent/static-pods/manifest.ts');
+    await import('../../node-agent/devices/cdi-support.ts');
+    await import('../../node-agent/devices/dra/index.ts');
+    await import('../../node-agent/devices/plugins/index.ts');
+    await import('../../node-agent/devices/plugins/registration.ts');
+    await import('../../node-agent/devices/pod-resources.ts');
     (await import('../../api/schema/schema.ts')).builtInSchemas();
   });
   let restarts = false;
