@@ -43,7 +43,9 @@ export function backendsOf(
   family: 'IPv4' | 'IPv6',
   place: Place,
 ): Backends {
-  const all = candidates(port, slices, family, place);
+  // The endpoints controller copies a Service's labels, and such a copy does not withdraw a slice.
+  const proxied = isMarkedHeadless(service) ? slices : [...slices].filter((slice) => !isMarkedHeadless(slice));
+  const all = candidates(port, proxied, family, place);
   const ready = trusted(all.filter((one) => one.ready));
   const cluster = preferClose(ready, service, place);
   const usable = (among: readonly Candidate[]): readonly Candidate[] => {
@@ -57,6 +59,10 @@ export function backendsOf(
     anywhere: usable(all).length > 0,
     localReady: local.filter((one) => one.ready).length,
   };
+}
+
+function isMarkedHeadless({ metadata }: Service | EndpointSlice): boolean {
+  return metadata?.labels?.['service.kubernetes.io/headless'] !== undefined;
 }
 
 function candidates(
