@@ -46,8 +46,6 @@ test(`what ${real.version} forbids is refused, and what it serves is served`, as
   expect(Object.keys(codes)).toEqual(Object.keys(real.codes));
   const differences = Object.entries(codes)
     .filter(([id, code]) => isRefusal(code) !== isRefusal(real.codes[id]!) || (real.codes[id]! < 300 && code >= 300))
-    // The role of nodes has these events in 1.35, which `../table.test.ts` compares with.
-    .filter(([id]) => !/^(POST|PUT|PATCH) \/apis\/events\.k8s\.io\//.test(id))
     .map(([id, code]) => `${id}: ${code}, not ${real.codes[id]}`);
   // Both are in docs/security/model.md.
   expect(differences).toEqual([

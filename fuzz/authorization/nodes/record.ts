@@ -20,7 +20,7 @@ import { requestsOf } from './requests.ts';
 const startSeconds = 300;
 /** The node authorizer learns of objects through informers. */
 const settleMs = 5_000;
-/** On by default in 1.35, or needed so that the server keeps every type of volume. */
+/** With these, the server keeps every type of volume. */
 const gates = 'ImageVolume=true,ClusterTrustBundle=true,ClusterTrustBundleProjection=true,PodCertificateRequest=true';
 
 const [apiServer, etcd] = process.argv.slice(2);
