@@ -126,6 +126,7 @@ export class StatusWriter {
       try {
         await client.create<Pod>(resources.pods, mirror);
       } catch (error) {
+        refuseIfFull(error);
         // By an earlier attempt; if it is another pod the agent sees that and has it removed.
         if (!isReason(error, 'AlreadyExists')) throw error;
       }
@@ -139,12 +140,18 @@ export class StatusWriter {
       try {
         await client.create<Event>(resources.events, event);
       } catch (error) {
+        refuseIfFull(error);
         if (!isReason(error, 'AlreadyExists')) throw error;
         const { count = 1, lastTimestamp } = event;
         // The first time: it is there by an earlier attempt whose outcome was not known.
         if (count <= 1) return;
         const { namespace, name = '' } = event.metadata ?? {};
-        await client.patch<Event>(resources.events, { namespace, name }, 'merge', { count, lastTimestamp });
+        await client
+          .patch<Event>(resources.events, { namespace, name }, 'merge', { count, lastTimestamp })
+          .catch((failure: unknown) => {
+            refuseIfFull(failure);
+            throw failure;
+          });
       }
     });
   }
@@ -154,6 +161,12 @@ export class StatusWriter {
     if (pod.spec?.nodeName === nodeName) return;
     throw new ApiError('Forbidden', `pod "${pod.metadata?.name}" is not on node "${nodeName}"`);
   }
+}
+
+/** Waiting for space would hold back the agent's next batch, and with it the pod deletions that make space. */
+function refuseIfFull(error: unknown): void {
+  if (error instanceof ApiError && (error.cause as { code?: string } | undefined)?.code === 'no-space')
+    throw new ApiError('Forbidden', error.message);
 }
 
 /** Most reports differ in their phase already. */
