@@ -6,9 +6,11 @@ import { replicaSetKind } from '../replicaset/kinds.ts';
 import { type Harness, harness, ManualClock } from '../testing/harness.ts';
 import { nodeOf, podOf, replicaSetOf } from '../testing/objects.ts';
 import { nodeLifecycleController } from './controller.ts';
+import type { LastSeen } from './rounds.ts';
 
 let h: Harness;
 let clock: ManualClock;
+let lastSeen: LastSeen;
 const lastHeardMs = new Map<string, number>();
 /** Holds answers back, as another master does that is slow. */
 let answer: (agesMs: number[]) => Promise<number[]>;
@@ -32,7 +34,7 @@ beforeEach(() => {
   h = harness(clock);
   lastHeardMs.clear();
   answer = async (agesMs) => agesMs;
-  const lastSeen = async (nodes: string[]) =>
+  lastSeen = async (nodes: string[]) =>
     answer(nodes.map((name) => clock.nowMs() - (lastHeardMs.get(name) ?? clock.nowMs() + 1)));
   void nodeLifecycleController(h.context, { lastSeen, graceMs: 5_000, evictionMs: 3_000 }).run();
   void replicaSetController(h.context, replicaSetKind).run();
@@ -140,5 +142,13 @@ it('evicts nobody when no node is heard of, since then the fault is ours', async
   h.client.seed(resources.pods, podOf({ name: 'p', node: 'n1', readySinceMs: 0 }));
   await pass(30_000);
   expect([ready('n1'), ready('n2')]).toEqual(['Unknown', 'Unknown']);
+  expect(pod('p')?.metadata?.deletionTimestamp).toBeUndefined();
+});
+
+it('evicts nobody either when a new leader finds every node lost', async () => {
+  h.client.seed(resources.pods, podOf({ name: 'p', node: 'n1', readySinceMs: 0 }));
+  await pass(7_000);
+  void nodeLifecycleController(h.context, { lastSeen, graceMs: 5_000, evictionMs: 3_000 }).run();
+  await pass(7_000);
   expect(pod('p')?.metadata?.deletionTimestamp).toBeUndefined();
 });

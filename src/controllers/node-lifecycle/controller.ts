@@ -38,8 +38,9 @@ const evictedByTaint = {
   message: 'Taint manager: deleting due to NoExecute taint',
 } as const;
 
-const isReady = ({ status }: Node) =>
-  status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') ?? false;
+const readiness = ({ status }: Node) => status?.conditions?.find(({ type }) => type === 'Ready')?.status;
+const isReady = (node: Node) => readiness(node) === 'True';
+const evictsPods = ({ spec }: Node) => spec?.taints?.some(({ effect }) => effect === 'NoExecute') ?? false;
 
 export function nodeLifecycleController(
   context: ControllerContext,
@@ -80,7 +81,7 @@ export function nodeLifecycleController(
   });
   const pods = loop.watches<Pod>(resources.pods, ({ object, isGone }) => {
     const node = loop.objects.get(object.spec?.nodeName ?? '');
-    return !isGone && node?.spec?.taints?.some(({ effect }) => effect === 'NoExecute') ? [node] : [];
+    return !isGone && node && evictsPods(node) ? [node] : [];
   });
   pods.addIndexer('node', ({ spec }) => (spec?.nodeName ? [spec.nodeName] : []));
 
@@ -118,13 +119,15 @@ export function nodeLifecycleController(
       const patch = { metadata: { resourceVersion }, spec: { taints: taints.length > 0 ? taints : null } };
       await client.patch<Node>(resources.nodes, { name }, 'merge', patch);
     }
-    if (isLost) loop.recorder.record(node, 'Normal', 'NodeNotReady', `Node ${name} status is now: NodeNotReady`);
+    if (!isLost) return;
+    context.logger.warn({ node: name, silentMs: Math.round(liveness.silentMs(name)) }, 'node marked NotReady');
+    loop.recorder.record(node, 'Normal', 'NodeNotReady', `Node ${name} status is now: NodeNotReady`);
   }
 
   async function movePods(node: Node, nowMs: number): Promise<ReconcileResult> {
     const name = keyOf(node);
     const catchesUpForMs = (caughtUpMs.get(name) ?? 0) - clock.monotonicMs();
-    const isEveryNodeLost = liveness.isEveryNodeLost() || (lacksAddress(node) && !loop.objects.list().some(isReady));
+    const isEveryNodeLost = evictsPods(node) && hasNowhereToGo(node);
     const { rewrite, evict, requeueAfterMs } = planPods({
       node,
       pods: pods.byIndex('node', name),
@@ -143,6 +146,13 @@ export function nodeLifecycleController(
     // While every node is lost nobody is evicted: look again, since the first that returns changes that for all.
     if (times.length === 0 && isEveryNodeLost) times.push(graceMs);
     return { requeueAfterMs: times.length > 0 ? Math.min(...times) : undefined };
+  }
+
+  function hasNowhereToGo(node: Node): boolean {
+    if (liveness.isEveryNodeLost()) return true;
+    const nodes = loop.objects.list();
+    // A new leader has measured no silence yet, and goes by the verdicts of the last.
+    return lacksAddress(node) ? !nodes.some(isReady) : nodes.every((other) => readiness(other) === 'Unknown');
   }
 
   function rewriteConditions({ metadata }: Pod, conditions: unknown): Promise<unknown> {

@@ -1,14 +1,41 @@
 /**
  * How long nodes have been silent, as far as this leader can know. Pure.
  *
- * A leader judges no node before it has watched it for a full grace period itself; and a leader that did not run for a while (paused,
- * starved) starts over, since it cannot tell its own silence from theirs.
+ * Silence counts only while the leader watches: not before its first round, and not while it stalls, because heartbeats
+ * then wait unread. A round that brings no news of a node never makes its silence jump, so a slow follower does no harm.
+ *
+ * Many nodes that fall silent or return together point to the control plane rather than to the nodes. The grace period
+ * is then longer.
  */
+
+/** One round adds at most this much silence. A round that waits for a frozen master still counts in full. */
+const maxStepMs = 2_500;
+/** A node is late after half the grace period, but not before it has missed two heartbeats. */
+const minLateMs = 5_000;
+/** Fewer nodes than this say nothing about the control plane. */
+const minDisruptedNodes = 10;
+/** Kubernetes' threshold for an unhealthy zone. */
+const massSilenceShare = 0.55;
+/** The grace period while more than that share of the nodes is late. */
+const massSilenceGraceMs = 60_000;
+/** The grace period while late nodes keep returning: the others may be waiting for their turn to connect. */
+const reconnectGraceMs = 300_000;
+
+interface Watched {
+  readonly silentMs: number;
+  readonly isLate: boolean;
+}
+
 export class Liveness {
   readonly #graceMs: number;
-  readonly #watchedSinceMs = new Map<string, number>();
-  readonly #silentMs = new Map<string, number>();
+  #nodes = new Map<string, Watched>();
   #lastRoundMs: number | undefined;
+  /** Time without the leader's stalls. */
+  #watchedMs = 0;
+  /** When the latest {@link minDisruptedNodes} late nodes were heard again, in watched time. */
+  #returnsMs: number[] = [];
+  #extendedGraceMs = 0;
+  #isEveryNodeLost = false;
 
   constructor(graceMs: number) {
     this.#graceMs = graceMs;
@@ -16,27 +43,48 @@ export class Liveness {
 
   /** One round: what all masters saw. `agesMs[i]` belongs to `nodes[i]`, -1 for never. */
   observe(nodes: readonly string[], agesMs: readonly number[], nowMs: number): void {
-    const wasAway = this.#lastRoundMs !== undefined && nowMs - this.#lastRoundMs > this.#graceMs / 2;
+    const lateMs = Math.max(minLateMs, this.#graceMs / 2);
+    const elapsedMs = nowMs - (this.#lastRoundMs ?? nowMs);
+    const stepMs = Math.min(elapsedMs, maxStepMs);
     this.#lastRoundMs = nowMs;
-    if (wasAway) this.#watchedSinceMs.clear();
-    const present = new Set(nodes);
-    for (const node of this.#watchedSinceMs.keys()) if (!present.has(node)) this.#watchedSinceMs.delete(node);
-    this.#silentMs.clear();
+    this.#watchedMs += stepMs;
+    // After a long pause the agents have to reconnect, as to a new leader.
+    const before = elapsedMs > lateMs ? undefined : this.#nodes;
+    const observed = new Map<string, Watched>();
     nodes.forEach((node, index) => {
-      const sinceMs = this.#watchedSinceMs.get(node) ?? nowMs;
-      this.#watchedSinceMs.set(node, sinceMs);
-      const ageMs = agesMs[index] ?? -1;
-      this.#silentMs.set(node, Math.min(nowMs - sinceMs, ageMs < 0 ? Number.POSITIVE_INFINITY : ageMs));
+      const answerMs = agesMs[index] ?? -1;
+      const ageMs = answerMs < 0 ? Number.POSITIVE_INFINITY : answerMs;
+      const last = before?.get(node);
+      const isLate = ageMs > lateMs;
+      if (last?.isLate && !isLate) this.#returnsMs.push(this.#watchedMs);
+      observed.set(node, { silentMs: last ? Math.min(last.silentMs + stepMs, ageMs) : 0, isLate });
     });
+    this.#nodes = observed;
+    this.#returnsMs = this.#returnsMs.slice(-minDisruptedNodes);
+    const all = [...observed.values()];
+    this.#extendedGraceMs = this.#areReconnecting() ? reconnectGraceMs : isMassSilence(all) ? massSilenceGraceMs : 0;
+    this.#isEveryNodeLost = all.length > 0 && all.every(({ silentMs }) => silentMs > this.#graceMs);
   }
 
-  /** 0 for a node of which nothing is known yet. */
+  /** 0 for a node of which nothing is known yet. Does not pass the grace period while that is extended. */
   silentMs(node: string): number {
-    return this.#silentMs.get(node) ?? 0;
+    const silentMs = this.#nodes.get(node)?.silentMs ?? 0;
+    return silentMs > this.#extendedGraceMs ? silentMs : Math.min(silentMs, this.#graceMs);
   }
 
   /** False while no node has been observed. */
   isEveryNodeLost(): boolean {
-    return this.#silentMs.size > 0 && [...this.#silentMs.values()].every((silentMs) => silentMs > this.#graceMs);
+    return this.#isEveryNodeLost;
   }
+
+  #areReconnecting(): boolean {
+    return this.#returnsMs.filter((atMs) => this.#watchedMs - atMs < this.#graceMs).length >= minDisruptedNodes;
+  }
+}
+
+/** Nodes that have long been dead do not count. */
+function isMassSilence(nodes: readonly Watched[]): boolean {
+  const recent = nodes.filter(({ silentMs }) => silentMs <= massSilenceGraceMs);
+  const late = recent.filter(({ isLate }) => isLate).length;
+  return late >= minDisruptedNodes && late > massSilenceShare * recent.length;
 }
