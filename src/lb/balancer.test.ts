@@ -69,3 +69,11 @@ describe('Balancer', () => {
     );
   });
 });
+
+it('Balancer puts a slow backend behind the healthy ones and before the others', () => {
+  const balancer = new Balancer(['unready', 'slow', 'quick']);
+  for (const name of ['slow', 'quick']) balancer.setHealthy(name, true);
+  balancer.setSlow('slow', true);
+  balancer.opened('quick');
+  expect([balancer.choose(), balancer.choose(new Set(['quick']))]).toEqual(['quick', 'slow']);
+});

@@ -1,5 +1,5 @@
 /**
- * Which backend the next connection goes to. Pure state: no sockets, no time. Healthy backends come first, spare ones behind the others, then by fewest
+ * Which backend the next connection goes to. Pure state: no sockets, no time. Healthy backends come first, slow and spare ones behind the others, then by fewest
  * open connections, then the one chosen longest ago; unhealthy ones are kept as a last resort, since a health check can lag behind a start.
  */
 
@@ -12,6 +12,8 @@ export interface BackendState {
 interface Entry {
   readonly name: string;
   healthy: boolean;
+  /** Busy or frozen: it has stopped answering for a moment. */
+  slow: boolean;
   spare: boolean;
   connections: number;
   /** When it was last chosen, as a count of choices. */
@@ -60,6 +62,11 @@ export class Balancer {
     return changed;
   }
 
+  setSlow(name: string, slow: boolean): void {
+    const entry = this.#entries.get(name);
+    if (entry) entry.slow = slow;
+  }
+
   opened(name: string): void {
     this.#entry(name).connections++;
   }
@@ -82,11 +89,12 @@ export class Balancer {
 }
 
 function newEntry(name: string): Entry {
-  return { name, healthy: false, spare: false, connections: 0, chosenAt: 0 };
+  return { name, healthy: false, slow: false, spare: false, connections: 0, chosenAt: 0 };
 }
 
 function comesBefore(a: Entry, b: Entry): boolean {
   if (a.healthy !== b.healthy) return a.healthy;
+  if (a.slow !== b.slow) return b.slow;
   if (a.spare !== b.spare) return b.spare;
   if (a.connections !== b.connections) return a.connections < b.connections;
   return a.chosenAt < b.chosenAt;

@@ -10,9 +10,9 @@ import { isCertificateError } from '../lib/tls/certificate-problem.ts';
 import { explainConnection } from '../lib/tls/explain-connection.ts';
 import type { IdentityPems, ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 
-/** ready: 200. unready: it answered something else. unreachable: no answer at all. */
+/** ready: 200. unready: it answered something else. late: no answer yet. unreachable: the connection failed. */
 export interface Health {
-  readonly state: 'ready' | 'unready' | 'unreachable';
+  readonly state: 'ready' | 'unready' | 'late' | 'unreachable';
   readonly reason: string;
   /** Of the backend, if it told one; see src/lib/cluster-protocol/lifeline.ts. */
   readonly lifelinePort?: number;
@@ -25,7 +25,7 @@ export interface HealthCheckOptions {
   readonly port: number;
   readonly certificates: Pick<ReloadingCertificates, 'current'>;
   readonly intervalMs: number;
-  /** Without an answer the backend is unreachable, and once more after each further one. */
+  /** Without an answer the backend is late, and once more after each further one. */
   readonly timeoutMs: number;
   readonly onResult: (health: Health) => void;
 }
@@ -33,7 +33,7 @@ export interface HealthCheckOptions {
 /** A backend that closes every connection at once must not make the check spin. */
 const minimumPauseMs = 20;
 /** A question is given up after this many timeouts: a new connection would cost a slow backend more than the answer does. */
-const patience = 4;
+const patience = 10;
 const unauthorized = 401;
 const maxRefusalLength = 1_000;
 
@@ -110,12 +110,9 @@ export function startHealthCheck(options: HealthCheckOptions): () => void {
     const deadline = setInterval(() => setImmediate(overdue), options.timeoutMs);
     const overdue = () => {
       if (settled || stopped) return;
-      const unreachable: Health = {
-        state: 'unreachable',
-        reason: `no answer from /readyz within ${options.timeoutMs} ms`,
-      };
-      if (++timeouts < patience) return options.onResult(unreachable);
-      settle(unreachable);
+      const late: Health = { state: 'late', reason: `no answer from /readyz within ${options.timeoutMs} ms` };
+      if (++timeouts < patience) return options.onResult(late);
+      settle(late);
       call.destroy();
     };
     call.once('socket', (socket) => {

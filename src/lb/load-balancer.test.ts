@@ -26,6 +26,8 @@ interface Master {
   ready: boolean;
   /** It answers nothing any more, and holds on to its connections. */
   silent?: boolean;
+  /** It answers everything but health checks. */
+  holdsChecks?: boolean;
   lifeline?: Lifeline;
   /** Whom it calls masters. */
   tells?: KnownMasters;
@@ -59,7 +61,7 @@ describe('startLoadBalancer', () => {
     const server = createServer(
       { ...tlsOptions('master'), requestCert: true, rejectUnauthorized: true },
       (call, response) => {
-        if (master.silent) return;
+        if (master.silent || (master.holdsChecks && call.url === '/readyz')) return;
         if (master.lifeline) response.setHeader(lifelineHeader, master.lifeline.port);
         if (master.tells) response.setHeader(mastersHeader, formatMasters(master.tells));
         if (call.url === '/readyz') response.writeHead(master.ready ? 200 : 500).end();
@@ -251,6 +253,23 @@ describe('startLoadBalancer', () => {
     await expect.poll(() => healthy(balancer)).toEqual(['a']);
     expect(closed).toBe(false);
   });
+
+  it('keeps a master whose checks are late, and prefers it to one that is not ready', async () => {
+    const [unready, busy, quick] = await Promise.all(['unready', 'busy', 'quick'].map((name) => startMaster(name)));
+    unready!.ready = false;
+    const limits = { checkIntervalMs: 10, checkTimeoutMs: 200, unresponsiveMs: 3_600_000 };
+    const config = { listen: '127.0.0.1:0', backends: [unready!, busy!, quick!], tls: pki.files('admin'), ...limits };
+    const balancer = await startLoadBalancer(config, silentLogger);
+    cleanups.push(() => balancer.close());
+    await expect.poll(() => healthy(balancer), { timeout: patienceMs }).toEqual(['busy', 'quick']);
+    busy!.holdsChecks = true;
+    // The balancer has given one check up, and asks again on a new connection.
+    await new Promise((resolve) => busy!.server.once('connection', resolve));
+    expect(healthy(balancer)).toEqual(['busy', 'quick']);
+    await expect.poll(() => get(balancer, '/name'), { timeout: patienceMs }).toBe('quick');
+    await kill(quick!);
+    expect(await get(balancer, '/name')).toBe('busy');
+  }, 60_000);
 
   it('cuts the connections of a silent master once there is another to go to, and not before', async () => {
     const [silent, other] = await Promise.all([startMaster('silent'), startMaster('other')]);

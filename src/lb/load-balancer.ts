@@ -1,7 +1,9 @@
 /**
  * A TCP load balancer in front of the masters: it copies bytes and never looks into TLS. A backend that fails is ejected at once, by its
- * health check or by a refused connection, and then the next one is tried before the client sees anything. A connection is
- * cut only when its backend has not answered anything for `unresponsiveMs` and another one is ready, so that its client can go elsewhere.
+ * health check or by a refused connection, and then the next one is tried before the client sees anything.
+ *
+ * A backend whose check is late may be merely busy: new connections prefer the others, and it is ejected only when it has sent nothing for
+ * `unresponsiveMs`. Its connections are then cut, if another one is ready and was not silent itself meanwhile.
  */
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -53,6 +55,8 @@ interface Backend extends HostAndPort {
   /** Client sockets that this backend serves. */
   readonly clients: Set<Socket>;
   readonly silence: Silence;
+  /** When it had last been silent for half of `unresponsiveMs`. */
+  silentAtMs?: number;
   lifeline?: LifelineWatch;
   /** Why it was not ready last. */
   reason?: string;
@@ -171,6 +175,10 @@ export async function startLoadBalancer(
     backend.lifeline = new LifelineWatch(backend.host, port, () => ended(backend));
   }
 
+  function isHealthy({ name }: Backend): boolean {
+    return balancer.state().some((state) => state.name === name && state.healthy);
+  }
+
   function observe(backend: Backend, health: Health): void {
     if (news.heard(backend.name, health.state === 'ready' ? health.masters : undefined)) {
       logger.info({ masters: news.masters }, 'these are the masters now');
@@ -179,20 +187,27 @@ export async function startLoadBalancer(
       if (backends.get(backend.name) !== backend) return;
     }
     if (health.lifelinePort !== undefined) watch(backend, health.lifelinePort);
+    balancer.setSlow(backend.name, health.state === 'late');
     if (health.state === 'ready') {
       backend.silence.heard();
       if (balancer.setHealthy(backend.name, true)) logger.info({ backend: backend.name }, 'backend ready');
       firstReady.resolve();
       return;
     }
-    eject(backend, health.reason);
     if (health.state === 'unready') {
+      eject(backend, health.reason);
       backend.silence.heard();
       return;
     }
-    if (backend.silence.unanswered(performance.now()) < unresponsiveMs || backend.clients.size === 0) return;
+    const nowMs = performance.now();
+    const silentMs = backend.silence.unanswered(nowMs);
+    const isGone = silentMs >= unresponsiveMs;
+    if (silentMs >= unresponsiveMs / 2) backend.silentAtMs = nowMs;
+    if (isGone || health.state === 'unreachable' || !isHealthy(backend)) eject(backend, health.reason);
+    if (!isGone || backend.clients.size === 0) return;
     // With nowhere to go a client is better off waiting: a master that is only slow would have all of them back at once.
-    if (!balancer.state().some(({ healthy }) => healthy)) return;
+    const isSteady = (other: Backend) => isHealthy(other) && nowMs - (other.silentAtMs ?? -Infinity) >= unresponsiveMs;
+    if (![...backends.values()].some(isSteady)) return;
     logger.warn({ backend: backend.name, connections: backend.clients.size }, 'backend silent; connections closed');
     for (const client of backend.clients) client.resetAndDestroy();
   }
