@@ -8,12 +8,20 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { Logger } from '../logger.ts';
+import { listenWithAcceptors } from '../net/acceptors.ts';
 import { admission, admitClient, RefusalLog } from '../tls/admit-client.ts';
 import { notesProtocol } from '../tls/handshake-notes.ts';
 import type { ReloadingCertificates } from '../tls/reloading-certificates.ts';
 import { serverTls } from '../tls/server-policy.ts';
 
 const handshakeTimeoutMs = 10_000;
+/** At most this many TLS handshakes begin in one turn of the event loop. */
+const sockets = 16;
+/**
+ * Short, so that a client which gets in is served before it gives up. With a long queue, thousands of agents that connect
+ * at once would all time out in it, and the server would shake hands only with clients that have left.
+ */
+const backlog = 32 * sockets;
 
 export interface GrpcListenerOptions {
   readonly host: string;
@@ -64,19 +72,13 @@ export async function listenForGrpc(server: grpc.Server, options: GrpcListenerOp
     socket.destroy();
   });
   const forget = certificates.onChange((pems) => listener.setSecureContext({ ...pems, ...serverTls() }));
-  await new Promise<void>((resolve, reject) => {
-    listener.once('error', reject);
-    listener.listen({ host, port, backlog: 1_024 }, () => {
-      listener.off('error', reject);
-      resolve();
-    });
-  });
+  const acceptors = await listenWithAcceptors(listener, { host, port, sockets, backlog });
   return {
     port: (listener.address() as AddressInfo).port,
     accept: (socket) => void listener.emit('connection', socket),
     close() {
       forget();
-      listener.close();
+      for (const one of [listener, ...acceptors]) one.close();
     },
   };
 }

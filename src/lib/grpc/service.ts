@@ -152,9 +152,12 @@ export class GrpcClient<S extends DescService> {
   /** Resolves when the channel is connected. @throws Error when it is not within that time, with the reason where a certificate is it */
   ready(timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#client.waitForReady(Date.now() + timeoutMs, (error) =>
-        error ? this.#rejectWithReason(error, reject) : resolve(),
-      );
+      this.#client.waitForReady(Date.now() + timeoutMs, (error) => {
+        if (!error) resolve();
+        // Nothing has failed yet. Asking for a reason would cost a busy server another handshake.
+        else if (this.state === grpc.connectivityState.CONNECTING) reject(error);
+        else this.#rejectWithReason(error, reject);
+      });
     });
   }
 

@@ -5,9 +5,10 @@
 
 import { readFileSync } from 'node:fs';
 import type { Server as HttpServer } from 'node:http';
-import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket, type Server as TlsServer } from 'node:tls';
 import { createServer as createHttpServer } from '../http/node-http.ts';
+import { listenWithAcceptors } from '../net/acceptors.ts';
 import { admission, admitClient, RefusalLog } from '../tls/admit-client.ts';
 import { notesProtocol } from '../tls/handshake-notes.ts';
 import { serverTls } from '../tls/server-policy.ts';
@@ -63,6 +64,7 @@ interface Peer {
 const nobody: PeerIdentity = { commonName: '', organizations: [] };
 /** Time in which a client whose certificate is not accepted hears why. */
 const refusalMs = 2_000;
+const backlogPerSocket = 1_024;
 
 export class LeanServer {
   readonly #options: LeanServerOptions;
@@ -125,20 +127,9 @@ export class LeanServer {
 
   /** Resolves to the port. */
   async listen(host: string, port: number): Promise<number> {
-    const acceptors = port !== 0 && process.platform === 'linux' ? (this.#options.acceptors ?? 1) : 1;
-    const reusePort = acceptors > 1;
-    if (reusePort) {
-      // A port that others may share is not refused when it is taken, so that is found out first.
-      const probe = createServer();
-      await listening(probe, { host, port });
-      await new Promise((resolve) => probe.close(resolve));
-    }
-    await listening(this.#server, { host, port, reusePort });
-    for (let count = 1; count < acceptors; count++) {
-      const acceptor = createServer({ noDelay: true }, (socket) => this.#server.emit('connection', socket));
-      this.#acceptors.push(acceptor);
-      await listening(acceptor, { host, port, reusePort });
-    }
+    const sockets = this.#options.acceptors ?? 1;
+    const backlog = sockets * backlogPerSocket;
+    this.#acceptors.push(...(await listenWithAcceptors(this.#server, { host, port, sockets, backlog })));
     const { keepaliveTimeoutMs, idleTimeoutMs } = this.#limits;
     this.#timers.push(setInterval(() => this.#checkAlive(), keepaliveTimeoutMs).unref());
     if (Number.isFinite(idleTimeoutMs))
@@ -331,16 +322,6 @@ export class LeanServer {
 /** So that no client takes a 200 for an answer (gRPC's PROTOCOL-HTTP2). */
 function refuseHttp(exchange: HttpExchange): void {
   respond(exchange, 415, 'text/plain', 'this port speaks gRPC: calls have the content type application/grpc\n');
-}
-
-function listening(server: Server, options: ListenOptions): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ ...options, backlog: 1_024 }, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
 }
 
 function pemsOf(tls: NonNullable<LeanServerOptions['tls']>): TlsPems {

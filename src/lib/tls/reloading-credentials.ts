@@ -1,4 +1,5 @@
 /** What gRPC takes for certificates that are read again when their files change (reloading-certificates.ts). */
+import type { SecureContext } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import { explainWith } from '../grpc/service.ts';
 import type { ReloadingCertificates } from './reloading-certificates.ts';
@@ -17,5 +18,24 @@ export function reloadingClientCredentials(
     checkServerIdentity,
   });
   explainWith(credentials, () => certificates.current);
+  shareSecureContext(credentials as unknown as ProviderCredentials);
   return credentials;
+}
+
+/** Private parts of grpc-js. The updates are the same objects until the files change. */
+interface ProviderCredentials {
+  readonly latestCaUpdate: unknown;
+  readonly latestIdentityUpdate: unknown;
+  getLatestSecureContext(): SecureContext | null;
+}
+
+/** grpc-js parses key and certificates into a new context several times per connection, which costs as much as the handshake. */
+function shareSecureContext(credentials: ProviderCredentials): void {
+  const make = credentials.getLatestSecureContext.bind(credentials);
+  let last: { readonly ca: unknown; readonly identity: unknown; readonly context: SecureContext | null } | undefined;
+  credentials.getLatestSecureContext = () => {
+    const { latestCaUpdate: ca, latestIdentityUpdate: identity } = credentials;
+    if (!ca || !last?.context || last.ca !== ca || last.identity !== identity) last = { ca, identity, context: make() };
+    return last.context;
+  };
 }

@@ -1,0 +1,51 @@
+/**
+ * Listens with several sockets on one port. Node.js accepts one connection per socket and turn of the event loop, so a
+ * busy process with a single socket accepts only a few connections a second.
+ */
+import { createServer, type ListenOptions, type Server } from 'node:net';
+
+export interface AcceptorOptions {
+  readonly host: string;
+  /** With 0, and on systems other than Linux, there is only one socket. */
+  readonly port: number;
+  readonly sockets: number;
+  /** Connections that may wait in the kernel, shared among the sockets. Clients beyond it retransmit their SYN. */
+  readonly backlog: number;
+}
+
+/**
+ * Returns the further sockets, which hand their connections to `server`. The caller closes them with it.
+ *
+ * @throws Error when the address cannot be bound
+ */
+export async function listenWithAcceptors(server: Server, options: AcceptorOptions): Promise<Server[]> {
+  const { host, port } = options;
+  const sockets = port !== 0 && process.platform === 'linux' ? options.sockets : 1;
+  const reusePort = sockets > 1;
+  if (reusePort) {
+    // A port that others may share is not refused when it is taken, so that is found out first.
+    const probe = createServer((socket) => server.emit('connection', socket));
+    await listening(probe, { host, port });
+    probe.close();
+  }
+  const shared = { host, port, reusePort, backlog: Math.ceil(options.backlog / sockets) };
+  const acceptors = Array.from({ length: sockets - 1 }, () =>
+    createServer({ noDelay: true }, (socket) => server.emit('connection', socket)),
+  );
+  const all = [server, ...acceptors];
+  const results = await Promise.allSettled(all.map((one) => listening(one, shared)));
+  const failed = results.find((result) => result.status === 'rejected');
+  if (!failed) return acceptors;
+  for (const one of all) one.close();
+  throw failed.reason;
+}
+
+function listening(server: Server, options: ListenOptions): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
+    server.listen(options, () => {
+      server.off('error', reject);
+      resolve();
+    });
+  });
+}
