@@ -9,6 +9,8 @@ import type { DispatcherClient } from './master-channel.ts';
 import type { Masters } from './masters.ts';
 
 export const DEFAULT_HEARTBEAT_INTERVAL_MS = 1_000;
+/** A master that has answered no heartbeat for this long is silent. Stalls of the agent itself do not count. */
+export const SILENCE_MS = 6_000;
 
 /** The node's lease for volumes that move when it is lost: asked for with heartbeats. */
 export interface LeaseHolder {
@@ -19,6 +21,13 @@ export interface LeaseHolder {
   take(answer: LeaseAnswer): void;
   /** Whether the session's master knows of leases. */
   offered(areOffered: boolean): void;
+}
+
+export interface SilenceListener {
+  /** Called with every beat while the master is silent. */
+  silent(address: string): void;
+  /** The connection to the master was dead, and there is a new one. */
+  replaced(address: string): void;
 }
 
 type HeartbeatStream = ReturnType<typeof openStream>;
@@ -45,6 +54,10 @@ export class Heartbeats {
   readonly #reports = new WeakMap<HeartbeatStream, { readonly content: ContentReport; readonly images: ImageReport }>();
   /** When each master first answered on its present stream, and when it last did. */
   readonly #answeredMs = new Map<string, { readonly first: number; last: number }>();
+  /** For how long each stream has waited for an answer. Absent: it waits for none. */
+  readonly #unansweredMs = new WeakMap<HeartbeatStream, number>();
+  #beatMs = 0;
+  #listener: SilenceListener | undefined;
 
   /** `answers`: what registries have told this node. */
   constructor(
@@ -61,7 +74,8 @@ export class Heartbeats {
     this.#clock = clock;
   }
 
-  start(): void {
+  start(listener?: SilenceListener): void {
+    this.#listener = listener;
     this.#beat();
   }
 
@@ -75,6 +89,21 @@ export class Heartbeats {
     const answered = this.#answeredMs.get(address);
     const nowMs = this.#clock.monotonicMs();
     return answered && nowMs - answered.last <= 2 * this.#intervalMs ? nowMs - answered.first : 0;
+  }
+
+  /** The master has a connection, but has stopped answering: it is busy, frozen or cut off. */
+  isSilent(address: string): boolean {
+    return this.#waitedMs(address) >= SILENCE_MS;
+  }
+
+  /** Not the opposite of {@link isSilent}: masters that stall together do not reach that limit in the same beat. */
+  isAnswering(address: string): boolean {
+    return this.#answeredMs.has(address) && this.#waitedMs(address) < SILENCE_MS / 2;
+  }
+
+  #waitedMs(address: string): number {
+    const stream = this.#streams.get(address);
+    return (stream && this.#unansweredMs.get(stream)) ?? 0;
   }
 
   /** Neighbours that cannot be reached: told with every beat, and with one more now. */
@@ -104,17 +133,37 @@ export class Heartbeats {
   }
 
   #beat(): void {
+    const nowMs = this.#clock.monotonicMs();
+    const waitedMs = Math.min(nowMs - this.#beatMs, this.#intervalMs);
+    this.#beatMs = nowMs;
     let isAsked = false;
     for (const address of this.#masters.addresses) {
       const stream = this.#streams.get(address);
-      if (!stream) this.#connect(address);
+      if (!stream) {
+        this.#connect(address);
+        continue;
+      }
+      const unansweredMs = this.#unansweredMs.get(stream);
+      this.#unansweredMs.set(stream, unansweredMs === undefined ? 0 : unansweredMs + waitedMs);
+      if (this.isSilent(address)) void this.#onSilence(address, stream);
       // A master that takes nothing in is not fed more: its buffer would only grow.
-      else if (!stream.writableNeedDrain) {
+      if (!stream.writableNeedDrain) {
         stream.write(this.#message(stream, !isAsked));
         isAsked = this.#lease?.isFresh(this.#intervalMs) === true;
       }
     }
     this.#cancelTimer = this.#clock.setTimer(this.#intervalMs, () => this.#beat());
+  }
+
+  async #onSilence(address: string, stream: HeartbeatStream): Promise<void> {
+    this.#listener?.silent(address);
+    const isSilent = () => this.#streams.get(address) === stream && this.isSilent(address);
+    if (!(await this.#masters.replace(address, isSilent)) || this.#stopped) return;
+    this.#streams.delete(address);
+    this.#answeredMs.delete(address);
+    stream.cancel();
+    this.#connect(address);
+    this.#listener?.replaced(address);
   }
 
   #message(stream: HeartbeatStream, asksForLease: boolean) {
@@ -154,6 +203,7 @@ export class Heartbeats {
     stream.on('error', forget);
     stream.on('end', forget);
     stream.on('data', ({ volumeLease }: HeartbeatResponse) => {
+      this.#unansweredMs.delete(stream);
       if (volumeLease) this.#lease?.take({ ...volumeLease, askedMs: Number(volumeLease.askedMs) });
       const nowMs = this.#clock.monotonicMs();
       this.#answeredMs.set(address, { first: this.#answeredMs.get(address)?.first ?? nowMs, last: nowMs });

@@ -2,15 +2,12 @@
  * The connection to one master. When there is none, a plain TCP connection is tried first and given up soon, and only then a channel is
  * made, always a new one: a channel that began to connect while the network was cut would wait for its next SYN long after the
  * network is back. A master that is merely slow has more time for its part.
- *
- * Many hollow nodes are one process, and all begin at the same moment. If all shook hands at once all would be late, give up and begin again: so only some
- * do at a time, and giving up costs nothing before it is one's turn.
  */
 import * as grpc from '@grpc/grpc-js';
 import { DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
-import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { GrpcClient } from '../../lib/grpc/service.ts';
+import { handshakesWith } from './handshake-queue.ts';
 import { reach } from './reach.ts';
 
 export type DispatcherClient = GrpcClient<typeof DispatcherService>;
@@ -18,17 +15,21 @@ export type DispatcherClient = GrpcClient<typeof DispatcherService>;
 /** One SYN may be lost: the second goes out after 1 s. */
 export const REACH_TIMEOUT_MS = 2_000;
 const HANDSHAKE_TIMEOUT_MS = 5_000;
-const HANDSHAKES_AT_ONCE = 40;
-/** Of all nodes in this process, by the master's address. */
-const handshakes = new Map<string, Semaphore>();
+/** A handshake that is still under way is given this long before it is started again. */
+const MAX_HANDSHAKE_MS = 15_000;
 
-/** Finds a master that vanished without a word within about 8 s. */
+/** Keepalive only removes dead connections in the end. Heartbeats notice sooner, and do not drop a busy master. */
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
-  'grpc.keepalive_time_ms': 5_000,
-  'grpc.keepalive_timeout_ms': 3_000,
+  'grpc.keepalive_time_ms': 30_000,
+  'grpc.keepalive_timeout_ms': 30_000,
   'grpc.max_receive_message_length': 64 * 1024 * 1024,
   'grpc.use_local_subchannel_pool': 1,
 };
+
+interface PendingClient {
+  readonly client: DispatcherClient;
+  readonly sinceMs: number;
+}
 
 export class MasterChannel {
   readonly #address: string;
@@ -36,7 +37,10 @@ export class MasterChannel {
   readonly #clock: Clock;
   readonly #abort = new AbortController();
   #client: DispatcherClient | undefined;
+  /** The latest client that has not become ready yet. */
+  #pending: PendingClient | undefined;
   #attempt: Promise<DispatcherClient> | undefined;
+  #isReplacing = false;
 
   constructor(address: string, credentials: grpc.ChannelCredentials, clock: Clock) {
     this.#address = address;
@@ -45,11 +49,28 @@ export class MasterChannel {
   }
 
   /** A client that is connected. Calls that come together share one attempt. @throws Error when the master cannot be reached */
-  connect(): Promise<DispatcherClient> {
-    this.#attempt ??= this.#connect().finally(() => {
-      this.#attempt = undefined;
-    });
-    return this.#attempt;
+  async connect(): Promise<DispatcherClient> {
+    if (this.#client?.state === grpc.connectivityState.READY) return this.#client;
+    return this.#adopt(await this.#dial());
+  }
+
+  /**
+   * For a connection that has fallen silent. It stays in use until a second one is ready while the first is still silent,
+   * which shows that the fault is the connection's and not a busy master's. Resolves with whether it was replaced.
+   */
+  async replace(isSilent: () => boolean): Promise<boolean> {
+    if (this.#isReplacing) return false;
+    this.#isReplacing = true;
+    // If the master cannot be reached, the caller asks again.
+    const client = await this.#dial().catch(() => undefined);
+    this.#isReplacing = false;
+    if (!client) return false;
+    // Even if the old one has answered meanwhile: a caller of `connect` may share this attempt.
+    const isNeeded = this.#client?.state !== grpc.connectivityState.READY;
+    const isReplaced = isSilent();
+    if (isReplaced || isNeeded) this.#adopt(client);
+    else if (client !== this.#client) client.close();
+    return isReplaced;
   }
 
   /** The master takes no notice of what comes through this client: the next one gets a connection of its own. */
@@ -62,33 +83,47 @@ export class MasterChannel {
   close(): void {
     this.#abort.abort();
     this.#client?.close();
+    this.#pending?.client.close();
     this.#client = undefined;
+    this.#pending = undefined;
   }
 
-  async #connect(): Promise<DispatcherClient> {
-    if (this.#client?.state === grpc.connectivityState.READY) return this.#client;
-    const address = this.#address;
-    const turns = handshakes.get(address) ?? new Semaphore(HANDSHAKES_AT_ONCE);
-    handshakes.set(address, turns);
-    const patience = new AbortController();
-    const cancel = this.#clock.setTimer(HANDSHAKE_TIMEOUT_MS, () =>
-      patience.abort(new Error(`too many nodes of this process are connecting to ${address}`)),
-    );
-    const signal = AbortSignal.any([this.#abort.signal, patience.signal]);
-    return turns.run(() => {
-      cancel();
-      return this.#shakeHands();
-    }, signal);
+  #adopt(client: DispatcherClient): DispatcherClient {
+    if (this.#client !== client) this.#client?.close();
+    this.#client = client;
+    return client;
+  }
+
+  #dial(): Promise<DispatcherClient> {
+    this.#attempt ??= handshakesWith(this.#address)
+      .run(() => this.#shakeHands(), this.#clock, this.#abort.signal)
+      .finally(() => {
+        this.#attempt = undefined;
+      });
+    return this.#attempt;
   }
 
   async #shakeHands(): Promise<DispatcherClient> {
     const { signal } = this.#abort;
-    await reach(this.#address, REACH_TIMEOUT_MS, this.#clock, signal);
-    signal.throwIfAborted();
-    this.#client?.close();
-    const client = new GrpcClient(DispatcherService, this.#address, this.#credentials, CHANNEL_OPTIONS);
-    this.#client = client;
+    if (!this.#pending || !this.#isPromising(this.#pending)) {
+      this.#pending?.client.close();
+      this.#pending = undefined;
+      await reach(this.#address, REACH_TIMEOUT_MS, this.#clock, signal);
+      signal.throwIfAborted();
+      const client = new GrpcClient(DispatcherService, this.#address, this.#credentials, CHANNEL_OPTIONS);
+      this.#pending = { client, sinceMs: this.#clock.monotonicMs() };
+    }
+    const { client } = this.#pending;
     await client.ready(HANDSHAKE_TIMEOUT_MS);
+    signal.throwIfAborted();
+    this.#pending = undefined;
     return client;
+  }
+
+  /** Starting again would put this node at the end of a busy master's queue. */
+  #isPromising({ client, sinceMs }: PendingClient): boolean {
+    const { READY, CONNECTING } = grpc.connectivityState;
+    const isYoung = this.#clock.monotonicMs() - sinceMs < MAX_HANDSHAKE_MS;
+    return client.state === READY || (client.state === CONNECTING && isYoung);
   }
 }

@@ -46,6 +46,11 @@ export class Masters {
     return channel.connect();
   }
 
+  /** See {@link MasterChannel.replace}. */
+  async replace(address: string, isSilent: () => boolean): Promise<boolean> {
+    return (await this.#channels.get(address)?.replace(isSilent)) ?? false;
+  }
+
   /** See {@link MasterChannel.distrust}. */
   distrust(address: string, client: DispatcherClient): void {
     this.#channels.get(address)?.distrust(client);

@@ -329,7 +329,8 @@ describe('Session', () => {
     session.start();
     // One to see whether it answers, one for the session.
     await silent.connected(2);
-    clock.advance(6_000);
+    // Longer than a handshake is given.
+    clock.advance(16_000);
     await lost.promise;
     clock.advance(1_000);
     await silent.connected(4);

@@ -29,6 +29,7 @@ import { MasterList, masterOrder } from './master-list.ts';
 import { Masters } from './masters.ts';
 import { createNodeApi, type NodeApi, refusalOf } from './node-api.ts';
 import { type Batch, MAX_BATCH_UPDATES, Outbox, type StatusUpdateInit } from './outbox.ts';
+import { Patience } from './patience.ts';
 import type { RevocationList } from './revocation-list.ts';
 import type { WantedChange, WantedSet } from './wanted-set.ts';
 
@@ -107,6 +108,11 @@ export class Session {
   readonly #masters: Masters;
   /** The master that the session is with, or was. */
   #address = '';
+  /** The master of the open stream, which may not have sent its Welcome yet. */
+  #streamAddress = '';
+  readonly #welcomePatience = new Patience(WELCOME_TIMEOUT_MS);
+  readonly #ackPatience = new Patience(ACK_TIMEOUT_MS);
+  #watchedSinceMs = 0;
   readonly #heartbeats: Heartbeats;
   readonly #outbox = new Outbox();
   /** Who waits until a master has kept the node's status: that which is yet to be sent, and that under way. */
@@ -157,7 +163,14 @@ export class Session {
   }
 
   start(): void {
-    this.#heartbeats.start();
+    const leave = (address: string) => {
+      if (address === this.#streamAddress) this.#stream?.cancel();
+    };
+    this.#heartbeats.start({
+      // If no other master answers, all may be busy, and waiting costs them less than a new session.
+      silent: (address) => this.#shouldAvoid(address) && leave(address),
+      replaced: leave,
+    });
     this.#connect();
   }
 
@@ -252,7 +265,8 @@ export class Session {
   /** Whichever master answers first in the order of this node. */
   async #askAny<T>(ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T>): Promise<T> {
     let failure: unknown = new Error('no master is known');
-    for (const address of this.#masters.addresses) {
+    const isLast = (address: string) => Number(this.#heartbeats.isSilent(address));
+    for (const address of this.#masters.addresses.toSorted((a, b) => isLast(a) - isLast(b))) {
       const startedMs = performance.now();
       try {
         const client = await this.#masters.connect(address);
@@ -331,12 +345,19 @@ export class Session {
   #send(sequence: bigint, updates: readonly StatusUpdateInit[]): void {
     this.#stream?.write({ message: { case: 'statuses', value: { sequence, updates: [...updates] } } });
     this.#sentMs = performance.now();
-    this.#watch(ACK_TIMEOUT_MS, 'no acknowledgement');
+    this.#watch(this.#ackPatience, 'no acknowledgement');
+  }
+
+  #shouldAvoid(address: string): boolean {
+    const heartbeats = this.#heartbeats;
+    return heartbeats.isSilent(address) && this.#masters.addresses.some((other) => heartbeats.isAnswering(other));
   }
 
   #connect(): void {
     const { addresses } = this.#masters;
-    const address = addresses[this.#attempt++ % addresses.length];
+    const next = () => addresses[this.#attempt++ % addresses.length];
+    let address = next();
+    while (address !== undefined && this.#shouldAvoid(address)) address = next();
     if (this.#stopped || address === undefined) return;
     this.#connectingSinceMs = this.#options.clock.monotonicMs();
     this.#masters.connect(address).then(
@@ -349,6 +370,7 @@ export class Session {
     if (this.#stopped) return;
     const stream = openStream(client);
     this.#stream = stream;
+    this.#streamAddress = address;
     this.#isWelcome = false;
     this.#distrust = () => this.#masters.distrust(address, client);
     const end = (reason: unknown) => {
@@ -374,7 +396,7 @@ export class Session {
       projectsCertificates: true,
     };
     stream.write({ message: { case: 'hello', value: hello } });
-    this.#watch(WELCOME_TIMEOUT_MS, 'no welcome');
+    this.#watch(this.#welcomePatience, 'no welcome');
   }
 
   #receive({ message }: SessionResponse, address: string): void {
@@ -394,7 +416,7 @@ export class Session {
   #welcome(welcome: Welcome, address: string): void {
     const { logger, wanted } = this.#options;
     logger.info({ master: welcome.master || address, full: welcome.full }, 'session with a master');
-    this.#cancelWatchdog?.();
+    this.#answered(this.#welcomePatience);
     this.#isWelcome = true;
     this.#address = address;
     this.#failures = 0;
@@ -439,7 +461,7 @@ export class Session {
     const batch = this.#outbox.acknowledge(ack.sequence);
     if (!batch) return;
     countCall({ host: this.#address, method: 'PATCH', code: '200', startedMs: this.#sentMs });
-    this.#cancelWatchdog?.();
+    this.#answered(this.#ackPatience);
     if (ack.restMs > 0n) this.#rest.disturb(Number(ack.restMs));
     for (const { index, reason, message } of ack.refusals) {
       const update = batch.updates[index];
@@ -457,15 +479,34 @@ export class Session {
     this.#flush();
   }
 
-  #watch(timeoutMs: number, what: string): void {
+  #watch(patience: Patience, what: string): void {
     this.#cancelWatchdog?.();
+    const { clock, logger } = this.#options;
+    const { timeoutMs } = patience;
     const stream = this.#stream;
-    this.#cancelWatchdog = this.#options.clock.setTimer(timeoutMs, () => {
+    const giveUp = () => {
       if (this.#stream !== stream) return;
-      this.#options.logger.warn({ timeoutMs }, `${what} from the master`);
-      this.#distrust?.();
+      logger.warn({ timeoutMs }, `${what} from the master`);
+      patience.expired();
+      // A master that answers heartbeats has a good connection, and another handshake would only add to its load.
+      if (!this.#heartbeats.isAnswering(this.#streamAddress)) this.#distrust?.();
       stream?.cancel();
+    };
+    let lastLook: NodeJS.Immediate | undefined;
+    // An answer that arrived while this process stalled is read before the immediate.
+    const cancelTimer = clock.setTimer(timeoutMs, () => {
+      lastLook = setImmediate(giveUp);
     });
+    this.#watchedSinceMs = clock.monotonicMs();
+    this.#cancelWatchdog = () => {
+      cancelTimer();
+      clearImmediate(lastLook);
+    };
+  }
+
+  #answered(patience: Patience): void {
+    this.#cancelWatchdog?.();
+    patience.answered(this.#options.clock.monotonicMs() - this.#watchedSinceMs);
   }
 
   #lost(address: string, reason: unknown): void {

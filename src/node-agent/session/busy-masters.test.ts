@@ -1,0 +1,145 @@
+/** How a session treats masters that stall, and connections that die without a word. Time passes only when a test says so. */
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import * as grpc from '@grpc/grpc-js';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { ManualClock } from '../../lib/clock.ts';
+import { splitTarget } from '../../lib/lean-grpc/client-stream.ts';
+import { silentLogger } from '../../lib/logger.ts';
+import { ownHost } from '../../lib/testing/own-host.ts';
+import { FakeDispatcher } from '../testing/fake-dispatcher.ts';
+import { testPod } from '../testing/pods.ts';
+import { SILENCE_MS } from './heartbeats.ts';
+import { masterOrder } from './master-list.ts';
+import { Session } from './session.ts';
+import { WantedSet } from './wanted-set.ts';
+
+/** As the fake's Welcome says. */
+const beatMs = 50;
+const timeout = 60_000;
+const turn = () => new Promise(setImmediate);
+
+/** A master behind a link that can stall or lose its connections. */
+class Master {
+  readonly dispatcher = new FakeDispatcher();
+  address = '';
+  connections = 0;
+  readonly #sockets: Socket[] = [];
+  #isStalled = false;
+
+  async start(): Promise<this> {
+    await this.dispatcher.start();
+    const server = createServer((client) => {
+      this.connections++;
+      const upstream = connect(splitTarget(this.dispatcher.address));
+      for (const [from, to] of [
+        [client, upstream],
+        [upstream, client],
+      ] as const) {
+        from.setNoDelay().on('error', () => undefined);
+        from.on('data', (chunk) => to.write(chunk)).on('close', () => to.destroy());
+        if (this.#isStalled) from.pause();
+        this.#sockets.push(from);
+      }
+    });
+    await new Promise<void>((resolve) => server.listen(0, ownHost, resolve));
+    this.address = `${ownHost}:${(server.address() as AddressInfo).port}`;
+    onTestFinished(() => {
+      server.close();
+      this.dispatcher.stop();
+    });
+    return this;
+  }
+
+  /** The present connections pass nothing on any more. New ones work. */
+  loseConnections(): void {
+    for (const socket of this.#sockets) socket.pause();
+  }
+
+  stall(): void {
+    this.#isStalled = true;
+    this.loseConnections();
+  }
+
+  resume(): void {
+    this.#isStalled = false;
+    for (const socket of this.#sockets) socket.resume();
+  }
+}
+
+async function start(count: number) {
+  const started = await Promise.all(Array.from({ length: count }, () => new Master().start()));
+  const order = masterOrder(
+    started.map(({ address }) => address),
+    'node-1',
+  );
+  const masters = order.map((address) => started.find((master) => master.address === address)!);
+  const clock = new ManualClock();
+  const warnings: unknown[] = [];
+  const session = new Session({
+    nodeName: 'node-1',
+    masters: order,
+    credentials: grpc.credentials.createInsecure(),
+    wanted: new WantedSet(),
+    clock,
+    logger: Object.assign(Object.create(silentLogger), { warn: (fields: unknown) => warnings.push(fields) }),
+    random: () => 0,
+    node: () => ({}),
+    podStatuses: () => [],
+    onChanges: () => undefined,
+  });
+  onTestFinished(() => session.stop());
+  session.start();
+  await vi.waitUntil(() => session.connected && masters.every(({ dispatcher }) => dispatcher.heartbeats > 0), timeout);
+  const pass = async (durationMs: number) => {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += beatMs) {
+      clock.advance(beatMs);
+      await turn();
+    }
+  };
+  const passUntil = async (check: () => boolean) => {
+    while (!check()) await pass(beatMs);
+  };
+  await pass(2_000);
+  const hellos = () => masters.map(({ dispatcher }) => dispatcher.hellos.length);
+  return { masters, session, warnings, pass, passUntil, hellos };
+}
+
+it('stays where it is while all masters stall', { timeout }, async () => {
+  const { masters, session, pass, hellos } = await start(2);
+  for (const master of masters) master.stall();
+  await pass(3 * SILENCE_MS);
+  for (const master of masters) master.resume();
+  session.sendPodStatus(testPod(), { phase: 'Running' });
+  const { dispatcher } = masters[0]!;
+  await dispatcher.until(() => dispatcher.podStatus('web') !== undefined);
+  expect(hellos()).toEqual([1, 0]);
+});
+
+it('leaves a silent master for one that answers', { timeout }, async () => {
+  const { masters, pass, hellos } = await start(2);
+  masters[0]!.stall();
+  await pass(SILENCE_MS - 1_000);
+  expect(hellos()).toEqual([1, 0]);
+  await pass(2_000);
+  await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
+});
+
+it('replaces a dead connection to a master that can be reached', { timeout }, async () => {
+  const { masters, passUntil, hellos } = await start(1);
+  const { dispatcher } = masters[0]!;
+  masters[0]!.loseConnections();
+  await passUntil(() => hellos()[0] === 2);
+  const before = dispatcher.heartbeats;
+  await passUntil(() => dispatcher.heartbeats > before + 2);
+});
+
+it('waits longer and longer for a slow store, on the same connection', { timeout }, async () => {
+  const { masters, session, warnings, passUntil } = await start(1);
+  const master = masters[0]!;
+  const { connections } = master;
+  master.dispatcher.acknowledges = false;
+  session.sendPodStatus(testPod(), { phase: 'Running' });
+  await passUntil(() => warnings.length === 4);
+  expect(warnings).toEqual([10_000, 20_000, 40_000, 40_000].map((timeoutMs) => ({ timeoutMs })));
+  expect(master.connections).toBe(connections);
+});
