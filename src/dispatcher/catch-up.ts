@@ -7,9 +7,9 @@ import type { Pod } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { AssignmentSource } from './assignment-source.ts';
+import { maxCatchUpPods } from './limits.ts';
 import { type RetryOptions, retry } from './retry.ts';
 
-const pageSize = 5_000;
 /** More is not looked at: reading all pods for every agent that comes would keep a master busy for long. */
 const onlyRevision = (revision: number) => ({
   apiVersion: 'v1',
@@ -22,7 +22,7 @@ export class CatchUp {
   readonly #source: AssignmentSource;
   readonly #options: RetryOptions;
   /** A read that has not begun yet: whoever joins it sees everything that was committed when it joined. */
-  #next: Promise<number> | undefined;
+  #next: Promise<void> | undefined;
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(client: ApiClient, source: AssignmentSource, options: RetryOptions) {
@@ -39,26 +39,25 @@ export class CatchUp {
         this.#next = undefined;
         return retry(this.#options, () => this.#latestPodRevision());
       });
-      this.#next = read;
+      this.#next = read.then((revision) => this.#source.podsReached(revision, this.#options.signal));
       // A failed read is told to those who wait for it; it must not fail the one after it.
       this.#running = read.catch(() => undefined);
     }
-    await this.#source.podsReached(await this.#next, signal);
+    await this.#next;
   }
 
   async #latestPodRevision(): Promise<number> {
-    let latest = 0;
-    let next: string | undefined;
-    do {
-      const page = await this.#client.list<Pod>(resources.pods, {
-        limit: pageSize,
-        continue: next,
-        known: onlyRevision,
-        signal: this.#options.signal,
-      });
-      for (const pod of page.items) latest = Math.max(latest, Number(pod.metadata?.resourceVersion ?? 0));
-      next = page.continue;
-    } while (next);
-    return latest;
+    const {
+      items,
+      resourceVersion,
+      continue: more,
+    } = await this.#client.list<Pod>(resources.pods, {
+      limit: maxCatchUpPods,
+      known: onlyRevision,
+      signal: this.#options.signal,
+    });
+    // The watch reaches the revision of the whole store with its next bookmark, which a small cluster need not wait for.
+    if (more) return Number(resourceVersion);
+    return Math.max(0, ...items.map(({ metadata }) => Number(metadata?.resourceVersion ?? 0)));
   }
 }

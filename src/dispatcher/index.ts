@@ -153,7 +153,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     for (const stream of [...all, ...networkStreams]) stream.fail(new DispatchError(status.UNAVAILABLE, why));
   };
   const onIsolated = (): void => closeAll('this master is cut off from the others');
-  void watchIsolation({ client: systemClient, clock, logger, signal, onIsolated });
+  void watchIsolation({ client: systemClient, clock, logger, signal, isBusy: options.isBusy, onIsolated });
   repeat(clock, leaseRenewIntervalMs, signal, () => void leases.renewAll([...byNode.keys()]));
   repeat(clock, progressIntervalMs, signal, () => {
     for (const stream of [...byNode.values(), ...networkStreams]) stream.progress();

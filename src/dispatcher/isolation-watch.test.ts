@@ -4,7 +4,7 @@ import { FakeApiClient } from '../client/testing/fake-api-client.ts';
 import { ManualClock } from '../lib/clock.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { watchIsolation } from './isolation-watch.ts';
-import { isolationMs, isolationProbeMs } from './limits.ts';
+import { busyIsolationMs, isolationMs, isolationProbeMs } from './limits.ts';
 
 it('a master is isolated when no linearizable read has succeeded for long enough, and again only after one has', async () => {
   const client = new FakeApiClient();
@@ -44,4 +44,42 @@ it('a master is isolated when no linearizable read has succeeded for long enough
   clock.advance(3 * isolationMs);
   expect(isolated).toBe(2);
   void watching;
+});
+
+/** Reads never answer. Each step fires the pending timers once, as a turn of the event loop does. */
+async function stepsUntilIsolated(stepMs: number, isBusy: boolean): Promise<number> {
+  const client = new FakeApiClient();
+  client.intercept = () => new Promise(() => undefined);
+  let nowMs = 0;
+  let timers: { atMs: number; callback: () => void }[] = [];
+  const clock = {
+    nowMs: () => nowMs,
+    monotonicMs: () => nowMs,
+    setTimer(delayMs: number, callback: () => void) {
+      timers.push({ atMs: nowMs + delayMs, callback });
+      return () => undefined;
+    },
+  };
+  let isIsolated = false;
+  const onIsolated = () => {
+    isIsolated = true;
+  };
+  const { signal } = new AbortController();
+  void watchIsolation({ client, clock, logger: silentLogger, signal, isBusy: () => isBusy, onIsolated });
+  let steps = 0;
+  for (; !isIsolated; steps++) {
+    nowMs += stepMs;
+    const due = timers.filter(({ atMs }) => atMs <= nowMs);
+    timers = timers.filter(({ atMs }) => atMs > nowMs);
+    for (const { callback } of due) callback();
+  }
+  return steps;
+}
+
+it('a master does not take its own stall for isolation', async () => {
+  expect(await stepsUntilIsolated(10 * isolationMs, false)).toBe(isolationMs / isolationProbeMs);
+});
+
+it('a busy master waits longer for a slow read, but not for ever', async () => {
+  expect(await stepsUntilIsolated(isolationProbeMs, true)).toBe(busyIsolationMs / isolationProbeMs);
 });

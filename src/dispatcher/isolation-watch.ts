@@ -7,25 +7,33 @@ import { delay } from '../client/backoff.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { isolationMs, isolationProbeMs } from './limits.ts';
+import { busyIsolationMs, isolationMs, isolationProbeMs } from './limits.ts';
 
 export interface IsolationWatchOptions {
   readonly client: ApiClient;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  /** Default: never. */
+  readonly isBusy?: (() => boolean) | undefined;
   /** No read has succeeded for {@link isolationMs}. Called once per time of isolation. */
   onIsolated(): void;
 }
 
 /** Runs until the signal aborts. Never rejects. */
 export async function watchIsolation(options: IsolationWatchOptions): Promise<void> {
-  const { client, clock, logger, signal, onIsolated } = options;
+  const { client, clock, logger, signal, isBusy, onIsolated } = options;
   let cancel = (): void => undefined;
-  const arm = (): void => {
+  // Counted in steps, so that a stall of this process counts as one of them however long it was.
+  const arm = (waitedMs = 0): void => {
     cancel();
-    cancel = clock.setTimer(isolationMs, () => {
-      logger.warn({ isolationMs }, 'no majority of the masters can be reached: the agents are sent to others');
+    cancel = clock.setTimer(isolationProbeMs, () => {
+      const failingMs = waitedMs + isolationProbeMs;
+      if (failingMs < (isBusy?.() ? busyIsolationMs : isolationMs)) return arm(failingMs);
+      logger.warn(
+        { isolationMs: failingMs },
+        'no majority of the masters can be reached: the agents are sent to others',
+      );
       onIsolated();
     });
   };

@@ -31,6 +31,10 @@ export const maxSessions = 12_000;
 export const busyRestMs = 3_000;
 /** A busy master writes the statuses of all its agents together, so often: they share rounds of consensus. */
 export const busyPaceMs = 100;
+/** What the start of a session counts for in the turn queue, in objects. */
+export const sessionStartCost = 8;
+/** With more pods than this, a new session waits for a bookmark of their watch instead of reading them all. */
+export const maxCatchUpPods = 1_000;
 /** Updates in one batch of statuses. */
 export const maxBatchUpdates = 5_000;
 /**
@@ -43,8 +47,11 @@ export const progressIntervalMs = 10_000;
 /** As the kubelet does: Leases are renewed this often and hold four times as long. */
 export const leaseRenewIntervalMs = 10_000;
 export const leaseDurationSeconds = 40;
-/** A master that cannot read linearizably for this long sends its agents away; and how often it tries. */
+/** A master that cannot read linearizably for this long sends its agents away. */
 export const isolationMs = 6_000;
+/** The same for a busy master: its reads may be merely slow, and its agents would add to the load of the others. */
+export const busyIsolationMs = 3 * isolationMs;
+/** How often it tries to read. */
 export const isolationProbeMs = 1_000;
 /** Delay before a write that failed for now is tried again: doubled from the first to the last. */
 export const retryBaseMs = 50;

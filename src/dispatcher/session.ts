@@ -14,6 +14,7 @@ import type {
   StatusBatch,
 } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Throttle } from '../lib/async/throttle.ts';
+import { turnQueue } from '../lib/async/turn-queue.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { RevokedIdentity } from '../lib/cluster-protocol/revoked-identity.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -21,7 +22,7 @@ import { AssignmentSender } from './assignment-sender.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import type { CatchUp } from './catch-up.ts';
 import { DispatchError, toServiceError } from './dispatch-error.ts';
-import { busyRestMs, heartbeatIntervalMs, helloTimeoutMs, maxBatchUpdates } from './limits.ts';
+import { busyRestMs, heartbeatIntervalMs, helloTimeoutMs, maxBatchUpdates, sessionStartCost } from './limits.ts';
 import { NodeStatusKeeper } from './node-status-keeper.ts';
 import { StatusWriter } from './status-writer.ts';
 import { writeToStream } from './write-to-stream.ts';
@@ -181,10 +182,15 @@ export class Session {
       source.subscribe(nodeName, (item) => this.#sender.touch(item)),
       source.subscribeNode(nodeName, () => this.#nodeStatus.check()),
     ];
+    // Thousands of agents may come at once. One that gives up while it waits costs nothing more.
+    await turnQueue.enter('hellos', sessionStartCost);
+    if (signal.aborted) return;
     await Promise.all([this.#nodeStatus.register(node), catchUp.wait(signal)]);
     if (signal.aborted) return;
     const revision = Number(hello.resumeRevision);
     if (revision > 0) await source.heardOf(revision, signal);
+    // Sessions that shared a catch-up get here together.
+    await turnQueue.enter('welcomes', sessionStartCost);
     if (signal.aborted) return;
     const resumed = revision > 0 ? source.touchedSince(nodeName, revision) : undefined;
     const full = resumed === undefined;
@@ -211,6 +217,9 @@ export class Session {
       );
     this.#options.onSeen();
     if (this.#options.isBusy()) await this.#options.pace.turn();
+    await turnQueue.enter('statuses', batch.updates.length);
+    // The agent sends the batch again in its next session. Written from here, it could replace a newer status.
+    if (this.#abort.signal.aborted) return;
     const refusals = await this.#writer.write(batch);
     const restMs = BigInt(this.#options.isBusy() ? busyRestMs : 0);
     await this.#send({ message: { case: 'ack', value: { sequence: batch.sequence, refusals, restMs } } });

@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest';
+import { TurnQueue } from './turn-queue.ts';
+
+/** Each piece of work takes 1 ms, after some awaits. Returns what was done in each turn of the event loop. */
+async function run(...names: string[]): Promise<string[][]> {
+  let nowMs = 0;
+  const queue = new TurnQueue(() => nowMs);
+  const turns: string[][] = [[]];
+  for (const name of names)
+    void (async () => {
+      await queue.enter(name.split('-')[0]!);
+      for (let step = 0; step < 5; step++) await undefined;
+      nowMs++;
+      turns.at(-1)!.push(name);
+    })();
+  while (turns.flat().length < names.length) {
+    await new Promise(setImmediate);
+    turns.push([]);
+  }
+  return turns;
+}
+
+const many = (flow: string, count: number) => Array.from({ length: count }, (_, index) => `${flow}-${index}`);
+
+it('lets a few callers go on at once, in every turn', async () => {
+  const queue = new TurnQueue();
+  for (let turn = 0; turn < 5; turn++) {
+    expect(many('a', 20).map(() => queue.enter('a'))).toEqual(Array(20).fill(undefined));
+    await new Promise(setImmediate);
+  }
+});
+
+it('counts a costly caller for many', () => {
+  const queue = new TurnQueue();
+  expect(queue.enter('a', 500)).toBeUndefined();
+  expect(queue.enter('a')).toBeInstanceOf(Promise);
+});
+
+it('spreads a burst over turns by the time that it takes, in order', async () => {
+  const turns = await run(...many('a', 1_000));
+  expect(turns.flat()).toEqual(many('a', 1_000));
+  expect(turns.slice(0, 4).map(({ length }) => length)).toEqual([32 + 16, 10, 10, 10]);
+});
+
+it('does not keep a flow waiting behind the backlog of another', async () => {
+  const [first] = await run(...many('nodes', 1_000), 'user-0');
+  expect(first).toContain('user-0');
+});
