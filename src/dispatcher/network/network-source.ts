@@ -1,6 +1,7 @@
 /**
  * What every node has to know of the cluster's network, kept by one watch per resource however many agents listen. Nodes all see the
- * same, so there is one log of what changed. What an agent is told twice, or late, does no harm: it keeps the newer state of an object.
+ * same except for pods (`pod-scope.ts`), and there is one log of what changed. What an agent is told twice, or late, does no harm: it
+ * keeps the newer state of an object.
  */
 import type { Namespace, Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -11,9 +12,11 @@ import { Informer } from '../../client/informer.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { podDigest } from '../../network/pod-digest.ts';
 import { type Item, itemOf, type NetworkResource, parseItem } from '../items.ts';
 import { maxTouchedNetwork } from '../limits.ts';
 import { TouchedLog } from '../touched-log.ts';
+import { PodScope } from './pod-scope.ts';
 import {
   hasAddress,
   sameSlim,
@@ -42,7 +45,13 @@ export class NetworkSource {
   /** In the order in which a full set is told: namespaces before policies, Services before their endpoints. */
   readonly #informers = new Map<NetworkResource, Informer<TypedObject>>();
   readonly #touched = new TouchedLog(maxTouchedNetwork);
+  /** Of agents that want all pods. */
   readonly #listeners = new Set<NetworkListener>();
+  /** By node. */
+  readonly #scopedListeners = new Map<string, Set<NetworkListener>>();
+  readonly #scope = new PodScope((node, items) => {
+    for (const listener of this.#scopedListeners.get(node) ?? []) for (const item of items) listener(item);
+  });
   readonly #encoded = new WeakMap<TypedObject, Uint8Array>();
   readonly #listing: Set<Informer<TypedObject>>;
   #completeAfter = 0;
@@ -77,9 +86,17 @@ export class NetworkSource {
     return Math.min(...[...this.#informers.values()].map((informer) => informer.revision));
   }
 
-  subscribe(listener: NetworkListener): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+  /** With `node`, here and below, pods are limited to that node's scope. */
+  subscribe(listener: NetworkListener, node?: string): () => void {
+    if (node === undefined) {
+      this.#listeners.add(listener);
+      return () => this.#listeners.delete(listener);
+    }
+    const listeners = this.#scopedListeners.get(node) ?? new Set();
+    this.#scopedListeners.set(node, listeners.add(listener));
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#scopedListeners.delete(node);
+    };
   }
 
   /** Resolves once every resource is in memory. */
@@ -92,13 +109,20 @@ export class NetworkSource {
     return this.#informers.get('nodes')!.list() as readonly Node[];
   }
 
-  items(): Item[] {
+  items(node?: string): Item[] {
     return [...this.#informers].flatMap(([resource, informer]) =>
-      informer
-        .list()
-        .filter((object) => isTold(resource, object))
-        .map((object) => itemOf(resource, object)),
+      resource === 'pods' && node !== undefined
+        ? [...this.#scope.podsOf(node)]
+        : informer
+            .list()
+            .filter((object) => isTold(resource, object))
+            .map((object) => itemOf(resource, object)),
     );
+  }
+
+  podDigest(node: string): number {
+    const pods = this.#informers.get('pods')!;
+    return podDigest([...this.#scope.podsOf(node)].map((item) => pods.get(item.slice('pods/'.length)) as Pod));
   }
 
   /** What changed after `revision`, or undefined if that is not known any more. Another master may have been ahead of this one. */
@@ -109,8 +133,9 @@ export class NetworkSource {
   }
 
   /** The item's JSON as it is now; undefined: it is not there. */
-  resolve(_node: string, item: Item): Uint8Array | undefined {
+  resolve(node: string | undefined, item: Item): Uint8Array | undefined {
     const { resource, namespace, name } = parseItem(item);
+    if (resource === 'pods' && node !== undefined && !this.#scope.includes(node, item)) return undefined;
     const object = this.#informers
       .get(resource as NetworkResource)
       ?.get(namespace === '' ? name : `${namespace}/${name}`);
@@ -133,14 +158,21 @@ export class NetworkSource {
 
   #changed(resource: NetworkResource, old: TypedObject | undefined, object: TypedObject | undefined): void {
     this.#noteLists();
-    const was = old && isTold(resource, old);
-    const is = object && isTold(resource, object);
-    if (!was && !is) return;
-    if (was && is && sameSlim(old, object)) return;
+    if (old && object && sameSlim(old, object)) return;
     const present = object ?? old!;
+    const { namespace = '', name = '', resourceVersion } = present.metadata ?? {};
     const item = itemOf(resource, present);
-    this.#touched.touch(item, Number(present.metadata?.resourceVersion ?? 0));
-    for (const listener of this.#listeners) listener(item);
+    if ((old && isTold(resource, old)) || (object && isTold(resource, object))) {
+      this.#touched.touch(item, Number(resourceVersion ?? 0));
+      for (const listener of this.#listeners) listener(item);
+    }
+    const announce = () => {
+      for (const listeners of this.#scopedListeners.values()) for (const listener of listeners) listener(item);
+    };
+    if (resource === 'pods') this.#scope.setPod(item, namespace, object as Pod | undefined);
+    else if (resource === 'networkpolicies') this.#scope.setPolicy(item, namespace, object, announce);
+    else announce();
+    if (resource === 'namespaces') this.#scope.setNamespace(name, object);
   }
 
   /** Resuming from before a list is not possible: what it found gone may have gone at any revision before. */

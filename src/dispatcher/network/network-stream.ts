@@ -11,6 +11,7 @@ import { AssignmentSender } from '../assignment-sender.ts';
 import { toServiceError } from '../dispatch-error.ts';
 import { networkReadMs } from '../limits.ts';
 import { writeToStream } from '../write-to-stream.ts';
+import { type Change, withChanges } from './encode-changes.ts';
 import type { NetworkSource } from './network-source.ts';
 import { SuspectsSender } from './suspects-sender.ts';
 
@@ -39,6 +40,9 @@ export class NetworkStream {
   readonly #abort = new AbortController();
   readonly #sender: AssignmentSender;
   readonly #suspects: SuspectsSender;
+  /** The node's name, if its agent wants only the pods in its scope. */
+  readonly #scope: string | undefined;
+  #owesDigest = false;
   #unsubscribe: (() => void) | undefined;
   /** Told once, with the first message. */
   #full = false;
@@ -49,11 +53,18 @@ export class NetworkStream {
     this.nodeName = nodeName;
     this.#call = call;
     this.#options = options;
+    this.#scope = call.request.scopePods ? nodeName : undefined;
     this.#sender = new AssignmentSender({
       nodeName,
-      source,
+      source: {
+        get revision() {
+          return source.revision;
+        },
+        ready: (signal) => source.ready(signal),
+        resolve: (_node, item) => source.resolve(this.#scope, item),
+      },
       signal: this.#abort.signal,
-      send: (changes, revision) => this.#send({ ...this.#takeFirst(), changes, revision: BigInt(revision) }),
+      send: (changes, revision) => this.#send(changes, revision),
       fail: (error) => this.fail(error),
     });
     this.#suspects = new SuspectsSender(call, suspects);
@@ -92,11 +103,12 @@ export class NetworkStream {
     await source.ready(signal);
     if (signal.aborted) return;
     // Before anything is read, so that no change falls between reading and listening.
-    this.#unsubscribe = source.subscribe((item) => this.#sender.touch(item));
+    this.#unsubscribe = source.subscribe((item) => this.#sender.touch(item), this.#scope);
     const resumed = resumeRevision > 0 ? source.touchedSince(resumeRevision) : undefined;
     this.#full = resumed === undefined;
+    this.#owesDigest = !this.#full && this.#scope !== undefined;
     logger.info({ node: nodeName, full: this.#full }, 'network stream began');
-    this.#sender.begin(resumed ?? source.items());
+    this.#sender.begin(resumed ?? source.items(this.#scope));
   }
 
   async #readOnce(): Promise<void> {
@@ -112,14 +124,30 @@ export class NetworkStream {
   }
 
   /** What only the first message tells. */
-  #takeFirst(): Pick<Response, 'full' | 'suspects' | 'bgp' | 'encryption'> {
+  #takeFirst(): Pick<Response, 'full' | 'podsScoped' | 'suspects' | 'bgp' | 'encryption'> {
     if (this.#begun) return {};
     this.#begun = true;
     const { suspects, bgp, encryption } = this.#options;
-    return { full: this.#full, suspects: { nodes: [...suspects()] }, bgp, ...(encryption && { encryption }) };
+    const podsScoped = this.#scope !== undefined;
+    return {
+      full: this.#full,
+      podsScoped,
+      suspects: { nodes: [...suspects()] },
+      bgp,
+      ...(encryption && { encryption }),
+    };
   }
 
-  #send(response: Response): Promise<void> {
+  /** A message has a revision only if nothing else waits, so the agent then holds exactly what the source does. */
+  #takeDigest(revision: number): Pick<Response, 'podDigest'> {
+    if (!this.#owesDigest || revision === 0) return {};
+    this.#owesDigest = false;
+    return { podDigest: this.#options.source.podDigest(this.nodeName) };
+  }
+
+  #send(changes: readonly Change[], revision: number): Promise<void> {
+    const fields = { ...this.#takeFirst(), ...this.#takeDigest(revision), revision: BigInt(revision) };
+    const response = withChanges(fields, changes);
     return writeToStream(this.#call, response, this.#options.clock, this.#abort.signal);
   }
 

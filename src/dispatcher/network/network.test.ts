@@ -2,12 +2,14 @@ import { type AddressInfo, createServer } from 'node:net';
 import { status as Code, Server } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
+import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
 import { resources } from '../../api/types.ts';
 import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
 import { Assignment_Action as Action, DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
 import { clientCredentials, GrpcClient, serverCredentials, type TlsFiles } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
+import { podDigest } from '../../network/pod-digest.ts';
 import { createDispatcher } from '../index.ts';
 import { createTestPki, type TestPki } from '../testing/test-pki.ts';
 
@@ -53,9 +55,12 @@ async function master(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-function listen(address: string, resumeRevision = 0, tls = nodeTls) {
+function listen(address: string, resumeRevision = 0, tls = nodeTls, scopePods = false) {
   const client = new GrpcClient(NetworkService, address, clientCredentials(tls));
-  const stream = client.serverStream(NetworkService.method.watchNetwork, { resumeRevision: BigInt(resumeRevision) });
+  const stream = client.serverStream(NetworkService.method.watchNetwork, {
+    resumeRevision: BigInt(resumeRevision),
+    scopePods,
+  });
   cleanups.push(() => {
     stream.cancel();
     client.close();
@@ -64,11 +69,16 @@ function listen(address: string, resumeRevision = 0, tls = nodeTls) {
     changes: [] as string[],
     full: [] as boolean[],
     revision: 0,
+    pods: new Map<string, Pod>(),
+    digest: undefined as number | undefined,
     suspects: [] as string[],
     error: undefined as { code: Code } | undefined,
   };
   let wake = () => {};
-  stream.on('data', ({ full, changes, revision, suspects }) => {
+  stream.on('data', ({ full, changes, revision, suspects, podDigest: digest }) => {
+    seen.digest ??= digest;
+    for (const { action, resource, name, object } of changes)
+      if (resource === 'pods' && action === Action.SET) seen.pods.set(name, JSON.parse(Buffer.from(object).toString()));
     if (suspects) seen.suspects.push(suspects.nodes.join());
     seen.full.push(full);
     for (const { action, resource, name } of changes)
@@ -159,6 +169,31 @@ describe('the network stream', () => {
     beats.write({ unreachableNodes: [] });
     await until(() => seen.suspects.at(-1) === '');
     expect(seen.suspects).toEqual(['', 'n2', '']);
+  });
+
+  it('sends a scoped agent its own pods and their peers, an older agent all, and a checksum on resume', async () => {
+    const remote = (name: string, ip: string) => ({ ...pod(name, ip), spec: { containers: [], nodeName: 'n2' } });
+    for (const one of [pod('own', '10.0.0.1'), remote('peer', '10.0.1.1'), remote('other', '10.0.1.2')])
+      api.seed(resources.pods, one);
+    const address = await master();
+    const [older, { seen, until }] = [listen(address), listen(address, 0, nodeTls, true)];
+    await until(() => seen.revision > 0);
+    await older.until(() => older.seen.revision > 0);
+    expect(older.seen.changes).toEqual(['+pods/own', '+pods/peer', '+pods/other']);
+    const metadata = { namespace: 'default', name: 'allow' };
+    const spec = { podSelector: {}, ingress: [{ from: [{ podSelector: { matchLabels: { app: 'peer' } } }] }] };
+    await api.create<NetworkPolicy>(resources.networkPolicies, { metadata, spec });
+    await until(() => seen.changes.includes('+networkpolicies/allow'));
+
+    const resumed = listen(address, seen.revision, nodeTls, true);
+    await resumed.until(() => resumed.seen.revision > 0);
+    expect(resumed.seen.digest).toBe(podDigest(seen.pods.values()));
+
+    await api.delete(resources.networkPolicies, metadata);
+    await until(() => seen.changes.includes('-pods/peer'));
+    expect(seen.changes.join(' ')).toBe(
+      '+pods/own +pods/peer +networkpolicies/allow -networkpolicies/allow -pods/peer',
+    );
   });
 
   it('resumes with what changed meanwhile', async () => {

@@ -57,9 +57,12 @@ export function slimNetworkPod({ metadata, spec, status }: Pod): Pod {
   };
 }
 
-/** Of one without an address: that it is there. */
-export function untoldPod({ metadata }: Pod): Pod {
-  return { metadata: identity(metadata) };
+/** A pod without an address is not sent. Once it is bound, its node needs the peers of the policies that select it. */
+export function untoldPod({ metadata, spec, status }: Pod): Pod {
+  if (!spec?.nodeName || status?.phase === 'Succeeded' || status?.phase === 'Failed')
+    return { metadata: identity(metadata) };
+  const { nodeName, hostNetwork } = spec;
+  return { metadata: { ...identity(metadata), ...labels(metadata) }, spec: { nodeName, hostNetwork, containers: [] } };
 }
 
 /** A pod that nobody can reach or be reached by is nothing to tell. */

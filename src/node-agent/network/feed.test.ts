@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
@@ -8,6 +8,7 @@ import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
 import { type Clock, ManualClock, systemClock } from '../../lib/clock.ts';
 import { addService } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
+import { podDigest } from '../../network/pod-digest.ts';
 import { NetworkView } from '../../network/view.ts';
 import { NetworkFeed } from './feed.ts';
 
@@ -136,4 +137,43 @@ it('nodes to avoid are what the present master says, and nobody once there has b
   await gone;
   clearInterval(forgetting);
   expect([...view.suspects]).toEqual([]);
+});
+
+const peer = { metadata: { namespace: 'default', name: 'peer', resourceVersion: '2' } };
+const peerChange = { ...service('peer', '2'), resource: 'pods' };
+
+it.each([
+  ['a master whose pods in scope differ', { podsScoped: true, podDigest: podDigest([]) }],
+  ['an older master', {}],
+])('asks for the full set after resuming a scoped stream at %s', async (_, resumed) => {
+  const master = await fakeMaster();
+  const { view, until } = startFeed([master.address]);
+  const lose = (stream: Stream) => stream.emit('error', { code: grpc.status.UNAVAILABLE, details: 'shutting down' });
+  const first = await master.call(1);
+  expect(first.request.scopePods).toBe(true);
+  first.write({ full: true, podsScoped: true, changes: [peerChange], revision: 3n });
+  lose(first);
+  const second = await master.call(2);
+  second.write({ podsScoped: true, podDigest: podDigest([peer]), revision: 4n });
+  lose(second);
+  const third = await master.call(3);
+  expect(third.request.resumeRevision).toBe(4n);
+  third.write({ ...resumed, revision: 5n });
+  const fourth = await master.call(4);
+  expect(fourth.request.resumeRevision).toBe(0n);
+  fourth.write({ full: true, revision: 6n });
+  await until(() => view.pods.size === 0);
+  lose(fourth);
+  expect((await master.call(5)).request.resumeRevision).toBe(6n);
+});
+
+it('saves a scoped view so that it can resume, and an older agent cannot', async () => {
+  const master = await fakeMaster();
+  const { view, feed, until } = startFeed([master.address]);
+  (await master.call(1)).write({ full: true, podsScoped: true, changes: [peerChange], revision: 3n });
+  await until(() => view.complete);
+  await feed.stop();
+  expect(readFileSync(join(folder, 'network.json'), 'utf8')).toContain('"revision":"1"');
+  startFeed([master.address]);
+  expect((await master.call(2)).request.resumeRevision).toBe(3n);
 });

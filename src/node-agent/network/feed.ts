@@ -9,6 +9,7 @@ import { type Encryption, NetworkService, type WatchNetworkResponse } from '../.
 import type { Clock } from '../../lib/clock.ts';
 import { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { podDigest } from '../../network/pod-digest.ts';
 import { type NetworkState, type NetworkView, networkResources, type ToldObject } from '../../network/view.ts';
 import { REACH_TIMEOUT_MS } from '../session/master-channel.ts';
 import { MasterList } from '../session/master-list.ts';
@@ -29,6 +30,17 @@ const CHANNEL_OPTIONS: grpc.ClientOptions = {
   'grpc.max_receive_message_length': 64 * 1024 * 1024,
   'grpc.use_local_subchannel_pool': 1,
 };
+
+/** No master resumes from this revision. */
+const UNRESUMABLE = '1';
+
+interface CachedState extends NetworkState {
+  /**
+   * The revision, if the pods are scoped. `revision` is then {@link UNRESUMABLE}, so that an older agent that reads the
+   * file asks for all pods.
+   */
+  readonly scopedRevision?: string;
+}
 
 export interface NetworkFeedOptions {
   readonly nodeName: string;
@@ -51,7 +63,7 @@ export interface NetworkFeedOptions {
 export class NetworkFeed {
   readonly #options: NetworkFeedOptions;
   readonly #masters: MasterList;
-  readonly #cache: WantedCache<NetworkState>;
+  readonly #cache: WantedCache<CachedState>;
   readonly #abort = new AbortController();
   /** Resolves when a master has told everything for the first time in this process. */
   readonly live: Promise<void>;
@@ -61,6 +73,10 @@ export class NetworkFeed {
   #cancelTimer: (() => void) | undefined;
   /** The present stream has had its first message. */
   #isBegun = false;
+  /** The view may lack pods outside this node's scope. */
+  #isScoped = false;
+  /** The view's pods are not what a master expects, so it cannot resume. */
+  #needsFullSet = false;
   #end: ((reason?: unknown) => void) | undefined;
   #cancelSuspects: (() => void) | undefined;
 
@@ -71,7 +87,7 @@ export class NetworkFeed {
       this.#isLive = resolve;
     });
     this.#masters = MasterList.of(masters);
-    this.#cache = new WantedCache<NetworkState>(file, clock, logger, SAVE_DELAY_MS);
+    this.#cache = new WantedCache<CachedState>(file, clock, logger, SAVE_DELAY_MS);
   }
 
   /** Resolves once what was known before a restart is in the view. */
@@ -97,14 +113,24 @@ export class NetworkFeed {
     await this.#cache.flush();
   }
 
-  #restore(state: NetworkState): void {
+  #save(): void {
+    this.#cache.save(() => {
+      const state = this.#options.view.state();
+      if (this.#needsFullSet && state.revision !== '0') return { ...state, revision: UNRESUMABLE };
+      if (!this.#isScoped || state.revision === '0') return state;
+      return { ...state, revision: UNRESUMABLE, scopedRevision: state.revision };
+    });
+  }
+
+  #restore(state: CachedState): void {
+    this.#isScoped = state.scopedRevision !== undefined;
     const told = networkResources.flatMap((resource) =>
       (state.objects[resource] ?? []).map((object) => ({ resource, key: keyOf(object.metadata), object })),
     );
     this.#options.view.begin(true);
     this.#options.view.bgp = state.bgp;
     this.#options.view.encryption = state.encryption;
-    this.#options.view.apply(told, BigInt(state.revision));
+    this.#options.view.apply(told, BigInt(state.scopedRevision ?? state.revision));
   }
 
   #connect(): void {
@@ -121,7 +147,8 @@ export class NetworkFeed {
   #open(address: string): void {
     const { credentials, view, clock, logger } = this.#options;
     const client = new GrpcClient(NetworkService, address, credentials, CHANNEL_OPTIONS);
-    const stream = client.serverStream(NetworkService.method.watchNetwork, { resumeRevision: view.revision });
+    const request = { resumeRevision: this.#needsFullSet ? 0n : view.revision, scopePods: true };
+    const stream = client.serverStream(NetworkService.method.watchNetwork, request);
     let ended = false;
     let begun = false;
     const end = (reason?: unknown): void => {
@@ -134,6 +161,11 @@ export class NetworkFeed {
       this.#isBegun = false;
       if (reason !== undefined) this.#lost(address, reason);
     };
+    const startOver = (reason: string): void => {
+      this.#needsFullSet = true;
+      this.#attempt--;
+      end(reason);
+    };
     this.#end = end;
     const cancelTimer = clock.setTimer(FIRST_MESSAGE_TIMEOUT_MS, () => end('no message from the master'));
     stream.on('error', end);
@@ -142,7 +174,11 @@ export class NetworkFeed {
       if (ended) return;
       try {
         if (!begun) {
+          if (this.#isScoped && !response.podsScoped && !response.full)
+            return startOver('an older master sends all pods, and cannot resume a scoped stream');
           begun = true;
+          this.#isScoped = response.podsScoped;
+          this.#needsFullSet = response.full;
           this.#isBegun = true;
           cancelTimer();
           view.begin(response.full);
@@ -151,7 +187,7 @@ export class NetworkFeed {
           this.#setBgp(response.bgp);
           logger.info({ master: address, full: response.full }, 'network stream with a master');
         }
-        this.#take(response);
+        if (!this.#take(response)) startOver('the pods in scope changed while the stream was down');
       } catch (error) {
         logger.error({ err: error, master: address }, 'network message of a master not understood');
         end(error);
@@ -163,7 +199,7 @@ export class NetworkFeed {
     const { view, onBgp } = this.#options;
     if (text === (view.bgp === undefined ? '' : JSON.stringify(view.bgp))) return;
     view.bgp = text === '' ? undefined : (JSON.parse(text) as NonNullable<NetworkState['bgp']>);
-    this.#cache.save(() => view.state());
+    this.#save();
     onBgp?.();
   }
 
@@ -171,11 +207,12 @@ export class NetworkFeed {
     const { view, onEncryption } = this.#options;
     if (JSON.stringify({ mode, clusterRanges }) === JSON.stringify(view.encryption)) return;
     view.encryption = { mode, clusterRanges };
-    if (view.complete) this.#cache.save(() => view.state());
+    if (view.complete) this.#save();
     onEncryption?.();
   }
 
-  #take({ changes, revision, suspects, encryption }: WatchNetworkResponse): void {
+  /** Returns false if the view's pods differ from the master's. */
+  #take({ changes, revision, suspects, encryption, podDigest: expected }: WatchNetworkResponse): boolean {
     const told = changes.map(({ action, resource, namespace, name, object }): ToldObject => {
       const isSet = action === Assignment_Action.SET;
       const parsed = isSet ? (JSON.parse(Buffer.from(object).toString()) as TypedObject) : undefined;
@@ -185,11 +222,14 @@ export class NetworkFeed {
     if (encryption) this.#setEncryption(encryption);
     if (suspects) view.setSuspects(suspects.nodes);
     view.apply(told, revision);
-    if (revision === 0n) return;
+    if (revision === 0n) return true;
+    if (expected !== undefined && expected !== podDigest(view.pods.values())) return false;
+    this.#needsFullSet = false;
     this.#failures = 0;
     this.#isLive();
     this.#options.onWord?.(revision);
-    if (changes.length > 0) this.#cache.save(() => view.state());
+    if (changes.length > 0) this.#save();
+    return true;
   }
 
   #lost(address: string, reason: unknown): void {

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file trimast/network/v1/network.proto.
  */
 export const file_trimast_network_v1_network: GenFile = /*@__PURE__*/
-  fileDesc("CiB0cmltYXN0L25ldHdvcmsvdjEvbmV0d29yay5wcm90bxISdHJpbWFzdC5uZXR3b3JrLnYxIi4KE1dhdGNoTmV0d29ya1JlcXVlc3QSFwoPcmVzdW1lX3JldmlzaW9uGAEgASgDItsBChRXYXRjaE5ldHdvcmtSZXNwb25zZRIMCgRmdWxsGAEgASgIEjIKB2NoYW5nZXMYAiADKAsyIS50cmltYXN0LmRpc3BhdGNoZXIudjEuQXNzaWdubWVudBIQCghyZXZpc2lvbhgDIAEoAxIuCghzdXNwZWN0cxgEIAEoCzIcLnRyaW1hc3QubmV0d29yay52MS5TdXNwZWN0cxILCgNiZ3AYBSABKAkSMgoKZW5jcnlwdGlvbhgGIAEoCzIeLnRyaW1hc3QubmV0d29yay52MS5FbmNyeXB0aW9uIjIKCkVuY3J5cHRpb24SDAoEbW9kZRgBIAEoCRIWCg5jbHVzdGVyX3JhbmdlcxgCIAMoCSIZCghTdXNwZWN0cxINCgVub2RlcxgBIAMoCTJ1Cg5OZXR3b3JrU2VydmljZRJjCgxXYXRjaE5ldHdvcmsSJy50cmltYXN0Lm5ldHdvcmsudjEuV2F0Y2hOZXR3b3JrUmVxdWVzdBooLnRyaW1hc3QubmV0d29yay52MS5XYXRjaE5ldHdvcmtSZXNwb25zZTABYgZwcm90bzM", [file_trimast_dispatcher_v1_dispatcher]);
+  fileDesc("CiB0cmltYXN0L25ldHdvcmsvdjEvbmV0d29yay5wcm90bxISdHJpbWFzdC5uZXR3b3JrLnYxIkIKE1dhdGNoTmV0d29ya1JlcXVlc3QSFwoPcmVzdW1lX3JldmlzaW9uGAEgASgDEhIKCnNjb3BlX3BvZHMYAiABKAgimAIKFFdhdGNoTmV0d29ya1Jlc3BvbnNlEgwKBGZ1bGwYASABKAgSMgoHY2hhbmdlcxgCIAMoCzIhLnRyaW1hc3QuZGlzcGF0Y2hlci52MS5Bc3NpZ25tZW50EhAKCHJldmlzaW9uGAMgASgDEi4KCHN1c3BlY3RzGAQgASgLMhwudHJpbWFzdC5uZXR3b3JrLnYxLlN1c3BlY3RzEgsKA2JncBgFIAEoCRIyCgplbmNyeXB0aW9uGAYgASgLMh4udHJpbWFzdC5uZXR3b3JrLnYxLkVuY3J5cHRpb24SEwoLcG9kc19zY29wZWQYByABKAgSFwoKcG9kX2RpZ2VzdBgIIAEoB0gAiAEBQg0KC19wb2RfZGlnZXN0IjIKCkVuY3J5cHRpb24SDAoEbW9kZRgBIAEoCRIWCg5jbHVzdGVyX3JhbmdlcxgCIAMoCSIZCghTdXNwZWN0cxINCgVub2RlcxgBIAMoCTJ1Cg5OZXR3b3JrU2VydmljZRJjCgxXYXRjaE5ldHdvcmsSJy50cmltYXN0Lm5ldHdvcmsudjEuV2F0Y2hOZXR3b3JrUmVxdWVzdBooLnRyaW1hc3QubmV0d29yay52MS5XYXRjaE5ldHdvcmtSZXNwb25zZTABYgZwcm90bzM", [file_trimast_dispatcher_v1_dispatcher]);
 
 /**
  * @generated from message trimast.network.v1.WatchNetworkRequest
@@ -24,6 +24,13 @@ export type WatchNetworkRequest = Message<"trimast.network.v1.WatchNetworkReques
    * @generated from field: int64 resume_revision = 1;
    */
   resumeRevision: bigint;
+
+  /**
+   * The caller needs only its own pods and the peers that their policies name. Older masters ignore this.
+   *
+   * @generated from field: bool scope_pods = 2;
+   */
+  scopePods: boolean;
 };
 
 /**
@@ -78,6 +85,21 @@ export type WatchNetworkResponse = Message<"trimast.network.v1.WatchNetworkRespo
    * @generated from field: trimast.network.v1.Encryption encryption = 6;
    */
   encryption?: Encryption | undefined;
+
+  /**
+   * In the first message: this stream honors `scope_pods`.
+   *
+   * @generated from field: bool pods_scoped = 7;
+   */
+  podsScoped: boolean;
+
+  /**
+   * In the first message with a revision of a resumed, scoped stream: the checksum of the pods that the caller should
+   * hold now. If its own differs, its scope changed while it was away, and it must ask for the full set.
+   *
+   * @generated from field: optional fixed32 pod_digest = 8;
+   */
+  podDigest?: number | undefined;
 };
 
 /**
