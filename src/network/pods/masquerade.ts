@@ -3,6 +3,7 @@
  * speaks. Pure.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
+import { mergeRanges } from '../firewall/merge-ranges.ts';
 import type { Chain, NftSet, Table } from '../nftables/types.ts';
 import { isIPv6Range, rangeContains } from '../range.ts';
 import { internalAddresses, podRanges } from './plan.ts';
@@ -24,9 +25,11 @@ const families = [
 export function masquerade(ranges: readonly string[], nodes: Iterable<Node>): Table {
   const all = [...nodes];
   const wide = new Set(all.flatMap(podRanges));
+  // Merged, or each node's address would be compared with each node's range. Merging omits ranges with host bits.
+  const covered = [...mergeRanges([...wide]), ...[...wide].filter((range) => mergeRanges([range]).length === 0)];
   const addresses = all
     .flatMap(internalAddresses)
-    .filter((address) => ![...wide].some((range) => rangeContains(range, address)));
+    .filter((address) => !covered.some((range) => rangeContains(range, address)));
   const sets = new Map<string, NftSet>();
   const rules: string[] = [];
   for (const { name, type, set, multicast, isOf } of families) {
