@@ -8,6 +8,8 @@ import type { Indexer } from './object-cache.ts';
 import { LoopGuard, type ObjectGuard } from './object-guard.ts';
 import type { ApiClient, HeadSuffices } from './types.ts';
 
+const metadataSuffix = ' metadata';
+
 export interface InformerSetOptions {
   readonly client: ApiClient;
   readonly signal: AbortSignal;
@@ -37,7 +39,23 @@ export class InformerSet {
     resource: GroupVersionResource,
     indexers: Readonly<Record<string, Indexer<T>>> = {},
   ): Informer<T> {
-    const id = idOf(resource);
+    return this.#start(idOf(resource), resource, indexers, false);
+  }
+
+  /** Like {@link of}, but a separate informer that keeps only type and metadata. */
+  metadataOf(
+    resource: GroupVersionResource,
+    indexers: Readonly<Record<string, Indexer<TypedObject>>> = {},
+  ): Informer<TypedObject> {
+    return this.#start(idOf(resource) + metadataSuffix, resource, indexers, true);
+  }
+
+  #start<T extends TypedObject>(
+    id: string,
+    resource: GroupVersionResource,
+    indexers: Readonly<Record<string, Indexer<T>>>,
+    isMetadataOnly: boolean,
+  ): Informer<T> {
     let informer = this.#informers.get(id) as Informer<T> | undefined;
     if (!informer) {
       const { client, logger, clock, signal, keep, headSuffices, known, guard } = this.#options;
@@ -51,6 +69,7 @@ export class InformerSet {
         keep: (keep?.[id] as ((object: T) => T) | undefined) ?? withoutManagedFields,
         known: known?.[id] as (() => readonly T[]) | undefined,
         headSuffices: headSuffices?.[id],
+        ...(isMetadataOnly && { keep: metadataOnly, headSuffices: () => true }),
       });
       this.#informers.set(id, informer as unknown as Informer<TypedObject>);
       const end = new AbortController();
@@ -74,11 +93,16 @@ export class InformerSet {
 
   /** Ends it for everybody: its resource is no longer served. */
   drop(resource: GroupVersionResource): void {
-    const id = idOf(resource);
-    this.#ends.get(id)?.abort();
-    this.#ends.delete(id);
-    this.#informers.delete(id);
+    for (const id of [idOf(resource), idOf(resource) + metadataSuffix]) {
+      this.#ends.get(id)?.abort();
+      this.#ends.delete(id);
+      this.#informers.delete(id);
+    }
   }
+}
+
+function metadataOnly<T extends TypedObject>({ apiVersion, kind, metadata }: T): T {
+  return withoutManagedFields({ apiVersion, kind, metadata } as T);
 }
 
 function idOf({ group, version, resource }: GroupVersionResource): string {

@@ -55,7 +55,7 @@ export class GarbageCollector {
     for (const informer of this.#graph.informers.values()) this.#follow(informer);
     await this.#custom?.synced;
     this.#custom?.addHandler({
-      add: (resource) => this.#follow(this.#graph.add(resource)),
+      add: (resource) => this.#follow(this.#graph.add(resource, true)),
       remove: (resource, deleted) => {
         // A definition goes after its objects: nobody can be asked for them any more.
         const known = this.#graph.remove(resource);

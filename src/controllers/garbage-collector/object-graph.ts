@@ -28,8 +28,12 @@ export class ObjectGraph {
     for (const resource of resources) this.add(resource);
   }
 
-  add(resource: DeletableResource): Informer<TypedObject> {
-    const informer = this.#context.informers.of<TypedObject>(resource, indexers);
+  /** Other loops share the informers of built-in kinds. Of custom resources, only the metadata is kept. */
+  add(resource: DeletableResource, isCustom = false): Informer<TypedObject> {
+    const { informers } = this.#context;
+    const informer = isCustom
+      ? informers.metadataOf(resource, indexers)
+      : informers.of<TypedObject>(resource, indexers);
     this.#informers.set(resource, informer);
     this.#byKind.set(kindKey(resource), resource);
     const note = ({ metadata }: TypedObject) => {
