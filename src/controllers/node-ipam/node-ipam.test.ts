@@ -53,3 +53,29 @@ it('gives a node of a dual-stack cluster one range of each family', async () => 
   await client.until(() => ranges().every((its) => its?.length === 2));
   expect(ranges().flat().sort()).toEqual(['10.244.0.0/24', '10.244.1.0/24', 'fd00:7:0:1::/64', 'fd00:7::/64']);
 });
+
+it('serves waiting nodes from a range that is added, and skips what others assign meanwhile', async () => {
+  h = harness();
+  const { client, context } = h;
+  let changed = () => {};
+  const options = {
+    podCidr: '10.244.0.0/24,fd00:7::/48',
+    nodeCidrMaskSize: 24,
+    exhaustedAdvice: 'add one',
+    onPodCidrChange(listener: () => void) {
+      changed = listener;
+    },
+  };
+  void nodeIpamController(context, options).run();
+  const rangesOf = (name: string) => client.find<Node>(resources.nodes, { name })?.spec?.podCIDRs;
+  for (const name of ['a', 'b']) await client.create(resources.nodes, nodeOf(name));
+  await client.until(() => client.all<Event>(resources.events).some(({ message }) => message?.endsWith(': add one')));
+  options.podCidr += ',10.9.0.0/22';
+  changed();
+  await client.until(() => rangesOf('b') !== undefined);
+  expect(rangesOf('b')).toEqual(['10.9.0.0/24', 'fd00:7:0:1::/64']);
+  await client.create(resources.nodes, { ...nodeOf('foreign'), spec: { podCIDR: '10.9.1.0/24' } });
+  await client.create(resources.nodes, nodeOf('c'));
+  await client.until(() => rangesOf('c') !== undefined);
+  expect(rangesOf('c')![0]).toBe('10.9.2.0/24');
+});

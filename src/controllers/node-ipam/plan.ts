@@ -37,6 +37,15 @@ export function isIPv6Range(cidr: string): boolean {
  * every range that it overlaps; one of the other family none.
  */
 export function nextRange(podCidr: string, nodeMaskSize: number, taken: Iterable<string>): string | undefined {
+  return freeRanges(podCidr, nodeMaskSize, taken).next().value;
+}
+
+/** All of them, in ascending order. */
+export function* freeRanges(
+  podCidr: string,
+  nodeMaskSize: number,
+  taken: Iterable<string>,
+): Generator<string, undefined> {
   const whole = parseCidr(podCidr);
   const bits = whole.family === 4 ? 32 : 128;
   const size = 1n << BigInt(bits - nodeMaskSize);
@@ -54,7 +63,7 @@ export function nextRange(podCidr: string, nodeMaskSize: number, taken: Iterable
   }
   for (let index = 0n; index < count; index++) {
     if (used.has(index)) continue;
-    return `${bigintToAddress(whole.base + index * size, whole.family === 4 ? 'IPv4' : 'IPv6')}/${nodeMaskSize}`;
+    yield `${bigintToAddress(whole.base + index * size, whole.family === 4 ? 'IPv4' : 'IPv6')}/${nodeMaskSize}`;
   }
   return undefined;
 }
