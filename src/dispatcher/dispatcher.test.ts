@@ -1,5 +1,5 @@
 import { status as Code, Server } from '@grpc/grpc-js';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Lease } from '../api/generated/types/coordination-v1.ts';
 import type { Event, Node, Pod, PodSpec } from '../api/generated/types/core-v1.ts';
 import { clusterTrustBundles, podCertificateRequests, trustQueryName } from '../api/meta/pod-projections.ts';
@@ -744,6 +744,22 @@ describe('liveness', () => {
     const event = { metadata: { name: 'e', namespace: 'default' }, involvedObject: {} };
     await agent.report({ kind: Kind.EVENT, object: event });
     expect(conditions()).toEqual(['False', 'False']);
+  });
+
+  it('is answered with whether the master is overloaded', async ({ onTestFinished }) => {
+    const load = { idle: 0, active: 0, utilization: 0 };
+    const spy = vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue(load);
+    onTestFinished(() => spy.mockRestore());
+    const client = new GrpcClient(DispatcherService, (await master()).address, clientCredentials(nodeTls));
+    cleanups.push(() => client.close());
+    const stream = client.bidiStream(DispatcherService.method.heartbeat).on('error', () => undefined);
+    const ask = () =>
+      new Promise((resolve) =>
+        stream.once('data', ({ overloaded }) => resolve(overloaded)).write({ incarnation: 'a' }),
+      );
+    expect(await ask()).toBe(false);
+    load.utilization = 1;
+    await expect.poll(ask, { timeout: 30_000 }).toBe(true);
   });
 
   it('is what any master heard', async () => {

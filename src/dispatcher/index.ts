@@ -44,10 +44,12 @@ import {
   leaseRenewIntervalMs,
   maxLastSeenNodes,
   maxSessions,
+  overloadSampleMs,
   progressIntervalMs,
 } from './limits.ts';
 import { NetworkSource } from './network/network-source.ts';
 import { type NetworkCall, NetworkStream } from './network/network-stream.ts';
+import { Overload } from './overload.ts';
 import { answerTokenRequest, type PodToken, type PodTokenRequest } from './pod-token.ts';
 import { Session } from './session.ts';
 import { Suspicions } from './suspicion/suspicions.ts';
@@ -152,8 +154,17 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const closeAll = (why: string): void => {
     for (const stream of [...all, ...networkStreams]) stream.fail(new DispatchError(status.UNAVAILABLE, why));
   };
-  const onIsolated = (): void => closeAll('this master is cut off from the others');
-  void watchIsolation({ client: systemClient, clock, logger, signal, isBusy: options.isBusy, onIsolated });
+  let hasQuorum = true;
+  const onIsolated = (): void => {
+    hasQuorum = false;
+    closeAll('this master is cut off from the others');
+  };
+  const onRead = (): void => {
+    hasQuorum = true;
+  };
+  const overload = new Overload();
+  repeat(clock, overloadSampleMs, signal, () => overload.sample());
+  void watchIsolation({ client: systemClient, clock, logger, signal, isBusy: options.isBusy, onIsolated, onRead });
   repeat(clock, leaseRenewIntervalMs, signal, () => void leases.renewAll([...byNode.keys()]));
   repeat(clock, progressIntervalMs, signal, () => {
     for (const stream of [...byNode.values(), ...networkStreams]) stream.progress();
@@ -279,7 +290,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
             call.on('data', ({ unreachableNodes, volumeLease, content: report, images: known }) => {
               heard(nodeName);
               suspicions.reported(nodeName, unreachableNodes);
-              call.write({});
+              call.write({ overloaded: hasQuorum && overload.isOverloaded });
               if (volumeLease) void answerLease(call, nodeName, volumeLease);
               if (report) takeReport(reporter, report, logger);
               void takeImages(known);

@@ -18,6 +18,8 @@ export interface IsolationWatchOptions {
   readonly isBusy?: (() => boolean) | undefined;
   /** No read has succeeded for {@link isolationMs}. Called once per time of isolation. */
   onIsolated(): void;
+  /** A read has succeeded. */
+  onRead?(): void;
 }
 
 /** Runs until the signal aborts. Never rejects. */
@@ -43,6 +45,7 @@ export async function watchIsolation(options: IsolationWatchOptions): Promise<vo
     try {
       await client.list(resources.namespaces, { limit: 1, signal });
       if (!signal.aborted) arm();
+      options.onRead?.();
     } catch (error) {
       logger.debug({ err: error }, 'a linearizable read failed');
     }

@@ -53,7 +53,7 @@ export class LeaseRenewer {
     } catch (error) {
       // Another master renewed it, or it was deleted: read it the next time.
       this.#leases.delete(node);
-      if (isReason(error, 'Conflict') || isReason(error, 'NotFound')) return;
+      if ((['Conflict', 'NotFound', 'AlreadyExists'] as const).some((reason) => isReason(error, reason))) return;
       // Without a leader this comes every few seconds, and the cause is told elsewhere.
       const what = isReason(error, 'ServiceUnavailable') ? { reason: (error as Error).message } : { err: error };
       this.#options.logger.warn({ node, ...what }, 'the Lease of a node was not renewed');

@@ -31,6 +31,10 @@ export const maxSessions = 12_000;
 export const busyRestMs = 3_000;
 /** A busy master writes the statuses of all its agents together, so often: they share rounds of consensus. */
 export const busyPaceMs = 100;
+/** A master is overloaded if its event loop was at least this busy in one of its last samples. */
+export const overloadedShare = 0.8;
+export const overloadSamples = 5;
+export const overloadSampleMs = 1_000;
 /** What the start of a session counts for in the turn queue, in objects. */
 export const sessionStartCost = 8;
 /** With more pods than this, a new session waits for a bookmark of their watch instead of reading them all. */

@@ -183,14 +183,14 @@ export class Session {
       source.subscribeNode(nodeName, () => this.#nodeStatus.check()),
     ];
     // Thousands of agents may come at once. One that gives up while it waits costs nothing more.
-    await turnQueue.enter('hellos', sessionStartCost);
+    await turnQueue.enter('hellos', sessionStartCost, signal);
     if (signal.aborted) return;
     await Promise.all([this.#nodeStatus.register(node), catchUp.wait(signal)]);
     if (signal.aborted) return;
     const revision = Number(hello.resumeRevision);
     if (revision > 0) await source.heardOf(revision, signal);
     // Sessions that shared a catch-up get here together.
-    await turnQueue.enter('welcomes', sessionStartCost);
+    await turnQueue.enter('welcomes', sessionStartCost, signal);
     if (signal.aborted) return;
     const resumed = revision > 0 ? source.touchedSince(nodeName, revision) : undefined;
     const full = resumed === undefined;
@@ -217,7 +217,7 @@ export class Session {
       );
     this.#options.onSeen();
     if (this.#options.isBusy()) await this.#options.pace.turn();
-    await turnQueue.enter('statuses', batch.updates.length);
+    await turnQueue.enter('statuses', batch.updates.length, this.#abort.signal);
     // The agent sends the batch again in its next session. Written from here, it could replace a newer status.
     if (this.#abort.signal.aborted) return;
     const refusals = await this.#writer.write(batch);

@@ -25,6 +25,7 @@ test('a slice begins anew after each pause', async () => {
 async function ownTime() {
   const time = { nowMs: -1_000_000 };
   vi.spyOn(performance, 'now').mockImplementation(() => time.nowMs);
+  vi.spyOn(process, 'threadCpuUsage').mockImplementation(() => ({ user: time.nowMs * 1_000, system: 0 }));
   onTestFinished(() => void vi.restoreAllMocks());
   await new Slices().next();
   return time;

@@ -14,21 +14,19 @@
  *
  * A slice is as long as the loops have waited for it. So they have half of a thread that is overloaded: requests bring them work, and must not starve them.
  */
+import { TimeBudget } from './time-budget.ts';
 
 /** As long as others wait for one slice, unless they keep the thread for longer themselves. */
 const shortestSliceMs = 4;
-/** However long they keep it. */
-const longestSliceMs = 50;
 
-let endMs = 0;
+const slice = new TimeBudget(shortestSliceMs);
 let waiting: (() => void)[] = [];
 let waitsSinceMs = 0;
 
 function beginSlice(): void {
   const [last, ...others] = waiting;
   waiting = [];
-  const nowMs = performance.now();
-  endMs = nowMs + Math.min(longestSliceMs, Math.max(shortestSliceMs, nowMs - waitsSinceMs));
+  slice.begin(performance.now() - waitsSinceMs);
   for (const resume of others) resume();
   last!();
 }
@@ -55,7 +53,7 @@ export class Slices {
   }
 
   get due(): boolean {
-    return performance.now() >= endMs;
+    return slice.isSpent;
   }
 
   /** Resolves when everything that was waiting had its turn. */

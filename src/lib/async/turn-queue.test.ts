@@ -1,10 +1,12 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { TurnQueue } from './turn-queue.ts';
 
 /** Each piece of work takes 1 ms, after some awaits. Returns what was done in each turn of the event loop. */
 async function run(...names: string[]): Promise<string[][]> {
   let nowMs = 0;
-  const queue = new TurnQueue(() => nowMs);
+  vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const queue = new TurnQueue();
   const turns: string[][] = [[]];
   for (const name of names)
     void (async () => {
@@ -39,10 +41,19 @@ it('counts a costly caller for many', () => {
 it('spreads a burst over turns by the time that it takes, in order', async () => {
   const turns = await run(...many('a', 1_000));
   expect(turns.flat()).toEqual(many('a', 1_000));
-  expect(turns.slice(0, 4).map(({ length }) => length)).toEqual([32 + 16, 10, 10, 10]);
+  expect(turns.slice(0, 4).map(({ length }) => length)).toEqual([32 + 32, 10, 10, 10]);
 });
 
 it('does not keep a flow waiting behind the backlog of another', async () => {
   const [first] = await run(...many('nodes', 1_000), 'user-0');
   expect(first).toContain('user-0');
+});
+
+it('does not make a flow wait for callers that have given up', async () => {
+  const queue = new TurnQueue();
+  const order: string[] = [];
+  void queue.enter('first', 1_000);
+  for (let count = 0; count < 10; count++) void queue.enter('a', 1, AbortSignal.abort());
+  await Promise.all(['a', 'b'].map((flow) => queue.enter(flow)?.then(() => order.push(flow))));
+  expect(order).toEqual(['a', 'b']);
 });

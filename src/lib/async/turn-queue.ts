@@ -13,65 +13,67 @@
  *
  * For one long loop, use `Slices`.
  */
+import { TimeBudget } from './time-budget.ts';
 
 /** The cost that passes per turn without waiting. */
 const freeCostPerTurn = 32;
-/** The budget is half of the time that the rest of the turn took, within these bounds. */
-const minBudgetMs = 10;
-const maxBudgetMs = 50;
+const shortestBudgetMs = 10;
+
+interface Waiter {
+  readonly resume: () => void;
+  readonly signal: AbortSignal | undefined;
+}
 
 export class TurnQueue {
-  readonly #nowMs: () => number;
   /** In the order in which they are served next. */
-  readonly #flows = new Map<string, Set<() => void>>();
+  readonly #flows = new Map<string, Set<Waiter>>();
+  readonly #budget = new TimeBudget(shortestBudgetMs);
   #cost = 0;
   #isScheduled = false;
-  #scheduledMs = 0;
 
-  constructor(nowMs: () => number = () => performance.now()) {
-    this.#nowMs = nowMs;
-  }
-
-  /** Undefined: now. `cost` is roughly the number of objects that the caller is about to handle. */
-  enter(flow: string, cost = 1): Promise<void> | undefined {
+  /**
+   * Undefined: now. `cost` is roughly the number of objects that the caller is about to handle. A caller whose `signal`
+   * has aborted is released without using up a turn of its flow, and must then do nothing.
+   */
+  enter(flow: string, cost = 1, signal?: AbortSignal): Promise<void> | undefined {
     const isFree = this.#cost < freeCostPerTurn && this.#flows.size === 0;
     this.#cost += cost;
     this.#schedule();
     if (isFree) return undefined;
-    return new Promise((resolve) => {
-      const waiting = this.#flows.get(flow);
-      if (waiting) waiting.add(resolve);
-      else this.#flows.set(flow, new Set([resolve]));
+    return new Promise((resume) => {
+      this.#flows.set(flow, (this.#flows.get(flow) ?? new Set()).add({ resume, signal }));
     });
   }
 
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#scheduledMs = this.#nowMs();
+    const scheduledMs = performance.now();
     setImmediate(() => {
-      const nowMs = this.#nowMs();
-      this.#release(nowMs + Math.min(maxBudgetMs, Math.max(minBudgetMs, (nowMs - this.#scheduledMs) / 2)));
+      if (this.#flows.size > 0) this.#budget.begin(performance.now() - scheduledMs);
+      this.#release();
     });
   }
 
-  #release(endMs: number): void {
+  #release(): void {
     const [next] = this.#flows;
-    if (!next || this.#nowMs() >= endMs) {
+    if (!next || this.#budget.isSpent) {
       this.#cost = 0;
       this.#isScheduled = false;
       if (next) this.#schedule();
       return;
     }
     const [flow, waiting] = next;
-    const [resume] = waiting;
-    waiting.delete(resume!);
+    for (const waiter of waiting) {
+      waiting.delete(waiter);
+      waiter.resume();
+      if (!waiter.signal?.aborted) break;
+    }
     this.#flows.delete(flow);
     if (waiting.size > 0) this.#flows.set(flow, waiting);
     this.#cost = freeCostPerTurn;
-    resume!();
     // A tick that a microtask asks for runs when no microtask is left, so the caller's work is on the clock by then.
-    queueMicrotask(() => process.nextTick(() => this.#release(endMs)));
+    queueMicrotask(() => process.nextTick(() => this.#release()));
   }
 }
 

@@ -143,3 +143,14 @@ it('waits longer and longer for a slow store, on the same connection', { timeout
   expect(warnings).toEqual([10_000, 20_000, 40_000, 40_000].map((timeoutMs) => ({ timeoutMs })));
   expect(master.connections).toBe(connections);
 });
+
+it('waits for an overloaded master until another one has room', { timeout }, async () => {
+  const { masters, session, pass, hellos } = await start(2);
+  for (const { dispatcher } of masters) Object.assign(dispatcher, { overloaded: true, acknowledges: false });
+  session.sendPodStatus(testPod(), { phase: 'Running' });
+  await pass(25_000);
+  expect(hellos()).toEqual([1, 0]);
+  masters[1]!.dispatcher.overloaded = false;
+  await pass(11_000);
+  await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
+});

@@ -56,6 +56,7 @@ export class Heartbeats {
   readonly #answeredMs = new Map<string, { readonly first: number; last: number }>();
   /** For how long each stream has waited for an answer. Absent: it waits for none. */
   readonly #unansweredMs = new WeakMap<HeartbeatStream, number>();
+  readonly #overloaded = new WeakSet<HeartbeatStream>();
   #beatMs = 0;
   #listener: SilenceListener | undefined;
 
@@ -99,6 +100,12 @@ export class Heartbeats {
   /** Not the opposite of {@link isSilent}: masters that stall together do not reach that limit in the same beat. */
   isAnswering(address: string): boolean {
     return this.#answeredMs.has(address) && this.#waitedMs(address) < SILENCE_MS / 2;
+  }
+
+  /** As the master said with its last answer. */
+  isOverloaded(address: string): boolean {
+    const stream = this.#streams.get(address);
+    return stream !== undefined && this.#overloaded.has(stream);
   }
 
   #waitedMs(address: string): number {
@@ -202,7 +209,9 @@ export class Heartbeats {
     };
     stream.on('error', forget);
     stream.on('end', forget);
-    stream.on('data', ({ volumeLease }: HeartbeatResponse) => {
+    stream.on('data', ({ volumeLease, overloaded }: HeartbeatResponse) => {
+      if (overloaded) this.#overloaded.add(stream);
+      else if (!volumeLease) this.#overloaded.delete(stream);
       this.#unansweredMs.delete(stream);
       if (volumeLease) this.#lease?.take({ ...volumeLease, askedMs: Number(volumeLease.askedMs) });
       const nowMs = this.#clock.monotonicMs();

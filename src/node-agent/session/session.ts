@@ -17,6 +17,7 @@ import {
   type Welcome,
 } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { Debounce } from '../../lib/async/debounce.ts';
+import { turnQueue } from '../../lib/async/turn-queue.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { countCall } from '../../lib/metrics/client-metrics.ts';
@@ -44,6 +45,8 @@ const MAX_REST_DELAY_MS = 15_000;
 const WELCOME_TIMEOUT_MS = 5_000;
 /** A master that commits nothing for this long is left for another one. */
 const ACK_TIMEOUT_MS = 10_000;
+/** While all masters are overloaded, Welcome and acknowledgements are awaited this long. */
+const OVERLOAD_TIMEOUT_MS = 120_000;
 const ASK_TIMEOUT_MS = 5_000;
 /** An image waits for the answer, and can be had from its registry, too. */
 const FIND_TIMEOUT_MS = 1_000;
@@ -353,6 +356,13 @@ export class Session {
     return heartbeats.isSilent(address) && this.#masters.addresses.some((other) => heartbeats.isAnswering(other));
   }
 
+  /** Moving would add work for the masters, and bring this node nothing. */
+  #areAllOverloaded(): boolean {
+    const heartbeats = this.#heartbeats;
+    const hasRoom = (address: string) => heartbeats.isAnswering(address) && !heartbeats.isOverloaded(address);
+    return heartbeats.isOverloaded(this.#streamAddress) && !this.#masters.addresses.some(hasRoom);
+  }
+
   #connect(): void {
     const { addresses } = this.#masters;
     const next = () => addresses[this.#attempt++ % addresses.length];
@@ -378,7 +388,7 @@ export class Session {
     };
     stream.on('error', end);
     stream.on('end', () => end('the master ended the session'));
-    stream.on('data', (response: SessionResponse) => {
+    const take = (response: SessionResponse) => {
       if (this.#stream !== stream) return;
       try {
         this.#receive(response, address);
@@ -387,6 +397,17 @@ export class Session {
         stream.cancel();
         end(error);
       }
+    };
+    stream.on('data', (response: SessionResponse) => {
+      // Hollow nodes share a thread, and may all get their pods at once.
+      const { message } = response;
+      const turn = message.case === 'assignments' && turnQueue.enter('assignments', message.value.changes.length);
+      if (!turn) return take(response);
+      stream.pause();
+      void turn.then(() => {
+        take(response);
+        stream.resume();
+      });
     });
     const node = encode(this.#options.node());
     const hello = {
@@ -441,7 +462,7 @@ export class Session {
     this.#cancelReturn = clock.setTimer(this.#returnMs * (1 + 2 * random()), () => {
       const [home = ''] = this.#masters.addresses;
       if (!this.#isWelcome) return;
-      if (this.#heartbeats.answeredForMs(home) < RETURN_MS) {
+      if (this.#heartbeats.answeredForMs(home) < RETURN_MS || this.#heartbeats.isOverloaded(home)) {
         this.#returnLater();
         return;
       }
@@ -479,13 +500,17 @@ export class Session {
     this.#flush();
   }
 
-  #watch(patience: Patience, what: string): void {
+  #watch(patience: Patience, what: string, sinceMs = this.#options.clock.monotonicMs()): void {
     this.#cancelWatchdog?.();
     const { clock, logger } = this.#options;
     const { timeoutMs } = patience;
     const stream = this.#stream;
     const giveUp = () => {
       if (this.#stream !== stream) return;
+      if (this.#areAllOverloaded() && clock.monotonicMs() - sinceMs < OVERLOAD_TIMEOUT_MS) {
+        this.#watch(patience, what, sinceMs);
+        return;
+      }
       logger.warn({ timeoutMs }, `${what} from the master`);
       patience.expired();
       // A master that answers heartbeats has a good connection, and another handshake would only add to its load.
@@ -497,7 +522,7 @@ export class Session {
     const cancelTimer = clock.setTimer(timeoutMs, () => {
       lastLook = setImmediate(giveUp);
     });
-    this.#watchedSinceMs = clock.monotonicMs();
+    this.#watchedSinceMs = sinceMs;
     this.#cancelWatchdog = () => {
       cancelTimer();
       clearImmediate(lastLook);

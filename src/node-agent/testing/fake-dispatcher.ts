@@ -20,6 +20,8 @@ export class FakeDispatcher {
   readonly hellos: Hello[] = [];
   readonly updates: { kind: StatusUpdate_Kind; name: string; uid: string; object: unknown }[] = [];
   heartbeats = 0;
+  /** Told with the answers to heartbeats. */
+  overloaded = false;
   /** While false, batches are recorded but not acknowledged. */
   acknowledges = true;
   /** A pod that is gone is removed from what is wanted, as a real master does. */
@@ -39,7 +41,7 @@ export class FakeDispatcher {
       heartbeat: (stream) => {
         stream.on('data', () => {
           this.heartbeats++;
-          stream.write({});
+          stream.write({ overloaded: this.overloaded });
           this.#changed();
         });
         stream.on('error', () => stream.end());

@@ -1,0 +1,20 @@
+/** Whether this master has more to do than it can, which it tells agents so that they wait instead of moving about. */
+import { performance } from 'node:perf_hooks';
+import { overloadedShare, overloadSamples } from './limits.ts';
+
+export class Overload {
+  #until = performance.eventLoopUtilization();
+  #calmSamples = overloadSamples;
+
+  /** A master stays overloaded for a few samples, because its work comes in waves. */
+  get isOverloaded(): boolean {
+    return this.#calmSamples < overloadSamples;
+  }
+
+  sample(): void {
+    const now = performance.eventLoopUtilization();
+    const { utilization } = performance.eventLoopUtilization(now, this.#until);
+    this.#until = now;
+    this.#calmSamples = utilization >= overloadedShare ? 0 : this.#calmSamples + 1;
+  }
+}
