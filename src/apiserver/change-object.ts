@@ -20,6 +20,7 @@ import { decodeLean, decodeShared, heldRecord, noteWritten, type ObjectRecord, r
 import { linearizableTimeoutMs } from './resource-version.ts';
 import { withStoreErrors } from './store-errors.ts';
 import type { RequestContext } from './types.ts';
+import { writeTurn } from './write-turn.ts';
 
 /** Lost races are retried for this long; then the caller is told of the conflict. As kube-apiserver's write timeout. */
 const retryForMs = 34_000;
@@ -78,6 +79,8 @@ async function tryChange(
 ): Promise<ChangeResult | undefined> {
   const { definition, namespace, name } = options;
   const key = objectKey(definition, namespace, name);
+  const turn = writeTurn(context, definition);
+  if (turn) await turn;
   let current = core.store.get(key);
   let confirmed = false;
   const allocator = core.allocators.get(`${definition.resource}.${definition.group}`);
@@ -131,6 +134,12 @@ async function tryChange(
     current = fresh?.type === 'range' ? fresh.items[0] : undefined;
     confirmed = true;
     attempt++;
+    // The writes of one log entry learn together that they have lost.
+    const next = mayTry(attempt) ? writeTurn(context, definition) : undefined;
+    if (next) {
+      await next;
+      current = core.store.get(key);
+    }
   }
   return undefined;
 }

@@ -27,6 +27,7 @@ import { withStoreErrors } from '../store-errors.ts';
 import { authorize, resolve, storageNamespace, type Target } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 import { validateNew } from '../validate-object.ts';
+import { writeTurn } from '../write-turn.ts';
 
 /** Names tried for one generateName, as upstream. */
 const maxGeneratedNames = 8;
@@ -55,6 +56,8 @@ export async function createObject(
   if (definition.namespaced && !target.namespace) {
     throw new ApiError('BadRequest', `an empty namespace may not be set during creation of ${definition.resource}`);
   }
+  const turn = writeTurn(context, definition);
+  if (turn) await turn;
   for (let attempt = 1; ; attempt++) {
     // What was decoded is ours, but for free-form parts of an object of this process. Each try of another name begins anew.
     const told = attempt === 1 ? context : {};
