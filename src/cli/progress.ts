@@ -1,13 +1,23 @@
+/** A long step is reported at most this often. */
+const reportIntervalMs = 5_000;
+
 /** Prints one line per finished step, with how long it took since the start of the command. */
 export class Progress {
   readonly #startedMs = performance.now();
+  #printedMs = this.#startedMs;
 
   line(text: string): void {
+    this.#printedMs = performance.now();
     process.stdout.write(`${text}\n`);
   }
 
   done(step: string): void {
     this.line(`  ${this.seconds().padStart(6)} s  ${step}`);
+  }
+
+  /** How far a step has come. Printed only if nothing else was for a while, so quick steps stay quiet. */
+  meanwhile(state: string): void {
+    if (performance.now() - this.#printedMs >= reportIntervalMs) this.done(`... ${state}`);
   }
 
   seconds(): string {

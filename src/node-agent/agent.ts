@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { resources } from '../api/types.ts';
 import { createInspector } from '../doctor/inspect-host.ts';
+import { Slices } from '../lib/async/time-slices.ts';
 import { systemClock } from '../lib/clock.ts';
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
 import { checkMasterIdentity, type TlsFiles } from '../lib/grpc/service.ts';
@@ -423,7 +424,10 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
   const revocations = new RevocationList(dataPaths(config.dataDir).revocations, logger);
   const identities: TlsFiles[] = [];
   const ofNodes: ReloadingCertificates[] = [];
+  // The first nodes connect and send heartbeats while the later ones start.
+  const slices = new Slices();
   for (let number = 1; number <= count; number++) {
+    if (slices.due) await slices.next();
     const name = count === 1 ? config.nodeName : `${config.nodeName}-${number}`;
     const runtime = createHollowRuntime(clock, delays);
     const tls =

@@ -45,7 +45,9 @@ async function start(cluster: Cluster, paths: ClusterPaths, progress: Progress):
   const images = cluster.runtime === 'containerd' && membersOfKind(cluster, 'containerd').length > 0;
   const [archives] = await Promise.all([
     images ? buildImages(paths) : undefined,
-    ensureCertificates(cluster, paths),
+    ensureCertificates(cluster, paths, {}, (done, total) =>
+      progress.meanwhile(`${done} of ${total} node certificates`),
+    ),
     ensureNetwork(cluster),
   ]);
   progress.done(cluster.runtime === 'containerd' ? 'certificates, images and network' : 'certificates');
@@ -70,7 +72,9 @@ async function start(cluster: Cluster, paths: ClusterPaths, progress: Progress):
     return;
   }
   const nodes = membersOfKind(cluster, 'agent').flatMap(nodeNames);
-  await waitForNodes(cluster, paths, ensured, nodes);
+  await waitForNodes(cluster, paths, ensured, nodes, (ready) =>
+    progress.meanwhile(`${ready} of ${nodes.length} nodes Ready`),
+  );
   await imported;
   progress.done(`${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} Ready`);
 }

@@ -22,6 +22,7 @@ export async function ensureCertificates(
   paths: ClusterPaths,
   /** `force`: all of them, also those that are good. */
   options: { readonly force?: boolean } = {},
+  onHollowNode?: (done: number, total: number) => void,
 ): Promise<void> {
   const { certificateMinutes } = cluster;
   const days = certificateMinutes === undefined ? {} : { days: certificateMinutes / minutesOfDay };
@@ -43,8 +44,10 @@ export async function ensureCertificates(
     // A process that plays many nodes has a server certificate as the process, and one client identity per node.
     await pki.ensure(name, { ...agentCertificate(name, [address]), ...days }, options);
     if ((hollowNodes ?? 1) === 1) continue;
-    for (const node of nodeNames({ name, kind, address, hollowNodes: hollowNodes!, ports: {} })) {
+    const nodes = nodeNames({ name, kind, address, hollowNodes: hollowNodes!, ports: {} });
+    for (const [index, node] of nodes.entries()) {
       await pki.ensure(node, { ...agentCertificate(node, [address]), ...days }, options);
+      onHollowNode?.(index + 1, nodes.length);
     }
   }
   await pki.ensure('etcd-client', { ...etcdClientCertificate, ...days }, options);

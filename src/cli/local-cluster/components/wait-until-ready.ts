@@ -14,6 +14,8 @@ const pollMs = 30;
 /** So many times as long as a question took nothing is asked: a thousand nodes have better to do than to be listed. */
 const restFactor = 5;
 const timeoutMs = 60_000;
+/** Masters that are admitting thousands of nodes take longer to list them. */
+const listMsPerNode = 5;
 
 /**
  * Asks `probe` until it gives something. The time is up when `progress` has been the same for so long.
@@ -103,6 +105,7 @@ export async function waitForNodes(
   paths: ClusterPaths,
   members: readonly EnsuredMember[],
   expected: readonly string[],
+  onProgress?: (ready: number) => void,
 ): Promise<void> {
   const transport = new HttpsTransport(loadKubeconfig(paths.kubeconfig));
   let waiting = new Map<string, string>();
@@ -113,9 +116,11 @@ export async function waitForNodes(
       paths,
       async () => {
         try {
-          const body = await transport.send({ method: 'GET', path: '/api/v1/nodes', timeoutMs: 5_000 });
+          const listTimeoutMs = 5_000 + listMsPerNode * expected.length;
+          const body = await transport.send({ method: 'GET', path: '/api/v1/nodes', timeoutMs: listTimeoutMs });
           waiting = notReady(expected, JSON.parse(body.toString('utf8')) as NodeList);
-          if (waiting.size === 0) await transport.send({ method: 'GET', path: '/readyz', timeoutMs: 5_000 });
+          if (waiting.size > 0) onProgress?.(expected.length - waiting.size);
+          else await transport.send({ method: 'GET', path: '/readyz', timeoutMs: 5_000 });
           apiProblem = undefined;
         } catch (error) {
           apiProblem = describeError(error);

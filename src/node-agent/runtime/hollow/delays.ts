@@ -1,4 +1,5 @@
 /** Many delays with few timers: what falls due within the same tick shares one. */
+import { turnQueue } from '../../../lib/async/turn-queue.ts';
 import type { Clock } from '../../../lib/clock.ts';
 
 const TICK_MS = 10;
@@ -11,8 +12,13 @@ export class Delays {
     this.#clock = clock;
   }
 
-  /** Resolves after `delayMs`, up to a tick late. */
-  wait(delayMs: number): Promise<void> {
+  /** Resolves after `delayMs`, up to a tick late. Thousands of pods that are due together do not hold up heartbeats. */
+  async wait(delayMs: number): Promise<void> {
+    await this.#tick(delayMs);
+    await turnQueue.enter('hollow pods');
+  }
+
+  #tick(delayMs: number): Promise<void> {
     const nowMs = this.#clock.monotonicMs();
     const tick = Math.ceil((nowMs + delayMs) / TICK_MS);
     return new Promise((resolve) => {
