@@ -113,6 +113,10 @@ export class Informer<T extends TypedObject> {
     return this.#cache.byIndex(name, value);
   }
 
+  countByIndex(name: string, value: string): number {
+    return this.#cache.countByIndex(name, value);
+  }
+
   addIndexer(name: string, indexer: Indexer<T>): void {
     this.#cache.addIndexer(name, indexer);
   }

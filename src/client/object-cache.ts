@@ -76,6 +76,11 @@ export class ObjectCache<T extends TypedObject> {
     return result;
   }
 
+  countByIndex(name: string, value: string): number {
+    const keys = this.#indexes.get(name)?.keysByValue.get(value);
+    return typeof keys === 'string' ? 1 : (keys?.size ?? 0);
+  }
+
   /** Returns what was there before. */
   put(object: T): T | undefined {
     const key = keyOf(object);

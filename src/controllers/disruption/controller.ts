@@ -6,6 +6,7 @@ import { selectorMatches } from '../../api/meta/label-selector.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Reconcile, type Runnable } from '../runtime/control-loop.ts';
+import { indexByLabels } from '../shared/label-index.ts';
 import { restMsFor } from '../workloads/burst.ts';
 import { expectedReplicas, type Scalable } from './expected-replicas.ts';
 import { planBudget } from './plan.ts';
@@ -24,6 +25,7 @@ export function disruptionController(context: ControllerContext): Runnable {
       .byNamespace(object.metadata?.namespace ?? '')
       .filter((budget) => isSelected(budget, object) || (old !== undefined && isSelected(budget, old))),
   );
+  const candidatesOf = indexByLabels(pods);
   const replicaSets = loop.watches<ReplicaSet>(resources.replicaSets);
   const deployments = loop.watches<Deployment>(resources.deployments);
   const statefulSets = loop.watches<StatefulSet>(resources.statefulSets);
@@ -36,7 +38,7 @@ export function disruptionController(context: ControllerContext): Runnable {
   };
 
   const reconcile: Reconcile<PodDisruptionBudget> = async (budget) => {
-    const selected = pods.byNamespace(budget.metadata?.namespace ?? '').filter((pod) => isSelected(budget, pod));
+    const selected = candidatesOf(budget, budget.spec?.selector?.matchLabels).filter((pod) => isSelected(budget, pod));
     const expected = expectedReplicas(selected, scalable);
     const plan = planBudget({ budget, pods: selected, expected, nowMs: loop.nowMs });
     for (const name of plan.notDeleted) {

@@ -10,6 +10,7 @@ import type { ControllerContext } from '../runtime/context.ts';
 import { type Change, ControlLoop, type Runnable, type Woken } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
 import { isNamespaceTerminating } from '../shared/errors.ts';
+import { indexByLabels, labelKeys } from '../shared/label-index.ts';
 import { controllerReference, isDeleting } from '../shared/owners.ts';
 import { planEndpoints, triggerTimeAnnotation } from './plan.ts';
 import { SliceWriter } from './slice-writer.ts';
@@ -24,13 +25,18 @@ export function endpointsController(context: ControllerContext): Runnable {
   const { client } = context;
   const ofEndpoints = context.clientOf('endpoint-controller');
   const loop = new ControlLoop<Service>(context, { resource: resources.services, kind: 'Service' });
+  // A selected pod has every label of the selector, so any one of them finds the Service.
+  loop.objects.addIndexer('selector', (service) => labelKeys(service, service.spec?.selector ?? {}).slice(0, 1));
   const servicesOf = (pod: Pod) =>
-    loop.objects.byNamespace(pod.metadata?.namespace ?? '').filter((service) => isSelected(service, pod));
+    labelKeys(pod)
+      .flatMap((key) => loop.objects.byIndex('selector', key))
+      .filter((service) => isSelected(service, pod));
   const pods = loop.watches<Pod>(resources.pods, ({ object, old }) =>
     old && !sameLabels(object.metadata?.labels, old.metadata?.labels)
       ? [...servicesOf(old), ...servicesOf(object)]
       : servicesOf(object),
   );
+  const candidatesOf = indexByLabels(pods);
   const endpoints = loop.watches<Endpoints>(endpointsResource, ({ object, old, isGone }) =>
     old || isGone ? [keyOf(object)] : [],
   );
@@ -52,7 +58,7 @@ export function endpointsController(context: ControllerContext): Runnable {
   async function reconcile(service: Service): Promise<undefined> {
     if (isDeleting(service) || !hasSelector(service)) return;
     const key = keyOf(service);
-    const selected = pods.byNamespace(service.metadata?.namespace ?? '').filter((pod) => isSelected(service, pod));
+    const selected = candidatesOf(service, service.spec?.selector).filter((pod) => isSelected(service, pod));
     const shares = wantsZoneHints(service) ? zoneShares(nodes.list()) : undefined;
     const plan = planEndpoints(service, selected, (node) => zoneOf(nodes.get(node)), shares);
     const present = slices.of(service).filter(({ metadata }) => metadata?.labels?.[managedByLabel] === managedBy);

@@ -1,0 +1,24 @@
+/** Finds the objects that a selector may match without a pass over their namespace. */
+import type { TypedObject } from '../../api/types.ts';
+import type { Informer } from '../../client/informer.ts';
+
+type Labels = Readonly<Record<string, string>> | undefined;
+
+/** For an indexer, and for looking objects up in it. */
+export function labelKeys({ metadata }: TypedObject, labels: Labels = metadata?.labels): string[] {
+  return Object.entries(labels ?? {}).map(([key, value]) => `${metadata?.namespace} ${key}=${value}`);
+}
+
+/** The result returns a superset of the objects in `owner`'s namespace that have all the `required` labels. */
+export function indexByLabels<T extends TypedObject>(
+  informer: Informer<T>,
+): (owner: TypedObject, required: Labels) => T[] {
+  informer.addIndexer('label', (object) => labelKeys(object));
+  return (owner, required) => {
+    const size = (key: string) => informer.countByIndex('label', key);
+    const [rarest] = labelKeys(owner, required ?? {}).sort((a, b) => size(a) - size(b));
+    return rarest === undefined
+      ? informer.byNamespace(owner.metadata?.namespace ?? '')
+      : informer.byIndex('label', rarest);
+  };
+}
