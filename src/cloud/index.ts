@@ -42,7 +42,7 @@ export interface CloudOptions {
   readonly onNodes?: Omit<NodeBalancerSettings, 'hasOtherBalancers'> | undefined;
   /** A provider that is a program of its own. */
   readonly remote?: (RemoteCloudOptions & CallLimits & ShrinkSettings) | undefined;
-  /** Addresses of pods: one range, or one of each family with a comma. */
+  /** Addresses of pods: ranges with commas between them. It may change. */
   readonly podCidr: string;
   /** Nodes that other nodes do not reach. */
   readonly cutOff?: () => ReadonlySet<string>;
@@ -118,7 +118,7 @@ export function startProvider(
   provider: CloudProvider,
   takes: (service: Service) => boolean = () => true,
 ): void {
-  const { clock, logger, podCidr } = options;
+  const { clock, logger } = options;
   const cloud = createCloud(provider, new CloudCalls(clock, context.signal, options.remote));
   const { machines, routes, loadBalancers: balancers, nodeGroups } = cloud;
   const parts = {
@@ -136,7 +136,12 @@ export function startProvider(
     const settings = { idleMs: options.remote?.emptyNodeMs, find: machines };
     start(nodeGroupController(of('cluster-autoscaler'), nodeGroups, settings), context, logger);
   }
-  if (routes) start(cloudRouteController(of('route-controller'), routes, podCidr), context, logger);
+  if (routes)
+    start(
+      cloudRouteController(of('route-controller'), routes, () => options.podCidr),
+      context,
+      logger,
+    );
   if (balancers)
     start(loadBalancerController(of('service-controller'), { provider: cloud, balancers, takes }), context, logger);
 }

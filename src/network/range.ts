@@ -26,3 +26,16 @@ function blockList(range: string): BlockList | undefined {
 export function isIPv6Range(range: string): boolean {
   return range.includes(':');
 }
+
+/** A cluster's pod ranges with commas between them, in the order in which nodes get them. */
+export function allPodCidrs(network: {
+  readonly podCidr: string;
+  readonly additionalPodCidrs?: readonly string[] | undefined;
+}): string {
+  return [network.podCidr, ...(network.additionalPodCidrs ?? [])].join();
+}
+
+export function rangesOverlap(a: string, b: string): boolean {
+  if (isIPv6Range(a) !== isIPv6Range(b)) return false;
+  return rangeContains(a, b.split('/')[0]!) || rangeContains(b, a.split('/')[0]!);
+}

@@ -1,6 +1,6 @@
 /** Ranges of addresses in a master's configuration: each must be one, and none may hold addresses of another or of a master. Pure. */
 import { isIP, isIPv4 } from 'node:net';
-import { rangeContains } from '../network/range.ts';
+import { rangeContains, rangesOverlap } from '../network/range.ts';
 import type { MasterConfig } from './config.ts';
 
 /** What is wrong, by the field that must change; undefined: nothing. */
@@ -16,7 +16,7 @@ export function rangeProblem(
     if (!isRange(range))
       return { field, problem: `is "${range}", which is no range such as 10.128.0.0/16 or fd00:1::/64` };
   for (const [index, { field, range }] of named.entries()) {
-    const other = named.slice(0, index).find((one) => overlap(one.range, range));
+    const other = named.slice(0, index).find((one) => rangesOverlap(one.range, range));
     if (other)
       return {
         field,
@@ -41,11 +41,6 @@ export function rangeProblem(
 function isRange(text: string): boolean {
   const [base = '', length = ''] = text.split('/');
   return isIP(base) !== 0 && /^\d{1,3}$/.test(length) && Number(length) <= (isIPv4(base) ? 32 : 128);
-}
-
-/** Of two ranges that have an address in common the longer lies within the shorter. */
-function overlap(a: string, b: string): boolean {
-  return rangeContains(a, b.split('/')[0]!) || rangeContains(b, a.split('/')[0]!);
 }
 
 function lengthOf(range: string): number {

@@ -48,6 +48,10 @@ const bgp = {
 
 const network = {
   podCidr: { type: 'text', required: true, meaning: 'Addresses of pods; for dual stack `IPV4,IPV6`.' },
+  additionalPodCidrs: {
+    ...texts,
+    meaning: '[Further pod ranges](../use/network.md#add-a-pod-range), used in order once `podCidr` is full.',
+  },
   nodeCidrMaskSize: {
     type: 'number',
     min: 1,
@@ -268,7 +272,7 @@ export const masterFields = {
     min: 16 * 2 ** 20,
     max: 2 ** 40,
     meaning:
-      'At this size of the store, history included, writes are refused; reads and deletions still work. Default: a quarter of the memory beyond 512 MiB (of the cgroup limit, if there is one), from 32 MiB to 8 GiB. Use the same value on all masters.',
+      'At this size of the store, history included, creates and large updates are refused; reads, deletions and statuses still work. Default: a quarter of the memory beyond 512 MiB (of the cgroup limit, if there is one), from 32 MiB to 8 GiB. Use the same value on all masters.',
   },
   scrubPauseMs: { ...positive, default: '600000', meaning: 'Interval between checksum scrubs of the local data.' },
   backup: { type: 'object', fields: backup, meaning: 'Scheduled backups, taken by the leader.' },

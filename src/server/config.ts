@@ -63,6 +63,8 @@ export interface MasterConfig {
   readonly serviceAccountKeyFile: string;
   readonly network: {
     readonly podCidr: string;
+    /** Nodes get their ranges from these once `podCidr` is used up. */
+    readonly additionalPodCidrs?: readonly string[];
     /** Length of each node's own range within `podCidr`. */
     readonly nodeCidrMaskSize: number;
     readonly serviceCidr: string;

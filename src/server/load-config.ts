@@ -13,6 +13,7 @@ import { readEpoch } from './cluster/epoch-file.ts';
 import type { ApiServerConfig, BackupConfig, MasterConfig, MasterMember } from './config.ts';
 import { masterFields } from './config-fields.ts';
 import { disableProblem } from './disable.ts';
+import { additionalRangeProblem } from './pod-ranges.ts';
 
 export { ConfigError, resolveApiServerConfig };
 
@@ -45,6 +46,8 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
   const hosts = config.members.map(({ apiAddress }) => splitAddress(apiAddress).host);
   const wrong = rangeProblem(config.network, hosts);
   if (wrong) fail(`network.${wrong.field}`, wrong.problem);
+  const wrongAdded = additionalRangeProblem(config.network);
+  if (wrongAdded) fail('network.additionalPodCidrs', wrongAdded);
   for (const [index, pool] of (config.network.loadBalancerPools ?? []).entries()) {
     try {
       parsePool(pool);

@@ -5,7 +5,7 @@ import { timestampOf } from '../api/meta/timestamp.ts';
 import { isReason } from '../api/status.ts';
 import type { ApiClient } from '../client/types.ts';
 
-const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' };
+export const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' };
 const name = 'kubernetes';
 export const serviceCidrFinalizer = 'networking.k8s.io/service-cidr-finalizer';
 

@@ -19,7 +19,11 @@ const gatherMs = 500;
 const lookAgainMs = 60_000;
 const retryMs = 1_000;
 
-export function cloudRouteController(context: ControllerContext, routes: WholeRoutes, podCidr: string): Runnable {
+export function cloudRouteController(
+  context: ControllerContext,
+  routes: WholeRoutes,
+  podCidr: string | (() => string),
+): Runnable {
   const { client, clock, informers, logger, signal } = context;
   const queue = new WorkQueue({ clock, baseDelayMs: retryMs });
   const nodes = informers.of<Node>(resources.nodes);
@@ -38,7 +42,7 @@ export function cloudRouteController(context: ControllerContext, routes: WholeRo
   async function reconcile(): Promise<ReconcileResult> {
     const present = await routes.list();
     const all = [...nodes.list()];
-    const plan = planRoutes(all, present, podCidr);
+    const plan = planRoutes(all, present, typeof podCidr === 'string' ? podCidr : podCidr());
     // One that is wrong may stand in the way of one that is missing.
     const removed = await Promise.allSettled(plan.delete.map((route) => routes.delete(route)));
     const made = await Promise.allSettled(plan.create.map((route) => make(route)));

@@ -1,5 +1,6 @@
 /** The settings, names and numbers of encrypted pod traffic. Pure. */
 import { createHash } from 'node:crypto';
+import { allPodCidrs } from '../range.ts';
 
 export const encryptionModes = ['wireguard', 'none'] as const;
 export type EncryptionMode = (typeof encryptionModes)[number];
@@ -36,8 +37,11 @@ export function deviceName(dataDir: string): string {
 export function encryptionSettings(network: {
   readonly encryption?: EncryptionMode;
   readonly podCidr: string;
+  readonly additionalPodCidrs?: readonly string[];
   readonly serviceCidr: string;
 }): EncryptionSettings | undefined {
-  const { encryption: mode, podCidr, serviceCidr } = network;
-  return mode && { mode, clusterRanges: `${podCidr},${serviceCidr}`.split(',').map((range) => range.trim()) };
+  const { encryption: mode, serviceCidr } = network;
+  return (
+    mode && { mode, clusterRanges: `${allPodCidrs(network)},${serviceCidr}`.split(',').map((range) => range.trim()) }
+  );
 }

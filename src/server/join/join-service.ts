@@ -15,6 +15,7 @@ import { identities } from '../../apiserver/types.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { allPodCidrs } from '../../network/range.ts';
 import { agentCertificate } from '../../pki/identities.ts';
 import { hasKey } from '../../pki/new-key.ts';
 import type { Store } from '../../store/types.ts';
@@ -160,7 +161,7 @@ class Joining {
       found.filter(([, problem]) => problem !== undefined),
     ) as ReachAnswer['problems'];
     const { members, memberId, network } = this.#options.current?.() ?? this.#options.config;
-    const ranges = { podCidr: network.podCidr, serviceCidr: network.serviceCidr };
+    const ranges = { podCidr: allPodCidrs(network), serviceCidr: network.serviceCidr };
     return {
       from: splitAddress(members.find(({ id }) => id === memberId)!.apiAddress).host,
       problems,

@@ -88,7 +88,7 @@ export async function startGrpc(
     logger: logger.child({ part: 'dispatcher' }),
   });
   settings.onChange(
-    ({ current: { network } }) => [network.bgp, network.encryption],
+    ({ current: { network } }) => [network.bgp, encryptionSettings(network)],
     ending,
     dispatcher.renewNetworkStreams,
   );

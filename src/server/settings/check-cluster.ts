@@ -5,6 +5,8 @@ import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import { grantOf } from '../../api/kinds/service/node-load-balancer.ts';
 import { isInPools, type Pool, parsePool } from '../../cloud/bare-metal/pools.ts';
 import { holderAnnotation } from '../../cloud/bare-metal/provider.ts';
+import { podRanges } from '../../network/pods/plan.ts';
+import { allPodCidrs, rangeContains, rangesOverlap } from '../../network/range.ts';
 import { isSameAddress } from '../certificates/reserved-names.ts';
 import type { MasterConfig } from '../config.ts';
 
@@ -16,10 +18,12 @@ export interface ClusterFacts {
   readonly masters: readonly { readonly name: string; readonly host: string }[];
   readonly nodes: readonly Node[];
   readonly services: readonly Service[];
+  /** Of all ServiceCIDR objects. */
+  readonly serviceRanges?: readonly string[];
 }
 
 /** What can never work. Only new values are judged, so an old oddity blocks no other change. */
-export function conflicts({ current, next, masters, nodes }: ClusterFacts): string[] {
+export function conflicts({ current, next, masters, nodes, serviceRanges = [] }: ClusterFacts): string[] {
   const ofNodes = nodes.flatMap(({ metadata, status }) =>
     [metadata!.name!, ...(status?.addresses ?? []).map(({ address }) => address)].map((host) => ({
       host,
@@ -28,8 +32,8 @@ export function conflicts({ current, next, masters, nodes }: ClusterFacts): stri
   );
   const hosts = [...masters.map(({ name, host }) => ({ host, owner: `master ${name}` })), ...ofNodes];
   const ownerOf = (name: string) => hosts.find(({ host }) => host === name || isSameAddress(name, host))?.owner;
-  const { virtualAddress, loadBalancerPools: pools = [], podCidr, serviceCidr } = next.network;
-  const ranges = `${podCidr},${serviceCidr}`.split(',').map((range) => range.trim());
+  const { virtualAddress, loadBalancerPools: pools = [], additionalPodCidrs: added = [], serviceCidr } = next.network;
+  const ranges = `${allPodCidrs(next.network)},${serviceCidr}`.split(',').map((range) => range.trim());
   const problems: string[] = [];
 
   for (const text of pools.filter((pool) => !current.network.loadBalancerPools?.includes(pool))) {
@@ -40,6 +44,23 @@ export function conflicts({ current, next, masters, nodes }: ClusterFacts): stri
     if (used) problems.push(`the pool ${text} contains ${used.host}, the address of ${used.owner}`);
     const range = ranges.find((one) => overlap(pool, parsePool(one)));
     if (range) problems.push(`the pool ${text} overlaps ${range}, a range of pods or Services`);
+  }
+  const addedBefore = current.network.additionalPodCidrs ?? [];
+  for (const range of added.filter((one) => !addedBefore.includes(one))) {
+    const used = [...hosts, { host: virtualAddress ?? '', owner: 'the API' }].find(
+      ({ host }) => isIP(host) !== 0 && rangeContains(range, host),
+    );
+    if (used) problems.push(`the pod range ${range} contains ${used.host}, the address of ${used.owner}`);
+    const other = [...pools, ...serviceRanges].find((one) => overlap(parsePool(one), parsePool(range)));
+    if (other) problems.push(`the pod range ${range} overlaps ${other}, a pool or a range of Services`);
+  }
+  for (const range of addedBefore.filter((one) => !added.includes(one))) {
+    const isLost = (own: string) => rangesOverlap(range, own) && !added.some((one) => rangesOverlap(one, own));
+    const node = nodes.find((one) => podRanges(one).some(isLost));
+    if (node)
+      problems.push(
+        `the pod range ${range} must stay: node ${node.metadata!.name} uses ${podRanges(node).find(isLost)}`,
+      );
   }
   if (virtualAddress !== undefined && virtualAddress !== current.network.virtualAddress) {
     const range = [...ranges, ...pools].find((one) => isInPools([parsePool(one)], virtualAddress));

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { openTarget } from '../../backup/index.ts';
 import { parseCredentials, resolveS3Settings } from '../../backup/s3/credentials.ts';
-import { rangeContains } from '../../network/range.ts';
+import { rangeContains, rangesOverlap } from '../../network/range.ts';
 import type { BackupConfig, MasterConfig } from '../config.ts';
 import { authoritiesKey, credentialsKey } from './keys.ts';
 import { overlay, sharedNames } from './overlay.ts';
@@ -25,11 +25,22 @@ export async function checkMaster(base: MasterConfig, current: MasterConfig, req
   const { virtualAddress } = next.network;
   if (virtualAddress !== undefined && virtualAddress !== current.network.virtualAddress)
     found.push(virtualAddressProblem(virtualAddress));
+  const known = current.network.additionalPodCidrs ?? [];
+  for (const range of next.network.additionalPodCidrs ?? [])
+    if (!known.includes(range)) found.push(podRangeProblem(range, known));
   const destination = ({ backup }: MasterConfig) => [backup?.to, backup?.s3];
   const hasNewFiles = request.changed.some((key) => key === credentialsKey || key === authoritiesKey);
   if (next.backup && (hasNewFiles || !isDeepStrictEqual(destination(next), destination(current))))
     found.push(await destinationProblem(next.backup, request));
   return found.filter((problem) => problem !== undefined);
+}
+
+/** A master that is also a worker has addresses in the ranges that are `known`. */
+function podRangeProblem(range: string, known: readonly string[]): string | undefined {
+  const subnet = Object.values(networkInterfaces())
+    .flatMap((addresses) => addresses ?? [])
+    .find(({ cidr }) => cidr !== null && rangesOverlap(cidr, range) && !known.some((one) => rangesOverlap(cidr, one)));
+  return subnet && `the pod range ${range} overlaps its subnet ${subnet.cidr}`;
 }
 
 function virtualAddressProblem(address: string): string | undefined {

@@ -35,6 +35,10 @@ const settings: Readonly<Record<string, Setting>> = {
     meaning: 'the address that the leader holds; empty for none',
     parse: (text) => (text === '' ? null : address(text)),
   },
+  'network.additionalPodCidrs': {
+    meaning: 'further ranges of pod addresses, for more nodes',
+    parse: (text) => listOf(text, (range) => range),
+  },
   'network.nodeLoadBalancers': { meaning: "serve LoadBalancer Services on the nodes' own addresses" },
   'network.loadBalancerPools': {
     meaning: 'addresses for LoadBalancer Services',

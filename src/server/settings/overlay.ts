@@ -1,6 +1,7 @@
 /** Precedence, key by key: a value stored in the cluster, then the master's file, then the default. Pure. */
 import { dirname, join } from 'node:path';
 import type { BackupConfig, MasterConfig } from '../config.ts';
+import { additionalRangeProblem } from '../pod-ranges.ts';
 import { authoritiesKey, credentialsKey, formatSetting, settingKeys } from './keys.ts';
 import type { SettingValues } from './types.ts';
 
@@ -49,6 +50,11 @@ export function overlay(base: MasterConfig, values: SettingValues): Overlaid {
   if (network.bgp && !network.loadBalancerPools?.length) {
     problems.push('network.bgp needs network.loadBalancerPools');
     put(merged, 'network.bgp', null);
+  }
+  const wrongRange = additionalRangeProblem(network);
+  if (wrongRange) {
+    problems.push(`network.additionalPodCidrs ${wrongRange}`);
+    put(merged, 'network.additionalPodCidrs', null);
   }
   return { config: merged as unknown as MasterConfig, problems };
 }

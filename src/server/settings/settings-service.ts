@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Node, Secret, Service } from '../../api/generated/types/core-v1.ts';
+import type { ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -11,6 +12,7 @@ import type { Logger } from '../../lib/logger.ts';
 import type { ObjectStore } from '../../store/types.ts';
 import type { MasterMember } from '../config.ts';
 import { splitAddress } from '../load-config.ts';
+import { serviceCidrs } from '../service-ranges.ts';
 import { conflicts, disruptions } from './check-cluster.ts';
 import { checkMaster } from './check-master.ts';
 import { credentialsKey, formatSetting, meaningOf, secretNamespace, settingKeys } from './keys.ts';
@@ -111,9 +113,10 @@ export class SettingsService {
 
   async #checkCluster({ values }: SettingsRecord, force: boolean): Promise<void> {
     const { settings, client, masters } = this.#options;
-    const [nodes, services] = await Promise.all([
+    const [nodes, services, serviceRanges] = await Promise.all([
       client.list<Node>(resources.nodes),
       client.list<Service>(resources.services),
+      client.list<ServiceCIDR>(serviceCidrs),
     ]);
     const facts = {
       current: settings.current,
@@ -123,6 +126,7 @@ export class SettingsService {
       ),
       nodes: nodes.items,
       services: services.items,
+      serviceRanges: serviceRanges.items.flatMap(({ spec }) => spec?.cidrs ?? []),
     };
     refuse(conflicts(facts));
     if (!force) refuse(disruptions(facts), 'Add --force to accept that');

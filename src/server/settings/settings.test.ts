@@ -13,6 +13,7 @@ import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import type { Store } from '../../store/types.ts';
 import type { MasterConfig } from '../config.ts';
 import { masterMember } from '../join/machine-ports.ts';
+import { serviceCidrs } from '../service-ranges.ts';
 import { certificateNames } from './certificate-names.ts';
 import { LiveSettings } from './live-settings.ts';
 import { withLocalCopy } from './local-copy.ts';
@@ -104,6 +105,15 @@ test.each([
   ['network.nodeLoadBalancers', 'yes', 'true or false'],
   ['network.loadBalancerPools', '192.0.2.40-192.0.2.60', 'the address of node worker'],
   ['network.loadBalancerPools', '10.96.3.0/24', 'overlaps 10.96.0.0/16'],
+  ['network.additionalPodCidrs', '10.144.0.0', 'not a range'],
+  ['network.additionalPodCidrs', '10.144.0.1/16', 'without host bits'],
+  ['network.additionalPodCidrs', '10.144.0.0/25', 'one node needs a /24'],
+  ['network.additionalPodCidrs', 'fd00::/48', 'no pods of that IP family'],
+  ['network.additionalPodCidrs', '10.128.0.0/12', 'overlaps the pod range 10.128.0.0/16'],
+  ['network.additionalPodCidrs', '10.144.0.0/12,10.145.0.0/16', 'overlaps the pod range 10.144.0.0/12'],
+  ['network.additionalPodCidrs', '10.96.0.0/12', 'overlaps the Service range'],
+  ['network.additionalPodCidrs', '127.0.0.0/16', 'overlaps the reserved range'],
+  ['network.additionalPodCidrs', '192.0.0.0/16', 'the address of master m1'],
   ['network.virtualAddress', '192.0.2.2', 'belongs to master m2'],
   ['network.bgp', '{"asn":1,"peers":[{"address":"192.0.2.9","asn":2}]}', 'needs network.loadBalancerPools'],
   ['network.bgp', '{"asn":1,"peers":[{"address":"192.0.2.9","asn":2,"prot":1}]}', 'there is no field'],
@@ -111,6 +121,19 @@ test.each([
   await expect(set({ 'backup.compression': 'gzip', [key]: value })).rejects.toThrow(message);
   await settings.sync();
   expect(settings.revision).toBe(0);
+});
+
+test('an added pod range can be widened, and removed only when no node uses it', async () => {
+  const key = 'network.additionalPodCidrs';
+  client.seed(serviceCidrs, { metadata: { name: 'more' }, spec: { cidrs: ['198.19.0.0/24'] } });
+  await set({ [key]: '198.18.0.0/24' });
+  client.seed(resources.nodes, { metadata: { name: 'late' }, spec: { podCIDR: '198.18.0.0/24' } });
+  await expect(set({ [key]: '198.18.0.0/15' })).rejects.toThrow('overlaps 198.19.0.0/24');
+  await set({ [key]: '198.18.0.0/16' });
+  await expect(change({ unset: [key] })).rejects.toThrow('node late uses 198.18.0.0/24');
+  await client.delete(resources.nodes, { name: 'late' });
+  await change({ unset: [key] });
+  expect(settings.current).toEqual(base);
 });
 
 test('a master that is too old or objects stops a change, and one that is down does not', async () => {

@@ -10,6 +10,7 @@ import type { LeaderContext } from '../../../client/types.ts';
 import { startClouds } from '../../../cloud/index.ts';
 import { headSuffices, keptParts, startControllers } from '../../../controllers/index.ts';
 import { systemClock } from '../../../lib/clock.ts';
+import { allPodCidrs } from '../../../network/range.ts';
 import { KnownCluster } from '../../../scheduler/known-cluster.ts';
 import { isWrittenByScheduler, startScheduler } from '../../../scheduler/scheduler.ts';
 import { createCertificateSigner } from '../../certificate-signer.ts';
@@ -76,7 +77,15 @@ export function workloads(
           get caPem() {
             return certificates.own.current.ca.toString();
           },
-          network: config.network,
+          network: {
+            nodeCidrMaskSize: config.network.nodeCidrMaskSize,
+            get podCidr() {
+              return allPodCidrs(settings.current.network);
+            },
+            onPodCidrChange: (listener) =>
+              settings.onChange(({ current }) => allPodCidrs(current.network), context.signal, listener),
+            exhaustedAdvice: 'add one with "trimast config set network.additionalPodCidrs=RANGE"',
+          },
           optionalKinds: config.apiServer,
           metrics: new MetricsClient({ usage, aggregator, user: controllerUser('horizontal-pod-autoscaler') }),
           callDriver: driverCaller({ agents, findNode }),
@@ -95,7 +104,7 @@ export function workloads(
       );
     },
   };
-  const { cloud, network } = config;
+  const { cloud } = config;
   const clouds: LeaderLoop = {
     name: 'clouds',
     async start(context) {
@@ -110,7 +119,9 @@ export function workloads(
           return nodeBalancerSettings(settings.current);
         },
         remote: cloud && { ...cloud, tls: { ...config.tls, ...(cloud.caFile && { caFile: cloud.caFile }) } },
-        podCidr: network.podCidr,
+        get podCidr() {
+          return allPodCidrs(settings.current.network);
+        },
         get arePoolsRouted() {
           return settings.current.network.bgp !== undefined;
         },
