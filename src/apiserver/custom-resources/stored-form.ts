@@ -35,14 +35,22 @@ export async function readableAll(
   const { custom } = definition;
   if (!custom) return records;
   const forms = formsOf(custom);
-  const unknown = records.filter((record) => !forms.has(record.value));
-  const objects = await convertTo(definition, unknown.map(decodeFresh));
-  for (const [index, object] of objects.entries()) {
+  const remember = (stored: Uint8Array, object: KubernetesObject) => {
     custom.normalize(object);
     const shown = encodeForStorage(object);
-    const stored = unknown[index]!.value;
     forms.set(stored, Buffer.compare(shown, stored) === 0 ? stored : shown);
+  };
+  // Decoded objects can be 20 times their size, so only those that need a conversion are held together.
+  const apiVersion = apiVersionOf(definition);
+  const others = new Map<Uint8Array, KubernetesObject>();
+  for (const record of records) {
+    if (forms.has(record.value)) continue;
+    const object = decodeFresh(record);
+    if (object.apiVersion === apiVersion) remember(record.value, object);
+    else others.set(record.value, object);
   }
+  const converted = await convertTo(definition, [...others.values()]);
+  for (const [index, stored] of [...others.keys()].entries()) remember(stored, converted[index]!);
   return records.map((record) => ({ ...record, value: forms.get(record.value)! }));
 }
 
