@@ -109,3 +109,9 @@ test('the budget grows with what is live, within the quota; without space all of
   expect(targetBySize(1_000, 1_000, usage(1, { alarm: 'no-space' }))).toBeUndefined();
   expect(targetBySize(1_000, 999, usage(100 * mib))).toBe(1_000);
 });
+
+test('while live data alone exceeds the quota, a little history stays for lists and watches', () => {
+  const full = { alarm: 'no-space', bytes: 200 * mib, quotaBytes: 160 * mib } as const;
+  expect(targetBySize(1_000, 1, usage(10 * mib, full))).toBeUndefined();
+  expect(targetBySize(1_000, 1, usage(11 * mib, full))).toBe(999);
+});

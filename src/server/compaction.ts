@@ -19,6 +19,8 @@ export const historyCheckMs = 1_000;
 const minHistoryBytes = 64 * 1024 * 1024;
 const historyPartOfLive = 0.5;
 const historyPartOfQuota = 0.25;
+/** What history may take of the quota while live data alone exceeds it. */
+const historyPartWhenFull = 1 / 16;
 /** Everything but the API server's. */
 const clientRanges: readonly KeyRange[] = [
   { key: '', end: '/registry/' },
@@ -67,11 +69,13 @@ function hasClientKeys(store: Pick<Store, 'range'>): boolean {
 
 /** Up to where history has to go now; undefined while it is within its budget. */
 export function targetBySize(revision: number, compactedRevision: number, usage: StoreUsage): number | undefined {
-  const { liveBytes, historyBytes, quotaBytes, alarm } = usage;
+  const { bytes, liveBytes, historyBytes, quotaBytes, alarm } = usage;
   if (historyBytes === 0 || revision <= compactedRevision) return undefined;
   const newest = Math.max(compactedRevision + 1, revision - 1);
-  // Everything that can be had, for writes are refused.
-  if (alarm) return newest;
+  // Writes are refused, so everything goes if that can end it. Otherwise Leases are still renewed, and compacting every
+  // second would expire the lists that find what to delete.
+  const mayEndAlarm = bytes - historyBytes < quotaBytes;
+  if (alarm) return mayEndAlarm || historyBytes > quotaBytes * historyPartWhenFull ? newest : undefined;
   const wanted = Math.max(minHistoryBytes, liveBytes * historyPartOfLive);
   const budget = Math.min(wanted, quotaBytes * historyPartOfQuota);
   if (historyBytes <= budget) return undefined;

@@ -1,7 +1,15 @@
+import { getHeapStatistics } from 'node:v8';
 import type { Logger } from '../lib/logger.ts';
 import { memoryLimitBytes } from '../lib/process/memory-limit.ts';
-import { defaultQuota, type Quota } from '../store/quota.ts';
+import { defaultQuota, memoryPart, type Quota, reservedBytes } from '../store/quota.ts';
 import type { MasterConfig } from './config.ts';
+import type { MemoryLimits } from './space/space-limit.ts';
+
+/** Of the heap's limit: the young generation, code, schemas, caches of fixed size, and a new leader's list pages. */
+const reservedHeapBytes = 192 << 20;
+const minHeapBytes = 16 << 20;
+/** Of the rest. Requests and the collector need room too. */
+const heapPart = 0.6;
 
 /** The quota of this master's store. A configured one is used even if it may not fit into memory, with a warning. */
 export function storeQuota({ storeQuotaBytes }: Pick<MasterConfig, 'storeQuotaBytes'>, logger: Logger): Quota {
@@ -11,4 +19,16 @@ export function storeQuota({ storeQuotaBytes }: Pick<MasterConfig, 'storeQuotaBy
   if (bytes > fitting.bytes) logger.warn(sizes, 'storeQuotaBytes is above the default: memory may run out first');
   else logger.info(sizes, 'store quota');
   return { ...fitting, bytes };
+}
+
+/**
+ * The memory that API objects may take: what the default quota is derived from. A larger configured quota raises it in
+ * proportion, because the operator has accepted the risk. The heap's limit is certain, so it always counts.
+ */
+export function memoryLimits({ bytes }: Quota): MemoryLimits {
+  const fitting = defaultQuota();
+  const scale = Math.max(1, bytes / fitting.bytes);
+  const memoryBytes = Math.max(fitting.bytes / memoryPart, memoryLimitBytes() - reservedBytes);
+  const heapBytes = Math.max(minHeapBytes, (getHeapStatistics().heap_size_limit - reservedHeapBytes) * heapPart);
+  return { memoryBytes: memoryBytes * scale, heapBytes };
 }

@@ -7,24 +7,29 @@ import { getHeapStatistics } from 'node:v8';
 import { memoryLimitBytes } from '../lib/process/memory-limit.ts';
 import { leaseOverheadBytes } from './lease-table.ts';
 import type { State } from './state.ts';
-import type { StoreUsage } from './types.ts';
+import type { StoreUsage, Transaction } from './types.ts';
 
 export interface Quota {
   /** Of all that is kept, as `StoreUsage.bytes` counts it. */
   readonly bytes: number;
   /** Of what lies in the JavaScript heap: keys and the records of versions. */
   readonly heapBytes: number;
+  /**
+   * Decides on every transaction that puts a value: returns why it is refused, or undefined. Default: all are refused
+   * during the alarm.
+   */
+  readonly refusal?: ((transaction: Transaction, usage: StoreUsage) => string | undefined) | undefined;
 }
 
 const maxDefaultQuotaBytes = 8 * 1024 ** 3;
 const minDefaultQuotaBytes = 32 * 1024 ** 2;
 /** What a busy leader needs besides its store: heaps, the log's buffers, and queues for a follower that is behind. */
-const reservedBytes = 512 * 1024 ** 2;
+export const reservedBytes = 512 * 1024 ** 2;
 /**
  * Of the remaining memory. Large values stay in memory, a follower that installs a snapshot holds two states at once,
  * and garbage adds up to half of that. The rest is for requests.
  */
-const memoryPart = 0.25;
+export const memoryPart = 0.25;
 /** Of the heap's limit. */
 const heapPart = 0.6;
 
@@ -37,6 +42,11 @@ export function defaultQuota(): Quota {
     bytes: Math.min(maxDefaultQuotaBytes, Math.max(minDefaultQuotaBytes, fittingBytes)),
     heapBytes: Math.floor(getHeapStatistics().heap_size_limit * heapPart),
   };
+}
+
+export function alarmReason({ alarm, bytes, quotaBytes }: StoreUsage): string | undefined {
+  if (!alarm) return undefined;
+  return `the store holds ${bytes} bytes of the ${quotaBytes} it may: delete keys or compact, it goes on by itself then. For more space, add memory or raise storeQuotaBytes`;
 }
 
 export function usageOf(state: State, quota: Quota): StoreUsage {

@@ -11,7 +11,7 @@ import { encodeCommand } from './command-codec.ts';
 import { KeepAliveBatcher } from './keep-alive-batcher.ts';
 import { type LeaseKeeperOptions, runLeaseKeeper } from './lease-keeper.ts';
 import { compactionUnits, maxKeyBytesOfFormat2 } from './limits.ts';
-import { type Quota, usageOf } from './quota.ts';
+import { alarmReason, type Quota, usageOf } from './quota.ts';
 import { firstRevision } from './state.ts';
 import type { StoreStateMachine } from './store-state-machine.ts';
 import type {
@@ -177,7 +177,7 @@ export class ReplicatedStore implements Store {
       return new Promise((resolve, reject) => {
         this.#submit(transaction, options.fenceTerm, (error, result) => (result ? resolve(result) : reject(error)));
       });
-    if (puts(transaction)) this.#checkSpace();
+    if (puts(transaction)) this.#checkSpace(transaction);
     const { result } = await this.#propose('transaction', { transaction }, options);
     return result;
   }
@@ -195,7 +195,7 @@ export class ReplicatedStore implements Store {
     fenceTerm: number | undefined,
     done: (error: unknown, result: TransactionResult | undefined) => void,
   ): void {
-    if (puts(transaction)) this.#checkSpace();
+    if (puts(transaction)) this.#checkSpace(transaction);
     if (!this.#batcher) throw notAttached();
     this.#batcher.add(this.#encode({ type: 'transaction', fenceTerm, transaction }), (error, applied) => {
       if (applied?.type === 'transaction') done(undefined, applied.result);
@@ -280,13 +280,10 @@ export class ReplicatedStore implements Store {
     return bytes;
   }
 
-  #checkSpace(): void {
-    const { alarm, bytes, quotaBytes } = this.usage();
-    if (alarm)
-      throw new StoreError(
-        'no-space',
-        `the store holds ${bytes} bytes of the ${quotaBytes} it may: delete keys or compact, it goes on by itself then. For more space, add memory or raise storeQuotaBytes`,
-      );
+  #checkSpace(transaction?: Transaction): void {
+    const { refusal } = this.#quota;
+    const reason = transaction && refusal ? refusal(transaction, this.usage()) : alarmReason(this.usage());
+    if (reason !== undefined) throw new StoreError('no-space', reason);
   }
 
   async #propose<T extends Command['type'] & ApplyResult['type']>(

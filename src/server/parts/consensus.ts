@@ -2,6 +2,7 @@
 
 import { identities } from '../../apiserver/types.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { metrics } from '../../lib/metrics/registry.ts';
 import { startRaftNode } from '../../raft/index.ts';
 import { findStorageError, storageErrorReason } from '../../raft/log-storage.ts';
 import type { RaftNode, RaftPeer } from '../../raft/types.ts';
@@ -15,7 +16,8 @@ import { listeningAt } from '../listening.ts';
 import { ConfigError } from '../load-config.ts';
 import { ownLifeline } from '../own-lifeline.ts';
 import { isCorrupt } from '../repair/is-corrupt.ts';
-import { storeQuota } from '../store-quota.ts';
+import { SpaceLimit } from '../space/space-limit.ts';
+import { memoryLimits, storeQuota } from '../store-quota.ts';
 import type { MasterContext, Part } from './part.ts';
 
 /** Of what the store holds. The others are read from disk, which mostly means from the system's page cache. */
@@ -63,8 +65,10 @@ export async function startConsensus(
     if (reached < level) reached = new ClusterLevel(store).current;
     return reached >= level;
   };
+  const quota = storeQuota(config, logger);
+  const space = new SpaceLimit(memoryLimits(quota));
   const { store, stateMachine, attach, startLeaseKeeper } = createStore({
-    quota: storeQuota(config, logger),
+    quota: { ...quota, refusal: space.refusal },
     knownFormat: () => (hasReached(levels.storeFormat3) ? 3 : 2),
     mayCompress: () => hasReached(levels.compressedBatches),
     values: {
@@ -107,6 +111,10 @@ export async function startConsensus(
       throw explainForeignData(config, error) ?? error;
     })
     .finally(() => lifeline?.release());
+  space.follow(store);
+  const load = { name: 'trimast_store_memory_ratio', type: 'gauge' as const, labels: [] };
+  const help = 'Estimated memory of the objects, relative to the limit. At 1, creates are refused.';
+  metrics.sampled({ ...load, help }, () => [[[], space.memoryLoad(store.usage())]]);
   attach(raft);
   if (options.join && !(await catchUp(raft, options.signal, logger.child({ address: self.raftAddress })))) {
     await raft.stop();

@@ -1,0 +1,59 @@
+/**
+ * Which writes a full cluster still takes. Deleting needs updates: the deletion timestamp, finalizers, and the statuses
+ * of pods, Jobs and namespaces. Nodes need their Leases and statuses. Pure.
+ */
+import { decodeWithoutManagedFields } from '../../api/storage-codec.ts';
+import type { Transaction } from '../../store/types.ts';
+import { isInternalKind, kindOfKey, objectsPrefix } from './object-cost.ts';
+
+/** Up to this multiple of a limit, any small update is admitted. */
+export const reserveLoad = 1.25;
+/** What one update may add, such as a namespace's conditions. */
+const maxGrowthBytes = 4 << 10;
+/** What a deletion timestamp adds, with a finalizer and their field owners. */
+const deletionMarkBytes = 512;
+/** Beyond the reserve, rewriting larger values would fill memory with their history. */
+const maxRewrittenBytes = 16 << 10;
+/** Running pods, their deletion and eviction depend on the statuses of these. */
+const essentialKinds: ReadonlySet<string> = new Set([
+  'core/pods',
+  'core/nodes',
+  'coordination.k8s.io/leases',
+  'batch/jobs',
+  'policy/poddisruptionbudgets',
+]);
+const openingBrace = 0x7b;
+
+/** `load`: usage relative to the nearest limit, at least 1. `stored` returns a key's present value. */
+export function isAdmittedWhenFull(
+  transaction: Transaction,
+  load: number,
+  stored: (key: string) => Uint8Array | undefined,
+): boolean {
+  return [...transaction.success, ...(transaction.failure ?? [])].every((operation) => {
+    if (operation.type === 'transaction') return isAdmittedWhenFull(operation.transaction, load, stored);
+    if (operation.type !== 'put') return true;
+    const { key, value } = operation;
+    return key.startsWith(objectsPrefix) && isAdmitted(kindOfKey(key), stored(key), value, load < reserveLoad);
+  });
+}
+
+function isAdmitted(kind: string, before: Uint8Array | undefined, after: Uint8Array, hasReserve: boolean): boolean {
+  // An operator must be able to revoke a user, or to add a larger master.
+  if (isInternalKind(kind)) return true;
+  if (!before) return false;
+  const growth = after.length - before.length;
+  if (growth <= maxGrowthBytes && hasReserve) return true;
+  if (growth <= 0 && after.length <= maxRewrittenBytes) return true;
+  const isEssential = essentialKinds.has(kind);
+  const isEncrypted = before[0] !== openingBrace || after[0] !== openingBrace;
+  if (isEncrypted) return isEssential || growth <= deletionMarkBytes;
+  const object = decodeWithoutManagedFields(after, 0);
+  if (object.metadata?.deletionTimestamp !== undefined && growth <= maxGrowthBytes) return true;
+  if (!isEssential) return false;
+  return sizeWithoutStatus(object) - sizeWithoutStatus(decodeWithoutManagedFields(before, 0)) <= deletionMarkBytes;
+}
+
+function sizeWithoutStatus(object: object): number {
+  return JSON.stringify({ ...object, status: undefined }).length;
+}

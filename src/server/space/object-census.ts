@@ -1,0 +1,40 @@
+/** The total cost of all API objects in this replica, kept current by a watch. No value is read. */
+import { type KeyValue, prefixEnd, type Store } from '../../store/types.ts';
+import { type Cost, objectCost, objectsPrefix } from './object-cost.ts';
+
+const pageSize = 10_000;
+const end = prefixEnd(objectsPrefix);
+
+export class ObjectCensus implements Cost {
+  heapBytes = 0;
+  spilledBytes = 0;
+
+  follow(store: Pick<Store, 'range' | 'watch'>): void {
+    this.heapBytes = 0;
+    this.spilledBytes = 0;
+    for (let key: string | undefined = objectsPrefix; key !== undefined; ) {
+      const { items }: { items: readonly KeyValue[] } = store.range({ key, end, limit: pageSize, uncounted: true });
+      for (const item of items) this.#count(item, 1);
+      key = items.length === pageSize ? `${items.at(-1)!.key}\0` : undefined;
+    }
+    store.watch(
+      { key: objectsPrefix, end },
+      {
+        onEvents: (events) => {
+          for (const { type, current, previous } of events) {
+            if (previous) this.#count(previous, -1);
+            if (type === 'put') this.#count(current, 1);
+          }
+        },
+        // A snapshot has replaced the state.
+        onClose: () => queueMicrotask(() => this.follow(store)),
+      },
+    );
+  }
+
+  #count(item: KeyValue, sign: 1 | -1): void {
+    const { heapBytes, spilledBytes } = objectCost(item.key, item.length ?? item.value.length);
+    this.heapBytes += sign * heapBytes;
+    this.spilledBytes += sign * spilledBytes;
+  }
+}
