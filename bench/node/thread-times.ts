@@ -27,6 +27,11 @@ export function threadTimes(processes: readonly Watched[]): () => string {
   };
 }
 
+/** Of all threads that the process has now. */
+export function cpuTimeMs(pid: number): number {
+  return [...spentMs(pid).values()].reduce((sum, ms) => sum + ms, 0);
+}
+
 /** By the names of threads. */
 function spentMs(pid: number): Map<string, number> {
   const spent = new Map<string, number>();
