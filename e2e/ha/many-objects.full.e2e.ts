@@ -41,7 +41,10 @@ const fillers: readonly [GroupVersionResource, (name: string) => object][] = [
       return { apiVersion: 'v1', kind: 'Pod', spec: { containers, nodeSelector: { absent: name } } };
     },
   ],
-  [resources.configMaps, (name) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { annotations: { a: name.repeat(1_200) } } })],
+  [
+    resources.configMaps,
+    (name) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { annotations: { a: name.repeat(1_200) } } }),
+  ],
   [widgets, () => ({ apiVersion: 'example.com/v1', kind: 'Widget', spec: { parts: Array(300).fill({}) } })],
 ];
 
