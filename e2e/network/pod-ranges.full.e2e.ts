@@ -37,7 +37,9 @@ test('nodes beyond the range say what to do, and get a range once one is added',
   const haveRanges = async () =>
     (await cluster.json<{ items: Node[] }>('get nodes')).items.every(({ spec }) => spec?.podCIDR);
   await waitFor('a range for every node', haveRanges, timeout);
-  await expect(cluster.must('config', 'unset', key)).rejects.toThrow('uses 172.30.0.0/24');
+  const refusal = await cluster.trimast('config', 'unset', key);
+  expect(refusal.code).not.toBe(0);
+  expect(refusal.stdout + refusal.stderr).toContain('uses 172.30.0.0/24');
 });
 
 test('pods of both ranges reach each other without masquerading, and policies apply', { timeout }, async () => {

@@ -21,7 +21,6 @@ import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { delay } from '../client/backoff.ts';
 import { Informer, type InformerHandler } from '../client/informer.ts';
-import { compactPod } from '../client/share-parts.ts';
 import type { ApiClient, ObjectKey } from '../client/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -83,7 +82,7 @@ export class AssignmentSource {
     this.#options = options;
     const { client, clock, logger } = options;
     const plain = { client, clock, logger, bookmarkIntervalMs };
-    this.#pods = new Informer<Pod>({ ...plain, keep: compactPod, resource: resources.pods });
+    this.#pods = new Informer<Pod>({ ...plain, keep: withoutManagedFields, resource: resources.pods });
     // Most of them are of no pod, and may be large: their content is looked up when a node has to know it.
     const light = { ...plain, keep: identityOf, headSuffices: () => true };
     this.#secrets = new Informer<Secret>({ ...light, resource: resources.secrets });

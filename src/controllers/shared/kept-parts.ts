@@ -4,7 +4,6 @@
  */
 import type { ConfigMap, Secret } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
-import { compactPod } from '../../client/share-parts.ts';
 import type { HeadSuffices } from '../../client/types.ts';
 import { clusterInfo, isTokenName } from '../bootstrap-tokens/plan.ts';
 import { rootCaName } from '../service-account/plan.ts';
@@ -22,7 +21,6 @@ export const headSuffices: Readonly<Record<string, HeadSuffices>> = {
 
 /** For `InformerSet`. */
 export const keptParts: Readonly<Record<string, (object: TypedObject) => TypedObject>> = {
-  '/v1/pods': compactPod,
   [configMaps]: (object) => (headSuffices[configMaps]!(object) ? withoutData(object) : object),
   [secrets]: (object) => (headSuffices[secrets]!(object) ? withoutData(object) : object),
 };
