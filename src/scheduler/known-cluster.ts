@@ -110,9 +110,9 @@ export class KnownCluster {
   }
 
   /** From now on that one decides, until the informers end. Resolves when all is known; false: they have ended before. */
-  async ledBy(leader: Decides): Promise<boolean> {
+  async ledBy(leader: Decides, signal?: AbortSignal): Promise<boolean> {
     this.#leader = leader;
-    this.metrics.showQueues(() => this.core.queue.size);
+    this.metrics.showQueues(() => this.core.queue.size, signal);
     const informers = [this.nodes, this.pods, this.#namespaces, this.#services, this.#budgets];
     return (await Promise.all([...informers, this.#volumes].map((one) => one.synced))).every(Boolean);
   }

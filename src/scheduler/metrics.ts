@@ -70,16 +70,20 @@ export class SchedulerMetrics {
   readonly #decidedFromMs = new WeakMap<object, number>();
 
   /** Of the scheduler that leads: the others have the same pods in theirs. */
-  showQueues(size: () => QueueSize): void {
+  showQueues(size: () => QueueSize, signal?: AbortSignal): void {
     const pending = { name: 'scheduler_pending_pods', help: 'Pods without a node, by queue.', type: 'gauge' as const };
-    metrics.sampled({ ...pending, labels: ['queue'] }, () => {
-      const { active, backingOff, unschedulable } = size();
-      return [
-        [['active'], active],
-        [['backoff'], backingOff],
-        [['unschedulable'], unschedulable],
-      ];
-    });
+    metrics.sampled(
+      { ...pending, labels: ['queue'] },
+      () => {
+        const { active, backingOff, unschedulable } = size();
+        return [
+          [['active'], active],
+          [['backoff'], backingOff],
+          [['unschedulable'], unschedulable],
+        ];
+      },
+      signal,
+    );
   }
 
   arrived(key: string): void {

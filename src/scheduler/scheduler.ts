@@ -135,7 +135,7 @@ class Scheduler {
         this.#logger.warn({ error: String(error) }, 'a claim was not changed; its pod is tried again later');
     };
     const record = this.#reports.record.bind(this.#reports);
-    if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), record, failed }))) return;
+    if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), record, failed }, signal))) return;
     this.#logger.info({ nodes: this.#known.nodes.size, waiting: this.#core.queue.size.active }, 'scheduling begins');
     // Not by a race with one promise for all turns: it would keep something of each.
     const stop = () => {

@@ -10,10 +10,14 @@ export function addBackupMetrics(
   signal: AbortSignal,
 ): void {
   const gauge = (name: string, help: string, read: () => number | undefined) =>
-    metrics.sampled({ name: `trimast_state_backup_${name}`, help, type: 'gauge' }, () => {
-      const value = signal.aborted ? undefined : read();
-      return value === undefined ? [] : [[[], value]];
-    });
+    metrics.sampled(
+      { name: `trimast_state_backup_${name}`, help, type: 'gauge' },
+      () => {
+        const value = read();
+        return value === undefined ? [] : [[[], value]];
+      },
+      signal,
+    );
   gauge('last_success_timestamp_seconds', 'When the newest scheduled state backup was taken.', () =>
     state.lastAt === undefined ? undefined : Date.parse(state.lastAt) / 1000,
   );

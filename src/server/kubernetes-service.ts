@@ -53,7 +53,7 @@ export async function keepKubernetesService(
         logger.warn({ reason: error.message }, 'the list of masters in the Service kubernetes is old');
     });
   };
-  directory.onChange(correctSoon);
+  directory.onChange(correctSoon, signal);
   const hasNames = () =>
     [...directory.list(), ...config.members].some(
       ({ apiAddress }) => apiAddress !== '' && isIP(splitAddress(apiAddress).host) === 0,

@@ -90,7 +90,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
   async run(): Promise<void> {
     const { clock, signal } = this.#context;
     await Promise.all([this.#autoscalers.synced, this.#pods.synced, this.#options.synced]);
-    tellAutoscalers(() => (signal.aborted ? [] : this.#autoscalers.list()));
+    tellAutoscalers(() => this.#autoscalers.list(), signal);
     const edited = (autoscaler: HorizontalPodAutoscaler) => {
       this.#edited.add(keyOf(autoscaler));
       this.#wake.abort();

@@ -59,10 +59,11 @@ export function observeMetric(type: string, outcome: Outcome): void {
 }
 
 /** `list`: those that are looked after at the moment. */
-export function tellAutoscalers(list: () => readonly HorizontalPodAutoscaler[]): void {
+export function tellAutoscalers(list: () => readonly HorizontalPodAutoscaler[], signal?: AbortSignal): void {
   metrics.sampled(
     { name: `${prefix}num_horizontal_pod_autoscalers`, help: 'Autoscalers that are looked after.', type: 'gauge' },
     () => [[[], list().length]],
+    signal,
   );
   metrics.sampled(
     {
@@ -72,5 +73,6 @@ export function tellAutoscalers(list: () => readonly HorizontalPodAutoscaler[]):
       type: 'gauge',
     },
     () => list().map(({ metadata, status }) => [[metadata!.namespace!, metadata!.name!], status?.desiredReplicas ?? 0]),
+    signal,
   );
 }

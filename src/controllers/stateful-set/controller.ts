@@ -36,7 +36,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
   const control = new PodControl(pods, loop.recorder);
   const history = new RevisionHistory(loop);
   const failures = new FailureBackoff(failureBaseMs, failureMaxMs);
-  tellStatefulSets(() => (context.signal.aborted ? [] : loop.objects.list()));
+  tellStatefulSets(() => loop.objects.list(), context.signal);
 
   return loop.runs(workers, reconcile, { restMs: ({ status }) => restMsFor(status?.replicas ?? 0) });
 

@@ -6,14 +6,17 @@ import { mostUnavailable } from './plan.ts';
 const labels = ['statefulset_namespace', 'statefulset_name', 'pod_management_policy'];
 
 /** `list` is asked at each collection. */
-export function tellStatefulSets(list: () => readonly StatefulSet[]): void {
+export function tellStatefulSets(list: () => readonly StatefulSet[], signal?: AbortSignal): void {
   const gauge = (name: string, help: string, read: (set: StatefulSet, replicas: number) => number) =>
-    metrics.sampled({ name: `statefulset_controller_statefulset_${name}`, help, labels, type: 'gauge' }, () =>
-      list().map((set) => {
-        const { namespace = '', name: own = '' } = set.metadata ?? {};
-        const { podManagementPolicy = 'OrderedReady', replicas = 1 } = set.spec ?? {};
-        return [[namespace, own, podManagementPolicy], read(set, replicas)] as const;
-      }),
+    metrics.sampled(
+      { name: `statefulset_controller_statefulset_${name}`, help, labels, type: 'gauge' },
+      () =>
+        list().map((set) => {
+          const { namespace = '', name: own = '' } = set.metadata ?? {};
+          const { podManagementPolicy = 'OrderedReady', replicas = 1 } = set.spec ?? {};
+          return [[namespace, own, podManagementPolicy], read(set, replicas)] as const;
+        }),
+      signal,
     );
   gauge('max_unavailable', 'Pods that a rolling update replaces at a time.', mostUnavailable);
   gauge('unavailable_replicas', 'Pods that are missing or not available.', ({ status }, replicas) =>

@@ -19,12 +19,16 @@ export class MetricsRegistry {
     return this.#keep(new Histogram(described));
   }
 
-  /** `read` runs at every collection; of the same name the last one counts. */
+  /** `read` runs at every collection; of the same name the last one counts. `signal` removes it, and frees what it reads. */
   sampled(
     described: Described & { readonly type: 'counter' | 'gauge' },
     read: () => Iterable<readonly [values: readonly string[], value: number]>,
+    signal?: AbortSignal,
   ): void {
-    this.#keep(new Sampled(described, read));
+    if (signal?.aborted) return;
+    const metric = this.#keep(new Sampled(described, read));
+    const remove = () => this.#metrics.get(metric.name) === metric && this.#metrics.delete(metric.name);
+    signal?.addEventListener('abort', remove, { once: true });
   }
 
   #keep<T extends Metric>(metric: T): T {

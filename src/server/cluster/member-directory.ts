@@ -20,7 +20,8 @@ export interface MemberDirectory {
   list(): readonly DirectoryMember[];
   /** Others than this master. */
   others(): readonly DirectoryMember[];
-  onChange(listener: (members: readonly DirectoryMember[]) => void): void;
+  /** Until the signal aborts. A leader loop must pass its own, or the listener keeps all caches of its term alive. */
+  onChange(listener: (members: readonly DirectoryMember[]) => void, signal?: AbortSignal): void;
 }
 
 export function createMemberDirectory(
@@ -60,7 +61,11 @@ export function createMemberDirectory(
   return {
     list: () => current,
     others: () => current.filter(({ id, grpcAddress }) => id !== config.memberId && grpcAddress !== ''),
-    onChange: (listener) => void listeners.add(listener),
+    onChange(listener, signal) {
+      if (signal?.aborted) return;
+      listeners.add(listener);
+      signal?.addEventListener('abort', () => listeners.delete(listener), { once: true });
+    },
   };
 }
 
