@@ -17,6 +17,8 @@ export interface InformerSetOptions {
   /** For the informers' handlers, and for the loops that work on their objects. */
   readonly guard?: ObjectGuard | undefined;
   readonly clock?: Clock | undefined;
+  /** See the informer's option. */
+  readonly hasBookmarksOnDemand?: boolean | undefined;
   /** By `group/version/resource`: what of its objects is kept; see the informer's option. Default: all but who owns which fields. */
   readonly keep?: Readonly<Record<string, (object: TypedObject) => TypedObject>> | undefined;
   /** By `group/version/resource`; see the informer's option. */
@@ -58,13 +60,14 @@ export class InformerSet {
   ): Informer<T> {
     let informer = this.#informers.get(id) as Informer<T> | undefined;
     if (!informer) {
-      const { client, logger, clock, signal, keep, headSuffices, known, guard } = this.#options;
+      const { client, logger, clock, signal, keep, headSuffices, known, guard, hasBookmarksOnDemand } = this.#options;
       informer = new Informer<T>({
         client,
         resource,
         logger,
         clock,
         guard,
+        hasBookmarksOnDemand,
         // An update without them leaves them as they are.
         keep: (keep?.[id] as ((object: T) => T) | undefined) ?? withoutManagedFields,
         known: known?.[id] as (() => readonly T[]) | undefined,
@@ -86,7 +89,7 @@ export class InformerSet {
     return new LoopGuard({ guard, signal, loop, resource, resume });
   }
 
-  /** Those of the started ones that are meant list anew: see {@link Informer.refresh}. */
+  /** Those of the started ones that are meant catch up: see {@link Informer.refresh}. */
   refresh(isMeant: (resource: GroupVersionResource) => boolean): void {
     for (const informer of this.#informers.values()) if (isMeant(informer.resource)) informer.refresh();
   }

@@ -13,6 +13,7 @@ import type { Logger } from '../lib/logger.ts';
 import { backoffMs, delay } from './backoff.ts';
 import { type Indexer, keyOf, ObjectCache } from './object-cache.ts';
 import { handlersLoop, LoopGuard, type ObjectGuard } from './object-guard.ts';
+import { Replay } from './replay.ts';
 import type { ApiClient, HeadSuffices, KnownObjects, ListOptions } from './types.ts';
 
 const backoffBaseMs = 50;
@@ -21,6 +22,7 @@ const backoffMaxMs = 10_000;
 const absentRetryMs = 60_000;
 /** Objects per page of a list. They are all in memory at once, of whatever size they are. */
 const pageSize = 1_000;
+const catchUpBookmarkMs = 2;
 
 export interface InformerHandler<T> {
   add?(object: T): void;
@@ -44,6 +46,8 @@ export interface InformerOptions<T> {
   readonly known?: (() => readonly T[]) | undefined;
   /** How far {@link Informer.revision} may fall behind when nothing changes; see {@link ListOptions}. */
   readonly bookmarkIntervalMs?: number | undefined;
+  /** The client honours `bookmarkIntervalMs`, so {@link Informer.refresh} can wait for the watch instead of listing. */
+  readonly hasBookmarksOnDemand?: boolean | undefined;
   /** Of an object that it holds, handlers see only the deletion, or its latest state when it is released. */
   readonly guard?: ObjectGuard | undefined;
   readonly logger: Logger;
@@ -56,6 +60,10 @@ export class Informer<T extends TypedObject> {
   readonly #clock: Clock;
   readonly #cache: ObjectCache<T>;
   readonly #handlers: InformerHandler<T>[] = [];
+  /** Under way. */
+  readonly #replays = new Set<Replay<InformerHandler<T>>>();
+  /** Takes handlers until the next turn. */
+  #nextReplay: { readonly handlers: InformerHandler<T>[]; readonly done: Promise<boolean> } | undefined;
   #resourceVersion = '';
   /** The same as a number: it is asked for with every change of other resources. */
   #revision = 0;
@@ -124,7 +132,40 @@ export class Informer<T extends TypedObject> {
   /** What is in the cache already is told as adds, at once. */
   addHandler(handler: InformerHandler<T>): void {
     this.#handlers.push(handler);
+    if (!handler.add) return;
     for (const object of this.#cache.list()) this.#tell('add', object, undefined, [handler]);
+  }
+
+  /**
+   * Like {@link addHandler}, but what is in the cache is told in later turns, so that a new leader's loops do not stall
+   * the thread. Resolves when that is done and the cache has synced; false: the informer has ended before.
+   */
+  attach(handler: InformerHandler<T>): Promise<boolean> {
+    if (this.#cache.size === 0) {
+      this.#handlers.push(handler);
+      return this.synced;
+    }
+    if (!this.#nextReplay) {
+      const replay = new Replay<InformerHandler<T>>();
+      this.#nextReplay = { handlers: replay.handlers, done: this.#replay(replay) };
+    }
+    this.#nextReplay.handlers.push(handler);
+    return this.#nextReplay.done;
+  }
+
+  async #replay(replay: Replay<InformerHandler<T>>): Promise<boolean> {
+    await new Slices().next();
+    this.#nextReplay = undefined;
+    this.#replays.add(replay);
+    const show = (key: string) => {
+      if (!this.#hasEnded) this.#tell('add', this.#cache.get(key)!, undefined, replay.handlers);
+      return !this.#hasEnded;
+    };
+    await replay.run(this.#cache.keys(), show, () => {
+      this.#replays.delete(replay);
+      this.#handlers.push(...replay.handlers);
+    });
+    return !this.#hasEnded && this.synced;
   }
 
   /**
@@ -136,12 +177,12 @@ export class Informer<T extends TypedObject> {
     return this;
   }
 
-  /** Lists anew: then the cache has every write that was acknowledged before, however far the watch is behind. */
+  /** When {@link synced} resolves again, the cache has every write that was acknowledged before this call. */
   refresh(): void {
     if (this.#hasEnded) return;
     if (this.#hasSynced) this.#synced = Promise.withResolvers();
     this.#hasSynced = false;
-    this.#reached('');
+    if (!this.#options.hasBookmarksOnDemand) this.#reached('');
     this.#trustsCache = this.#cache.size > 0;
     this.#round.abort();
   }
@@ -169,7 +210,8 @@ export class Informer<T extends TypedObject> {
       const revisionBefore = this.#resourceVersion;
       try {
         if (this.#resourceVersion === '') await this.#relist(round);
-        await this.#watch(round);
+        else if (!this.#hasSynced) await this.#catchUp(round);
+        if (this.#hasSynced) await this.#watch(round);
         failures = 0;
         if (this.#resourceVersion !== revisionBefore || round.aborted) continue;
       } catch (error) {
@@ -227,6 +269,21 @@ export class Informer<T extends TypedObject> {
     await this.#replace(items, signal);
     if (signal.aborted) return;
     this.#reached(revision);
+    this.#markSynced();
+  }
+
+  /** Costs what has changed, not what there is. */
+  async #catchUp(signal: AbortSignal): Promise<void> {
+    const { client, namespace } = this.#options;
+    const target = Number(
+      (await client.list(this.resource, { namespace, limit: 1, lean: true, signal })).resourceVersion,
+    );
+    // The aborted watch may have delivered only some events of its last revision. Repeated ones change nothing.
+    this.#resourceVersion = String(Math.max(1, this.#revision - 1));
+    if ((await this.#watch(signal, target)) && !signal.aborted) this.#markSynced();
+  }
+
+  #markSynced(): void {
     this.#trustsCache = false;
     this.#hasSynced = true;
     this.#synced.resolve(true);
@@ -243,9 +300,11 @@ export class Informer<T extends TypedObject> {
     }
   }
 
-  async #watch(signal: AbortSignal): Promise<void> {
-    if (signal.aborted) return;
-    const { client, bookmarkIntervalMs } = this.#options;
+  /** True: it has reached `untilRevision`. */
+  async #watch(signal: AbortSignal, untilRevision?: number): Promise<boolean> {
+    if (signal.aborted) return false;
+    const { client } = this.#options;
+    const bookmarkIntervalMs = untilRevision === undefined ? this.#options.bookmarkIntervalMs : catchUpBookmarkMs;
     const cached = (key: string) => this.#cache.get(key);
     const options = {
       ...this.#selection(),
@@ -255,13 +314,16 @@ export class Informer<T extends TypedObject> {
       signal,
     };
     for await (const event of client.watch<T>(this.resource, options)) {
-      if (signal.aborted) return;
+      if (signal.aborted) return false;
       if (event.type === 'ERROR') throw ApiError.fromStatus(event.object);
       this.#reached(event.object.metadata?.resourceVersion ?? this.#resourceVersion);
+      // Only at a bookmark: several events can have one revision.
+      if (event.type === 'BOOKMARK' && untilRevision !== undefined && this.#revision >= untilRevision) return true;
       if (event.type === 'BOOKMARK') continue;
       if (event.type === 'DELETED') this.#removed(keyOf(event.object), this.#kept(event.object));
       else this.#stored(this.#kept(event.object));
     }
+    return false;
   }
 
   #reached(resourceVersion: string): void {
@@ -300,15 +362,22 @@ export class Informer<T extends TypedObject> {
   #removed(key: string, last?: T): void {
     const old = this.#cache.remove(key);
     if (old) this.#tell('delete', last ?? old);
+    for (const replay of this.#replays) replay.forget(key);
   }
 
-  #tell(what: keyof InformerHandler<T>, object: T, old?: T, handlers = this.#handlers): void {
+  #tell(what: keyof InformerHandler<T>, object: T, old?: T, handlers = this.#handlersOf(object)): void {
     const tellAll = () => {
       for (const handler of handlers) this.#tellOne(handler, what, object, old);
     };
     if (!this.#guard) tellAll();
     else if (what === 'delete' || !this.#guard.skips(object)) this.#guard.runSync(object, tellAll);
     else if (!old || !this.#withheld.has(keyOf(object))) this.#withheld.set(keyOf(object), old);
+  }
+
+  #handlersOf(object: T): InformerHandler<T>[] {
+    if (this.#replays.size === 0) return this.#handlers;
+    const key = keyOf(object);
+    return [...this.#handlers, ...[...this.#replays].flatMap((one) => (one.hasShown(key) ? one.handlers : []))];
   }
 
   /** One consumer's bug must not take the cache away from the others. */

@@ -68,7 +68,7 @@ export class GarbageCollector {
   }
 
   #follow(informer: Informer<TypedObject>): void {
-    informer.addHandler({
+    void informer.attach({
       add: (object) => this.#changed(object),
       update: (object, old) => {
         // Most changes are of a status, and of no concern here.

@@ -40,7 +40,9 @@ export class ObjectGraph {
       if (metadata?.ownerReferences && this.#informers.get(resource) === informer)
         this.#ofDependents.set(resource, informer);
     };
-    informer.addHandler({ add: note, update: note });
+    const dependent = informer.list().find(({ metadata }) => metadata?.ownerReferences);
+    if (dependent) note(dependent);
+    void informer.attach({ add: note, update: note });
     return informer;
   }
 

@@ -61,7 +61,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
           .filter(({ spec }) => Object.keys(spec?.hard ?? {}).some(counts));
         loop.wake(counting, delayMs);
       };
-      informers.of(resource).addHandler({
+      void informers.of(resource).attach({
         add: (object) => measures(object, lateMs),
         update: (object, old) => measures(object, isFinished(object as Pod) && !isFinished(old as Pod) ? 0 : lateMs),
         delete: (object) => measures(object, settleMs),

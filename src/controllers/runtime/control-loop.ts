@@ -108,7 +108,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   owns<D extends TypedObject>(resource: GroupVersionResource, selects?: (owner: T, object: D) => boolean): Owned<D> {
     const owned = new Owned<D>(this.context, this.kind, resource);
     const wake = (object: D) => this.wake(owned.ownersOf(object, this.objects, selects));
-    owned.informer.addHandler({
+    const attached = owned.informer.attach({
       add: wake,
       update: (object, old) => {
         if (owned.controllerUid(old) !== owned.controllerUid(object)) wake(old);
@@ -116,7 +116,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
       },
       delete: wake,
     });
-    this.#synced.push(owned.informer.synced);
+    this.#synced.push(attached);
     this.awaits(owned);
     return owned;
   }
@@ -127,12 +127,12 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     concerns: (change: Change<D>) => Woken = () => [],
   ): Informer<D> {
     const informer = this.context.informers.of<D>(resource);
-    informer.addHandler({
+    const attached = informer.attach({
       add: (object) => this.wake(concerns({ object, isGone: false })),
       update: (object, old) => this.wake(concerns({ object, old, isGone: false })),
       delete: (object) => this.wake(concerns({ object, isGone: true })),
     });
-    this.#synced.push(informer.synced);
+    this.#synced.push(attached);
     return informer;
   }
 

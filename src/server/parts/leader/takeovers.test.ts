@@ -81,7 +81,14 @@ test(`${takeovers} takeovers while workloads change (seed ${seed}): nothing is m
   /** A follower: it knows what its scheduler needs. */
   const prepare = () => {
     const leading = begin();
-    const informers = new InformerSet({ client, signal: leading.signal, logger, keep: keptParts, headSuffices });
+    const informers = new InformerSet({
+      client,
+      signal: leading.signal,
+      logger,
+      keep: keptParts,
+      headSuffices,
+      hasBookmarksOnDemand: true,
+    });
     return { leading, informers, known: new KnownCluster({ informers }) };
   };
   let next = prepare();

@@ -41,7 +41,16 @@ export function workloads(
   const informersOf = ({ signal }: Pick<LeaderContext, 'signal'>): InformerSet => {
     const set =
       informers.get(signal) ??
-      new InformerSet({ client: reader, signal, logger, keep: keptParts, headSuffices, known, guard });
+      new InformerSet({
+        client: reader,
+        signal,
+        logger,
+        keep: keptParts,
+        headSuffices,
+        known,
+        guard,
+        hasBookmarksOnDemand: true,
+      });
     informers.set(signal, set);
     return set;
   };
