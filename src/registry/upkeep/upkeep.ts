@@ -36,6 +36,9 @@ const maxRestMs = 20_000;
 const retryMs = 10_000;
 /** Between two comparisons with what is on the disks. */
 const auditMs = 600_000;
+/** An audit connects to every node. Beyond the first few, each node adds this much to the pause between two. */
+const auditPauseMsPerNode = 100;
+const nodesWithoutPause = 20;
 const copiesAtOnce = 2;
 
 export interface UpkeepOptions {
@@ -63,12 +66,15 @@ export class Upkeep {
   #cancelTimer: (() => void) | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #nextAuditMs = 0;
+  /** When the last audit ended, or this leader began. */
+  #auditedMs: number;
   #restMs = 0;
   #running = false;
   #again = false;
 
   constructor(options: UpkeepOptions) {
     this.#options = options;
+    this.#auditedMs = options.clock.monotonicMs();
     this.#catalog = new Catalog(options.client);
     this.#sync = new EpochSync(options);
     this.#events = new EventRecorder({ client: options.client, component: 'image-registry', logger: options.logger });
@@ -129,16 +135,27 @@ export class Upkeep {
     const hasRemoved = plan.remove.length + plan.trim.length > 0;
     // In case the clock was set back.
     this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + Math.max(auditMs, pinMs));
-    if (hasRemoved || hasFailed || this.#isAuditDue || clock.nowMs() >= this.#nextAuditMs) {
-      this.#isAuditDue = false;
-      const isComplete = await this.audit();
-      this.#nextAuditMs = clock.nowMs() + (isComplete ? auditMs : pinMs);
-    }
+    if (hasRemoved || hasFailed || this.#isAuditDue || clock.nowMs() >= this.#nextAuditMs)
+      await this.#auditUnlessPausing(observed.nodes.size);
     // Pulls of a blob without any copy fail until an audit finds its disk again.
     if (observed.blobs.some(({ spec }) => spec.nodes.length === 0))
       this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + pinMs);
     const retryAtMs = hasFailed || !isSynced ? clock.nowMs() + retryMs : Number.POSITIVE_INFINITY;
     return Math.min(plan.nextMs ?? Number.POSITIVE_INFINITY, retryAtMs, this.#nextAuditMs);
+  }
+
+  async #auditUnlessPausing(nodes: number): Promise<void> {
+    const { clock } = this.#options;
+    const pauseMs = Math.min(auditMs, (nodes - nodesWithoutPause) * auditPauseMsPerNode);
+    const leftMs = this.#auditedMs + pauseMs - clock.monotonicMs();
+    this.#isAuditDue = false;
+    if (leftMs > 0) {
+      this.#nextAuditMs = clock.nowMs() + leftMs;
+      return;
+    }
+    const isComplete = await this.audit();
+    this.#auditedMs = clock.monotonicMs();
+    this.#nextAuditMs = clock.nowMs() + (isComplete ? auditMs : pinMs);
   }
 
   /** Reconciles records with disks (`audit-plan.ts`). False: some of it has to be tried again. */
