@@ -11,7 +11,7 @@ import {
   type Http2ServerResponse,
   type ServerHttp2Session,
 } from 'node:http2';
-import type { AddressInfo, Socket } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
@@ -19,6 +19,7 @@ import type { KnownMasters } from '../../lib/cluster-protocol/masters-header.ts'
 import type { TlsFiles } from '../../lib/grpc/service.ts';
 import { http2SessionLimits } from '../../lib/http/http2-limits.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { listenWithAcceptors } from '../../lib/net/acceptors.ts';
 import { clientProblem, RefusalLog } from '../../lib/tls/admit-client.ts';
 import { serverTls } from '../../lib/tls/server-policy.ts';
 import type { Aggregator } from '../aggregation/aggregator.ts';
@@ -52,6 +53,9 @@ const requestTimeoutMs = 24 * 3_600_000;
 const idleTimeoutMs = 90_000;
 const maxHeaderBytes = 64 * 1024;
 const maxConnections = 20_000;
+/** Connections that are accepted in one turn of the event loop, which lasts long on an overloaded master. */
+const sockets = 16;
+const backlog = 256 * sockets;
 /** Requests at a time on one HTTP/2 connection; an informer holds one for each kind that it watches. */
 const maxStreamsPerConnection = 1_000;
 /** Finds peers that vanished without a word. */
@@ -141,6 +145,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
 class HttpsApiServer implements ApiServer {
   readonly #options: ApiServerOptions;
   readonly #server: Http2SecureServer;
+  #acceptors: readonly Server[] = [];
   readonly #closing = new AbortController();
   #draining = false;
   readonly #requests: RequestHandler;
@@ -192,7 +197,6 @@ class HttpsApiServer implements ApiServer {
       ...http2SessionLimits,
       settings: { maxConcurrentStreams: maxStreamsPerConnection, maxHeaderListSize: maxHeaderBytes },
     } as Parameters<typeof createSecureServer>[0]);
-    this.#server.maxConnections = maxConnections;
     Object.assign(this.#server, { keepAliveTimeout: idleTimeoutMs });
     this.#server.on('request', (request, response) => this.#onRequest(request, response));
     this.#server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) =>
@@ -231,16 +235,14 @@ class HttpsApiServer implements ApiServer {
     return (this.#server.address() as AddressInfo | null)?.port ?? this.#options.listen.port;
   }
 
-  listen(): Promise<void> {
+  async listen(): Promise<void> {
     const { host, port } = this.#options.listen;
-    return new Promise((resolve, reject) => {
-      this.#server.once('error', reject);
-      this.#server.listen(port, host, () => {
-        this.#server.off('error', reject);
-        this.#server.on('error', (error) => this.#options.logger.error({ err: error }, 'API server socket failed'));
-        resolve();
-      });
-    });
+    this.#acceptors = await listenWithAcceptors(this.#server, { host, port, sockets, backlog });
+    const all = [this.#server, ...this.#acceptors];
+    for (const server of all) {
+      server.maxConnections = Math.ceil(maxConnections / all.length);
+      server.on('error', (error) => this.#options.logger.error({ err: error }, 'API server socket failed'));
+    }
   }
 
   accept(socket: Socket): void {
@@ -265,7 +267,9 @@ class HttpsApiServer implements ApiServer {
     if (this.#closing.signal.aborted) return;
     this.#draining = true;
     this.#closing.abort();
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    const closed = Promise.all(
+      [this.#server, ...this.#acceptors].map((server) => new Promise((resolve) => server.close(resolve))),
+    );
     for (const session of this.#sessions) if (!this.#fresh.has(session)) session.close();
     (this.#server as { closeIdleConnections?: () => void }).closeIdleConnections?.();
     const timer = setTimeout(() => {
