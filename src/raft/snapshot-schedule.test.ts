@@ -23,9 +23,15 @@ test('a large state waits for more, but not for ever', () => {
   schedule.applied(1, 1);
   expect(schedule.due).toBe(true);
   schedule.restart();
-  schedule.measured(1_000_000);
+  schedule.measured(8_000);
   schedule.applied(39, 0);
   expect(schedule.due).toBe(false);
   schedule.applied(1, 0);
+  expect(schedule.due).toBe(true);
+  schedule.restart();
+  schedule.measured(1_000_000);
+  schedule.applied(1, 499_999);
+  expect(schedule.due).toBe(false);
+  schedule.applied(1, 1);
   expect(schedule.due).toBe(true);
 });

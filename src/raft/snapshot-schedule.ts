@@ -1,10 +1,11 @@
 /**
  * When a member takes the next snapshot of its state: after so many entries or bytes. A snapshot writes the whole state, whatever has changed,
- * so a large state waits until the log is twice as large, but for four times the limits at most: that bounds both what is written for
- * each write of a client and what a start has to read. Pure.
+ * so a large state waits until the log is twice as large, up to four times the limits. A very large one waits until the log is half as
+ * large. That bounds both what is written for each write of a client and what a start has to read. Pure.
  */
 const maxFactor = 4;
 const logToState = 2;
+const logToLargeState = 0.5;
 
 export interface SnapshotLimits {
   readonly everyEntries: number;
@@ -28,7 +29,8 @@ export class SnapshotSchedule {
 
   get due(): boolean {
     const { everyEntries, everyBytes } = this.#limits;
-    const factor = Math.min(maxFactor, Math.max(1, (this.#stateBytes * logToState) / everyBytes));
+    const size = this.#stateBytes / everyBytes;
+    const factor = Math.max(1, Math.min(maxFactor, size * logToState), size * logToLargeState);
     return this.#entries >= everyEntries * factor || this.#bytes >= everyBytes * factor;
   }
 
