@@ -1,5 +1,6 @@
 /** One object at one revision, as stored bytes; decoded only when somebody needs the object. */
 import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
+import { shareWithSimilarPods } from '../api/share-parts.ts';
 import {
   decodeHead,
   decodeManagedFields,
@@ -146,6 +147,7 @@ export function decodeLean(record: ObjectRecord): KubernetesObject {
 function readLean({ value, revision }: ObjectRecord): KubernetesObject {
   const object = decodeWithoutManagedFields(value, revision);
   if (revision === 0) delete object.metadata?.resourceVersion;
+  if (object.kind === 'Pod' && value.length <= maxSmallBytes) shareWithSimilarPods(object);
   return object;
 }
 

@@ -8,6 +8,7 @@ import { ApiError, isReason } from '../../api/status.ts';
 import { encodeForStorage } from '../../api/storage-codec.ts';
 import { storedValue } from '../../api/stored-value.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';
+import { copyJson } from '../../lib/copy-json.ts';
 import type { Compare, KeyValue, Operation } from '../../store/types.ts';
 import { admissionRequest } from '../admission/request.ts';
 import type { AdmissionRequest, TransactionPart } from '../admission/types.ts';
@@ -62,7 +63,7 @@ export async function createObject(
     // What was decoded is ours, but for free-form parts of an object of this process. Each try of another name begins anew.
     const told = attempt === 1 ? context : {};
     const decoded = toStored(definition, decodeObject(core, definition, body, told));
-    const object = 'object' in body && definition.custom ? structuredClone(decoded) : decoded;
+    const object = 'object' in body && definition.custom ? copyJson(decoded) : decoded;
     const generated = nameIt(core, object);
     try {
       return await createNamed(core, context, definition, target, object, options);
@@ -207,7 +208,7 @@ interface Allocated {
 /** What the object is given beside what its writer says, and the object with it. @throws ApiError when there is nothing to give */
 function allocate(core: ApiCore, definition: ResourceDefinition, object: KubernetesObject): Allocated {
   const allocator = core.allocators.get(`${definition.resource}.${definition.group}`);
-  const complete = allocator ? structuredClone(object) : object;
+  const complete = allocator ? copyJson(object) : object;
   const part = allocator?.plan(complete, undefined);
   const value = encodeForStorage(complete);
   return { value, part, complete };

@@ -3,6 +3,7 @@ import type { ResourceDefinition, Strategy } from '../../api/definition.ts';
 import { fieldInvalid, invalid } from '../../api/meta/field-error.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import type { GroupVersionKind, KubernetesObject } from '../../api/types.ts';
+import { copyJson } from '../../lib/copy-json.ts';
 import { admissionRequest } from '../admission/request.ts';
 import type { Body, WriteRequestOptions } from '../body.ts';
 import { type Change, changeObject } from '../change-object.ts';
@@ -39,7 +40,7 @@ export async function updateObject(
   const wanted = (current: ObjectRecord): KubernetesObject => {
     if (definition.needsResourceVersion && unversioned) throw versionMissing(definition, target.name);
     // What was decoded is ours, but for free-form parts of an object of this process.
-    const object = 'object' in body && definition.custom ? structuredClone(decoded) : isFirst ? decoded : decode({});
+    const object = 'object' in body && definition.custom ? copyJson(decoded) : isFirst ? decoded : decode({});
     isFirst = false;
     if (!isPartial(definition, target, body)) return object;
     const { status: _, ...old } = decodeShared(current);
@@ -145,7 +146,7 @@ export async function replaceObject(
     if (view) view.put(request.object!, object);
     const leavesOld = definition.strategy.leavesOld && (subresource === undefined || subresource === 'status');
     const by = { user: context.user, nowMs: core.clock.nowMs() };
-    prepare?.(object, leavesOld ? old : structuredClone(old), by);
+    prepare?.(object, leavesOld ? old : copyJson(old), by);
     const late = !management.applied && subresource !== undefined;
     setManagedFields(object, old, late ? track() : early);
     validateChanged(definition, object, old, subresource, by);
@@ -165,7 +166,7 @@ export async function replaceObject(
  */
 function withDefaults({ strategy, custom }: ResourceDefinition, stored: KubernetesObject): KubernetesObject {
   if (!strategy.setDefaults || custom) return stored;
-  const object = structuredClone(stored);
+  const object = copyJson(stored);
   strategy.setDefaults(object);
   return object;
 }

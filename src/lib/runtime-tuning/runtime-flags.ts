@@ -28,7 +28,7 @@ const flags: readonly Flag[] = [
   // Without these two, the buffers that pass through the Raft thread's small heap trigger several full collections a
   // second, which delays heartbeats.
   { flag: '--initial-old-space-size=48', profiles: ['master'], nodeVersions: [24, 25, 26] },
-  { flag: '--external-memory-accounted-in-global-limit', profiles: ['master'], nodeVersions: [26] },
+  { flag: '--external-memory-accounted-in-global-limit', profiles: ['master', 'hollow'], nodeVersions: [26] },
   // Compiled code is a large part of an agent, and an idle agent collects its garbage (quiet-collector.ts).
   { flag: '--optimize-for-size', profiles: ['agent'], nodeVersions: [24, 25, 26] },
   { flag: '--expose-gc', profiles: ['agent'] },

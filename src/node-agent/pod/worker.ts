@@ -3,6 +3,7 @@
  * a look, never correctness. What takes long (stopping with a grace period, pulling, postStart hooks) runs beside the loop and shows in the
  * next observation; what must survive the agent is in the runtime's annotations and the pod's status, not here.
  */
+import { hash } from 'node:crypto';
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import { podWorked } from '../stats/agent-metrics.ts';
 import { retryDelayMs } from './back-off.ts';
@@ -411,5 +412,9 @@ function fingerprint({ metadata, spec, status }: WantedPod): string {
   const gates = (spec.readinessGates ?? []).map(
     ({ conditionType }) => status?.conditions?.find(({ type }) => type === conditionType)?.status,
   );
-  return JSON.stringify([spec, labels, annotations, deletionTimestamp, deletionGracePeriodSeconds, gates]);
+  return hash(
+    'sha256',
+    JSON.stringify([spec, labels, annotations, deletionTimestamp, deletionGracePeriodSeconds, gates]),
+    'base64',
+  );
 }

@@ -1,8 +1,9 @@
 /**
  * What this node is to have, as masters said: objects by resource, namespace and name, and the revision up to which they are known.
- * A full set comes in chunks; what it did not name is gone when it ends. Pure.
+ * A full set comes in chunks; what it did not name is gone when it ends. The objects are shared: never change one.
  */
 
+import { shareWithSimilarPods } from '../../api/share-parts.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import { type Assignment, Assignment_Action } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 
@@ -80,6 +81,7 @@ export class WantedSet {
       const key = keyOf(assignment);
       if (assignment.action === Assignment_Action.SET) {
         const object = JSON.parse(Buffer.from(assignment.object).toString()) as KubernetesObject;
+        if (resource === 'pods') shareWithSimilarPods(object);
         this.#seenInFullSet?.add(key);
         this.#objects.set(key, { resource, namespace, name, object });
         changes.push({ resource, namespace, name, object });
