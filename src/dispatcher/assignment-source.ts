@@ -186,6 +186,10 @@ export class AssignmentSource {
     return this.#nodes.get(name);
   }
 
+  get nodeCount(): number {
+    return this.#nodes.size;
+  }
+
   /** Calls back for each item that changed for the node; {@link resolve} tells what it is now. */
   subscribe(node: string, listener: ItemListener): () => void {
     return addListener(this.#listeners, node, listener);

@@ -41,15 +41,15 @@ import { LeaseRenewer } from './lease-renewer.ts';
 import {
   busyPaceMs,
   heardWithinMs,
-  leaseRenewIntervalMs,
+  heartbeatIntervalMs,
   maxLastSeenNodes,
   maxSessions,
   overloadSampleMs,
-  progressIntervalMs,
 } from './limits.ts';
 import { NetworkSource } from './network/network-source.ts';
 import { type NetworkCall, NetworkStream } from './network/network-stream.ts';
 import { Overload } from './overload.ts';
+import { paceFor } from './pace.ts';
 import { answerTokenRequest, type PodToken, type PodTokenRequest } from './pod-token.ts';
 import { Session } from './session.ts';
 import { Suspicions } from './suspicion/suspicions.ts';
@@ -76,6 +76,8 @@ export interface DispatcherOptions {
   readonly revocations?: RevocationSource | undefined;
   /** Whether this master has better things to do than to write events; default no. */
   readonly isBusy?: (() => boolean) | undefined;
+  /** After this silence a node is NotReady. It bounds the heartbeat interval of a large cluster. Absent: that never grows. */
+  readonly nodeGraceMs?: number | undefined;
   /** Told to every agent: `network.bgp` of the configuration as JSON; default none. */
   readonly bgp?: string | undefined;
   /** Told to every agent, if `network.encryption` is set. */
@@ -124,7 +126,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const source = new AssignmentSource({ client: systemClient, find, clock, logger, signal });
   const catchUp = new CatchUp(systemClient, source, { clock, logger, signal });
   const lastSeen = new LastSeen(clock);
-  const leases = new LeaseRenewer({ client: systemClient, source, lastSeen, clock, logger });
+  const intervals = () => paceFor(source.nodeCount, options.nodeGraceMs ?? heartbeatIntervalMs);
+  const leaseRenewMs = () => intervals().leaseRenewMs;
+  const leases = new LeaseRenewer({ client: systemClient, source, lastSeen, intervalMs: leaseRenewMs, clock, logger });
   const all = new Set<Session>();
   const pace = new Throttle(clock, busyPaceMs);
   const network = new NetworkSource({ client: systemClient, clock, logger, signal });
@@ -137,7 +141,8 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     logger,
     signal,
     nodes: () => network.nodes().flatMap((node) => neighbourOf(node) ?? []),
-    heardMs: (node) => lastSeen.ageMs(node),
+    heardMs: (node) => lastSeen.elapsedMs(node),
+    heartbeatMs: () => intervals().heartbeatMs,
     onChange: () => {
       for (const stream of networkStreams) stream.tellSuspects();
     },
@@ -163,12 +168,22 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     hasQuorum = true;
   };
   const overload = new Overload();
-  repeat(clock, overloadSampleMs, signal, () => overload.sample());
+  repeat(
+    clock,
+    () => overloadSampleMs,
+    signal,
+    () => overload.sample(),
+  );
   void watchIsolation({ client: systemClient, clock, logger, signal, isBusy: options.isBusy, onIsolated, onRead });
-  repeat(clock, leaseRenewIntervalMs, signal, () => void leases.renewAll([...byNode.keys()]));
-  repeat(clock, progressIntervalMs, signal, () => {
-    for (const stream of [...byNode.values(), ...networkStreams]) stream.progress();
-  });
+  repeat(clock, leaseRenewMs, signal, () => void leases.renewAll([...byNode.keys()]));
+  repeat(
+    clock,
+    () => intervals().progressMs,
+    signal,
+    () => {
+      for (const stream of [...byNode.values(), ...networkStreams]) stream.progress();
+    },
+  );
 
   function supersede(session: Session): void {
     const older = byNode.get(session.nodeName);
@@ -190,9 +205,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     return ageMs !== neverSeen && ageMs <= heardWithinMs;
   }
 
-  function heard(nodeName: string): void {
+  function heard(nodeName: string, nextMs?: number): void {
     const wasHeard = isHeard(nodeName);
-    lastSeen.touch(nodeName);
+    lastSeen.touch(nodeName, nextMs);
     if (!wasHeard) byNode.get(nodeName)?.onReturn();
   }
 
@@ -287,10 +302,10 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
             const nodeName = requireNode(peerSubject(call));
             const reporter = content.reporter(nodeName);
             const takeImages = images.reporter(nodeName);
-            call.on('data', ({ unreachableNodes, volumeLease, content: report, images: known }) => {
-              heard(nodeName);
+            call.on('data', ({ unreachableNodes, volumeLease, content: report, images: known, nextMs }) => {
+              heard(nodeName, nextMs);
               suspicions.reported(nodeName, unreachableNodes);
-              call.write({ overloaded: hasQuorum && overload.isOverloaded });
+              call.write({ overloaded: hasQuorum && overload.isOverloaded, idleIntervalMs: intervals().heartbeatMs });
               if (volumeLease) void answerLease(call, nodeName, volumeLease);
               if (report) takeReport(reporter, report, logger);
               void takeImages(known);
@@ -366,11 +381,11 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
 }
 
 /** Calls back every `intervalMs` until the signal aborts. */
-function repeat(clock: Clock, intervalMs: number, signal: AbortSignal, callback: () => void): void {
+function repeat(clock: Clock, intervalMs: () => number, signal: AbortSignal, callback: () => void): void {
   const again = (): void => {
-    cancel = clock.setTimer(intervalMs, again);
+    cancel = clock.setTimer(intervalMs(), again);
     callback();
   };
-  let cancel = clock.setTimer(intervalMs, again);
+  let cancel = clock.setTimer(intervalMs(), again);
   signal.addEventListener('abort', () => cancel(), { once: true });
 }

@@ -10,7 +10,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import type { LastSeen } from './last-seen.ts';
-import { leaseDurationSeconds, leaseRenewIntervalMs } from './limits.ts';
+import { leaseIntervals, leaseRenewIntervalMs } from './limits.ts';
 
 const namespace = 'kube-node-lease';
 
@@ -18,6 +18,8 @@ export interface LeaseRenewerOptions {
   readonly client: ApiClient;
   readonly source: Pick<AssignmentSource, 'node'>;
   readonly lastSeen: LastSeen;
+  /** Between two renewals. */
+  intervalMs(): number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -80,7 +82,7 @@ export class LeaseRenewer {
   }
 
   #renewed(node: string, lease: Lease): Lease {
-    const { clock, source } = this.#options;
+    const { clock, source, intervalMs } = this.#options;
     const uid = source.node(node)?.metadata?.uid;
     const owner = uid && { apiVersion: 'v1', kind: 'Node', name: node, uid };
     return {
@@ -91,7 +93,7 @@ export class LeaseRenewer {
       spec: {
         ...lease.spec,
         holderIdentity: node,
-        leaseDurationSeconds,
+        leaseDurationSeconds: Math.ceil((leaseIntervals * intervalMs()) / 1_000),
         // metav1.MicroTime: six digits.
         renewTime: new Date(clock.nowMs()).toISOString().replace('Z', '000Z'),
       },

@@ -2,6 +2,8 @@
 
 /** What agents are told at Welcome. A node is judged dead after several of these. */
 export const heartbeatIntervalMs = 2_000;
+/** The longest interval that a large cluster allows (`pace.ts`). */
+export const maxHeartbeatIntervalMs = 20_000;
 /** A node is heard while its last sign of life is not older than this: one heartbeat may be lost. */
 export const heardWithinMs = 2 * heartbeatIntervalMs;
 /** One Assignments message holds at most this many changes and, unless a single object is larger, this many bytes. */
@@ -48,9 +50,9 @@ export const maxBatchUpdates = 5_000;
 export const bookmarkIntervalMs = 500;
 /** How often a quiet session is told how far it is up to date. */
 export const progressIntervalMs = 10_000;
-/** As the kubelet does: Leases are renewed this often and hold four times as long. */
+/** As the kubelet does: Leases are renewed this often, and hold for four intervals. */
 export const leaseRenewIntervalMs = 10_000;
-export const leaseDurationSeconds = 40;
+export const leaseIntervals = 4;
 /** A master that cannot read linearizably for this long sends its agents away. */
 export const isolationMs = 6_000;
 /** The same for a busy master: its reads may be merely slow, and its agents would add to the load of the others. */

@@ -15,6 +15,7 @@ import {
   type StatusUpdate,
 } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { AssignmentSource } from './assignment-source.ts';
+import { groupEvents } from './event-groups.ts';
 import type { NodeStatusKeeper } from './node-status-keeper.ts';
 import { isDefinite, type RetryOptions, retry } from './retry.ts';
 import { mergePodStatus } from './status-merge.ts';
@@ -39,8 +40,32 @@ export class StatusWriter {
 
   /** Returns the refusals. @throws what kept the last of the rest from being written, once the signal has aborted */
   async write(batch: StatusBatch): Promise<Refusal[]> {
-    const results = await Promise.all(batch.updates.map((update, index) => this.#settle(update, index)));
+    const inBulk = this.#createEvents(batch.updates);
+    const results = await Promise.all(
+      batch.updates.map(async (update, index) => {
+        const isCreated = inBulk.get(update);
+        return isCreated && (await isCreated) ? undefined : this.#settle(update, index);
+      }),
+    );
     return results.filter((result) => result !== undefined);
+  }
+
+  /** A node that starts many pods reports the same few events for each. One that fails here is tried again alone. */
+  #createEvents(updates: readonly StatusUpdate[]): Map<StatusUpdate, Promise<boolean>> {
+    const { client } = this.#options;
+    const created = new Map<StatusUpdate, Promise<boolean>>();
+    if (!client.createEvents) return created;
+    const byEvent = new Map<Event, StatusUpdate>();
+    for (const update of updates) {
+      const event = update.kind === Kind.EVENT ? parseOrSkip<Event>(update) : undefined;
+      if (event) byEvent.set(event, update);
+    }
+    for (const { common, occurrences, events } of groupEvents([...byEvent.keys()])) {
+      const results = client.createEvents(common, occurrences).catch(() => []);
+      const isCreated = async (at: number) => (await results)[at]?.status === 'fulfilled';
+      for (const [at, event] of events.entries()) created.set(byEvent.get(event)!, isCreated(at));
+    }
+    return created;
   }
 
   async #settle(update: StatusUpdate, index: number): Promise<Refusal | undefined> {
@@ -188,6 +213,15 @@ function withoutNulls(value: unknown): unknown {
   }
   if (!hasNull || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(record).filter(([, inner]) => inner !== null));
+}
+
+/** The update is refused with the reason when it is written alone. */
+function parseOrSkip<T>(update: StatusUpdate): T | undefined {
+  try {
+    return parse<T>(update);
+  } catch {
+    return undefined;
+  }
 }
 
 function parse<T>(update: StatusUpdate): T {

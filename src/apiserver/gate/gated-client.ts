@@ -1,6 +1,8 @@
 /** An in-process client whose calls pass the gate as the REST requests that they stand for. */
+
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import { resources } from '../../api/types.ts';
+import { eventWith } from '../../client/occurrence.ts';
 import type { ApiClient, ListOptions, WatchEvent } from '../../client/types.ts';
 import type { ResourceRequestInfo } from '../http/request-info.ts';
 import { type Call, endTrail, type Gate, jsonBody } from './index.ts';
@@ -24,16 +26,21 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
     object: TypedObject,
     resource: GroupVersionResource,
     work: Promise<PromiseSettledResult<T>[]>,
+    requestOf: (index: number) => TypedObject = () => object,
   ) => {
-    const trailOf = (made?: TypedObject) =>
-      gate.audit({ ...caller, info: infoOf('create', resource, made?.metadata ?? object.metadata) });
+    const trailOf = (asked: TypedObject, made?: TypedObject) =>
+      gate.audit({ ...caller, info: infoOf('create', resource, made?.metadata ?? asked.metadata) });
     const results = await work.catch((error: Error) => {
-      endTrail(trailOf(), error);
+      endTrail(trailOf(object), error);
       throw error;
     });
-    for (const result of results) {
-      const trail = trailOf(result.status === 'fulfilled' ? (result.value as TypedObject | undefined) : undefined);
-      if (trail?.wantsRequest) trail.requestBody(jsonBody(object));
+    for (const [index, result] of results.entries()) {
+      const asked = requestOf(index);
+      const trail = trailOf(
+        asked,
+        result.status === 'fulfilled' ? (result.value as TypedObject | undefined) : undefined,
+      );
+      if (trail?.wantsRequest) trail.requestBody(jsonBody(asked));
       endTrail(trail, result.status === 'fulfilled' ? 201 : result.reason);
     }
     return results;
@@ -69,7 +76,12 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
     createEvents:
       createEvents &&
       ((common, occurrences) =>
-        runMany(common as TypedObject, resources.events, createEvents.call(client, common, occurrences))),
+        runMany(
+          common as TypedObject,
+          resources.events,
+          createEvents.call(client, common, occurrences),
+          (index) => eventWith(common, occurrences[index]!) as TypedObject,
+        )),
     disrupt:
       disrupt && ((pod, why) => run(infoOf('delete', resources.pods, pod), () => disrupt.call(client, pod, why))),
   };

@@ -26,7 +26,7 @@ export interface NodeLifecycleOptions {
   readonly evictionMs?: number | undefined;
 }
 
-const defaultGraceMs = 10_000;
+export const defaultGraceMs = 10_000;
 const workers = 16;
 /** Heartbeat rounds do not wake a node for this long after a failed write. */
 const refusedBaseMs = 5;
@@ -55,6 +55,8 @@ export function nodeLifecycleController(
   const liveness = new Liveness(graceMs);
   const refusals = new FailureBackoff(refusedBaseMs, refusedMaxMs);
   const isChanging = (node: Node) => {
+    // A change of the node itself wakes it anyway.
+    if (liveness.silentMs(keyOf(node)) <= graceMs && isReady(node)) return false;
     if (refusals.remainingMs(keyOf(node), clock.monotonicMs()) > 0) return false;
     const { conditions, taints } = plan(node, loop.nowMs);
     return conditions !== undefined || taints !== undefined;

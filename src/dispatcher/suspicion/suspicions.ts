@@ -10,7 +10,7 @@ import { heartbeatIntervalMs, maxDoubts, reportLifeMs, suspicionProbeMs } from '
 import { cutOff, type Doubt, suspects } from './judge.ts';
 
 /** A heartbeat may be this much late. */
-const silenceMs = heartbeatIntervalMs + 500;
+const heartbeatDelayMs = 500;
 
 export interface SuspicionsOptions {
   readonly clock: Clock;
@@ -20,6 +20,8 @@ export interface SuspicionsOptions {
   nodes(): readonly Neighbour[];
   /** Milliseconds since a node was heard here; negative: never. */
   heardMs(node: string): number;
+  /** The present heartbeat interval. Default: that of a small cluster. */
+  heartbeatMs?(): number;
   /** There is more, less or another one to avoid. */
   onChange(suspects: readonly string[]): void;
   /** Tests. */
@@ -117,6 +119,7 @@ export class Suspicions {
           isMissed,
           heardMs: heardMs(name),
         });
+    const silenceMs = (this.#options.heartbeatMs?.() ?? heartbeatIntervalMs) + heartbeatDelayMs;
     const next = suspects(doubts, new Ring(known), silenceMs);
     if (signal.aborted || next.join() === this.#suspects.join()) return;
     logger.info({ suspects: next, before: this.#suspects }, 'nodes that new connections should avoid');

@@ -154,3 +154,32 @@ it('waits for an overloaded master until another one has room', { timeout }, asy
   await pass(11_000);
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });
+
+it('pauses between heartbeats as long as a master allows, but not while it has something to report', {
+  timeout,
+}, async () => {
+  const { masters, session, pass } = await start(2);
+  const [large, older] = masters.map(({ dispatcher }) => dispatcher) as [FakeDispatcher, FakeDispatcher];
+  large.idleIntervalMs = 10_000;
+  await pass(2_000);
+  const counts = () => [large.heartbeats, older.heartbeats];
+  const before = counts();
+  await pass(30_000);
+  expect(large.heartbeats - before[0]!).toBe(3);
+  expect(older.heartbeats - before[1]!).toBeGreaterThan(500);
+  expect([large.nextMs, older.nextMs, session.connected]).toEqual([10_000, 0, true]);
+  session.setUnreachable(['node-2']);
+  await pass(2_000);
+  expect(large.heartbeats - before[0]!).toBeGreaterThan(30);
+  expect(large.nextMs).toBe(0);
+});
+
+it('asks whether pausing masters are overloaded before it gives up on one', { timeout }, async () => {
+  const { masters, session, pass, hellos } = await start(2);
+  for (const { dispatcher } of masters) dispatcher.idleIntervalMs = 20_000;
+  await pass(2_000);
+  for (const { dispatcher } of masters) Object.assign(dispatcher, { overloaded: true, acknowledges: false });
+  session.sendPodStatus(testPod(), { phase: 'Running' });
+  await pass(15_000);
+  expect(hellos()).toEqual([1, 0]);
+});

@@ -1,4 +1,7 @@
-/** Liveness: one stream to every master, a small message each interval. A master that does not answer is tried again and again. */
+/**
+ * Liveness: one stream to every master, a small message each interval. A master that does not answer is tried again and
+ * again. The master of a large cluster allows longer pauses, which a node takes while it has nothing to report or to ask.
+ */
 import { DispatcherService, type HeartbeatResponse } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { LeaseAnswer, LeaseAsk } from '../../volume-lease/answer.ts';
@@ -30,6 +33,13 @@ export interface SilenceListener {
   replaced(address: string): void;
 }
 
+interface StreamPace {
+  /** What the master allows. */
+  idleIntervalMs: number;
+  /** When the last heartbeat said that the next one would come. */
+  dueMs: number;
+}
+
 type HeartbeatStream = ReturnType<typeof openStream>;
 
 function openStream(client: DispatcherClient) {
@@ -57,6 +67,7 @@ export class Heartbeats {
   /** For how long each stream has waited for an answer. Absent: it waits for none. */
   readonly #unansweredMs = new WeakMap<HeartbeatStream, number>();
   readonly #overloaded = new WeakSet<HeartbeatStream>();
+  readonly #paces = new WeakMap<HeartbeatStream, StreamPace>();
   #beatMs = 0;
   #listener: SilenceListener | undefined;
 
@@ -89,7 +100,9 @@ export class Heartbeats {
   answeredForMs(address: string): number {
     const answered = this.#answeredMs.get(address);
     const nowMs = this.#clock.monotonicMs();
-    return answered && nowMs - answered.last <= 2 * this.#intervalMs ? nowMs - answered.first : 0;
+    const stream = this.#streams.get(address);
+    const pauseMs = Math.max(this.#intervalMs, (stream && this.#paces.get(stream)?.idleIntervalMs) ?? 0);
+    return answered && nowMs - answered.last <= pauseMs + this.#intervalMs ? nowMs - answered.first : 0;
   }
 
   /** The master has a connection, but has stopped answering: it is busy, frozen or cut off. */
@@ -127,8 +140,14 @@ export class Heartbeats {
 
   /** There is something to tell or to ask. */
   beatNow(): void {
+    this.endPauses();
     this.#cancelTimer?.();
     if (!this.#stopped) this.#beat();
+  }
+
+  /** The next beat goes to every master, whose answer says whether it is overloaded. */
+  endPauses(): void {
+    for (const stream of this.#streams.values()) this.#paces.get(stream)!.dueMs = 0;
   }
 
   stop(): void {
@@ -151,13 +170,13 @@ export class Heartbeats {
         continue;
       }
       const unansweredMs = this.#unansweredMs.get(stream);
-      this.#unansweredMs.set(stream, unansweredMs === undefined ? 0 : unansweredMs + waitedMs);
+      if (unansweredMs !== undefined) this.#unansweredMs.set(stream, unansweredMs + waitedMs);
       if (this.isSilent(address)) void this.#onSilence(address, stream);
       // A master that takes nothing in is not fed more: its buffer would only grow.
-      if (!stream.writableNeedDrain) {
-        stream.write(this.#message(stream, !isAsked));
-        isAsked = this.#lease?.isFresh(this.#intervalMs) === true;
-      }
+      const isFull = stream.writableNeedDrain;
+      const isSent = !isFull && this.#send(stream, !isAsked);
+      if (unansweredMs === undefined && (isFull || isSent)) this.#unansweredMs.set(stream, 0);
+      if (isSent) isAsked = this.#lease?.isFresh(this.#intervalMs) === true;
     }
     this.#cancelTimer = this.#clock.setTimer(this.#intervalMs, () => this.#beat());
   }
@@ -173,19 +192,30 @@ export class Heartbeats {
     this.#listener?.replaced(address);
   }
 
-  #message(stream: HeartbeatStream, asksForLease: boolean) {
-    const ask = asksForLease ? this.#lease?.ask() : undefined;
+  /** False: the stream is in a pause. */
+  #send(stream: HeartbeatStream, asksForLease: boolean): boolean {
+    const leaseAsk = this.#lease?.ask();
+    const ask = asksForLease ? leaseAsk : undefined;
     const report = this.#reports.get(stream);
     const content = this.#content && report?.content.next(this.#content);
     const images = report?.images.next(this.#answers()) ?? [];
-    return {
+    const pace = this.#paces.get(stream)!;
+    const nowMs = this.#clock.monotonicMs();
+    // Reports expire, and the volumes of a lost node should move without further delay.
+    const mayPause = leaseAsk === undefined && this.#unreachable.length === 0;
+    if (mayPause && !content && images.length === 0 && nowMs + this.#intervalMs / 2 < pace.dueMs) return false;
+    const nextMs = mayPause && pace.idleIntervalMs > this.#intervalMs ? pace.idleIntervalMs : 0;
+    pace.dueMs = nowMs + nextMs;
+    stream.write({
       incarnation: this.#incarnation,
+      nextMs,
       unreachableNodes: [...this.#unreachable],
       // Rounded down: a lease may only seem to be older than it is.
       ...(ask && { volumeLease: { askedMs: BigInt(Math.floor(ask.askedMs)), epoch: ask.epoch } }),
       ...(content && { content }),
       ...(images.length > 0 && { images }),
-    };
+    });
+    return true;
   }
 
   /** What fails is tried again with the next beat. */
@@ -209,7 +239,10 @@ export class Heartbeats {
     };
     stream.on('error', forget);
     stream.on('end', forget);
-    stream.on('data', ({ volumeLease, overloaded }: HeartbeatResponse) => {
+    const pace: StreamPace = { idleIntervalMs: 0, dueMs: 0 };
+    this.#paces.set(stream, pace);
+    stream.on('data', ({ volumeLease, overloaded, idleIntervalMs }: HeartbeatResponse) => {
+      if (!volumeLease) pace.idleIntervalMs = idleIntervalMs;
       if (overloaded) this.#overloaded.add(stream);
       else if (!volumeLease) this.#overloaded.delete(stream);
       this.#unansweredMs.delete(stream);
@@ -219,6 +252,6 @@ export class Heartbeats {
     });
     this.#streams.set(address, stream);
     this.#reports.set(stream, { content: new ContentReport(), images: new ImageReport() });
-    stream.write(this.#message(stream, true));
+    this.#send(stream, true);
   }
 }

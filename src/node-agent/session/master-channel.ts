@@ -20,7 +20,7 @@ const MAX_HANDSHAKE_MS = 15_000;
 
 /** Keepalive only removes dead connections in the end. Heartbeats notice sooner, and do not drop a busy master. */
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
-  'grpc.keepalive_time_ms': 30_000,
+  'grpc.keepalive_time_ms': 120_000,
   'grpc.keepalive_timeout_ms': 30_000,
   'grpc.max_receive_message_length': 64 * 1024 * 1024,
   'grpc.use_local_subchannel_pool': 1,

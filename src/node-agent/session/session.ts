@@ -522,8 +522,11 @@ export class Session {
     const cancelTimer = clock.setTimer(timeoutMs, () => {
       lastLook = setImmediate(giveUp);
     });
+    // Whether the masters are overloaded must be known by then.
+    const cancelInquiry = clock.setTimer(timeoutMs / 2, () => this.#heartbeats.endPauses());
     this.#watchedSinceMs = sinceMs;
     this.#cancelWatchdog = () => {
+      cancelInquiry();
       cancelTimer();
       clearImmediate(lastLook);
     };

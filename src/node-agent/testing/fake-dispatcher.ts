@@ -22,6 +22,9 @@ export class FakeDispatcher {
   heartbeats = 0;
   /** Told with the answers to heartbeats. */
   overloaded = false;
+  idleIntervalMs = 0;
+  /** Of the latest heartbeat. */
+  nextMs = 0;
   /** While false, batches are recorded but not acknowledged. */
   acknowledges = true;
   /** A pod that is gone is removed from what is wanted, as a real master does. */
@@ -39,9 +42,10 @@ export class FakeDispatcher {
     addService(server, DispatcherService, {
       session: (stream) => this.#session(stream),
       heartbeat: (stream) => {
-        stream.on('data', () => {
+        stream.on('data', ({ nextMs }) => {
           this.heartbeats++;
-          stream.write({ overloaded: this.overloaded });
+          this.nextMs = nextMs;
+          stream.write({ overloaded: this.overloaded, idleIntervalMs: this.idleIntervalMs });
           this.#changed();
         });
         stream.on('error', () => stream.end());

@@ -5,6 +5,7 @@ import { resources } from '../../api/types.ts';
 import { infoOf } from '../../apiserver/gate/gated-client.ts';
 import { endTrail } from '../../apiserver/gate/index.ts';
 import { findObject } from '../../apiserver/local-client.ts';
+import { defaultGraceMs } from '../../controllers/node-lifecycle/controller.ts';
 import { createDispatcher, type Dispatcher } from '../../dispatcher/index.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
@@ -78,6 +79,7 @@ export async function startGrpc(
     },
     revocations: revoked,
     isBusy: () => load.isBusy,
+    nodeGraceMs: config.nodeLifecycle?.graceMs ?? defaultGraceMs,
     get bgp() {
       const { bgp } = settings.current.network;
       return bgp && JSON.stringify(bgp);

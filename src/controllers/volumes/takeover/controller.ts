@@ -33,9 +33,10 @@ export function volumeTakeoverController(context: ControllerContext): Runnable {
     kind: 'Node',
     component: 'attachdetach-controller',
   });
+  loop.objects.addIndexer('readiness', (node) => [readinessOf(node) ?? '']);
   // One that comes back, or the last that is lost, matters to all others.
   loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
-    isGone || readinessOf(object) !== (old && readinessOf(old)) ? loop.objects.list().filter(isSilent) : [],
+    isGone || readinessOf(object) !== (old && readinessOf(old)) ? loop.objects.byIndex('readiness', 'Unknown') : [],
   );
   const pods = loop.watches<Pod>(resources.pods, ({ object }) => (isLeased(object) ? [object.spec?.nodeName] : []));
   pods.addIndexer('withClaimsOn', (pod) => (pod.spec?.nodeName && claimsOf(pod).length > 0 ? [pod.spec.nodeName] : []));
@@ -177,7 +178,7 @@ export function volumeTakeoverController(context: ControllerContext): Runnable {
 
   /** If nobody hears any node, the fault is ours, and there is nowhere to go. */
   function isLost(node: Node): boolean {
-    return isSilent(node) && loop.objects.list().some((other) => readinessOf(other) === 'True');
+    return isSilent(node) && loop.objects.countByIndex('readiness', 'True') > 0;
   }
 }
 

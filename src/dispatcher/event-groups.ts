@@ -1,0 +1,31 @@
+/** Finds the new Events of a batch that differ only in their occurrence, so that they can be created together. Pure. */
+import type { Event } from '../api/generated/types/core-v1.ts';
+import type { Occurrence } from '../client/occurrence.ts';
+
+export interface EventGroup {
+  readonly common: Event;
+  readonly occurrences: Occurrence[];
+  /** The events themselves, in the same order. */
+  readonly events: Event[];
+}
+
+/** Leaves out repetitions, events that lack a field, and those that are alone. */
+export function groupEvents(events: readonly Event[]): EventGroup[] {
+  const groups = new Map<string, EventGroup>();
+  for (const event of events) {
+    const { metadata, involvedObject, message, count, firstTimestamp, lastTimestamp, ...rest } = event;
+    const { name, ...others } = metadata ?? {};
+    if (!name || !involvedObject || !message || count !== 1 || !firstTimestamp || !lastTimestamp) continue;
+    const occurrence = { name, involvedObject, message, count, firstTimestamp, lastTimestamp };
+    // The others skip decoding, so nothing but strings may come in unchecked.
+    const texts = [name, message, firstTimestamp, lastTimestamp, ...Object.values(involvedObject)];
+    if (!texts.every((text) => typeof text === 'string')) continue;
+    const common = { ...rest, metadata: others } as Event;
+    const key = JSON.stringify([common, Object.keys(involvedObject), firstTimestamp, lastTimestamp]);
+    const group = groups.get(key) ?? { common, occurrences: [], events: [] };
+    groups.set(key, group);
+    group.occurrences.push(occurrence);
+    group.events.push(event);
+  }
+  return [...groups.values()].filter((group) => group.events.length > 1);
+}
