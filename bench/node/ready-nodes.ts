@@ -11,6 +11,6 @@ export async function waitForNodes(client: ApiClient, count: number): Promise<vo
   await waitFor(
     'all nodes to be ready',
     async () => (await client.list<Node>(resources.nodes)).items.filter(isReady).length === count,
-    120_000,
+    120_000 + 100 * count,
   );
 }

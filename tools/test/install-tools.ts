@@ -4,9 +4,9 @@
  * installation is printed; the tests that need the program then fail or appear as unexpected skips.
  */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './files.ts';
+import { installConda, installGo, installOnce, isOnPath, kubernetesVersion } from './install-once.ts';
 
 type DebianTool = readonly [program: string, debianPackage: string];
 
@@ -38,17 +38,13 @@ const fullTools: readonly DebianTool[] = [
   ['wireguard-go', 'wireguard-go'],
   ['tcpdump', 'tcpdump'],
 ];
-const kubernetesVersion = '1.34.3';
 const helmVersion = '3.19.0';
-const goVersion = '1.25';
 const grpcVersion = '1.76.0';
 const seaweedVersion = '4.18';
 /** Debian's is on PATH; volume backups are tested with both. */
 const newResticVersion = '0.18.1';
 
-const toolsDirectory = join(root, 'node_modules/.cache/test-tools');
 const policyFile = '/usr/sbin/policy-rc.d';
-const installTimeoutMs = 10 * 60_000;
 
 export function installTestTools(full: boolean): void {
   const kubectl = installConda('kubernetes-client', kubernetesVersion);
@@ -66,9 +62,7 @@ function installFullTools(): void {
   if (spawnSync('/usr/bin/python3', ['-c', 'import etcd, idna']).status !== 0)
     installPackages(['python3-etcd', 'python3-idna']);
   if (isOnPath('mvn')) process.env.TRIMAST_MAVEN ??= 'mvn';
-  const go = isOnPath('go') ? undefined : installConda('go-nocgo', goVersion);
-  if (go) process.env.PATH += `:${go}`;
-  if (isOnPath('go')) process.env.TRIMAST_GO ??= 'go';
+  if (installGo()) process.env.TRIMAST_GO ??= 'go';
   const seaweed = isOnPath('weed') ? undefined : installConda('seaweedfs', seaweedVersion);
   if (seaweed) process.env.PATH += `:${seaweed}`;
   const restic = installConda('restic', newResticVersion);
@@ -87,35 +81,6 @@ function installFullTools(): void {
     ],
   ]);
   if (python) process.env.TRIMAST_PYTHON ??= join(python, 'python');
-}
-
-function installConda(name: string, version: string): string | undefined {
-  const client = ['micromamba', 'mamba', 'conda'].find(isOnPath);
-  if (!client) {
-    console.log(`cannot install ${name} ${version}: install micromamba, or put the program on PATH`);
-    return undefined;
-  }
-  return installOnce(`${name}-${version}`, (prefix) => [
-    [client, 'create', '-q', '-y', '-p', prefix, '--override-channels', '-c', 'conda-forge', `${name}=${version}`],
-  ]);
-}
-
-/** Returns the directory of the installed programs, or undefined if a command failed. */
-function installOnce(name: string, commands: (prefix: string) => [string, ...string[]][]): string | undefined {
-  const prefix = join(toolsDirectory, name);
-  const stamp = join(prefix, 'installed');
-  if (!existsSync(stamp)) {
-    console.log(`installing ${name} for the tests`);
-    rmSync(prefix, { recursive: true, force: true });
-    for (const [program, ...args] of commands(prefix)) {
-      const { status, error, stderr } = spawnSync(program, args, { encoding: 'utf8', timeout: installTimeoutMs });
-      if (status === 0) continue;
-      console.log(`${program} ${args.join(' ')} failed:\n${error?.message ?? stderr}`);
-      return undefined;
-    }
-    writeFileSync(stamp, '');
-  }
-  return join(prefix, 'bin');
 }
 
 function installDebian(tools: readonly DebianTool[]): void {
@@ -148,15 +113,4 @@ function apt(...args: string[]): boolean {
   const result = spawnSync('apt-get', ['-q', ...args], { env, encoding: 'utf8' });
   if (result.status !== 0) console.log(`apt-get ${args.join(' ')} failed:\n${result.stderr}`);
   return result.status === 0;
-}
-
-function isOnPath(program: string): boolean {
-  return (process.env.PATH ?? '').split(':').some((folder) => {
-    try {
-      accessSync(join(folder, program), constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
 }

@@ -1,4 +1,4 @@
-/** Three members of etcd with its defaults, on 127.0.0.1, in a temporary folder. */
+/** Three members of etcd, on 127.0.0.1, in a temporary folder. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +27,7 @@ interface TlsFiles {
 }
 
 /** `files`: mutual TLS between members and for clients, all with this one certificate, which is good for 127.0.0.1. */
-export async function startEtcd(binary: string, files?: TlsFiles): Promise<RunningEtcd> {
+export async function startEtcd(binary: string, files?: TlsFiles, flags: readonly string[] = []): Promise<RunningEtcd> {
   const dir = mkdtempSync(join(tmpdir(), 'etcd-reference-'));
   const ports = await Promise.all(Array.from({ length: 6 }, () => freePort('127.0.0.1')));
   const names = ['master-1', 'master-2', 'master-3'];
@@ -50,6 +50,7 @@ export async function startEtcd(binary: string, files?: TlsFiles): Promise<Runni
       ...['--listen-peer-urls', url(3 + index), '--initial-advertise-peer-urls', url(3 + index)],
       ...['--initial-cluster', cluster],
       ...tlsFlags,
+      ...flags,
     ];
     children.set(name, spawn(binary, args, { stdio: 'ignore' }));
   };

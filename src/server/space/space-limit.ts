@@ -5,7 +5,7 @@ import { isAdmittedWhenFull } from './admit-write.ts';
 import { ObjectCensus } from './object-census.ts';
 
 /** The heap holds garbage too, and a new leader decodes its lists while it still has the old objects. */
-const memoryPerHeapByte = 2;
+export const memoryPerHeapByte = 2;
 /** A follower that installs a snapshot holds two states, and garbage adds half. */
 const memoryPerValueByte = 3;
 

@@ -1,0 +1,38 @@
+/** What a comparison measures, and the form in which it is kept. */
+
+export interface Measure {
+  readonly name: string;
+  readonly unit: string;
+  readonly better: 'more' | 'less';
+}
+
+/** A load calls this with each value that it has measured. */
+export type Note = (measure: Measure, value: number) => void;
+
+export interface Figure extends Measure {
+  /** By system: every sample. */
+  readonly samples: Record<string, number[]>;
+}
+
+/** All systems of a section were measured in one run. */
+export interface Section {
+  readonly title: string;
+  readonly date: string;
+  readonly machine: string;
+  readonly figures: Figure[];
+}
+
+export const ownName = 'Trimast';
+
+export const more = (name: string, unit: string): Measure => ({ name, unit, better: 'more' });
+export const less = (name: string, unit: string): Measure => ({ name, unit, better: 'less' });
+
+export function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  return (sorted[(sorted.length - 1) >> 1]! + sorted[sorted.length >> 1]!) / 2;
+}
+
+export function formatNumber(value: number): string {
+  const digits = Math.abs(value) >= 100 ? { maximumFractionDigits: 0 } : { maximumSignificantDigits: 3 };
+  return value.toLocaleString('en-US', digits);
+}

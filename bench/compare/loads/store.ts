@@ -1,0 +1,101 @@
+/** etcd's API under etcd's own load generator, and its outage when the leader fails. */
+import { execFile } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { waitFor } from '../../../e2e/support/cluster.ts';
+import { KV, Maintenance } from '../../../src/gen/etcd/etcdserverpb/rpc_pb.ts';
+import { clientCredentials, GrpcClient } from '../../../src/lib/grpc/service.ts';
+import { less, more, type Note } from '../figures.ts';
+import type { RunningStore } from '../systems/types.ts';
+import { noteMemory } from './memory.ts';
+
+const put = [
+  'put',
+  '--key-size=8',
+  '--val-size=256',
+  '--sequential-keys',
+  '--key-space-size=100000',
+  '--target-leader',
+];
+const read = ['range', 'foo', '--consistency=l'];
+const freezes = 3;
+const probeIntervalMs = 5;
+/** Before a fault, so that the last one is over. */
+const steadyMs = 2_000;
+const outageLimitMs = 30_000;
+
+export async function loadStore(store: RunningStore, benchmark: string, note: Note): Promise<void> {
+  const rate = async (command: readonly string[], clients: number, total: number) => {
+    const { caFile, certFile, keyFile } = store.tls;
+    const { stdout } = await promisify(execFile)(
+      benchmark,
+      [
+        ...[...command, `--total=${total}`, `--clients=${clients}`, `--conns=${Math.ceil(clients / 10)}`],
+        `--endpoints=${store.members.map(({ address }) => `https://${address}`)}`,
+        ...[`--cacert=${caFile}`, `--cert=${certFile}`, `--key=${keyFile}`],
+      ],
+      { maxBuffer: 64 << 20 },
+    );
+    const found = /Requests\/sec:\s+([\d.]+)/.exec(stdout)?.[1];
+    if (!found || stdout.includes('Error distribution')) throw new Error(`the load failed:\n${stdout.slice(-2_000)}`);
+    return Number(found);
+  };
+  await findLeader(store);
+  // Warm-up.
+  await rate(put, 100, 10_000);
+  await rate(put, 1, 2_000);
+  note(more('Puts of 256 B, 1 client', 'per s'), await rate(put, 1, 2_000));
+  note(more('Puts, 1,000 clients', 'per s'), await rate(put, 1_000, 40_000));
+  note(more('Linearizable reads, 1 client', 'per s'), await rate(read, 1, 3_000));
+  note(more('Linearizable reads, 1,000 clients', 'per s'), await rate(read, 1_000, 30_000));
+  noteMemory(
+    store.members.map(({ pid }) => [pid]),
+    'afterwards',
+    note,
+  );
+  for (let round = 0; round < freezes; round++)
+    note(less('Write outage, leader frozen', 'ms'), await outageMs(store, 'SIGSTOP'));
+  note(less('Write outage, leader killed', 'ms'), await outageMs(store, 'SIGKILL'));
+}
+
+/** From the signal until a follower acknowledges a write that began after it. Writes do not wait for each other. */
+async function outageMs(store: RunningStore, signal: 'SIGSTOP' | 'SIGKILL'): Promise<number> {
+  await sleep(steadyMs);
+  const leader = await findLeader(store);
+  const follower = store.members.find((member) => member !== leader)!;
+  const client = new GrpcClient(KV, follower.address, clientCredentials(store.tls));
+  const write = () => client.unary(KV.method.put, { key: Buffer.from('probe'), value: Buffer.alloc(256) });
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    for (let count = 0; count < 50; count++) await write();
+    if (leader !== (await findLeader(store))) return await outageMs(store, signal);
+    process.kill(leader.pid, signal);
+    const startMs = performance.now();
+    return await new Promise<number>((resolve, reject) => {
+      timer = setInterval(() => {
+        if (performance.now() - startMs > outageLimitMs) reject(new Error(`no write within ${outageLimitMs} ms`));
+        // Failures are what an outage consists of.
+        write().then(
+          () => resolve(performance.now() - startMs),
+          () => undefined,
+        );
+      }, probeIntervalMs);
+    });
+  } finally {
+    clearInterval(timer);
+    client.close();
+    if (signal === 'SIGSTOP') process.kill(leader.pid, 'SIGCONT');
+  }
+}
+
+function findLeader({ members, tls }: RunningStore): Promise<RunningStore['members'][number]> {
+  const leads = async (address: string) => {
+    const client = new GrpcClient(Maintenance, address, clientCredentials(tls));
+    const { header, leader } = await client.unary(Maintenance.method.status, {}).finally(() => client.close());
+    return header?.memberId === leader;
+  };
+  return waitFor('a leader', async () => {
+    const answers = await Promise.all(members.map(({ address }) => leads(address)));
+    return members[answers.indexOf(true)];
+  });
+}

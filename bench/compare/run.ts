@@ -1,0 +1,115 @@
+/** Runs each section of a comparison: its systems take turns, and each turn has a new cluster to itself. */
+import { mkdtempSync } from 'node:fs';
+import { cpus, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Figure, formatNumber, type Note, ownName, type Section } from './figures.ts';
+import { installPeers, type Peers } from './install-peers.ts';
+import { loadApi } from './loads/api.ts';
+import { loadCluster } from './loads/cluster.ts';
+import { loadStore } from './loads/store.ts';
+import { publish, writeReport } from './publish.ts';
+import { tableOf } from './report.ts';
+import { startEtcdStore } from './systems/etcd.ts';
+import { startKubernetes } from './systems/kubernetes.ts';
+import { startTrimast, startTrimastStore } from './systems/trimast.ts';
+
+export interface CompareOptions {
+  /** `store`, `api`, or a cluster as `NODESxPODS`. */
+  readonly sections: readonly string[];
+  /** Default: 3, and 1 for clusters. */
+  readonly rounds?: number | undefined;
+  readonly limitMinutes?: number | undefined;
+  readonly withoutPeers?: boolean | undefined;
+}
+
+interface Plan {
+  readonly title: string;
+  readonly rounds: number;
+  /** By system. */
+  readonly turns: Readonly<Record<string, (note: Note) => Promise<void>>>;
+}
+
+/** At 20 pods a second, more only measures the rate limit for longer. */
+const maxPodsWithLimits = 3_000;
+
+let peers: Peers | undefined;
+const installed = () => {
+  peers ??= installPeers();
+  return peers;
+};
+
+function turn<S extends { stop(): Promise<void> }>(
+  start: () => Promise<S>,
+  load: (system: S, note: Note) => Promise<void>,
+) {
+  return async (note: Note) => {
+    const system = await start();
+    const interrupt = () => void system.stop().finally(() => process.exit(130));
+    process.once('SIGINT', interrupt);
+    await load(system, note).finally(() => {
+      process.off('SIGINT', interrupt);
+      return system.stop();
+    });
+  };
+}
+
+function planOf(name: string, limitMinutes: number): Plan {
+  if (name === 'store') {
+    const onStore = (start: typeof startTrimastStore) =>
+      turn(start, (store, note) => loadStore(store, installed().benchmark, note));
+    const turns = {
+      [ownName]: onStore(startTrimastStore),
+      etcd: onStore(() => startEtcdStore(installed(), false)),
+      'etcd, tuned': onStore(() => startEtcdStore(installed(), true)),
+    };
+    return { title: 'Store', rounds: 3, turns };
+  }
+  if (name === 'api') {
+    const turns = {
+      [ownName]: turn(() => startTrimast(1), loadApi),
+      Kubernetes: turn(() => startKubernetes(installed(), false, 1), loadApi),
+    };
+    return { title: 'Kubernetes API', rounds: 3, turns };
+  }
+  const [nodes, pods] = /^(\d+)x(\d+)$/.exec(name)?.slice(1).map(Number) ?? [];
+  if (!nodes || !pods) throw new Error(`no section is named "${name}": use store, api or NODESxPODS, such as 100x3000`);
+  const onCluster = (start: () => ReturnType<typeof startTrimast>) =>
+    turn(start, (cluster, note) => loadCluster(cluster, pods, limitMinutes * 60_000, note));
+  const turns = {
+    [ownName]: onCluster(() => startTrimast(nodes)),
+    ...(pods <= maxPodsWithLimits && { Kubernetes: onCluster(() => startKubernetes(installed(), false, nodes)) }),
+    'Kubernetes, tuned': onCluster(() => startKubernetes(installed(), true, nodes)),
+  };
+  return { title: `${formatNumber(pods)} pods on ${formatNumber(nodes)} nodes`, rounds: 1, turns };
+}
+
+async function measure({ title, rounds, turns }: Plan, options: CompareOptions): Promise<Section> {
+  const figures = new Map<string, Figure>();
+  for (let round = 1; round <= (options.rounds ?? rounds); round++)
+    for (const [system, run] of Object.entries(turns)) {
+      if (options.withoutPeers && system !== ownName) continue;
+      console.log(`${title}, round ${round}: ${system}`);
+      await run((measure, value) => {
+        console.log(`  ${measure.name}: ${formatNumber(value)} ${measure.unit}`);
+        const figure = figures.get(measure.name) ?? { ...measure, samples: {} };
+        figures.set(measure.name, figure);
+        figure.samples[system] = [...(figure.samples[system] ?? []), Number(value.toPrecision(4))];
+      });
+    }
+  const machine = `${cpus().length} cores of ${cpus()[0]?.model}, Node.js ${process.versions.node}`;
+  return { title, date: new Date().toISOString().slice(0, 10), machine, figures: [...figures.values()] };
+}
+
+export async function compare(options: CompareOptions): Promise<void> {
+  const plans = options.sections.map((name) => [name, planOf(name, options.limitMinutes ?? 60)] as const);
+  // A build must not run beside a measurement.
+  if (!options.withoutPeers || options.sections.includes('store')) installed();
+  const directory = process.env.TRIMAST_KEEP === '1' ? undefined : mkdtempSync(join(tmpdir(), 'trimast-compare-'));
+  const sections: Record<string, Section> = {};
+  for (const [name, plan] of plans) {
+    const section = await measure(plan, options);
+    sections[name] = section;
+    const file = directory ? writeReport(sections, directory) : publish(sections);
+    console.log(`\n${tableOf(section)}\n\nTables and plots: ${file}\n`);
+  }
+}

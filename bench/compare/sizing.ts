@@ -1,0 +1,35 @@
+/** The manual's sizing table, from the measured clusters. Pure. */
+import { objectCost, objectsPrefix } from '../../src/server/space/object-cost.ts';
+import { memoryPerHeapByte } from '../../src/server/space/space-limit.ts';
+import { reservedBytes } from '../../src/store/quota.ts';
+import { formatNumber, type Measure, median, ownName, type Section } from './figures.ts';
+import { idleCpu, peakMemory } from './loads/cluster.ts';
+
+/** Above the measured peak, and above the point at which a master refuses writes. */
+const headroom = 1.25;
+/** Stored sizes in this load. */
+const podBytes = 3_600;
+const nodeBytes = 4_000;
+const eventsPerPod = 4;
+
+const costOf = (kind: string, bytes: number) => objectCost(`${objectsPrefix}core/${kind}/name`, bytes).heapBytes;
+
+/** `sections`: by name, of which those like `100x3000` are clusters. */
+export function sizingTable(sections: Readonly<Record<string, Section>>): string {
+  const rows = Object.entries(sections).flatMap(([name, { figures }]) => {
+    const [nodes, pods] = name.split('x').map(Number);
+    const [peak, idle] = [peakMemory, idleCpu].map(
+      (measure: Measure) => figures.find((figure) => figure.name === measure.name)?.samples[ownName],
+    );
+    if (!nodes || !pods || !peak || !idle) return [];
+    const peakMiB = Math.max(...peak);
+    const objectBytes =
+      pods * (costOf('pods', podBytes) + eventsPerPod * costOf('events', 0)) + nodes * costOf('nodes', nodeBytes);
+    const neededBytes = Math.max(peakMiB * 2 ** 20, reservedBytes + memoryPerHeapByte * objectBytes);
+    const cells = [nodes, pods].map(formatNumber);
+    cells.push(`${formatNumber(peakMiB)} MiB`, `${Math.round(median(idle))} %`);
+    return [`| ${cells.join(' | ')} | ${Math.ceil((headroom * neededBytes) / 2 ** 30)} GiB |`];
+  });
+  const head = '| Nodes | Pods | Peak anonymous memory | Idle CPU, of one core | Memory for each master |';
+  return [head, '| --- | --- | --- | --- | --- |', ...rows].join('\n');
+}

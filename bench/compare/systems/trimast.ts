@@ -1,0 +1,53 @@
+/** Trimast as `trimast up` starts it: three masters with their defaults. */
+import { Cluster, type Member } from '../../../e2e/support/cluster.ts';
+import { liveHeapBytes, upWithLiveHeap } from '../../../e2e/support/live-heap.ts';
+import { loadKubeconfig } from '../../../src/client/kubeconfig.ts';
+import type { TlsFiles } from '../../../src/lib/grpc/service.ts';
+import type { RunningCluster, RunningStore } from './types.ts';
+
+async function start(nodes: number) {
+  const cluster = new Cluster();
+  try {
+    await upWithLiveHeap(cluster, '--masters', '3', '--workers', '0', '--hollow', String(nodes));
+    const status = await cluster.status();
+    return { cluster, status, masters: status.members.filter(({ kind }) => kind === 'master') };
+  } catch (error) {
+    await cluster.destroy();
+    throw error;
+  }
+}
+
+export async function startTrimastStore(): Promise<RunningStore> {
+  const { cluster, status, masters } = await start(0);
+  return {
+    members: masters.map(({ address, ports, pid }) => ({ address: `${address}:${ports.etcd}`, pid: pid! })),
+    tls: (status as unknown as { etcd: TlsFiles }).etcd,
+    stop: () => cluster.destroy(),
+  };
+}
+
+export async function startTrimast(nodes: number): Promise<RunningCluster> {
+  const { cluster, status, masters } = await start(nodes);
+  const pids = masters.map(({ pid }) => pid!);
+  const accessTo = ({ address, ports }: Member) => ({
+    ...loadKubeconfig(cluster.kubeconfig),
+    server: `https://${address}:${ports.api}`,
+  });
+  return {
+    access: accessTo(masters.find(({ leader }) => !leader)!),
+    controlPlane: pids,
+    masters: pids.map((pid) => [pid]),
+    simulator: status.members.find(({ kind }) => kind === 'agent')?.pid,
+    async liveHeapBytes() {
+      let bytes = 0;
+      for (const pid of pids) bytes += await liveHeapBytes(cluster, pid);
+      return bytes;
+    },
+    async killLeader() {
+      const { pid } = await cluster.leader();
+      process.kill(pid!, 'SIGKILL');
+      return accessTo(masters.find((master) => master.pid !== pid)!);
+    },
+    stop: () => cluster.destroy(),
+  };
+}
