@@ -4,7 +4,30 @@ import { turnQueue } from '../lib/async/turn-queue.ts';
 import { identities, type RequestContext } from './types.ts';
 
 /** Undefined: now. Each user is a flow. Nodes share one per resource, or a thousand of them would crowd out everybody else. */
-export function writeTurn({ user }: RequestContext, { resource }: ResourceDefinition): Promise<void> | undefined {
+export function writeTurn(
+  { user }: RequestContext,
+  { resource }: ResourceDefinition,
+  cost = 1,
+): Promise<void> | undefined {
   const isNode = user.name.startsWith(identities.nodeUserPrefix);
-  return turnQueue.enter(isNode ? `nodes writing ${resource}` : `user ${user.name}`);
+  return turnQueue.enter(isNode ? `nodes writing ${resource}` : `user ${user.name}`, cost);
+}
+
+/** The writes of a bulk request are cheap, so several share a place in the queue. */
+const bulkPart = 32;
+
+/** Each settles by itself, and none waits for an earlier one to commit. */
+export async function writeInTurns<T, R>(
+  context: RequestContext,
+  definition: ResourceDefinition,
+  items: readonly T[],
+  write: (item: T) => Promise<R>,
+): Promise<PromiseSettledResult<R>[]> {
+  const parts: Promise<PromiseSettledResult<R>[]>[] = [];
+  for (let at = 0; at < items.length; at += bulkPart) {
+    const part = items.slice(at, at + bulkPart);
+    await writeTurn(context, definition, part.length);
+    parts.push(Promise.allSettled(part.map(write)));
+  }
+  return (await Promise.all(parts)).flat();
 }

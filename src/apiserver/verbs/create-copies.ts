@@ -17,6 +17,7 @@ import { metaOf } from '../object-meta.ts';
 import { decodeFresh, type ObjectRecord } from '../object-record.ts';
 import { authorize, resolve, type Target } from '../target.ts';
 import type { RequestContext } from '../types.ts';
+import { writeInTurns } from '../write-turn.ts';
 import { createObject, insert, nameIt, prepareNew, usableNamespace } from './create.ts';
 import { insertPrepared } from './insert-prepared.ts';
 
@@ -61,9 +62,8 @@ export async function createCopies(
     // What is wrong with one is wrong with all.
     return Array.from({ length: count }, () => ({ status: 'rejected', reason: error }) as const);
   }
-  return Promise.allSettled(
-    Array.from({ length: count }, async () => (await insertCopy(core, context, first)) ?? createOne()),
-  );
+  const copy = async () => (await insertCopy(core, context, first)) ?? createOne();
+  return writeInTurns(context, definition, Array.from({ length: count }), copy);
 }
 
 function hasAllocator(core: ApiCore, { group, resource }: ResourceDefinition): boolean {

@@ -15,6 +15,7 @@ import { checkFieldManager } from '../managed-fields.ts';
 import { authorize, resolve } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 import { validateNew } from '../validate-object.ts';
+import { writeInTurns } from '../write-turn.ts';
 import { createObject, insert, prepareNew, usableNamespace } from './create.ts';
 import { insertPrepared } from './insert-prepared.ts';
 
@@ -61,7 +62,7 @@ export async function createEvents(
     const value = encodeForStorage(event);
     return (await insertPrepared(core, context, { definition, namespace, name, inside, value })) ?? createOne(one);
   };
-  return Promise.allSettled(occurrences.map(create));
+  return writeInTurns(context, definition, occurrences, create);
 }
 
 /** What is empty is neither stored nor owned. */
