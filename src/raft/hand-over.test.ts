@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { firstHoldMs, HandOver } from './hand-over.ts';
+import { applicationStallMs, firstHoldMs, HandOver } from './hand-over.ts';
 
 /** Leads from `fromMs` on and stands still as soon as it may give leadership away. Returns for how long it led. */
 function lead(handOver: HandOver, term: number, fromMs: number): number {
@@ -42,4 +42,8 @@ test('leadership that was lost for another reason is not held against it, nor on
   handOver.observe(5, 7_000);
   expect(handOver.may('disk', 7_000)).toBe(false);
   expect(handOver.may('application', 7_000)).toBe(true);
+});
+
+test('a larger state may pause for longer, up to a limit', () => {
+  expect([0, 31, 320, 100_000].map((mib) => applicationStallMs(mib * 2 ** 20))).toEqual([2_000, 2_000, 12_000, 15_000]);
 });

@@ -13,6 +13,18 @@ const forgottenAfterMs = 300_000;
 /** By then an attempt has moved leadership, or another may be made. */
 const attemptMs = 1_000;
 
+const minStallMs = 2_000;
+const maxStallMs = 15_000;
+const stateBytesPerSecond = 32 << 20;
+
+/**
+ * After this silence the application has stalled. A large state has long garbage collections, and its next leader needs
+ * seconds to take over, so a transfer would cost more than the pause and cause the next one.
+ */
+export function applicationStallMs(stateBytes: number): number {
+  return Math.min(maxStallMs, minStallMs + 1_000 * Math.floor(stateBytes / stateBytesPerSecond));
+}
+
 interface Given {
   readonly atMs: number;
   readonly holdMs: number;

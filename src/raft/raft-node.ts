@@ -419,7 +419,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
         break;
       case 'ping':
         this.#health = message.health ?? this.#health;
-        this.#post({ type: 'pong' });
+        this.#post({ type: 'pong', stateBytes: this.#snapshotSchedule.stateBytes });
         break;
     }
   }

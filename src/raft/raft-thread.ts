@@ -9,6 +9,7 @@ import { CommittedOutbox } from './committed-outbox.ts';
 import { emptyConfiguration, initialConfiguration } from './core/configuration.ts';
 import type { Configuration, Entry } from './core/types.ts';
 import { decodePack, encodePack } from './entry-codec.ts';
+import { applicationStallMs } from './hand-over.ts';
 import { assessHealth, type LinkState } from './health.ts';
 import { type LogStorage, StorageError } from './log-storage.ts';
 import { type Application, NodeLoop, type NodeLoopOptions, type Transport } from './node.ts';
@@ -24,8 +25,6 @@ const maxCatchUpTicks = 3;
 const pingIntervalMs = 250;
 /** So long after its start a member waits for others that do not answer, before it takes part in elections. Those that run answer within a few round trips. */
 const introductionMs = 1_000;
-/** A leader whose API thread is silent for this long, while this thread runs, gives leadership away. */
-const apiStallMs = 2_000;
 
 /** The part of a MessagePort to the API thread that is used. */
 export interface ApiPort {
@@ -88,6 +87,7 @@ export class RaftThread<Network extends ThreadTransport> {
   readonly #silence = new Silence(pingIntervalMs, performance.now());
   #timers: NodeJS.Timeout[] = [];
   #lastTickMs = 0;
+  #stateBytes = 0;
 
   constructor(options: WorkerData, { port, storage, createTransport, fail, tuning }: ThreadHost<Network>) {
     const { memberId, dataDir, origin } = options;
@@ -155,7 +155,10 @@ export class RaftThread<Network extends ThreadTransport> {
     this.#port.postMessage({ type: 'ping', health: assessHealth(this.loop.measurements(), this.transport.links()) });
     const { core } = this.loop;
     const { transferring } = core;
-    const stalled = this.loop.checkProgress(this.#silence.asked(performance.now()), apiStallMs);
+    const stalled = this.loop.checkProgress(
+      this.#silence.asked(performance.now()),
+      applicationStallMs(this.#stateBytes),
+    );
     if (stalled && core.transferring && !transferring)
       this.#log.error({ stalled }, 'no progress on this leader: it gives leadership away');
   }
@@ -200,6 +203,7 @@ export class RaftThread<Network extends ThreadTransport> {
         });
         break;
       case 'pong':
+        this.#stateBytes = message.stateBytes ?? 0;
         this.#silence.answered();
         break;
       case 'refuse':

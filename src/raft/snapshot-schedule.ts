@@ -40,6 +40,10 @@ export class SnapshotSchedule {
     this.#bytes = 0;
   }
 
+  get stateBytes(): number {
+    return this.#stateBytes;
+  }
+
   /** The whole state took this much as a snapshot, written or read. */
   measured(stateBytes: number): void {
     this.#stateBytes = stateBytes;

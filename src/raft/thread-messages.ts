@@ -27,7 +27,8 @@ export type ToWorker =
   | { readonly type: 'transfer'; readonly requestId: number; readonly target: number }
   | { readonly type: 'status'; readonly requestId: number }
   | { readonly type: 'refuse'; readonly removed: readonly RemovedPeer[]; readonly durationMs: number }
-  | { readonly type: 'pong' }
+  /** `stateBytes`: of the latest snapshot. */
+  | { readonly type: 'pong'; readonly stateBytes?: number }
   | { readonly type: 'stop'; readonly downgradeLog?: boolean };
 
 export type FromWorker =
