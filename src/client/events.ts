@@ -80,6 +80,7 @@ export class EventRecorder {
   readonly #remembered = new GenerationalCache<string, Remembered>(maxRemembered);
   readonly #similar = new GenerationalCache<string, Similar>(maxRemembered);
   readonly #pending = { delayed: 0, prompt: 0 };
+  #dropped = 0;
   readonly #ids = new EventIds();
   readonly #lull: Debounce;
   /** Those that wait for it. */
@@ -119,7 +120,10 @@ export class EventRecorder {
     }
     const pace = this.#paceOf(entry);
     if (this.#pending[pace] >= maxPending[pace]) {
-      this.#options.logger.warn({ reason, object: metadata?.name }, 'too many events waiting: dropped one');
+      const dropped = ++this.#dropped;
+      // At powers of two, so that the log does not add to the overload.
+      if ((dropped & (dropped - 1)) === 0)
+        this.#options.logger.warn({ reason, object: metadata?.name, dropped }, 'too many events waiting: dropped one');
       return;
     }
     this.#pending[pace]++;

@@ -60,9 +60,9 @@ export class Informer<T extends TypedObject> {
   readonly #clock: Clock;
   readonly #cache: ObjectCache<T>;
   readonly #handlers: InformerHandler<T>[] = [];
-  /** Under way. */
-  readonly #replays = new Set<Replay<InformerHandler<T>>>();
-  /** Takes handlers until the next turn. */
+  #runningReplay: Replay<InformerHandler<T>> | undefined;
+  #lastReplay: Promise<void> | undefined;
+  /** Takes handlers until it begins. */
   #nextReplay: { readonly handlers: InformerHandler<T>[]; readonly done: Promise<boolean> } | undefined;
   #resourceVersion = '';
   /** The same as a number: it is asked for with every change of other resources. */
@@ -147,25 +147,28 @@ export class Informer<T extends TypedObject> {
     }
     if (!this.#nextReplay) {
       const replay = new Replay<InformerHandler<T>>();
-      this.#nextReplay = { handlers: replay.handlers, done: this.#replay(replay) };
+      this.#lastReplay = this.#replay(replay, this.#lastReplay);
+      const done = this.#lastReplay.then(() => !this.#hasEnded && this.synced);
+      this.#nextReplay = { handlers: replay.handlers, done };
     }
     this.#nextReplay.handlers.push(handler);
     return this.#nextReplay.done;
   }
 
-  async #replay(replay: Replay<InformerHandler<T>>): Promise<boolean> {
-    await new Slices().next();
+  /** One at a time, so that handlers which come meanwhile share the next. */
+  async #replay(replay: Replay<InformerHandler<T>>, previous: Promise<void> | undefined): Promise<void> {
+    await previous;
+    for (let count = -1; count < replay.handlers.length; await new Slices().next()) count = replay.handlers.length;
     this.#nextReplay = undefined;
-    this.#replays.add(replay);
+    this.#runningReplay = replay;
     const show = (key: string) => {
       if (!this.#hasEnded) this.#tell('add', this.#cache.get(key)!, undefined, replay.handlers);
       return !this.#hasEnded;
     };
     await replay.run(this.#cache.keys(), show, () => {
-      this.#replays.delete(replay);
+      this.#runningReplay = undefined;
       this.#handlers.push(...replay.handlers);
     });
-    return !this.#hasEnded && this.synced;
   }
 
   /**
@@ -362,7 +365,7 @@ export class Informer<T extends TypedObject> {
   #removed(key: string, last?: T): void {
     const old = this.#cache.remove(key);
     if (old) this.#tell('delete', last ?? old);
-    for (const replay of this.#replays) replay.forget(key);
+    this.#runningReplay?.forget(key);
   }
 
   #tell(what: keyof InformerHandler<T>, object: T, old?: T, handlers = this.#handlersOf(object)): void {
@@ -375,9 +378,8 @@ export class Informer<T extends TypedObject> {
   }
 
   #handlersOf(object: T): InformerHandler<T>[] {
-    if (this.#replays.size === 0) return this.#handlers;
-    const key = keyOf(object);
-    return [...this.#handlers, ...[...this.#replays].flatMap((one) => (one.hasShown(key) ? one.handlers : []))];
+    const replay = this.#runningReplay;
+    return replay?.hasShown(keyOf(object)) ? [...this.#handlers, ...replay.handlers] : this.#handlers;
   }
 
   /** One consumer's bug must not take the cache away from the others. */

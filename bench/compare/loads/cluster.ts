@@ -80,7 +80,8 @@ async function deploy(client: HttpClient, group: string, pods: number, limitMs: 
   for (let toldMs = startMs; ; ) {
     // Precise to half a percent, without being a load itself.
     await sleep(Math.max(200, (performance.now() - startMs) / 200));
-    const { items } = await client.list<Deployment>(deployments, { namespace, labelSelector: `group=${group}` });
+    const selection = { namespace, labelSelector: `group=${group}` };
+    const { items } = await waitFor('the Deployments', () => client.list<Deployment>(deployments, selection), limitMs);
     const available = sum(items.map(({ status }) => status?.availableReplicas ?? 0));
     const nowMs = performance.now();
     if (available === pods || nowMs - startMs > limitMs) return { available, seconds: (nowMs - startMs) / 1_000 };

@@ -33,7 +33,7 @@ export function jobController(context: ControllerContext): Runnable {
   pods.informer.addIndexer('trackedFor', trackedFor);
   // Pods that lose their Job keep its finalizer: they wake the key that stands for no Job at all.
   loop.watches<Pod>(resources.pods, ({ object }) => (controllerOf(object) ? [] : trackedFor(object)));
-  pods.informer.addHandler({
+  void pods.informer.attach({
     add: (pod) => observePod(undefined, pod),
     update: (pod, old) => observePod(old, pod),
     delete: (pod) => observePod(pod, undefined),

@@ -14,7 +14,7 @@ const bytes = podBytes(podOf('a', 0));
 
 function budgetFor(pods: number) {
   const cache: InformerHandler<Pod> = {};
-  const budget = new PendingBudget({ addHandler: (handler) => void Object.assign(cache, handler) }, pods * bytes);
+  const budget = new PendingBudget({ attach: async (handler) => Boolean(Object.assign(cache, handler)) }, pods * bytes);
   const fill = (uid: string) => {
     let count = 0;
     while (budget.room(uid, bytes) > 0) cache.add!(podOf(uid, count++));

@@ -42,9 +42,10 @@ export class PendingBudget {
     return budget;
   }
 
-  constructor(pods: Pick<Informer<Pod>, 'addHandler'>, limitBytes: number) {
+  constructor(pods: Pick<Informer<Pod>, 'attach'>, limitBytes: number) {
     this.#limitBytes = limitBytes;
-    pods.addHandler({
+    // Replays keep their order, so this is complete before the first pass of a loop that owns pods.
+    void pods.attach({
       add: (pod) => this.#charge(pod, chargedOwner(pod)),
       update: (pod) => this.#charge(pod, chargedOwner(pod)),
       delete: (pod) => this.#charge(pod, undefined),
