@@ -25,6 +25,7 @@ import type { WriteRequestOptions } from './body.ts';
 import { objectKey, resourcePrefix } from './keys.ts';
 import {
   decodeLean,
+  decodeLeanOnce,
   decodeNeeded,
   decodePassing,
   decodePassingLean,
@@ -117,7 +118,7 @@ class LocalClient implements ApiClient {
   ): AsyncIterable<WatchEvent<T>> {
     const { namespace, signal, labelSelector, fieldSelector, resourceVersion, bookmarkIntervalMs } = options;
     const selection = { labelSelector, fieldSelector, resourceVersion };
-    const request = { ...selection, allowWatchBookmarks: true, bookmarkIntervalMs };
+    const request = { ...selection, allowWatchBookmarks: true, bookmarkIntervalMs, isInformer: !!options.cached };
     const stream = await this.#api.watch({ ...this.#context, signal }, { resource, namespace }, request);
     const { definition } = stream;
     const slices = new Slices({ isBacklog: true });
@@ -245,7 +246,7 @@ function eventOf<T extends TypedObject>(
     case 'ERROR':
       return { type: 'ERROR', object: record.error.toStatus() };
     default: {
-      const decode = lean ? decodeLean : decodeShared;
+      const decode = lean ? decodeLeanOnce : decodeShared;
       const key = record.type === 'DELETED' ? record.record.key?.slice(resourcePrefix(kind).length) : undefined;
       const last =
         key === undefined ? undefined : deletedAs(record.record, cached?.(key) as KubernetesObject | undefined);

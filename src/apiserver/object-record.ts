@@ -68,7 +68,7 @@ class StoredRecord implements ObjectRecord {
   readonly #item: KeyValue;
   #value: Uint8Array | undefined;
   /** What {@link decodeLean} gives, if somebody has that already. */
-  readonly lean: KubernetesObject | undefined;
+  lean: KubernetesObject | undefined;
 
   constructor(item: KeyValue, revision: number, lean?: KubernetesObject) {
     this.#item = item;
@@ -88,6 +88,10 @@ class StoredRecord implements ObjectRecord {
   get value(): Uint8Array {
     this.#value ??= this.#item.value;
     return this.#value;
+  }
+
+  forgetValue(): void {
+    this.#value = undefined;
   }
 }
 
@@ -142,6 +146,16 @@ export function decodeLean(record: ObjectRecord): KubernetesObject {
     decoded.set(value, object);
   }
   return at(object, revision);
+}
+
+/** For a record that several informers get, some much later: it keeps the object for them, instead of its bytes. */
+export function decodeLeanOnce(record: ObjectRecord): KubernetesObject {
+  const object = decodeLean(record);
+  if (record instanceof StoredRecord) {
+    record.lean = object;
+    record.forgetValue();
+  }
+  return object;
 }
 
 function readLean({ value, revision }: ObjectRecord): KubernetesObject {

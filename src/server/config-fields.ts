@@ -242,7 +242,12 @@ export const masterFields = {
     type: 'object',
     meaning: 'What happens to nodes that fall silent.',
     fields: {
-      graceMs: { ...positive, default: '10000', meaning: 'A node is not ready this long after its last heartbeat.' },
+      graceMs: {
+        ...positive,
+        default: '10000',
+        meaning:
+          'A node is not ready this long after its last heartbeat. Above 200 nodes, heartbeats are rarer, and it can take up to twice as long.',
+      },
       evictionMs: {
         type: 'number',
         min: 0,

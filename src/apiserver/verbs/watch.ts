@@ -4,6 +4,7 @@
  * The consumer pulls batches; what it has not pulled yet waits in a bounded queue, and a consumer that lets it fill up is cut off.
  */
 import { setMaxListeners } from 'node:events';
+import { getHeapStatistics } from 'node:v8';
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { invalid } from '../../api/meta/field-error.ts';
 import { ApiError } from '../../api/status.ts';
@@ -26,6 +27,8 @@ export interface WatchRequest extends SelectorOptions {
   readonly allowWatchBookmarks?: boolean | undefined;
   /** Absent: {@link defaultBookmarkMs}. */
   readonly bookmarkIntervalMs?: number | undefined;
+  /** The consumer is an informer in this process, which is never blocked, only behind. */
+  readonly isInformer?: boolean | undefined;
   /** Absent or 0: {@link defaultWatchSeconds}, or up to twice that. */
   readonly timeoutSeconds?: number | undefined;
 }
@@ -64,6 +67,11 @@ export interface LiveEvents {
 
 /** Events that may wait for a consumer. */
 export const maxQueuedEvents = 10_000;
+/**
+ * The same for an informer. A burst of writes can leave it a whole cluster behind. Cutting it off then would
+ * make it list everything again, and fall behind once more meanwhile.
+ */
+const maxInformerEvents = Math.max(maxQueuedEvents, getHeapStatistics().heap_size_limit / 8_192);
 
 /** The longest that a timer can run: 24 days. */
 const maxTimerMs = 2 ** 31 - 1;
@@ -97,7 +105,7 @@ export async function watchObjects(
   const selectsMore = !filter.nameIsAll || (filter.name !== undefined && filter.name !== name);
   const matches = single && !selectsMore ? undefined : and(filter.matches, nameOnly);
 
-  const queue = new WatchQueue();
+  const queue = new WatchQueue(request.isInformer ? maxInformerEvents : maxQueuedEvents);
   const revision = initial || freshness.kind !== 'not-older-than' ? core.store.revision : freshness.revision;
   let snapshot = initial ? core.store.range({ ...range, revision }).items : [];
   let cancelWatch: () => void;
@@ -298,6 +306,11 @@ class WatchQueue implements LiveEvents {
   #wake: (() => void) | undefined;
   #finished = false;
   overflowed = false;
+  readonly #limit: number;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
 
   get finished(): boolean {
     return this.#finished;
@@ -309,7 +322,7 @@ class WatchQueue implements LiveEvents {
 
   push(records: readonly WatchRecord[]): void {
     if (this.#finished || records.length === 0) return;
-    if (this.#waiting + records.length > maxQueuedEvents) {
+    if (this.#waiting + records.length > this.#limit) {
       // What waits is useless without what is missing: the client resumes from the last event that it saw.
       this.overflowed = true;
       this.#batches = [];
@@ -356,6 +369,8 @@ class WatchQueue implements LiveEvents {
       this.#wake = undefined;
     }
     if (this.#waiting === 0) return undefined;
+    // So that a long backlog is freed as it is worked off.
+    if (this.#waiting > maxQueuedEvents) return this.take();
     const batches = this.#batches;
     this.#batches = [];
     this.#waiting = 0;

@@ -212,7 +212,10 @@ export class Upkeep {
 
   async #observe({ blobs, images }: RegistryState): Promise<Observed> {
     const { client, clock } = this.#options;
-    const { items: nodes } = await client.list<TypedObject & Node>(resources.nodes, { resourceVersion: '0' });
+    const { items: nodes } = await client.list<TypedObject & Node>(resources.nodes, {
+      resourceVersion: '0',
+      lean: true,
+    });
     return {
       blobs,
       needed: neededBlobs(images),
@@ -236,7 +239,7 @@ export class Upkeep {
     while (!signal.aborted) {
       try {
         const { resourceVersion } = await client.list(resource, { limit: 1 });
-        for await (const { type, object } of client.watch(resource, { resourceVersion, signal }))
+        for await (const { type, object } of client.watch(resource, { resourceVersion, lean: true, signal }))
           if (type === 'ERROR') break;
           else if (type !== 'BOOKMARK') onChange(object as T, type === 'DELETED');
         // What happened between two watches.

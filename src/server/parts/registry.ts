@@ -78,7 +78,7 @@ function readyNodes(client: ApiClient): () => Promise<readonly NodeAddress[]> {
     const kept = known.get('');
     if (kept) return kept;
     const list = client
-      .list<Node>(resources.nodes, { resourceVersion: '0' })
+      .list<Node>(resources.nodes, { resourceVersion: '0', lean: true })
       .then(({ items }) => items.filter(isReady).flatMap(addressOf));
     known.set('', list, nodesLifeMs);
     return list;

@@ -1,6 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { withoutManagedFields } from '../../../api/meta/without-managed-fields.ts';
 import { resources } from '../../../api/types.ts';
 import { createTestApi } from '../../../apiserver/testing/test-api.ts';
+import { maxQueuedEvents } from '../../../apiserver/verbs/watch.ts';
 import { Informer } from '../../../client/informer.ts';
 import { silentLogger as logger } from '../../../lib/logger.ts';
 
@@ -34,3 +36,28 @@ test('a refresh brings the writes that a stuck watch has not delivered, without 
   await create('after');
   await expect.poll(() => informer.get('default/after')).toBeDefined();
 });
+
+test('an informer that is far behind keeps its watch, and shares decoded objects with one that is not', async () => {
+  const { client } = await createTestApi();
+  const ending = new AbortController();
+  onTestFinished(() => ending.abort());
+  const options = { client, resource: resources.configMaps, logger, keep: withoutManagedFields };
+  const quick = new Informer(options);
+  const released = Promise.withResolvers<void>();
+  let watches = 0;
+  async function* watch(...args: Parameters<typeof client.watch>) {
+    watches++;
+    for await (const event of client.watch(...args)) yield await released.promise.then(() => event);
+  }
+  const slow = new Informer({ ...options, client: { list: client.list.bind(client), watch } as never });
+  for (const informer of [quick, slow]) void informer.run(ending.signal);
+  await Promise.all([quick.synced, slow.synced]);
+  const count = maxQueuedEvents + 2_000;
+  const metadata = { namespace: 'default', generateName: 'many-' };
+  await client.createCopies(resources.configMaps, { apiVersion: 'v1', kind: 'ConfigMap', metadata }, count);
+  await expect.poll(() => quick.size, { timeout: 30_000 }).toBe(count);
+  released.resolve();
+  await expect.poll(() => slow.size, { timeout: 30_000 }).toBe(count);
+  expect(watches).toBe(1);
+  expect(slow.list()[0]).toBe(quick.list()[0]);
+}, 60_000);
