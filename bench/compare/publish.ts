@@ -34,7 +34,9 @@ Written by \`trimast bench compare\`, with Kubernetes ${kubernetes}, etcd ${etcd
 /** Into the repository, including the manual's sizing table. */
 export function publish(measured: Sections): string {
   const data = join(results, 'compare.json');
-  const sections = { ...(existsSync(data) ? (JSON.parse(readFileSync(data, 'utf8')) as Sections) : {}), ...measured };
+  const all = { ...(existsSync(data) ? (JSON.parse(readFileSync(data, 'utf8')) as Sections) : {}), ...measured };
+  const podsOf = (name: string) => Number(name.split('x')[1] ?? 0);
+  const sections = Object.fromEntries(Object.entries(all).sort(([a], [b]) => podsOf(a) - podsOf(b)));
   writeResults('compare.json', sections);
   const table = /^\| Nodes \| Pods \|.*(\n\|.*)*/m;
   writeFileSync(manual, readFileSync(manual, 'utf8').replace(table, sizingTable(sections)));

@@ -93,7 +93,7 @@ async function measure({ title, rounds, turns }: Plan, options: CompareOptions):
         console.log(`  ${measure.name}: ${formatNumber(value)} ${measure.unit}`);
         const figure = figures.get(measure.name) ?? { ...measure, samples: {} };
         figures.set(measure.name, figure);
-        figure.samples[system] = [...(figure.samples[system] ?? []), Number(value.toPrecision(4))];
+        figure.samples[system] = [...(figure.samples[system] ?? []), Number(value.toPrecision(6))];
       });
     }
   const machine = `${cpus().length} cores of ${cpus()[0]?.model}, Node.js ${process.versions.node}`;

@@ -10,7 +10,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import type { LastSeen } from './last-seen.ts';
-import { leaseIntervals, leaseRenewIntervalMs } from './limits.ts';
+import { leaseDurationSeconds, leaseRenewIntervalMs } from './limits.ts';
 
 const namespace = 'kube-node-lease';
 
@@ -93,7 +93,7 @@ export class LeaseRenewer {
       spec: {
         ...lease.spec,
         holderIdentity: node,
-        leaseDurationSeconds: Math.ceil((leaseIntervals * intervalMs()) / 1_000),
+        leaseDurationSeconds: Math.ceil((leaseDurationSeconds * intervalMs()) / leaseRenewIntervalMs),
         // metav1.MicroTime: six digits.
         renewTime: new Date(clock.nowMs()).toISOString().replace('Z', '000Z'),
       },

@@ -50,9 +50,9 @@ export const maxBatchUpdates = 5_000;
 export const bookmarkIntervalMs = 500;
 /** How often a quiet session is told how far it is up to date. */
 export const progressIntervalMs = 10_000;
-/** As the kubelet does: Leases are renewed this often, and hold for four intervals. */
+/** As the kubelet does: Leases are renewed this often, and hold four times as long. */
 export const leaseRenewIntervalMs = 10_000;
-export const leaseIntervals = 4;
+export const leaseDurationSeconds = 40;
 /** A master that cannot read linearizably for this long sends its agents away. */
 export const isolationMs = 6_000;
 /** The same for a busy master: its reads may be merely slow, and its agents would add to the load of the others. */

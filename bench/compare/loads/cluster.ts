@@ -42,9 +42,10 @@ export async function loadCluster(cluster: RunningCluster, pods: number, limitMs
     const heapBefore = await cluster.liveHeapBytes?.();
     const cpuBefore = { controlPlane: cpuMs(controlPlane), simulator: cpuMs([simulator!]) };
     const { available, seconds } = await deploy(client, 'load', pods, limitMs);
-    note(more('Pods that become available', 'per s'), available / seconds);
     if (available < pods) {
-      note(less('Pods still missing at the time limit', 'pods'), pods - available);
+      // No rate: Deployments report late under this load, so a partial count would understate the system.
+      note(less('Stopped unfinished at the time limit', 's'), limitMs / 1_000);
+      note(more('Available by then', 'pods'), available);
       note(peakMemory, peakMiB);
       return;
     }
