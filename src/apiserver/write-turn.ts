@@ -14,7 +14,7 @@ export function writeTurn(
 }
 
 /** The writes of a bulk request are cheap, so several share a place in the queue. */
-const bulkPart = 32;
+const bulkPart = 64;
 
 /** Each settles by itself, and none waits for an earlier one to commit. */
 export async function writeInTurns<T, R>(

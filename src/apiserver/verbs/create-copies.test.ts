@@ -42,6 +42,13 @@ it('makes what as many creates make, in one entry of the log', async () => {
   expect(items).toEqual([...made, single].sort(byName));
 });
 
+it('lets other work in between the parts of a large request', async () => {
+  const { client, proposer } = await createTestApi();
+  const entries = proposer.log.length;
+  expect(values(await client.createCopies(resources.pods, template, 500))).toHaveLength(500);
+  expect(proposer.log.length).toBeGreaterThan(entries + 1);
+});
+
 it('tries another name for one that is taken', async () => {
   let draws = 0;
   // The same five characters for the first three pods.
