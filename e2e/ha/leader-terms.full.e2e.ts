@@ -30,6 +30,6 @@ test('the heaps of the masters do not grow with the number of terms', { timeout:
   for (let round = 1; round <= 4; round++) await changeLeader(round);
   const beforeMiB = await heapMiB();
   for (let round = 5; round <= 14; round++) await changeLeader(round);
-  // Ten terms that stayed would hold about 80 MiB. Compiled code grows a little.
+  // Compiled code grows a little. One listener that outlives its term adds more than this.
   expect(await heapMiB()).toBeLessThan(beforeMiB + 20);
 });
