@@ -25,6 +25,7 @@ const steadyMs = 2_000;
 const outageLimitMs = 30_000;
 
 export async function loadStore(store: RunningStore, benchmark: string, note: Note): Promise<void> {
+  let failures = 0;
   const rate = async (command: readonly string[], clients: number, total: number) => {
     const { caFile, certFile, keyFile } = store.tls;
     const { stdout } = await promisify(execFile)(
@@ -37,7 +38,9 @@ export async function loadStore(store: RunningStore, benchmark: string, note: No
       { maxBuffer: 64 << 20 },
     );
     const found = /Requests\/sec:\s+([\d.]+)/.exec(stdout)?.[1];
-    if (!found || stdout.includes('Error distribution')) throw new Error(`the load failed:\n${stdout.slice(-2_000)}`);
+    const errors = stdout.split('Error distribution:')[1] ?? '';
+    for (const [, count] of errors.matchAll(/^\s*\[(\d+)\]/gm)) failures += Number(count);
+    if (!found) throw new Error(`the load failed:\n${stdout.slice(-2_000)}`);
     return Number(found);
   };
   await findLeader(store);
@@ -48,6 +51,7 @@ export async function loadStore(store: RunningStore, benchmark: string, note: No
   note(more('Puts, 1,000 clients', 'per s'), await rate(put, 1_000, 40_000));
   note(more('Linearizable reads, 1 client', 'per s'), await rate(read, 1, 3_000));
   note(more('Linearizable reads, 1,000 clients', 'per s'), await rate(read, 1_000, 30_000));
+  if (failures > 0) note(less('Failed under these loads', 'requests'), failures);
   noteMemory(
     store.members.map(({ pid }) => [pid]),
     'afterwards',
