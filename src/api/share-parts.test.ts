@@ -28,7 +28,10 @@ test("pods of one owner share their equal parts, also when other owners' pods co
     spec: { nodeName: name, containers: [{ name: 'main', image: uid }] },
   });
   const [first, other, second] = [pod('a-1', 'a'), pod('b-1', 'b'), pod('a-2', 'a')];
-  for (const one of [first, other, second]) shareWithSimilarPods(one);
+  for (const one of [first, other, second]) shareWithSimilarPods(one, 1_000);
+  const large = pod('a-3', 'a');
+  shareWithSimilarPods(large, 1_000_000);
+  expect(large.spec.containers).not.toBe(first.spec.containers);
   expect(second).toEqual(pod('a-2', 'a'));
   expect(second.spec.containers).toBe(first.spec.containers);
   expect(copyJson(second).spec.containers[0]).not.toBe(first.spec.containers[0]);

@@ -3,6 +3,8 @@ import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import type { KubernetesObject } from './types.ts';
 
 const maxModels = 1_024;
+/** A model outlives its pod, so large ones must not be kept. */
+const maxPodBytes = 16 << 10;
 
 type Container = Record<string | number, unknown>;
 
@@ -10,7 +12,8 @@ type Container = Record<string | number, unknown>;
 const models = new Map<string, KubernetesObject>();
 
 /** Changes `pod`, which must be freshly decoded. Afterwards it is shared, and nobody may change it. */
-export function shareWithSimilarPods(pod: KubernetesObject): void {
+export function shareWithSimilarPods(pod: KubernetesObject, encodedBytes: number): void {
+  if (encodedBytes > maxPodBytes) return;
   const phase = String((pod.status as { phase?: string } | undefined)?.phase);
   const key = `${phase} ${pod.metadata?.ownerReferences?.[0]?.uid ?? pod.metadata?.namespace}`;
   const model = models.get(key);

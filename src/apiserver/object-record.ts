@@ -161,7 +161,7 @@ export function decodeLeanOnce(record: ObjectRecord): KubernetesObject {
 function readLean({ value, revision }: ObjectRecord): KubernetesObject {
   const object = decodeWithoutManagedFields(value, revision);
   if (revision === 0) delete object.metadata?.resourceVersion;
-  if (object.kind === 'Pod' && value.length <= maxSmallBytes) shareWithSimilarPods(object);
+  if (object.kind === 'Pod') shareWithSimilarPods(object, value.length);
   return object;
 }
 

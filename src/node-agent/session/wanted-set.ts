@@ -81,7 +81,7 @@ export class WantedSet {
       const key = keyOf(assignment);
       if (assignment.action === Assignment_Action.SET) {
         const object = JSON.parse(Buffer.from(assignment.object).toString()) as KubernetesObject;
-        if (resource === 'pods') shareWithSimilarPods(object);
+        if (resource === 'pods') shareWithSimilarPods(object, assignment.object.length);
         this.#seenInFullSet?.add(key);
         this.#objects.set(key, { resource, namespace, name, object });
         changes.push({ resource, namespace, name, object });
