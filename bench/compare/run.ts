@@ -43,13 +43,13 @@ function turn<S extends { stop(): Promise<void> }>(
   load: (system: S, note: Note) => Promise<void>,
 ) {
   return async (note: Note) => {
-    const system = await start();
-    const interrupt = () => void system.stop().finally(() => process.exit(130));
+    const started = start();
+    // Also during the start, or its processes would stay and disturb the next measurement.
+    const interrupt = () => void started.then((system) => system.stop()).finally(() => process.exit(130));
     process.once('SIGINT', interrupt);
-    await load(system, note).finally(() => {
-      process.off('SIGINT', interrupt);
-      return system.stop();
-    });
+    const system = await started;
+    await load(system, note).finally(() => system.stop());
+    process.off('SIGINT', interrupt);
   };
 }
 
