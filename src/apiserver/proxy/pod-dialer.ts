@@ -2,10 +2,10 @@
  * TCP connections to pods. Masters need no route to the pods' addresses: the agent of the pod's node carries the bytes. Where a node runs a
  * stock kubelet, or a pod is known by its address only, the address is dialled.
  */
-import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
+import { abortableConnect } from '../../lib/net/abortable-connect.ts';
 import type { AgentClient } from '../streaming/agent-client.ts';
 import { type FindNode, nodeEndpoint } from '../streaming/agent-endpoint.ts';
 
@@ -69,7 +69,7 @@ function isUnknownPath(error: unknown): boolean {
 /** @throws ApiError ServiceUnavailable */
 export function dialTcp(host: string, port: number, signal?: AbortSignal): Promise<Duplex> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, noDelay: true, keepAlive: true, ...(signal && { signal }) } as never);
+    const socket = abortableConnect({ host, port, noDelay: true, keepAlive: true }, signal);
     const timer = setTimeout(() => socket.destroy(new Error('i/o timeout')), connectTimeoutMs);
     const fail = (error: Error) => {
       clearTimeout(timer);

@@ -3,7 +3,8 @@
  * only that server's packets are seen; what does not match the question is ignored until the time is over.
  */
 import { createSocket } from 'node:dgram';
-import { connect, isIPv6 } from 'node:net';
+import { isIPv6 } from 'node:net';
+import { abortableConnect } from '../../lib/net/abortable-connect.ts';
 
 export interface Server {
   readonly address: string;
@@ -51,7 +52,7 @@ export function exchangeTcp<T>(
   signal: AbortSignal,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host: server.address, port: server.port, signal });
+    const socket = abortableConnect({ host: server.address, port: server.port }, signal);
     const chunks: Buffer[] = [];
     let size = 0;
     socket.on('error', reject);

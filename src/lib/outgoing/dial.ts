@@ -1,8 +1,9 @@
 /** A connection to a host and port: straight, or through the proxy that the environment names. */
-import { type BlockList, connect as connectTcp, isIP, type LookupFunction } from 'node:net';
+import { type BlockList, isIP, type LookupFunction } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { request } from '../http/node-http.ts';
+import { abortableConnect } from '../net/abortable-connect.ts';
 import { trustContext } from './trust.ts';
 
 export interface Destination {
@@ -45,7 +46,7 @@ export async function dial(
   }
   if (!proxy) {
     const reach = { ...(lookup && { lookup }), ...(forbidden && { blockList: forbidden }) };
-    return connected(connectTcp({ host, port, signal, noDelay: true, ...reach }), 'connect', signal);
+    return connected(abortableConnect({ host, port, noDelay: true, ...reach }, signal), 'connect', signal);
   }
   const isSecure = proxy.protocol === 'https:';
   const proxyHost = proxy.hostname.replace(/^\[|\]$/g, '');

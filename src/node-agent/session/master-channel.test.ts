@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
@@ -52,6 +53,16 @@ it('MasterChannel connects anew after its connection broke, and when it is no lo
   const third = await channel.connect();
   expect(third).not.toBe(second);
   await beat(third);
+});
+
+it('reach leaves nothing on the signal, whether the master is there or not', async () => {
+  const { signal } = new AbortController();
+  await reach(master.address, REACH_TIMEOUT_MS, systemClock, signal);
+  master.stop();
+  await expect
+    .poll(() => reach(master.address, REACH_TIMEOUT_MS, systemClock, signal).catch(() => 'gone'))
+    .toBe('gone');
+  await expect.poll(() => getEventListeners(signal, 'abort')).toEqual([]);
 });
 
 it('reach gives up after its time, and at once when nobody waits any more', async () => {

@@ -1,0 +1,11 @@
+import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
+import { addAbortSignal } from 'node:stream';
+
+/**
+ * A TCP connection that the signal destroys. Node.js's own `signal` option never removes its listener, so a long-lived
+ * signal would retain every socket.
+ */
+export function abortableConnect(options: Omit<TcpNetConnectOpts, 'signal'>, signal: AbortSignal | undefined): Socket {
+  const socket = connect(options);
+  return signal ? addAbortSignal(signal, socket) : socket;
+}
