@@ -53,6 +53,20 @@ describe('replicaSetController', () => {
     expect(creates()).toBe(3);
   });
 
+  it('creates no more than a window of pods ahead of its cache, but serves a small ReplicaSet meanwhile', async () => {
+    start();
+    await h.client.idle();
+    h.client.holdWatches(resources.pods);
+    for (let index = 0; index < 6; index++)
+      await h.client.create(resources.replicaSets, replicaSetOf(`large-${index}`, 500));
+    await h.client.create(resources.replicaSets, replicaSetOf('rs', 3));
+    await h.client.until(() => creates() >= 2_003);
+    await h.client.idle();
+    expect(creates()).toBe(2_003);
+    h.client.releaseWatches();
+    await h.client.until(() => creates() === 3_003);
+  });
+
   it('does not create twice while its cache is behind', async () => {
     start();
     await h.client.idle();

@@ -2,10 +2,12 @@
 import type { ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
+import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { selects } from '../shared/label-selector.ts';
 import { controllerOf, ownerIndexers } from '../shared/owners.ts';
+import { CreateWindow } from '../workloads/create-window.ts';
 import { PodControl } from '../workloads/pod-control.ts';
 import { podOfTemplate } from '../workloads/pod-of-template.ts';
 import type { ReplicaKind } from './kinds.ts';
@@ -13,6 +15,8 @@ import { observeAges } from './monitor.ts';
 import { planReplicaSet, restMsOf, withFailure } from './plan.ts';
 
 const workers = 32;
+/** Safety only: the window wakes a waiting ReplicaSet when its turn has come. */
+const windowRetryMs = 10_000;
 
 export function replicaSetController(context: ControllerContext, kind: ReplicaKind): Runnable {
   // As they are stored: what differs between the kinds is the kind's business.
@@ -22,6 +26,7 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
     selects(kind.asReplicaSet(set).spec?.selector, pod.metadata?.labels),
   );
   const control = new PodControl(pods, loop.recorder);
+  const window = new CreateWindow(pods.informer, (key) => loop.wake([key]));
 
   /** Pods of all ReplicaSets of the same Deployment. */
   const related = (set: ReplicaSet): Pod[] => {
@@ -44,8 +49,9 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
     await pods.changeHands(set, plan);
     if (plan.delete.length > 0) observeAges(plan.delete, pods.of(set), nowMs);
     const pod = podOfTemplate(set, set.spec?.template);
+    const mayCreate = window.admits(keyOf(set), plan.create);
     const failed = await Promise.all([
-      control.createCopies(set, pod, plan.create),
+      control.createCopies(set, pod, mayCreate ? plan.create : 0, window),
       control.delete(set, plan.delete),
     ]).then(
       () => undefined,
@@ -55,7 +61,7 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
     const failure = failed && { reason, message: failed.error.message };
     await loop.writeStatus(set, kind.status(withFailure(plan.status, failure, nowMs)));
     if (failed) throw failed.error;
-    return plan;
+    return mayCreate ? plan : { requeueAfterMs: Math.min(plan.requeueAfterMs ?? windowRetryMs, windowRetryMs) };
   };
 
   return loop.runs(workers, reconcile, { restMs: (set) => restMsOf(kind.asReplicaSet(set)) });

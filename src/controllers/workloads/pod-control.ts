@@ -5,6 +5,7 @@ import type { TypedObject } from '../../api/types.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Owned } from '../runtime/owned.ts';
 import { isNamespaceTerminating } from '../shared/errors.ts';
+import type { CreateWindow } from './create-window.ts';
 import { PendingBudget, podBytes } from './pending-budget.ts';
 
 /** How much larger each batch of new pods is than the one before. */
@@ -47,11 +48,12 @@ export class PodControl {
   }
 
   /** So many of one pod, whose name the server completes. */
-  async createCopies(owner: TypedObject, pod: Pod, count: number): Promise<void> {
+  async createCopies(owner: TypedObject, pod: Pod, count: number, window?: CreateWindow): Promise<void> {
     if (count === 0 || this.#isDoomed(owner)) return;
-    const results = await this.#withinBudget(owner, pod, count, (allowed) =>
-      this.#pods.createCopies(owner, pod, allowed),
-    );
+    const results = await this.#withinBudget(owner, pod, count, (allowed) => {
+      const create = () => this.#pods.createCopies(owner, pod, allowed);
+      return window ? window.track(allowed, create) : create();
+    });
     for (const result of results) if (result.status === 'fulfilled') this.#tellCreated(owner, result);
     const failed = results.find(({ status }) => status === 'rejected');
     if (failed) this.#tellCreated(owner, failed);

@@ -1,0 +1,79 @@
+/**
+ * Back-pressure for bulk creates: limits the pods that are created and not yet in the cache.
+ *
+ * Creating pods is cheaper than watching them. Without a limit, a large burst puts the pod cache minutes behind, and
+ * with it the scheduler and every controller. Owners wait here in order, and small requests pass them.
+ */
+import type { Pod } from '../../api/generated/types/core-v1.ts';
+import type { Informer } from '../../client/informer.ts';
+
+const defaultSize = 2_000;
+/** Requests for so few pods never wait. */
+const smallCount = 16;
+
+type Created = PromiseSettledResult<Pod>[];
+
+interface Batch {
+  readonly count: number;
+  /** Of its last pod. */
+  readonly revision: number;
+}
+
+export class CreateWindow {
+  readonly #pods: Pick<Informer<Pod>, 'revision'>;
+  readonly #wake: (owner: string) => void;
+  readonly #size: number;
+  /** Pods that are being created, and those of {@link #unseen}. */
+  #used = 0;
+  #unseen: Batch[] = [];
+  /** How many pods each owner wants. */
+  readonly #waiting = new Map<string, number>();
+
+  /** `wake`: an owner that had to wait may ask again. */
+  constructor(pods: Pick<Informer<Pod>, 'revision' | 'attach'>, wake: (owner: string) => void, size = defaultSize) {
+    this.#pods = pods;
+    this.#wake = wake;
+    this.#size = size;
+    void pods.attach({ add: () => this.#dropSeen() });
+  }
+
+  /** False: the owner has to wait. */
+  admits(owner: string, count: number): boolean {
+    this.#waiting.delete(owner);
+    this.#dropSeen();
+    if (count <= smallCount || this.#used < this.#size) return true;
+    this.#waiting.set(owner, count);
+    return false;
+  }
+
+  /** The pods count from now until the cache shows them. */
+  async track(count: number, create: () => Promise<Created>): Promise<Created> {
+    this.#used += count;
+    let revision = 0;
+    try {
+      const results = await create();
+      for (const result of results)
+        if (result.status === 'fulfilled')
+          revision = Math.max(revision, Number(result.value.metadata?.resourceVersion));
+      return results;
+    } finally {
+      this.#unseen.push({ count, revision });
+      this.#unseen.sort((a, b) => a.revision - b.revision);
+      this.#dropSeen();
+    }
+  }
+
+  #dropSeen(): void {
+    const before = this.#used;
+    while (this.#unseen[0] && this.#unseen[0].revision <= this.#pods.revision)
+      this.#used -= this.#unseen.shift()!.count;
+    if (this.#used === before) return;
+    let room = this.#size - this.#used;
+    for (const [owner, count] of this.#waiting) {
+      if (room <= 0) return;
+      room -= count;
+      this.#waiting.delete(owner);
+      this.#wake(owner);
+    }
+  }
+}
