@@ -15,6 +15,7 @@ import type {
   GetOptions,
   ListOptions,
   ObjectKey,
+  ObjectVersion,
   PatchOptions,
   PatchType,
   WatchEvent,
@@ -146,6 +147,10 @@ class LocalClient implements ApiClient {
 
   createEvents(common: Event, occurrences: readonly Occurrence[]): Promise<PromiseSettledResult<unknown>[]> {
     return this.#api.createEvents(this.#context, common, occurrences, this.#write);
+  }
+
+  expireEvents(events: readonly ObjectVersion[]): Promise<void> {
+    return this.#api.expireEvents(this.#context, events);
   }
 
   async update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T> {

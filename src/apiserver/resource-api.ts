@@ -14,6 +14,7 @@ import { createKindRegistry, type OptionalKinds } from '../api/registry.ts';
 import { builtInSchemas, type SchemaSet } from '../api/schema/schema.ts';
 import type { GroupVersionKind, KubernetesObject, TypedObject } from '../api/types.ts';
 import type { Occurrence } from '../client/occurrence.ts';
+import type { ObjectVersion } from '../client/types.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { ObjectStore } from '../store/types.ts';
 import { createAdmissionChain } from './admission/chain.ts';
@@ -56,6 +57,7 @@ import { createEvents } from './verbs/create-events.ts';
 import { type DeleteOptions, deleteObject } from './verbs/delete.ts';
 import { deleteCollection } from './verbs/delete-collection.ts';
 import { deleteUnreadable } from './verbs/delete-unreadable.ts';
+import { expireEvents } from './verbs/expire-events.ts';
 import { type GetOptions, getObject, readObject } from './verbs/get.ts';
 import { type ListedObjects, type ListRequest, listObjects } from './verbs/list.ts';
 import { patchObject } from './verbs/patch.ts';
@@ -304,6 +306,10 @@ export class ResourceApi {
     options?: WriteRequestOptions,
   ): Promise<PromiseSettledResult<unknown>[]> {
     return createEvents(this.#core, context, common, occurrences, options);
+  }
+
+  expireEvents(context: RequestContext, events: readonly ObjectVersion[]): Promise<void> {
+    return expireEvents(this.#core, context, events);
   }
 
   /** @throws ApiError NotFound, Conflict, Invalid */

@@ -15,6 +15,7 @@ class CountedClient implements ApiClient {
   readonly #client: ApiClient;
   readonly #host: string;
   readonly createEvents: ApiClient['createEvents'];
+  readonly expireEvents: ApiClient['expireEvents'];
   readonly disrupt: ApiClient['disrupt'];
 
   constructor(client: ApiClient, host: string) {
@@ -22,6 +23,7 @@ class CountedClient implements ApiClient {
     this.#host = host;
     this.createEvents =
       client.createEvents && ((common, all) => this.#counted('POST', client.createEvents!(common, all)));
+    this.expireEvents = client.expireEvents && ((all) => this.#counted('DELETE', client.expireEvents!(all)));
     this.disrupt = client.disrupt && ((pod, why) => this.#counted('DELETE', client.disrupt!(pod, why)));
   }
 

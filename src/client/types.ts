@@ -14,6 +14,10 @@ export interface ObjectKey {
   readonly name: string;
 }
 
+export interface ObjectVersion extends ObjectKey {
+  readonly resourceVersion: string;
+}
+
 export interface GetOptions {
   /** Absent: linearizable. `0`: from memory at once. */
   readonly resourceVersion?: string | undefined;
@@ -121,6 +125,8 @@ export interface ApiClient {
   readonly createEvents?:
     | ((common: Event, occurrences: readonly Occurrence[]) => Promise<PromiseSettledResult<unknown>[]>)
     | undefined;
+  /** Within a master: removes those of the Events that are unchanged, for less than as many deletes. */
+  readonly expireEvents?: ((events: readonly ObjectVersion[]) => Promise<void>) | undefined;
   /** Within a master: gives the pod a condition that says why it goes, and deletes it, in one write. No budget is asked. */
   readonly disrupt?:
     | ((pod: ObjectKey & { readonly uid?: string | undefined }, why: PodCondition) => Promise<void>)

@@ -45,7 +45,7 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
     }
     return results;
   };
-  const { createEvents, disrupt } = client;
+  const { createEvents, expireEvents, disrupt } = client;
   return {
     get: (resource, key, options) =>
       run(infoOf('get', resource, key, options?.subresource), () => client.get(resource, key, options)),
@@ -82,6 +82,9 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
           createEvents.call(client, common, occurrences),
           (index) => eventWith(common, occurrences[index]!) as TypedObject,
         )),
+    expireEvents:
+      expireEvents &&
+      ((events) => run(infoOf('deletecollection', resources.events, {}), () => expireEvents.call(client, events))),
     disrupt:
       disrupt && ((pod, why) => run(infoOf('delete', resources.pods, pod), () => disrupt.call(client, pod, why))),
   };

@@ -6,6 +6,7 @@ import type { Event } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import { delay } from '../../client/backoff.ts';
+import type { ObjectVersion } from '../../client/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
 import { createdMs, expiredEvents } from './plan.ts';
@@ -45,20 +46,28 @@ export function eventTtlController({ client, clock, logger, signal }: Controller
       const options = { limit: batchSize, continue: next, headSuffices, signal };
       const page = await client.list<Event>(resources.events, options);
       const expired = new Set(expiredEvents(page.items, beforeMs));
-      await Promise.all([...expired].map(remove));
+      if (expired.size > 0) await removeAll([...expired].map(versionOf));
       for (const event of page.items) if (!expired.has(event)) left.push(createdMs(event));
       next = page.continue;
     } while (next && !signal.aborted);
     return left;
   }
 
-  async function remove({ metadata }: Event): Promise<void> {
-    const { namespace, name = '', uid, resourceVersion } = metadata!;
+  async function removeAll(events: readonly ObjectVersion[]): Promise<void> {
+    await (client.expireEvents?.(events) ?? Promise.all(events.map(remove)));
+  }
+
+  async function remove({ namespace, name, resourceVersion }: ObjectVersion): Promise<void> {
     try {
-      await client.delete(resources.events, { namespace, name }, { preconditions: { uid, resourceVersion } });
+      await client.delete(resources.events, { namespace, name }, { preconditions: { resourceVersion } });
     } catch (error) {
       // Gone already, or it happened again meanwhile.
       if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
     }
   }
+}
+
+function versionOf({ metadata }: Event): ObjectVersion {
+  const { namespace, name = '', resourceVersion = '' } = metadata!;
+  return { namespace, name, resourceVersion };
 }

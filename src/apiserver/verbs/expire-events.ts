@@ -1,0 +1,34 @@
+/**
+ * Removes Events that are over. As with Kubernetes, where they expire in etcd, admission is not asked and finalizers
+ * do not count, so no Event has to be read.
+ */
+import { resources } from '../../api/types.ts';
+import type { ObjectVersion } from '../../client/types.ts';
+import type { ApiCore } from '../core.ts';
+import { objectKey } from '../keys.ts';
+import { timedTransact } from '../metrics/store-metrics.ts';
+import { withStoreErrors } from '../store-errors.ts';
+import { authorize, resolve } from '../target.ts';
+import type { RequestContext } from '../types.ts';
+import { writeInTurns } from '../write-turn.ts';
+
+/** An Event that has changed since that version stays. @throws ApiError the first failure, after all have settled */
+export async function expireEvents(
+  core: ApiCore,
+  context: RequestContext,
+  events: readonly ObjectVersion[],
+): Promise<void> {
+  const target = { resource: resources.events };
+  const definition = resolve(core, target, 'deletecollection');
+  await authorize(core, context, target, 'deletecollection');
+  // One revision each: a watcher that resumes within a shared revision would miss the rest of it.
+  const results = await writeInTurns(context, definition, events, ({ namespace, name, resourceVersion }) => {
+    const key = objectKey(definition, namespace, name);
+    const compare = [{ key, target: 'modRevision', operator: '=', operand: Number(resourceVersion) }] as const;
+    const transaction = { compare, success: [{ type: 'delete', key }] } as const;
+    const options = { fenceTerm: context.fenceTerm };
+    return withStoreErrors(() => timedTransact(core.store, 'delete', definition, transaction, options));
+  });
+  const failed = results.find((result) => result.status === 'rejected');
+  if (failed) throw failed.reason;
+}
