@@ -54,10 +54,14 @@ export function nodeLifecycleController(
   });
   const liveness = new Liveness(graceMs);
   const refusals = new FailureBackoff(refusedBaseMs, refusedMaxMs);
-  const isChanging = (node: Node) => {
+  /** By name, so that a round reads no object of a healthy node. */
+  const names = new Set<string>();
+  const notReady = new Set<string>();
+  const isChanging = (name: string) => {
     // A change of the node itself wakes it anyway.
-    if (liveness.silentMs(keyOf(node)) <= graceMs && isReady(node)) return false;
-    if (refusals.remainingMs(keyOf(node), clock.monotonicMs()) > 0) return false;
+    if (liveness.silentMs(name) <= graceMs && !notReady.has(name)) return false;
+    const node = loop.objects.get(name);
+    if (!node || refusals.remainingMs(name, clock.monotonicMs()) > 0) return false;
     const { conditions, taints } = plan(node, loop.nowMs);
     return conditions !== undefined || taints !== undefined;
   };
@@ -65,18 +69,22 @@ export function nodeLifecycleController(
     lastSeen,
     graceMs,
     liveness,
-    nodes: () => loop.objects.list().map(keyOf),
-    onAnswered: () => loop.wake(loop.objects.list().filter(isChanging)),
+    nodes: () => [...names],
+    onAnswered: (asked) => loop.wake(asked.filter(isChanging)),
   });
   /** When nodes that came back just now will have reported what happened while they were away. */
   const caughtUpMs = new Map<string, number>();
   loop.watches<Node>(resources.nodes, ({ object, old, isGone }) => {
     const name = keyOf(object);
+    if (isGone || isReady(object)) notReady.delete(name);
+    else notReady.add(name);
     if (isGone) {
+      names.delete(name);
       rounds.forget(name);
       caughtUpMs.delete(name);
       return [];
     }
+    names.add(name);
     rounds.changed(name);
     if (old && isReady(object) && !isReady(old)) caughtUpMs.set(name, clock.monotonicMs() + catchUpMs);
     return [];

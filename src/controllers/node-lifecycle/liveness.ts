@@ -22,13 +22,16 @@ const massSilenceGraceMs = 60_000;
 const reconnectGraceMs = 300_000;
 
 interface Watched {
-  readonly silentMs: number;
-  readonly isLate: boolean;
+  silentMs: number;
+  isLate: boolean;
+  /** The last round that asked for it. */
+  round: number;
 }
 
 export class Liveness {
   readonly #graceMs: number;
-  #nodes = new Map<string, Watched>();
+  readonly #nodes = new Map<string, Watched>();
+  #round = 0;
   #lastRoundMs: number | undefined;
   /** Time without the leader's stalls. */
   #watchedMs = 0;
@@ -49,19 +52,26 @@ export class Liveness {
     this.#lastRoundMs = nowMs;
     this.#watchedMs += stepMs;
     // After a long pause the agents have to reconnect, as to a new leader.
-    const before = elapsedMs > lateMs ? undefined : this.#nodes;
-    const observed = new Map<string, Watched>();
+    if (elapsedMs > lateMs) this.#nodes.clear();
+    const round = ++this.#round;
     nodes.forEach((node, index) => {
       const answerMs = agesMs[index] ?? -1;
       const ageMs = answerMs < 0 ? Number.POSITIVE_INFINITY : answerMs;
-      const last = before?.get(node);
+      const last = this.#nodes.get(node);
       const isLate = ageMs > lateMs;
-      if (last?.isLate && !isLate) this.#returnsMs.push(this.#watchedMs);
-      observed.set(node, { silentMs: last ? Math.min(last.silentMs + stepMs, ageMs) : 0, isLate });
+      if (!last) {
+        this.#nodes.set(node, { silentMs: 0, isLate, round });
+        return;
+      }
+      if (last.isLate && !isLate) this.#returnsMs.push(this.#watchedMs);
+      last.silentMs = Math.min(last.silentMs + stepMs, ageMs);
+      last.isLate = isLate;
+      last.round = round;
     });
-    this.#nodes = observed;
+    if (this.#nodes.size > nodes.length)
+      for (const [node, watched] of this.#nodes) if (watched.round !== round) this.#nodes.delete(node);
     this.#returnsMs = this.#returnsMs.slice(-minDisruptedNodes);
-    const all = [...observed.values()];
+    const all = [...this.#nodes.values()];
     this.#extendedGraceMs = this.#areReconnecting() ? reconnectGraceMs : isMassSilence(all) ? massSilenceGraceMs : 0;
     this.#isEveryNodeLost = all.length > 0 && all.every(({ silentMs }) => silentMs > this.#graceMs);
   }
