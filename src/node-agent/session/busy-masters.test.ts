@@ -155,6 +155,17 @@ it('waits for an overloaded master until another one has room', { timeout }, asy
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });
 
+it('does not give up on a master before it has heard whether the masters are overloaded', { timeout }, async () => {
+  const { masters, session, pass, warnings } = await start(2);
+  for (const { dispatcher } of masters) Object.assign(dispatcher, { idleIntervalMs: 20_000, acknowledges: false });
+  await pass(2_000);
+  session.sendPodStatus(testPod(), { phase: 'Running' });
+  await pass(4_000);
+  for (const master of masters) master.stall();
+  await pass(6_500);
+  expect(warnings).toEqual([]);
+});
+
 it('pauses between heartbeats as long as a master allows, but not while it has something to report', {
   timeout,
 }, async () => {

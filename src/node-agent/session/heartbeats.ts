@@ -115,6 +115,11 @@ export class Heartbeats {
     return this.#answeredMs.has(address) && this.#waitedMs(address) < SILENCE_MS / 2;
   }
 
+  /** A master that answers has not done so since then, so {@link isOverloaded} may be out of date. */
+  awaitsAnswerSince(sinceMs: number): boolean {
+    return [...this.#answeredMs].some(([address, { last }]) => last < sinceMs && !this.isSilent(address));
+  }
+
   /** As the master said with its last answer. */
   isOverloaded(address: string): boolean {
     const stream = this.#streams.get(address);

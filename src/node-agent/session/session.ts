@@ -505,9 +505,11 @@ export class Session {
     const { clock, logger } = this.#options;
     const { timeoutMs } = patience;
     const stream = this.#stream;
+    const inquiryMs = clock.monotonicMs() + timeoutMs / 2;
     const giveUp = () => {
       if (this.#stream !== stream) return;
-      if (this.#areAllOverloaded() && clock.monotonicMs() - sinceMs < OVERLOAD_TIMEOUT_MS) {
+      const mayBeOverloaded = this.#areAllOverloaded() || this.#heartbeats.awaitsAnswerSince(inquiryMs);
+      if (mayBeOverloaded && clock.monotonicMs() - sinceMs < OVERLOAD_TIMEOUT_MS) {
         this.#watch(patience, what, sinceMs);
         return;
       }
