@@ -3,6 +3,7 @@
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { createLogger, flushLog } from '../../lib/logger.ts';
 import { beginAnew } from '../../lib/process/program.ts';
+import { useSmallPools } from '../../lib/runtime-tuning/buffer-pool.ts';
 import { quietCollector } from '../../lib/runtime-tuning/idle-gc.ts';
 import { useTlsPolicy } from '../../lib/tls/server-policy.ts';
 import { startAgent } from '../../node-agent/agent.ts';
@@ -16,6 +17,7 @@ import { watchConfig } from '../watch-config.ts';
 const answerMs = 100;
 
 export async function agent(options: { config: string }): Promise<void> {
+  useSmallPools();
   const read = () => readAgentConfig(options.config);
   const logger = createLogger('agent');
   if (await catchUp(options.config, read(), logger)) logger.info('this node now gets images from other nodes');

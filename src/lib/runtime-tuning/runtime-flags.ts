@@ -24,7 +24,8 @@ const flags: readonly Flag[] = [
   { flag: '--max-semi-space-size=4', profiles: ['lb'] },
   { flag: '--max-semi-space-size=1', profiles: ['agent'] },
   // V8 otherwise lets garbage grow to several times the live data. The store's default quota relies on this bound.
-  { flag: '--heap-growing-percent=50', profiles: ['master', 'agent', 'lb'], nodeVersions: [24, 25, 26] },
+  // On a starved CPU it goes to the other extreme, and marks the whole heap after every 10 % of growth.
+  { flag: '--heap-growing-percent=50', profiles: ['master', 'agent', 'hollow', 'lb'], nodeVersions: [24, 25, 26] },
   // Without these two, the buffers that pass through the Raft thread's small heap trigger several full collections a
   // second, which delays heartbeats.
   { flag: '--initial-old-space-size=48', profiles: ['master'], nodeVersions: [24, 25, 26] },
