@@ -47,3 +47,7 @@ test('leadership that was lost for another reason is not held against it, nor on
 test('a larger state may pause for longer, up to a limit', () => {
   expect([0, 31, 320, 100_000].map((mib) => applicationStallMs(mib * 2 ** 20))).toEqual([2_000, 2_000, 12_000, 15_000]);
 });
+
+test('so may a large heap that no snapshot shows', () => {
+  expect([100, 191, 384].map((mib) => applicationStallMs(0, mib * 2 ** 20))).toEqual([2_000, 2_000, 6_000]);
+});

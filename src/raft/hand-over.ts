@@ -16,13 +16,17 @@ const attemptMs = 1_000;
 const minStallMs = 2_000;
 const maxStallMs = 15_000;
 const stateBytesPerSecond = 32 << 20;
+const smallHeapBytes = 128 << 20;
+const heapBytesPerSecond = 64 << 20;
 
 /**
  * After this silence the application has stalled. A large state has long garbage collections, and its next leader needs
- * seconds to take over, so a transfer would cost more than the pause and cause the next one.
+ * seconds to take over, so a transfer would cost more than the pause and cause the next one. The heap shows that size
+ * before a snapshot does, and includes what is not state, such as connections.
  */
-export function applicationStallMs(stateBytes: number): number {
-  return Math.min(maxStallMs, minStallMs + 1_000 * Math.floor(stateBytes / stateBytesPerSecond));
+export function applicationStallMs(stateBytes: number, heapBytes = 0): number {
+  const seconds = Math.max(stateBytes / stateBytesPerSecond, (heapBytes - smallHeapBytes) / heapBytesPerSecond);
+  return Math.min(maxStallMs, minStallMs + 1_000 * Math.floor(seconds));
 }
 
 interface Given {

@@ -419,7 +419,11 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
         break;
       case 'ping':
         this.#health = message.health ?? this.#health;
-        this.#post({ type: 'pong', stateBytes: this.#snapshotSchedule.stateBytes });
+        this.#post({
+          type: 'pong',
+          stateBytes: this.#snapshotSchedule.stateBytes,
+          heapBytes: this.#options.heapBytes?.(),
+        });
         break;
     }
   }

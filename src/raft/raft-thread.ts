@@ -87,7 +87,7 @@ export class RaftThread<Network extends ThreadTransport> {
   readonly #silence = new Silence(pingIntervalMs, performance.now());
   #timers: NodeJS.Timeout[] = [];
   #lastTickMs = 0;
-  #stateBytes = 0;
+  #stallMs = applicationStallMs(0);
 
   constructor(options: WorkerData, { port, storage, createTransport, fail, tuning }: ThreadHost<Network>) {
     const { memberId, dataDir, origin } = options;
@@ -155,10 +155,7 @@ export class RaftThread<Network extends ThreadTransport> {
     this.#port.postMessage({ type: 'ping', health: assessHealth(this.loop.measurements(), this.transport.links()) });
     const { core } = this.loop;
     const { transferring } = core;
-    const stalled = this.loop.checkProgress(
-      this.#silence.asked(performance.now()),
-      applicationStallMs(this.#stateBytes),
-    );
+    const stalled = this.loop.checkProgress(this.#silence.asked(performance.now()), this.#stallMs);
     if (stalled && core.transferring && !transferring)
       this.#log.error({ stalled }, 'no progress on this leader: it gives leadership away');
   }
@@ -203,7 +200,7 @@ export class RaftThread<Network extends ThreadTransport> {
         });
         break;
       case 'pong':
-        this.#stateBytes = message.stateBytes ?? 0;
+        this.#stallMs = applicationStallMs(message.stateBytes ?? 0, message.heapBytes);
         this.#silence.answered();
         break;
       case 'refuse':

@@ -10,7 +10,7 @@ export interface Log {
   error(fields: object, message: string): void;
 }
 
-export type WorkerData = Omit<RaftNodeOptions, 'workerUrl' | 'logWriterUrl' | 'onFatal'> & {
+export type WorkerData = Omit<RaftNodeOptions, 'workerUrl' | 'logWriterUrl' | 'onFatal' | 'heapBytes'> & {
   readonly logWriterHref?: string | undefined;
   /** Of this process life; marks its proposals in the log. */
   readonly origin: number;
@@ -28,7 +28,7 @@ export type ToWorker =
   | { readonly type: 'status'; readonly requestId: number }
   | { readonly type: 'refuse'; readonly removed: readonly RemovedPeer[]; readonly durationMs: number }
   /** `stateBytes`: of the latest snapshot. */
-  | { readonly type: 'pong'; readonly stateBytes?: number }
+  | { readonly type: 'pong'; readonly stateBytes?: number; readonly heapBytes?: number | undefined }
   | { readonly type: 'stop'; readonly downgradeLog?: boolean };
 
 export type FromWorker =

@@ -223,6 +223,8 @@ export interface RaftNodeOptions {
   readonly snapshotBytesPerSecond?: number;
   /** Between two rounds of reading log and snapshot again in search of damage; default 10 minutes. */
   readonly scrubPauseMs?: number;
+  /** The size of the application's heap. A leader with a large one may pause for longer before it transfers leadership. */
+  readonly heapBytes?: () => number;
   /** Held by the caller at the host in `listen`, tied by the Raft thread: peers notice the end of this process at once. To be released when the member has started. */
   readonly lifeline?: LifelineEnd;
   /** The Raft thread's entry file, where bundling has moved it; default worker.ts beside the node. */

@@ -1,5 +1,6 @@
 /** Store and Raft: the state of this replica, and how it is agreed upon. Everything else lies on top. */
 
+import { getHeapStatistics } from 'node:v8';
 import { identities } from '../../apiserver/types.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
@@ -97,6 +98,7 @@ export async function startConsensus(
       ...(config.electionTimeoutMs !== undefined && {
         electionTimeoutMs: [config.electionTimeoutMs, 2 * config.electionTimeoutMs],
       }),
+      heapBytes: () => getHeapStatistics().used_heap_size,
       onFatal: (error) => {
         if (storageErrorReason(error) === 'replaced') options.onReplaced(error.message);
         if (isCorrupt(error)) options.onBroken(error.message);
