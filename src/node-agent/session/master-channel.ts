@@ -23,8 +23,6 @@ const CHANNEL_OPTIONS: grpc.ClientOptions = {
   'grpc.keepalive_time_ms': 120_000,
   'grpc.keepalive_timeout_ms': 30_000,
   'grpc.max_receive_message_length': 64 * 1024 * 1024,
-  // The session repeats what it must. grpc-js would keep a copy of each message for retries of its own.
-  'grpc.enable_retries': 0,
   'grpc.use_local_subchannel_pool': 1,
 };
 

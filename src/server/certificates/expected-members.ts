@@ -14,7 +14,7 @@ export async function expectedMembers(
   records: readonly CertificateRecord[],
   nowMs: number,
 ): Promise<string[]> {
-  const { items } = await client.list<Node>(resources.nodes);
+  const { items } = await client.list<Node>(resources.nodes, { headSuffices: () => true });
   const balancers = records.filter(
     ({ kind, reportedMs }) => kind === 'load-balancer' && nowMs - reportedMs < balancerForgottenMs,
   );
