@@ -1,7 +1,8 @@
 /**
  * How long clients wait when the leader is killed: `./trimast bench failover [KILLS] [WRITES-PER-SECOND] [direct]` (default 50 and 200).
  * A client creates ConfigMaps at that pace through the load balancer, or `direct`, at a master that goes on; open loop; the leader gets SIGKILL; the gap is the longest time between two
- * acknowledgements around the kill. Every acknowledged object must be there at the end.
+ * acknowledgements around the kill. Every acknowledged object must be there at the end. With etcd beside it (see etcd-peer.ts) its leader
+ * is killed in turn, under the same pace.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { longestGapMs, tellGaps } from '../e2e/support/gaps.ts';
 import { connect, SteadyWriter } from '../e2e/support/writer.ts';
 import type { ConfigMap } from '../src/api/generated/types/core-v1.ts';
 import { resources } from '../src/api/types.ts';
+import { EtcdPeer } from './etcd-peer.ts';
 
 const kills = Number(process.argv[2] ?? 50);
 const writesPerSecond = Number(process.argv[3] ?? 200);
@@ -49,6 +51,7 @@ function byReason(failures: readonly string[]): [reason: string, count: number][
   return [...counts].sort(([, a], [, b]) => b - a);
 }
 
+const etcd = EtcdPeer.fromEnvironment();
 const cluster = new Cluster();
 try {
   await cluster.up('--workers', '0', '--hollow', '1');
@@ -56,6 +59,7 @@ try {
   const acknowledged: string[] = [];
   const failures: string[] = [];
   const gaps: number[] = [];
+  const etcdGaps: number[] = [];
   for (let kill = 1; kill <= kills; kill++) {
     const times = writer.history.acknowledgedAtMs;
     const writes = (count: number) => waitFor('writes', async () => times.length >= count, settleTimeoutMs);
@@ -71,7 +75,11 @@ try {
     tellGaps(history, join(cluster.dir, 'logs'));
     acknowledged.push(...history.acknowledged);
     failures.push(...history.failures);
-    console.log(`kill ${kill}: ${Math.round(gaps.at(-1)!)} ms`);
+    // Only one of the two works at a time: on a small machine they would measure each other.
+    if (etcd) etcdGaps.push(await etcd.killLeader(writesPerSecond));
+    console.log(
+      `kill ${kill}: ${Math.round(gaps.at(-1)!)} ms${etcd ? `, etcd ${Math.round(etcdGaps.at(-1)!)} ms` : ''}`,
+    );
     writer = new SteadyWriter(await access(), 'default', `failover-${kill}`, kill < kills ? writesPerSecond : 0);
   }
   await writer.stop();
@@ -81,6 +89,7 @@ try {
   const present = new Set(items.map((item) => item.metadata?.name));
   const lost = acknowledged.filter((name) => !present.has(name));
   const { medianMs, maxMs } = summary('Trimast', gaps);
+  if (etcd) summary('etcd', etcdGaps);
   const met = medianMs <= bar.medianMs && maxMs <= bar.maxMs;
   console.log(`bar: median ${bar.medianMs} ms, max ${bar.maxMs} ms: ${met ? 'met' : 'MISSED'}`);
   console.log(
@@ -89,5 +98,6 @@ try {
   for (const [reason, count] of byReason(failures)) console.log(`  ${count}: ${reason}`);
   process.exitCode = lost.length === 0 ? 0 : 1;
 } finally {
+  await etcd?.stop();
   await cluster.destroy();
 }

@@ -15,7 +15,7 @@ import { elapsedMs, inParallel } from './in-parallel.ts';
 import { memoryMiB, noteMemory } from './memory.ts';
 
 const replicasEach = 500;
-/** Trimast's agents hold events back for up to 15 s. */
+/** Trimast holds events back for up to 15 s. */
 const settleMs = 16_000;
 /** Covers a round of Lease renewals. */
 const idleMs = 20_000;

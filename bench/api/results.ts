@@ -1,0 +1,56 @@
+/** What was measured: as a table for people, and as JSON that keeps what other runs measured. */
+import { existsSync, readFileSync } from 'node:fs';
+import { writeResults } from '../write-results.ts';
+
+const file = new URL('../results/api.json', import.meta.url);
+
+export interface Result {
+  readonly name: string;
+  readonly unit: string;
+  /** What Trimast / Kubernetes must reach (rates) or stay below (times, sizes). */
+  readonly bar: number | undefined;
+  readonly better: 'more' | 'less';
+  /** What Trimast must stay below by itself. */
+  readonly limit: number | undefined;
+  readonly trimast: number[];
+  readonly kubernetes: number[];
+  /** Of all processes of a side, for each run. */
+  readonly cpuSeconds: { trimast?: number[]; kubernetes?: number[] };
+}
+
+export function median(values: readonly number[]): number {
+  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
+}
+
+/** True when every bar is met. */
+export function report({ name, unit, bar, better, limit, trimast, kubernetes, cpuSeconds }: Result): boolean {
+  const of = (values: readonly number[], cpu: readonly number[] = []) =>
+    `${median(values).toFixed(1)} ${unit} (${values.map((value) => value.toFixed(1)).join(' ')}; ${median(cpu).toFixed(2)} s of processor time)`;
+  console.log(`${name}\n  trimast     ${of(trimast, cpuSeconds.trimast)}`);
+  let met = true;
+  if (limit !== undefined) {
+    met = median(trimast) <= limit;
+    console.log(`  limit       ${limit} ${unit}: ${met ? 'met' : 'MISSED'}`);
+  }
+  if (kubernetes.length === 0) return met;
+  console.log(`  kubernetes  ${of(kubernetes, cpuSeconds.kubernetes)}`);
+  const ratio = median(trimast) / median(kubernetes);
+  if (bar === undefined) {
+    console.log(`  ratio       ${ratio.toFixed(2)}`);
+    return met;
+  }
+  const reached = better === 'more' ? ratio >= bar : ratio <= bar;
+  console.log(
+    `  ratio       ${ratio.toFixed(2)} (bar ${better === 'more' ? '≥' : '≤'} ${bar}: ${reached ? 'met' : 'MISSED'})`,
+  );
+  return met && reached;
+}
+
+export function save(result: Result & { readonly rounds: number; readonly machine: object }): void {
+  const known = existsSync(file)
+    ? (JSON.parse(readFileSync(file, 'utf8')) as { results: { name: string }[] })
+    : undefined;
+  const others = (known?.results ?? []).filter(({ name }) => name !== result.name);
+  const results = [...others, { date: new Date().toISOString(), ...result }];
+  writeResults('api.json', { results });
+}

@@ -1,0 +1,178 @@
+/** The two that are measured: started, paused and told apart; the clients see only a kubeconfig. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Cluster, type Member } from '../../e2e/support/cluster.ts';
+import { type ProcessMemory, processMemory } from '../node/process-memory.ts';
+import { median } from './results.ts';
+
+const execute = promisify(execFile);
+const maxOutputBytes = 16 << 20;
+const ticksPerSecond = 100;
+/** Of the clients' pods. */
+export const namespaces = { few: 'bench', many: 'many' };
+
+export interface Process {
+  readonly name: string;
+  readonly pid: number;
+}
+
+export interface SideOptions {
+  readonly name: 'trimast' | 'kubernetes';
+  /** As users have it: through the load balancer, where there is one. */
+  readonly kubeconfig: string;
+  /** Straight to one API server; of Trimast a follower. */
+  readonly direct: string;
+  readonly processes: readonly Process[];
+  /** What holds the state and answers: a master, or an apiserver and one etcd. */
+  readonly replica: readonly Process[];
+}
+
+export class Side {
+  readonly name: 'trimast' | 'kubernetes';
+  readonly kubeconfig: string;
+  readonly direct: string;
+  readonly replica: readonly Process[];
+  readonly #processes: readonly Process[];
+
+  constructor({ name, kubeconfig, direct, processes, replica }: SideOptions) {
+    this.name = name;
+    this.kubeconfig = kubeconfig;
+    this.direct = direct;
+    this.replica = replica;
+    this.#processes = processes;
+  }
+
+  pause(): void {
+    for (const { pid } of this.#processes) process.kill(pid, 'SIGSTOP');
+  }
+
+  goOn(): void {
+    for (const { pid } of this.#processes) process.kill(pid, 'SIGCONT');
+  }
+
+  cpuSeconds(): number {
+    const ticks = this.#processes.map(({ pid }) => {
+      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
+      return Number(fields[11]) + Number(fields[12]);
+    });
+    return ticks.reduce((sum, one) => sum + one, 0) / ticksPerSecond;
+  }
+
+  /** Of one replica; the largest where there are several masters. */
+  residentMiB(part: keyof ProcessMemory): number {
+    return this.#ofReplica(({ pid }) => processMemory(pid)[part]);
+  }
+
+  /** What the replica takes at most beyond what it has now, while `work` runs. */
+  async extraMiB(work: () => Promise<unknown>): Promise<number> {
+    const before = new Map(this.replica.map(({ pid }) => [pid, memoryMiB(pid, 'VmRSS')]));
+    for (const { pid } of this.replica) writeFileSync(`/proc/${pid}/clear_refs`, '5');
+    await work();
+    return this.#ofReplica(({ pid }) => Math.max(0, memoryMiB(pid, 'VmHWM') - before.get(pid)!));
+  }
+
+  #ofReplica(sizeOf: (process: Process) => number): number {
+    const sizes = this.replica.map(sizeOf);
+    return this.name === 'trimast' ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
+  }
+
+  /** What the program printed. */
+  async client(tool: string, args: readonly string[], kubeconfig = this.kubeconfig): Promise<string> {
+    const { stdout } = await execute(join(binFolder(), tool), ['-kubeconfig', kubeconfig, ...args], {
+      maxBuffer: maxOutputBytes,
+      env: clientEnvironment(),
+    });
+    return stdout;
+  }
+}
+
+function memoryMiB(pid: number, field: 'VmRSS' | 'VmHWM'): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)?.[1]) / 1_024;
+}
+
+function binFolder(): string {
+  const { TRIMAST_KUBE_BIN: bin } = process.env;
+  if (!bin)
+    throw new Error('set TRIMAST_KUBE_BIN to the folder that holds kubectl, kube-pod-create and the other clients');
+  return bin;
+}
+
+/** The clients ask kubectl what a kubeconfig says. */
+function clientEnvironment(): NodeJS.ProcessEnv {
+  return { ...process.env, PATH: `${binFolder()}:${process.env.PATH}` };
+}
+
+export async function startSides(): Promise<{ readonly sides: readonly Side[]; end(): Promise<void> }> {
+  binFolder();
+  const { TRIMAST_KUBE_UP: up, TRIMAST_KUBE_DOWN: down } = process.env;
+  const cluster = new Cluster();
+  const peerDir = mkdtempSync(join(tmpdir(), 'bench-api-peer-'));
+  const sides: Side[] = [];
+  const end = async (): Promise<void> => {
+    if (up && down) await execute(down, [peerDir, '--delete'], { env: clientEnvironment() });
+    rmSync(peerDir, { recursive: true, force: true });
+    await cluster.destroy();
+  };
+  try {
+    sides.push(await startTrimast(cluster));
+    if (up && down) sides.push(await startKubernetes(up, peerDir));
+    return { sides, end };
+  } catch (error) {
+    await end();
+    throw error;
+  }
+}
+
+async function startTrimast(cluster: Cluster): Promise<Side> {
+  await cluster.up('--workers', '0', '--hollow', '1');
+  const { members } = await cluster.status();
+  const processes = members.flatMap(({ name, pid }) => (pid ? [{ name, pid }] : []));
+  const masters = members.filter(({ kind }) => kind === 'master');
+  const follower = masters.find(({ leader }) => !leader)!;
+  const kubeconfig = join(cluster.dir, 'kubeconfig');
+  const direct = join(cluster.dir, 'kubeconfig-direct');
+  writeFileSync(direct, readFileSync(kubeconfig, 'utf8').replace(/server: .*/, `server: ${originOf(follower)}`));
+  const replica = masters.map(({ name, pid }) => ({ name, pid: pid! }));
+  await makeNamespaces(kubeconfig);
+  return new Side({ name: 'trimast', kubeconfig, direct, processes, replica });
+}
+
+const originOf = ({ address, ports }: Member): string => `https://${address}:${ports.api}`;
+
+async function startKubernetes(up: string, dir: string): Promise<Side> {
+  const { stdout } = await execute(up, [dir], { maxBuffer: maxOutputBytes, env: clientEnvironment() });
+  const all = [...stdout.matchAll(/^(\S+) pid (\d+)$/gm)].map(([, name, pid]) => ({ name: name!, pid: Number(pid) }));
+  const etcds = all.filter(({ name }) => name.startsWith('etcd'));
+  const apiserver = all.find(({ name }) => name.includes('apiserver'));
+  if (!apiserver || etcds.length === 0) throw new Error(`${up} told no pids of apiserver and etcd:\n${stdout}`);
+  const kubeconfig = join(dir, 'admin.kubeconfig');
+  await makeNamespaces(kubeconfig);
+  const processes = [apiserver, ...etcds];
+  for (const { pid } of all) if (!processes.some((one) => one.pid === pid)) process.kill(pid, 'SIGTERM');
+  return new Side({ name: 'kubernetes', kubeconfig, direct: kubeconfig, processes, replica: [apiserver, etcds[0]!] });
+}
+
+/** With a service account, without which pods are refused. */
+async function makeNamespaces(kubeconfig: string): Promise<void> {
+  const kubectl = (...args: string[]) =>
+    execute(join(binFolder(), 'kubectl'), ['--kubeconfig', kubeconfig, ...args], { env: clientEnvironment() });
+  for (const namespace of Object.values(namespaces)) {
+    await kubectl('create', 'namespace', namespace);
+    await kubectl('wait', '--for=create', '--timeout=60s', '-n', namespace, 'serviceaccount/default');
+  }
+}
+
+/** The figure in what a client printed. */
+export function figure(output: string, pattern: RegExp): number {
+  const found = pattern.exec(output)?.[1];
+  if (found === undefined) throw new Error(`no figure in:\n${output.slice(-2_000)}`);
+  return Number(found);
+}
+
+export function medianFigure(outputs: readonly string[], pattern: RegExp): number {
+  return median(outputs.map((output) => figure(output, pattern)));
+}
