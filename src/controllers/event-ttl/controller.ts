@@ -1,15 +1,15 @@
 /**
- * Deletes Events an hour after they last happened, and sooner where there are too many. A sweep instead of a watch: events are many and worth little, and this way the
- * leader never holds them all in memory.
+ * Deletes Events an hour after they last happened, and sooner where there are too many. Events are many and worth
+ * little, so this sweeps instead of watching. It reads each version once, and keeps only its name and time.
  */
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
-import { resources, type TypedObject } from '../../api/types.ts';
+import { resources } from '../../api/types.ts';
 import { delay } from '../../client/backoff.ts';
 import type { ObjectVersion } from '../../client/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
-import { createdMs, expiredEvents } from './plan.ts';
+import { cutoffMs, digestOf, expiredEvents } from './plan.ts';
 
 const ttlMs = 60 * 60 * 1000;
 const sweepIntervalMs = 60_000;
@@ -19,6 +19,8 @@ const maxEvents = 50_000;
 const batchSize = 500;
 
 export function eventTtlController({ client, clock, logger, signal }: ControllerContext, most = maxEvents): Runnable {
+  /** By revision, from the last sweep. */
+  let digests = new Map<number, Event>();
   return { run };
 
   async function run(): Promise<void> {
@@ -32,25 +34,30 @@ export function eventTtlController({ client, clock, logger, signal }: Controller
   }
 
   async function sweep(): Promise<void> {
-    const left = await removeBefore(clock.nowMs() - ttlMs);
-    if (left.length > most) await removeBefore(left.sort((a, b) => a - b)[left.length - most]!);
+    const events = await listDigests();
+    const expired = expiredEvents(events, cutoffMs(events, clock.nowMs() - ttlMs, most));
+    for (let at = 0; at < expired.length && !signal.aborted; at += batchSize)
+      await removeAll(expired.slice(at, at + batchSize).map(versionOf));
   }
 
-  /** Returns when each of the others was made. */
-  async function removeBefore(beforeMs: number): Promise<number[]> {
-    const left: number[] = [];
-    // What is younger than that has happened since.
-    const headSuffices = (event: TypedObject) => createdMs(event) >= beforeMs;
+  async function listDigests(): Promise<Event[]> {
+    const listed = new Map<number, Event>();
+    const events: Event[] = [];
+    const known = (revision: number) => digests.get(revision);
     let next: string | undefined;
     do {
-      const options = { limit: batchSize, continue: next, headSuffices, signal };
+      const options = { limit: batchSize, continue: next, lean: true, known, signal };
       const page = await client.list<Event>(resources.events, options);
-      const expired = new Set(expiredEvents(page.items, beforeMs));
-      if (expired.size > 0) await removeAll([...expired].map(versionOf));
-      for (const event of page.items) if (!expired.has(event)) left.push(createdMs(event));
+      for (const event of page.items) {
+        const revision = Number(event.metadata?.resourceVersion);
+        const digest = event === known(revision) ? event : digestOf(event);
+        listed.set(revision, digest);
+        events.push(digest);
+      }
       next = page.continue;
     } while (next && !signal.aborted);
-    return left;
+    digests = listed;
+    return events;
   }
 
   async function removeAll(events: readonly ObjectVersion[]): Promise<void> {

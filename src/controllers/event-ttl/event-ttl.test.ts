@@ -48,3 +48,23 @@ it('deletes events an hour after they last happened, and no others', async () =>
   await client.idle();
   expect(client.all(resources.events).map(({ metadata }) => metadata?.name)).toEqual(['old-but-repeated', 'new']);
 });
+
+it('keeps an event that has happened again since an earlier sweep', async () => {
+  const clock = new ManualClock(10 * 3_600_000);
+  h = harness(clock);
+  const { client, context } = h;
+  const creationTimestamp = timestamp(clock.nowMs() - 3_500_000);
+  for (const name of ['once', 'again']) {
+    const metadata = { name, namespace: 'default', creationTimestamp };
+    client.seed(resources.events, { apiVersion: 'v1', kind: 'Event', metadata, involvedObject: {} } as Event);
+  }
+  void eventTtlController(context).run();
+  await client.idle();
+  clock.advance(60_000);
+  await client.idle();
+  const patch = { lastTimestamp: timestamp(clock.nowMs()) };
+  await client.patch(resources.events, { namespace: 'default', name: 'again' }, 'merge', patch);
+  clock.advance(60_000);
+  await client.until(() => client.all(resources.events).length === 1);
+  expect(client.all(resources.events)[0]?.metadata?.name).toBe('again');
+});

@@ -2,6 +2,7 @@
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 
+/** @deprecated A released export. */
 export function createdMs({ metadata }: TypedObject): number {
   return Date.parse(metadata?.creationTimestamp ?? '') || 0;
 }
@@ -13,7 +14,20 @@ function lastHappenedMs(event: Event): number {
     event.eventTime,
     event.metadata?.creationTimestamp,
   ];
-  return Math.max(0, ...times.map((time) => Date.parse(time ?? '') || 0));
+  return times.reduce((latestMs, time) => Math.max(latestMs, (time && Date.parse(time)) || 0), 0);
+}
+
+/** All that its expiry needs. */
+export function digestOf(event: Event): Event {
+  const { namespace, name, resourceVersion } = event.metadata ?? {};
+  const lastTimestamp = new Date(lastHappenedMs(event)).toISOString();
+  return { metadata: { namespace, name, resourceVersion }, lastTimestamp } as Event;
+}
+
+/** What last happened before this time goes: `expiryMs`, or later if more than `most` would stay. */
+export function cutoffMs(events: readonly Event[], expiryMs: number, most: number): number {
+  if (events.length <= most) return expiryMs;
+  return Math.max(expiryMs, Float64Array.from(events, lastHappenedMs).sort()[events.length - most]!);
 }
 
 export function expiredEvents(events: readonly Event[], beforeMs: number): Event[] {
