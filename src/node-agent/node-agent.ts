@@ -78,6 +78,8 @@ export { dataPaths } from './data-paths.ts';
 
 /** How often the node's health is looked at while it is ready, and while it is not. */
 const HEALTH_INTERVAL_MS = 10_000;
+/** Hollow nodes share one thread. Its delays must not make their pods look slow, which costs masters a status each. */
+const HOLLOW_REST_DELAY_MS = 5_000;
 const UNREADY_INTERVAL_MS = 500;
 /** An unchanged status is reported again this often, as kubelet does. */
 const STATUS_REPEAT_MS = 300_000;
@@ -419,6 +421,7 @@ class RunningNode implements NodeAgent {
       registryAnswers: () => this.#imageRecords.answers,
       clock,
       logger,
+      restDelayMs: this.#options.runtime.kind === 'hollow' ? HOLLOW_REST_DELAY_MS : undefined,
       random: () => prng.float(),
       node: () => nodeObject(this.#identity(), this.#status),
       podStatuses: () => this.#reportedStatuses(),
@@ -605,7 +608,9 @@ class RunningNode implements NodeAgent {
       if (changed)
         this.#options.logger.info({ ready: health.notReady === undefined, ...health.notReady }, 'node status');
     }
-    this.#checkHealthIn(health.notReady ? UNREADY_INTERVAL_MS : HEALTH_INTERVAL_MS);
+    // Nothing of a hollow node changes unannounced.
+    const readyIntervalMs = this.#options.runtime.kind === 'hollow' ? STATUS_REPEAT_MS : HEALTH_INTERVAL_MS;
+    this.#checkHealthIn(health.notReady ? UNREADY_INTERVAL_MS : readyIntervalMs);
   }
 
   #checkHealthIn(delayMs: number): void {

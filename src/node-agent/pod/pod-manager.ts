@@ -336,7 +336,8 @@ export class PodManager {
     } catch (error) {
       this.#context.logger.warn({ err: error }, 'runtime not listed');
     }
-    this.#relistIn(RELIST_MS);
+    // The hollow runtime loses no events.
+    if (this.#context.runtime.kind !== 'hollow') this.#relistIn(RELIST_MS);
   }
 
   /**

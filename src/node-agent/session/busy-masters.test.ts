@@ -66,7 +66,7 @@ class Master {
   }
 }
 
-async function start(count: number) {
+async function start(count: number, random = () => 0) {
   const started = await Promise.all(Array.from({ length: count }, () => new Master().start()));
   const order = masterOrder(
     started.map(({ address }) => address),
@@ -82,7 +82,7 @@ async function start(count: number) {
     wanted: new WantedSet(),
     clock,
     logger: Object.assign(Object.create(silentLogger), { warn: (fields: unknown) => warnings.push(fields) }),
-    random: () => 0,
+    random,
     node: () => ({}),
     podStatuses: () => [],
     onChanges: () => undefined,
@@ -151,6 +151,18 @@ it('waits for an overloaded master until another one has room', { timeout }, asy
   await pass(25_000);
   expect(hellos()).toEqual([1, 0]);
   masters[1]!.dispatcher.overloaded = false;
+  await pass(11_000);
+  await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
+});
+
+it('leaves an overloaded master only by chance, so that not all nodes move at once', { timeout }, async () => {
+  let chance = 0.5;
+  const { masters, session, pass, hellos } = await start(2, () => chance);
+  Object.assign(masters[0]!.dispatcher, { overloaded: true, acknowledges: false });
+  session.sendPodStatus(testPod(), { phase: 'Running' });
+  await pass(25_000);
+  expect(hellos()).toEqual([1, 0]);
+  chance = 0.05;
   await pass(11_000);
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });

@@ -45,8 +45,10 @@ const MAX_REST_DELAY_MS = 15_000;
 const WELCOME_TIMEOUT_MS = 5_000;
 /** A master that commits nothing for this long is left for another one. */
 const ACK_TIMEOUT_MS = 10_000;
-/** While all masters are overloaded, Welcome and acknowledgements are awaited this long. */
+/** While the master is overloaded, Welcome and acknowledgements are awaited this long. */
 const OVERLOAD_TIMEOUT_MS = 120_000;
+/** The share of an overloaded master's sessions that leave it per timeout. If all did, they would overload the next. */
+const SHED_SHARE = 0.1;
 const ASK_TIMEOUT_MS = 5_000;
 /** An image waits for the answer, and can be had from its registry, too. */
 const FIND_TIMEOUT_MS = 1_000;
@@ -67,6 +69,8 @@ export interface SessionOptions {
   readonly volumeLeases?: LeaseHolder | undefined;
   /** What registries have told this node of images. */
   readonly registryAnswers?: () => readonly RegistryAnswer[];
+  /** In place of {@link REST_DELAY_MS}. */
+  readonly restDelayMs?: number | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** From 0 to 1. */
@@ -156,7 +160,7 @@ export class Session {
     );
     this.#rest = new Debounce({
       clock: options.clock,
-      quietMs: REST_DELAY_MS,
+      quietMs: options.restDelayMs ?? REST_DELAY_MS,
       mostMs: MAX_REST_DELAY_MS,
       onLull: () => {
         this.#isRestDue = true;
@@ -356,11 +360,12 @@ export class Session {
     return heartbeats.isSilent(address) && this.#masters.addresses.some((other) => heartbeats.isAnswering(other));
   }
 
-  /** Moving would add work for the masters, and bring this node nothing. */
-  #areAllOverloaded(): boolean {
+  /** Moving adds work for the masters, and helps only if another one has room. */
+  #waitsOutOverload(): boolean {
     const heartbeats = this.#heartbeats;
     const hasRoom = (address: string) => heartbeats.isAnswering(address) && !heartbeats.isOverloaded(address);
-    return heartbeats.isOverloaded(this.#streamAddress) && !this.#masters.addresses.some(hasRoom);
+    if (!heartbeats.isOverloaded(this.#streamAddress)) return false;
+    return !this.#masters.addresses.some(hasRoom) || this.#options.random() >= SHED_SHARE;
   }
 
   #connect(): void {
@@ -508,8 +513,8 @@ export class Session {
     const inquiryMs = clock.monotonicMs() + timeoutMs / 2;
     const giveUp = () => {
       if (this.#stream !== stream) return;
-      const mayBeOverloaded = this.#areAllOverloaded() || this.#heartbeats.awaitsAnswerSince(inquiryMs);
-      if (mayBeOverloaded && clock.monotonicMs() - sinceMs < OVERLOAD_TIMEOUT_MS) {
+      const mayWait = this.#waitsOutOverload() || this.#heartbeats.awaitsAnswerSince(inquiryMs);
+      if (mayWait && clock.monotonicMs() - sinceMs < OVERLOAD_TIMEOUT_MS) {
         this.#watch(patience, what, sinceMs);
         return;
       }
