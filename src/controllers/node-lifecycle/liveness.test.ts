@@ -82,3 +82,14 @@ it('finds a dead node after five minutes however many others flap', () => {
     node === 0 || node > 20 ? dieAt(20_000, 1)(node, nowMs) : nowMs - (nowMs % 8_000);
   expect([...new Leader(100).run(400_000, flapping).lostAtMs]).toEqual([[0, 321_000]]);
 });
+
+it('sees a mass silence in time where nodes pause for a whole grace period between heartbeats', () => {
+  const liveness = new Liveness(10_000);
+  const nodes = Array.from({ length: 1_000 }, (_, index) => `node-${index}`);
+  // Their heartbeats are due one after the other, and none arrives.
+  for (let nowMs = 0; nowMs < 30_000; nowMs += 250) {
+    const agesMs = nodes.map((_, index) => Math.max(0, nowMs - 10 * index));
+    liveness.observe(nodes, agesMs, nowMs);
+    expect(liveness.silentMs('node-0')).toBeLessThanOrEqual(10_000);
+  }
+});

@@ -12,11 +12,17 @@
 const maxStepMs = 2_500;
 /** A node is late after half the grace period, but not before it has missed two heartbeats. */
 const minLateMs = 5_000;
+/**
+ * A mass silence must show sooner. In a large cluster heartbeats are due up to a grace period apart, so only half of the
+ * nodes are late when the first has used up its grace.
+ */
+const overdueShare = 0.3;
+const minOverdueMs = 3_000;
 /** Fewer nodes than this say nothing about the control plane. */
 const minDisruptedNodes = 10;
 /** Kubernetes' threshold for an unhealthy zone. */
 const massSilenceShare = 0.55;
-/** The grace period while more than that share of the nodes is late. */
+/** The grace period while more than that share of the nodes is overdue. */
 const massSilenceGraceMs = 60_000;
 /** The grace period while late nodes keep returning: the others may be waiting for their turn to connect. */
 const reconnectGraceMs = 300_000;
@@ -24,6 +30,7 @@ const reconnectGraceMs = 300_000;
 interface Watched {
   silentMs: number;
   isLate: boolean;
+  isOverdue: boolean;
   /** The last round that asked for it. */
   round: number;
 }
@@ -47,6 +54,7 @@ export class Liveness {
   /** One round: what all masters saw. `agesMs[i]` belongs to `nodes[i]`, -1 for never. */
   observe(nodes: readonly string[], agesMs: readonly number[], nowMs: number): void {
     const lateMs = Math.max(minLateMs, this.#graceMs / 2);
+    const overdueMs = Math.max(minOverdueMs, overdueShare * this.#graceMs);
     const elapsedMs = nowMs - (this.#lastRoundMs ?? nowMs);
     const stepMs = Math.min(elapsedMs, maxStepMs);
     this.#lastRoundMs = nowMs;
@@ -59,13 +67,15 @@ export class Liveness {
       const ageMs = answerMs < 0 ? Number.POSITIVE_INFINITY : answerMs;
       const last = this.#nodes.get(node);
       const isLate = ageMs > lateMs;
+      const isOverdue = ageMs > overdueMs;
       if (!last) {
-        this.#nodes.set(node, { silentMs: 0, isLate, round });
+        this.#nodes.set(node, { silentMs: 0, isLate, isOverdue, round });
         return;
       }
       if (last.isLate && !isLate) this.#returnsMs.push(this.#watchedMs);
       last.silentMs = Math.min(last.silentMs + stepMs, ageMs);
       last.isLate = isLate;
+      last.isOverdue = isOverdue;
       last.round = round;
     });
     if (this.#nodes.size > nodes.length)
@@ -95,6 +105,6 @@ export class Liveness {
 /** Nodes that have long been dead do not count. */
 function isMassSilence(nodes: readonly Watched[]): boolean {
   const recent = nodes.filter(({ silentMs }) => silentMs <= massSilenceGraceMs);
-  const late = recent.filter(({ isLate }) => isLate).length;
-  return late >= minDisruptedNodes && late > massSilenceShare * recent.length;
+  const overdue = recent.filter(({ isOverdue }) => isOverdue).length;
+  return overdue >= minDisruptedNodes && overdue > massSilenceShare * recent.length;
 }
