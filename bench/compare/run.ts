@@ -44,11 +44,15 @@ function turn<S extends { stop(): Promise<void> }>(
 ) {
   return async (note: Note) => {
     const started = start();
+    let stopped: Promise<void> | undefined;
+    const stop = () => {
+      stopped ??= started.then((system) => system.stop());
+      return stopped;
+    };
     // Also during the start, or its processes would stay and disturb the next measurement.
-    const interrupt = () => void started.then((system) => system.stop()).finally(() => process.exit(130));
+    const interrupt = () => void stop().finally(() => process.exit(130));
     process.once('SIGINT', interrupt);
-    const system = await started;
-    await load(system, note).finally(() => system.stop());
+    await load(await started, note).finally(stop);
     process.off('SIGINT', interrupt);
   };
 }
