@@ -36,7 +36,7 @@ it('holds large requests back until the cache shows earlier pods, and lets small
 it('wakes owners in order, and only as many as fit', async () => {
   const { window, woken, create, see } = start();
   await create(100, 1);
-  for (const owner of ['a', 'b', 'c']) window.admits(owner, 60);
+  for (const owner of ['a', 'b', 'c', 'a']) window.admits(owner, 60);
   see(1);
   expect(woken).toEqual(['a', 'b']);
 });

@@ -37,13 +37,13 @@ export class CreateWindow {
     void pods.attach({ add: () => this.#dropSeen() });
   }
 
-  /** False: the owner has to wait. */
+  /** False: the owner has to wait. Asking again keeps its place. */
   admits(owner: string, count: number): boolean {
-    this.#waiting.delete(owner);
     this.#dropSeen();
-    if (count <= smallCount || this.#used < this.#size) return true;
-    this.#waiting.set(owner, count);
-    return false;
+    const isAdmitted = count <= smallCount || this.#used < this.#size;
+    if (isAdmitted) this.#waiting.delete(owner);
+    else this.#waiting.set(owner, count);
+    return isAdmitted;
   }
 
   /** The pods count from now until the cache shows them. */
