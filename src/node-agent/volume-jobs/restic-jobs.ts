@@ -9,6 +9,7 @@ import { run } from '../../storage/local/commands.ts';
 import { formatImage } from '../../storage/local/file-system.ts';
 import { allocateImage, growImage, makeImage, writtenBytes } from '../../storage/local/images.ts';
 import type { Transfers } from '../../storage/local/transfers.ts';
+import { withBackupSource } from './backup-source.ts';
 import type { HookRunner } from './hook-runner.ts';
 import { type JobControl, mibText } from './job-table.ts';
 import { withImage } from './private-mount.ts';
@@ -27,30 +28,24 @@ export interface ResticJobContext extends JobControl {
 }
 
 export async function backUp(job: JobRequests['backup'], context: ResticJobContext): Promise<JobResults['backup']> {
-  const { disks, hooks, folder, signal, report } = context;
+  const { folder, signal, report } = context;
   const { repository, claim } = job;
   await requireDirectory(repository.url);
-  report('taking a snapshot');
-  return disks.withSnapshot(
-    job.volumeId,
-    (take) => hooks.around(claim.namespace, job.hooks, take, signal),
-    async ({ image, record: { isBlock, capacityBytes } }) => {
-      let result: JobResults['backup'] | undefined;
-      const onLine = (line: string) => {
-        const message = parseMessage(line);
-        if (message.message_type === 'status') report(`read ${mibText(message.bytes_done ?? 0)}`);
-        if (message.snapshot_id)
-          result = { snapshot: message.snapshot_id.slice(0, 8), bytes: message.total_bytes_processed ?? 0 };
-      };
-      const labels = labelArguments({ ...claim, isBlock, bytes: capacityBytes });
-      const within = withImage(isBlock ? 'readDevice' : 'readFiles', image);
-      const args = ['backup', '--json', '--cleanup-cache', ...labels, isBlock ? deviceEntry : volumeEntry];
-      report('opening the repository');
-      await runLocking(args, { repository, folder, signal, within, onLine, timeoutMs: longTimeoutMs });
-      if (!result) throw new Error('restic ended without naming a snapshot');
-      return result;
-    },
-  );
+  return withBackupSource(job, context, async ({ within, record: { isBlock, capacityBytes } }) => {
+    let result: JobResults['backup'] | undefined;
+    const onLine = (line: string) => {
+      const message = parseMessage(line);
+      if (message.message_type === 'status') report(`read ${mibText(message.bytes_done ?? 0)}`);
+      if (message.snapshot_id)
+        result = { snapshot: message.snapshot_id.slice(0, 8), bytes: message.total_bytes_processed ?? 0 };
+    };
+    const labels = labelArguments({ ...claim, isBlock, bytes: capacityBytes });
+    const args = ['backup', '--json', '--cleanup-cache', ...labels, isBlock ? deviceEntry : volumeEntry];
+    report('opening the repository');
+    await runLocking(args, { repository, folder, signal, within, onLine, timeoutMs: longTimeoutMs });
+    if (!result) throw new Error('restic ended without naming a snapshot');
+    return result;
+  });
 }
 
 export async function restore(job: JobRequests['restore'], context: ResticJobContext): Promise<object> {

@@ -1,0 +1,35 @@
+/** Makes a volume's data readable for one backup. */
+import type { Consistency } from '../../backup/volumes/consistency.ts';
+import type { JobRequests } from '../../backup/volumes/jobs.ts';
+import type { VolumeRecord } from '../../storage/local/records.ts';
+import type { Transfers } from '../../storage/local/transfers.ts';
+import type { HookRunner } from './hook-runner.ts';
+import type { JobControl } from './job-table.ts';
+import { withImage } from './private-mount.ts';
+
+export interface BackupSource {
+  readonly record: VolumeRecord;
+  readonly consistency: Consistency;
+  /** A command prefix. The command that follows it finds the data in its working directory. */
+  readonly within: readonly string[];
+}
+
+export interface SourceContext extends JobControl {
+  readonly disks: Transfers;
+  readonly hooks: HookRunner;
+}
+
+/** What `read` has read is a valid backup only if the returned promise resolves. */
+export function withBackupSource<T>(
+  job: JobRequests['backup'],
+  { disks, hooks, signal, report }: SourceContext,
+  read: (source: BackupSource) => Promise<T>,
+): Promise<T> {
+  report('taking a snapshot');
+  return disks.withSnapshot(
+    job.volumeId,
+    (take) => hooks.around(job.claim.namespace, job.hooks, take, signal),
+    ({ image, record }) =>
+      read({ record, consistency: 'snapshot', within: withImage(record.isBlock ? 'readDevice' : 'readFiles', image) }),
+  );
+}
