@@ -1,0 +1,97 @@
+/**
+ * The one way to write a file that must survive a power cut. When a function returns, the content and the directory
+ * entry are on disk. A reader, and the host after a cut, sees the whole old content or the whole new content.
+ */
+import { randomUUID } from 'node:crypto';
+import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { keepMasterAccess } from './master-account.ts';
+
+export async function replaceFile(path: string, content: string | Uint8Array, mode = 0o600): Promise<void> {
+  const temporary = temporaryPath(path);
+  try {
+    await using file = await open(temporary, 'wx', mode);
+    await file.writeFile(content);
+    keepMasterAccess(file.fd, path);
+    await file.sync();
+    await renameDurably(temporary, path);
+  } catch (error) {
+    await rm(temporary, { force: true });
+    throw error;
+  }
+}
+
+export function replaceFileSync(path: string, content: string | Uint8Array, mode = 0o600): void {
+  const temporary = temporaryPath(path);
+  const file = openSync(temporary, 'wx', mode);
+  try {
+    writeFileSync(file, content);
+    keepMasterAccess(file, path);
+    fsyncSync(file);
+    renameDurablySync(temporary, path);
+  } catch (error) {
+    rmSync(temporary, { force: true });
+    throw error;
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** The content of `from` must be synced already. */
+export async function renameDurably(from: string, to: string): Promise<void> {
+  await rename(from, to);
+  for (const directory of parentsOf(from, to)) await syncPath(directory);
+}
+
+/** The content of `from` must be synced already. */
+export function renameDurablySync(from: string, to: string): void {
+  renameSync(from, to);
+  for (const directory of parentsOf(from, to)) syncPathSync(directory);
+}
+
+/** Also creates missing parents. */
+export async function makeDirectory(path: string, mode = 0o700): Promise<void> {
+  const first = await mkdir(resolve(path), { recursive: true, mode });
+  for (const directory of changedDirectories(path, first)) await syncPath(directory);
+}
+
+/** Also creates missing parents. */
+export function makeDirectorySync(path: string, mode = 0o700): void {
+  const first = mkdirSync(resolve(path), { recursive: true, mode });
+  for (const directory of changedDirectories(path, first)) syncPathSync(directory);
+}
+
+/** Syncs a file's content, or a directory's entries. */
+export async function syncPath(path: string): Promise<void> {
+  await using file = await open(path, 'r');
+  await file.sync();
+}
+
+/** Syncs a file's content, or a directory's entries. */
+export function syncPathSync(path: string): void {
+  const file = openSync(path, 'r');
+  try {
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** The name is unique, because threads and processes may write one file at once. It is never an existing link. */
+function temporaryPath(path: string): string {
+  return `${path}.${randomUUID()}.tmp`;
+}
+
+function parentsOf(from: string, to: string): Set<string> {
+  return new Set([dirname(to), dirname(from)]);
+}
+
+/** The directories that got a new entry when `mkdir` created `first` and everything from there to `path`. */
+function changedDirectories(path: string, first: string | undefined): string[] {
+  if (first === undefined) return [];
+  const changed: string[] = [];
+  for (let created = resolve(path); created.length >= first.length; created = dirname(created))
+    changed.push(dirname(created));
+  return changed;
+}
