@@ -1,3 +1,8 @@
+/** How a claim's data is read for a backup, and the annotations that choose it. Pure. */
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import { backupGroup } from '../../api/volume-backups/types.ts';
+import { parseDurationMs } from '../../lib/duration.ts';
+
 /**
  * How the data of a backup was read.
  *
@@ -6,3 +11,46 @@
  * - `live`: file by file, while pods could write. Only hooks make such a backup consistent.
  */
 export type Consistency = 'snapshot' | 'unused' | 'live';
+
+export const sourceAnnotations = {
+  consistency: `${backupGroup}/consistency`,
+  maxPause: `${backupGroup}/max-pause`,
+  directory: `${backupGroup}/live-directory`,
+} as const;
+
+export const defaultMaxPauseMs = 5_000;
+const maxPauseRangeMs = { least: 1_000, most: 3_600_000 };
+
+export interface SourceOptions {
+  /** Absent: `snapshot`, or `unused` if a snapshot does not fit and no pod uses the volume. Never `live`. */
+  readonly consistency?: Consistency | undefined;
+  readonly maxPauseMs?: number | undefined;
+  /** With `live`: the only top-level directory that is backed up. */
+  readonly directory?: string | undefined;
+}
+
+/** @throws Error for an annotation that is invalid */
+export function sourceOptionsOf({ metadata }: PersistentVolumeClaim): SourceOptions {
+  const read = (key: keyof typeof sourceAnnotations) => metadata?.annotations?.[sourceAnnotations[key]];
+  const invalid = (key: keyof typeof sourceAnnotations, rule: string) =>
+    new Error(`the claim's annotation ${sourceAnnotations[key]} ${rule}`);
+  const [wanted, pause, directory] = [read('consistency'), read('maxPause'), read('directory')];
+  const consistency = (['snapshot', 'unused', 'live'] as const).find((name) => name === wanted);
+  if (wanted !== consistency) throw invalid('consistency', 'must be "snapshot", "unused" or "live"');
+  const maxPauseMs = pause === undefined ? defaultMaxPauseMs : (parseDurationMs(pause) ?? 0);
+  if (maxPauseMs < maxPauseRangeMs.least || maxPauseMs > maxPauseRangeMs.most)
+    throw invalid('maxPause', 'must be a duration from 1s to 1h');
+  if (directory !== undefined && consistency !== 'live')
+    throw invalid('directory', `needs ${sourceAnnotations.consistency}=live`);
+  if (directory !== undefined && !/^\w[\w.-]{0,254}$/.test(directory))
+    throw invalid('directory', 'must name a directory at the top of the volume, such as "dump"');
+  return { consistency, maxPauseMs, directory };
+}
+
+/** Begins the problem of a backup that needs a longer pause than its claim allows. */
+export const pauseProblem = 'a snapshot would pause writes for too long';
+
+/** The least time between such a failure and its retry, which may pause writes again. */
+export function leastRetryMs(problem: string | undefined): number {
+  return problem?.includes(pauseProblem) ? 6 * 3_600_000 : 0;
+}

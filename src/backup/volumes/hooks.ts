@@ -39,6 +39,14 @@ export function hooksOf(pods: readonly Pod[]): Hook[] {
   return hooks;
 }
 
+/**
+ * Removes what a failed hook printed from a problem. The output can hold the pod's secrets, so it belongs in the claim's
+ * status only, not in logs or support bundles.
+ */
+export function withoutHookOutput(problem: string): string {
+  return problem.replace(/((?:pre|post) hook in pod "[^"]*", container "[^"]*"): .*/s, '$1 failed');
+}
+
 function hookOf({ metadata }: Pod, { name: container, env = [] }: Container): Hook {
   const invalid = (variable: string, why: string) =>
     new Error(`${variable} of pod "${metadata?.name}", container "${container}" ${why}`);

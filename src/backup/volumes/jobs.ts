@@ -5,6 +5,7 @@
  */
 import type { Retention } from '../../api/volume-backups/types.ts';
 import type { ClaimFacts } from './catalog.ts';
+import type { SourceOptions } from './consistency.ts';
 import type { Hook } from './hooks.ts';
 import type { Repository } from './repository.ts';
 
@@ -27,6 +28,7 @@ export interface JobRequests {
     readonly volumeId: string;
     readonly claim: Omit<ClaimFacts, 'bytes' | 'isBlock'>;
     readonly hooks: readonly Hook[];
+    readonly source?: SourceOptions | undefined;
   };
   restore: NewVolume & {
     readonly repository: Repository;

@@ -1,6 +1,7 @@
 /** Makes a volume's data readable for one backup. */
 import type { Consistency } from '../../backup/volumes/consistency.ts';
 import type { JobRequests } from '../../backup/volumes/jobs.ts';
+import { inodeCount } from '../../storage/local/file-system.ts';
 import type { VolumeRecord } from '../../storage/local/records.ts';
 import type { Transfers } from '../../storage/local/transfers.ts';
 import type { HookRunner } from './hook-runner.ts';
@@ -10,6 +11,10 @@ import { withImage } from './private-mount.ts';
 export interface BackupSource {
   readonly record: VolumeRecord;
   readonly consistency: Consistency;
+  /** The number of inodes of the file system, used or free. 0 for a block volume. */
+  readonly inodes: number;
+  /** Aborted when the job is canceled or the source becomes invalid. The reader must then end its command. */
+  readonly signal: AbortSignal;
   /** A command prefix. The command that follows it finds the data in its working directory. */
   readonly within: readonly string[];
 }
@@ -29,7 +34,10 @@ export function withBackupSource<T>(
   return disks.withSnapshot(
     job.volumeId,
     (take) => hooks.around(job.claim.namespace, job.hooks, take, signal),
-    ({ image, record }) =>
-      read({ record, consistency: 'snapshot', within: withImage(record.isBlock ? 'readDevice' : 'readFiles', image) }),
+    async ({ image, record }) => {
+      const within = withImage(record.isBlock ? 'readDevice' : 'readFiles', image);
+      const inodes = record.isBlock ? 0 : await inodeCount(image);
+      return read({ record, consistency: 'snapshot', inodes, signal, within });
+    },
   );
 }

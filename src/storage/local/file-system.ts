@@ -1,4 +1,5 @@
 /** The file system in an image: ext4, which can grow while it is mounted. */
+import { open } from 'node:fs/promises';
 import { run, runForCode } from './commands.ts';
 import { isDetached } from './loop-devices.ts';
 
@@ -6,11 +7,29 @@ const blockBytes = 4096;
 /** Of e2fsck: what was wrong is mended. */
 const mended = 1;
 
-/** No share of it is kept for root, and after an error of the disk it can only be read. Every user may write to it. */
-export async function formatImage(image: string): Promise<void> {
-  await run('mkfs.ext4', ['-q', '-F', '-m', '0', '-b', String(blockBytes), '-e', 'remount-ro', image]);
+/** The superblock begins with the number of inodes. */
+const superblockOffset = 1024;
+
+/**
+ * Reserves no blocks for root, and lets every user write. After a disk error the file system becomes read-only. It has
+ * at least `inodes` inodes, and never fewer than the default for its size.
+ */
+export async function formatImage(image: string, inodes = 0): Promise<void> {
+  const format = (...options: string[]) =>
+    run('mkfs.ext4', ['-q', '-F', '-m', '0', '-b', String(blockBytes), '-e', 'remount-ro', ...options, image]);
+  await format();
+  // mkfs rounds the inodes of each block group down to a multiple of 8, so the first request can fall short.
+  for (const wanted of [inodes, Math.ceil(inodes * 1.05) + 64])
+    if ((await inodeCount(image)) < inodes) await format('-N', String(wanted));
   // mkfs has root_perms only since e2fsprogs 1.47.1.
   await run('debugfs', ['-w', '-R', 'set_inode_field / mode 040777', image]);
+}
+
+/** The number of inodes, used or free, of the file system in an image. */
+export async function inodeCount(image: string): Promise<number> {
+  const file = await open(image, 'r');
+  const { buffer } = await file.read(Buffer.alloc(4), 0, 4, superblockOffset).finally(() => file.close());
+  return buffer.readUInt32LE();
 }
 
 /** One that was not closed well is put right by the kernel, or else here. */
