@@ -14,6 +14,8 @@ export const helmServiceAccount = 'trimast-helm';
 export const uninstallFinalizer = `${addonGroup}/uninstall`;
 /** On a chart's Jobs and on the revisions of its release: the UID of the HelmChart. */
 export const chartLabel = `${addonGroup}/chart`;
+/** On a HelmChart that was copied with its release, with the value "true": Helm does not run until its inputs change. */
+export const adoptAnnotation = `${addonGroup}/adopt`;
 
 interface Named {
   readonly name: string;
