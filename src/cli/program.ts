@@ -16,6 +16,7 @@ import { groupCommands } from './help/groups.ts';
 import { addMachineCommands } from './install/commands.ts';
 import { addLoopCommands } from './loops/commands.ts';
 import { KubectlStyleCommand } from './options/flag-syntax.ts';
+import { checkIgnoredKubeconfig } from './options/ignored-kubeconfig.ts';
 import { checkInheritedOptions } from './options/inherited-options.ts';
 import { restrictOutputFormats } from './options/output-format.ts';
 
@@ -50,6 +51,7 @@ export function createProgram(): Command {
   program.hook('preAction', (_, command) =>
     checkInheritedOptions(command, (text) => process.stderr.write(`warning: ${text}\n`)),
   );
+  program.hook('preAction', (_, command) => checkIgnoredKubeconfig(command));
   groupCommands(program);
   return program;
 }

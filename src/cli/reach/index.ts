@@ -22,6 +22,14 @@ export type {
 
 /** @throws CliError when no cluster is meant, or what says how to reach it cannot be read */
 export function reachCluster(options: ClusterOptions): ReachedCluster {
+  const reached = selectCluster(options);
+  const problem = reached.kind === 'machine' ? masterAddressProblem(reached.config) : undefined;
+  if (problem !== undefined) process.stderr.write(`warning: ${problem}\n`);
+  return reached;
+}
+
+/** As {@link reachCluster}, without its warnings. */
+export function selectCluster(options: ClusterOptions): ReachedCluster {
   const machine = new MachinePaths();
   const choice = chooseCluster(options, surroundings(machine));
   switch (choice.kind) {
@@ -29,12 +37,8 @@ export function reachCluster(options: ClusterOptions): ReachedCluster {
       const paths = new ClusterPaths(choice.dir);
       return folderCluster(loadCluster(paths), paths);
     }
-    case 'machine': {
-      const reached = machineCluster(machine);
-      const problem = masterAddressProblem(reached.config);
-      if (problem !== undefined) process.stderr.write(`warning: ${problem}\n`);
-      return reached;
-    }
+    case 'machine':
+      return machineCluster(machine);
     case 'kubeconfig':
       return remoteCluster(choice.file);
   }

@@ -1,0 +1,58 @@
+/** What a command does when `KUBECONFIG` names another cluster than the local one that it selects. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { sharedCluster } from '../support/shared-cluster.ts';
+
+const cluster = sharedCluster();
+const launcher = resolve(import.meta.dirname, '../../trimast');
+const staging = join(cluster.dir, 'staging.kubeconfig');
+const options = (kubeconfig: string, input = '') =>
+  ({ env: { ...process.env, TRIMAST_DIR: cluster.dir, KUBECONFIG: kubeconfig }, input, encoding: 'utf8' }) as const;
+const inScript = (kubeconfig: string, line: string) => spawnSync(launcher, line.split(' '), options(kubeconfig));
+const onTerminal = (line: string, input: string) =>
+  spawnSync('script', ['-qec', `'${launcher}' ${line}`, '/dev/null'], options(staging, input));
+const exists = async (name: string) => (await cluster.tryKubectl(['get', 'configmap', name])).code === 0;
+
+beforeAll(() => {
+  writeFileSync(staging, readFileSync(cluster.kubeconfig, 'utf8').replace(/https:\/\/[\d.:]+/, 'https://127.0.0.1:1'));
+});
+
+test('a script keeps using the local cluster, and gets a warning on standard error', async () => {
+  await cluster.kubectl('create configmap scripted');
+  const { status, stdout, stderr } = inScript(staging, 'delete configmap scripted');
+  expect(stderr).toContain(`KUBECONFIG names the cluster at https://127.0.0.1:1, but this command uses the cluster in`);
+  expect({ status, stdout }).toEqual({ status: 0, stdout: 'configmap "scripted" deleted from default namespace\n' });
+});
+
+test('on a terminal, a write needs a yes', async () => {
+  await cluster.kubectl('create configmap precious');
+  expect(onTerminal('delete configmap precious', 'no\n').status).toBe(1);
+  expect(onTerminal('kubectl delete configmap precious', '\n').status).toBe(1);
+  expect(await exists('precious')).toBe(true);
+  expect(onTerminal('delete configmap precious', 'yes\n').status).toBe(0);
+  expect(await exists('precious')).toBe(false);
+});
+
+test('on a terminal, a read only warns', () => {
+  const { status, stdout } = onTerminal('get namespaces', '');
+  expect(status).toBe(0);
+  expect(stdout).toContain('warning: KUBECONFIG');
+  expect(stdout).not.toContain('yes/no');
+});
+
+test('another user of the same cluster gets the warning', async () => {
+  const viewer = join(cluster.dir, 'viewer.kubeconfig');
+  const { clusters, contexts, users, ...rest } = await cluster.json<Record<string, object[]>>('config view --raw');
+  writeFileSync(
+    viewer,
+    JSON.stringify({ ...rest, clusters, contexts, users: [{ ...users![0], user: { token: 't' } }] }),
+  );
+  expect(inScript(viewer, 'get namespaces').stderr).toContain('KUBECONFIG names another user of that cluster');
+});
+
+test("the cluster's own kubeconfig and an explicit --dir get no warning", () => {
+  expect(inScript(cluster.kubeconfig, 'get namespaces')).toMatchObject({ status: 0, stderr: '' });
+  expect(inScript(staging, `get namespaces --dir ${cluster.dir}`)).toMatchObject({ status: 0, stderr: '' });
+});

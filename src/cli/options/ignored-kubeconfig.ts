@@ -1,0 +1,30 @@
+/** Runs before each command; see `reach/confirm-cluster.ts`. */
+import type { Command } from 'commander';
+import { fullName } from './command-tree.ts';
+import { onlyReads } from './read-only-commands.ts';
+
+/** These take `--kubeconfig` and follow `KUBECONFIG` without looking for a local cluster. */
+const followingKubeconfig = ['controllers', 'scheduler'];
+
+/** @throws CliError if the user declines */
+export async function checkIgnoredKubeconfig(command: Command): Promise<void> {
+  const variable = process.env.KUBECONFIG;
+  const { dir, kubeconfig, yes, dryRun } = command.optsWithGlobals();
+  if (!variable || dir !== undefined || kubeconfig !== undefined) return;
+  const name = fullName(command).replace(/^\S+ /, '');
+  const selectsCluster =
+    name === 'kubectl'
+      ? !namesKubeconfig(command.args)
+      : !followingKubeconfig.includes(name) &&
+        command.options.some(({ long, hidden }) => long === '--kubeconfig' && !hidden);
+  if (!selectsCluster) return;
+  const isDryRun = Boolean(dryRun) && dryRun !== 'none';
+  const { confirmCluster } = await import('../reach/confirm-cluster.ts');
+  await confirmCluster(variable, !yes && !isDryRun && !onlyReads(name, command.args));
+}
+
+/** Arguments after `--` belong to a command in a container. */
+function namesKubeconfig(args: readonly string[]): boolean {
+  const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+  return own.some((arg) => /^--kubeconfig(=|$)/.test(arg));
+}

@@ -1,0 +1,29 @@
+/** Compares the cluster that `KUBECONFIG` names with the one that a command has selected. Pure. */
+import { X509Certificate } from 'node:crypto';
+import type { ClusterAccess } from '../../client/kubeconfig.ts';
+
+type Access = Pick<ClusterAccess, 'server' | 'ca' | 'cert'>;
+
+/**
+ * Completes the sentence "KUBECONFIG names …". Undefined if both lead to one cluster with an administrator's rights.
+ * An equal CA is no proof of one cluster, because a restored copy has it too.
+ */
+export function kubeconfigConflict(named: Access, selected: Access): string | undefined {
+  if (named.server !== selected.server || !shareCa(named, selected)) return `the cluster at ${named.server}`;
+  return isAdministrator(named) ? undefined : 'another user of that cluster';
+}
+
+/** While the CA is replaced, a kubeconfig holds the old one, the new one or both. */
+function shareCa(a: Access, b: Access): boolean {
+  const certificates = ({ ca = '' }: Access) => ca.replace(/\s/g, '').split('-----ENDCERTIFICATE-----').filter(Boolean);
+  return certificates(a).some((certificate) => certificates(b).includes(certificate));
+}
+
+function isAdministrator({ cert }: Access): boolean {
+  try {
+    return cert !== undefined && new X509Certificate(cert).subject.split(/\n| \+ /).includes('O=system:masters');
+  } catch {
+    // A damaged certificate identifies no administrator.
+    return false;
+  }
+}
