@@ -57,6 +57,18 @@ test('a pod is resized in place: same container, other limits in the kernel', as
   expect((await get('sized')).status!.containerStatuses![0]).toMatchObject({ containerID: container, restartCount: 0 });
 });
 
+test("a container's log has the link that log collectors read, until its pod is gone", async () => {
+  const directory = join(cluster.dir, 'data/worker-1/containers');
+  const links = () => readdirSync(directory).filter((name) => name.startsWith('linked_'));
+  await cluster.kubectl('apply -f -', pod('linked', 'command: [sh, -c, "echo collected; sleep infinity"]'));
+  await ready('linked');
+  const id = (await get('linked')).status!.containerStatuses![0]!.containerID!.split('://')[1];
+  await expect.poll(links).toEqual([`linked_default_main-${id}.log`]);
+  await expect.poll(() => readFileSync(join(directory, links()[0]!), 'utf8')).toContain('stdout F collected');
+  await cluster.kubectl('delete pod linked');
+  await expect.poll(links).toEqual([]);
+});
+
 test('an exec may have a long command', async () => {
   const word = 'a'.repeat(40_000);
   expect(await cluster.kubectl(`exec sized -- echo ${word}`)).toBe(`${word}\n`);

@@ -17,6 +17,7 @@ import { keepCertificates } from '../pki/renewal/keeper.ts';
 import { CacheClient } from '../registry/sharing/index.ts';
 import type { AgentConfig } from './config.ts';
 import { NodeDevices } from './devices/index.ts';
+import { LogLinks } from './housekeeping/log-links.ts';
 import { readProviders } from './images/credential-providers.ts';
 import { NodeImages } from './images/image-sharing.ts';
 import { masterApis, registryHosts } from './images/master-apis.ts';
@@ -254,6 +255,7 @@ async function startReal(
       volumeSecret: async (name) => readVolumeSecret((await begun.promise).api, name),
       logs,
     }),
+    logLinks: new LogLinks(config.runtime.containerLogsDir ?? join(podLogsDir, '../containers'), podLogsDir, logger),
     volumeLeases,
     exclusiveCpus: policy.cpus,
     devices: new NodeDevices({

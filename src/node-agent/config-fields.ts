@@ -302,6 +302,12 @@ const runtime = {
     only: containerd,
     meaning: "Root of the pods' logs; elsewhere `/var/log/pods`.",
   },
+  containerLogsDir: {
+    type: 'path',
+    only: containerd,
+    default: '`containers` beside `podLogsDir`',
+    meaning: "Gets a link to each container's log, for log collectors.",
+  },
   cgroupParent: {
     type: 'text',
     required: true,

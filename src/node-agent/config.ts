@@ -111,6 +111,8 @@ export interface AgentConfig extends AgentSettings {
         readonly cniBinDir?: string;
         /** Root of pod logs: `<dir>/<namespace>_<name>_<uid>/<container>/<n>.log`. Default /var/log/pods. */
         readonly podLogsDir: string;
+        /** Gets a link to each container's log. Default: `containers` beside `podLogsDir`. */
+        readonly containerLogsDir?: string;
         /** Parent cgroup of all pods, e.g. `/trimast-1a2b3c-worker-1`. */
         readonly cgroupParent: string;
         /**

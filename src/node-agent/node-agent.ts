@@ -29,6 +29,7 @@ import type { ExclusiveCpus } from './devices/types.ts';
 import { EventRecorder } from './event-recorder.ts';
 import { NO_PRESSURE } from './eviction/thresholds.ts';
 import { Housekeeping, type HousekeepingSettings } from './housekeeping/housekeeping.ts';
+import type { LogLinks } from './housekeeping/log-links.ts';
 import type { CredentialProviders } from './images/credential-providers.ts';
 import { DEFAULT_VERIFICATION, ImageRecords } from './images/image-records.ts';
 import type { NodeImages } from './images/image-sharing.ts';
@@ -106,6 +107,8 @@ export interface NodeAgentOptions {
   readonly facts: Omit<NodeFacts, 'name' | 'hostIp' | 'memoryBytes' | 'allocatable' | 'capacity'>;
   /** Absent on hollow nodes. */
   readonly volumeLeases?: VolumeLeases;
+  /** Absent on hollow nodes. */
+  readonly logLinks?: LogLinks;
   /** Absent on hollow nodes. */
   readonly cgroups?: PodCgroups;
   /** Absent on hollow nodes. */
@@ -310,6 +313,7 @@ class RunningNode implements NodeAgent {
       ...(addresses && { ensureAddresses: () => addresses.ensure() }),
       tokens: this.#tokens,
       volumeLeases: options.volumeLeases,
+      logLinks: options.logLinks,
       cgroups: options.cgroups,
       devices: options.devices,
       recordEvent,
@@ -377,6 +381,7 @@ class RunningNode implements NodeAgent {
         runtime,
         storage,
         keptLogs: options.logs?.files,
+        logLinks: options.logLinks,
         stats: this.#stats,
         workers: this.#pods.workers,
         cgroups: options.cgroups,

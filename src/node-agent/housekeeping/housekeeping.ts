@@ -10,12 +10,14 @@ import { DEFAULT_HOLD_MS, DEFAULT_THRESHOLDS, NO_PRESSURE, type Pressure } from 
 import type { EvictionSettings } from '../eviction/tracker.ts';
 import type { LogSettings } from '../logs/node-logs.ts';
 import { sampledPod } from '../node-pages.ts';
+import { containerLogPath } from '../pod/container-spec.ts';
 import type { PodWorker } from '../pod/worker.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { StatsCollector } from '../stats/collector.ts';
 import type { PodStorage } from '../volumes/pod-storage.ts';
 import { ImageCollector } from './image-collector.ts';
 import { LogKeeper } from './log-keeper.ts';
+import type { ContainerLog, LogLinks } from './log-links.ts';
 import { DEFAULT_ROTATION } from './log-rotation.ts';
 import { ProcessLimits, type ProcessLimitsOptions } from './process-limits.ts';
 
@@ -45,6 +47,7 @@ export interface HousekeepingOptions {
   readonly runtime: Runtime;
   readonly storage: PodStorage;
   readonly keptLogs: KeptFiles | undefined;
+  readonly logLinks?: LogLinks | undefined;
   readonly stats: StatsCollector;
   readonly workers: ReadonlyMap<string, PodWorker>;
   /** Every image that was on the node at that moment. */
@@ -165,6 +168,17 @@ export class Housekeeping {
     await this.#attempt('evictions', async () => {
       this.#pressure = await this.#eviction.look();
     });
+    await this.#attempt('log links', async () => this.#options.logLinks?.reconcile(this.#containerLogs()));
+  }
+
+  #containerLogs(): ContainerLog[] {
+    const { workers, storage } = this.#options;
+    return [...workers.values()].flatMap(({ pod: { metadata }, seen }) =>
+      seen.containers.map((container) => {
+        const path = `${storage.logDirectory(metadata)}/${containerLogPath(container.name, container.attempt)}`;
+        return { pod: metadata, container, path };
+      }),
+    );
   }
 
   async #attempt(what: string, work: () => Promise<void>): Promise<void> {

@@ -71,6 +71,8 @@ export class ContainerStarts {
       // Much time may have passed: this process may have been stopped.
       context.volumeLeases?.check(wanted.metadata.uid);
       await context.runtime.startContainer(id);
+      const path = `${sandboxGiven.logDirectory}/${spec.logPath}`;
+      void context.logLinks?.add({ pod: wanted.metadata, container: { name, id }, path });
       if (kind !== 'ephemeral') resources.note(id, container);
       this.#pod.event('Normal', 'Started', `Started container ${name}`, name);
       this.#failures.delete(name);

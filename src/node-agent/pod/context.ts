@@ -4,6 +4,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { PodCgroups } from '../cgroups/cgroups.ts';
 import type { PodDevices } from '../devices/types.ts';
+import type { LogLinks } from '../housekeeping/log-links.ts';
 import type { ProbeManager } from '../probes/probe-manager.ts';
 import type { DnsConfig, Runtime, RuntimeHandler } from '../runtime/runtime.ts';
 import type { VolumeLeases } from '../volumes/lease/volume-leases.ts';
@@ -56,6 +57,8 @@ export interface WorkerContext {
   runtimeHandler?(pod: WantedPod): RuntimeHandler;
   /** Absent on hollow nodes. */
   readonly devices?: PodDevices | undefined;
+  /** Absent on hollow nodes. */
+  readonly logLinks?: LogLinks | undefined;
   readonly userIds: UserIds;
   /** Of this pod among those that the node has admitted: whether it may start, and whether it may have other amounts. */
   admit(pod: WantedPod): Rejection | undefined;

@@ -1,0 +1,62 @@
+/**
+ * Keeps kubelet's `/var/log/containers`, where log collectors find each container's log through a link named
+ * `POD_NAMESPACE_CONTAINER-ID.log`.
+ */
+import { mkdir, readdir, readlink, rm, stat, symlink } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import type { Logger } from '../../lib/logger.ts';
+
+/** A file name has at most 255 bytes, including `.log`. */
+const maxStemLength = 251;
+
+export interface ContainerLog {
+  readonly pod: { readonly name: string; readonly namespace: string };
+  readonly container: { readonly name: string; readonly id: string };
+  readonly path: string;
+}
+
+export class LogLinks {
+  readonly #directory: string;
+  readonly #logsRoot: string;
+  readonly #logger: Logger;
+
+  constructor(directory: string, logsRoot: string, logger: Logger) {
+    this.#directory = directory;
+    this.#logsRoot = `${resolve(logsRoot)}/`;
+    this.#logger = logger;
+  }
+
+  /** Never rejects: a container runs without its link, and `reconcile` tries again. */
+  async add(log: ContainerLog): Promise<void> {
+    try {
+      await mkdir(this.#directory, { recursive: true, mode: 0o755 });
+      await symlink(resolve(log.path), join(this.#directory, linkName(log)));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EEXIST' && (await exists(log.path))) return;
+      this.#logger.warn({ err: error, path: log.path }, 'cannot link the container log; log collectors will miss it');
+    }
+  }
+
+  /** Adds the missing links of `logs`. Removes other links only if they point to a deleted file below our pod logs. */
+  async reconcile(logs: readonly ContainerLog[]): Promise<void> {
+    await mkdir(this.#directory, { recursive: true, mode: 0o755 });
+    const others = new Set(await readdir(this.#directory));
+    for (const log of logs) if (!others.delete(linkName(log)) && (await exists(log.path))) await this.add(log);
+    for (const name of others) {
+      const link = join(this.#directory, name);
+      const target = await readlink(link).catch(() => '');
+      if (target.startsWith(this.#logsRoot) && !(await exists(target))) await rm(link, { force: true });
+    }
+  }
+}
+
+function linkName({ pod, container }: ContainerLog): string {
+  return `${`${pod.name}_${pod.namespace}_${container.name}-${container.id}`.slice(0, maxStemLength)}.log`;
+}
+
+function exists(path: string): Promise<boolean> {
+  return stat(path).then(
+    () => true,
+    ({ code }: NodeJS.ErrnoException) => code !== 'ENOENT',
+  );
+}
