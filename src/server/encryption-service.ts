@@ -5,13 +5,17 @@ import { identities } from '../apiserver/types.ts';
 import { EncryptionService } from '../gen/trimast/encryption/v1/encryption_pb.ts';
 import { addService, peerSubject } from '../lib/grpc/service.ts';
 
-export function addEncryptionService(server: grpc.Server, encryption: Pick<Encryption, 'status' | 'rotate'>): void {
+export function addEncryptionService(
+  server: grpc.Server,
+  encryption: Pick<Encryption, 'status' | 'rotate'> & Partial<Pick<Encryption, 'recordExport'>>,
+): void {
   addService(server, EncryptionService, {
     getStatus: (call, callback) =>
       answer(call, callback, async () => {
-        const { enabled, kinds, keys, activeKey } = await encryption.status();
+        const { enabled, kinds, keys, activeKey, warnings = [] } = await encryption.status();
         return {
           enabled,
+          warnings: [...warnings],
           kinds: kinds.map(({ kind, objects, forms, stale }) => ({
             name: kind,
             objects: BigInt(objects),
@@ -21,7 +25,17 @@ export function addEncryptionService(server: grpc.Server, encryption: Pick<Encry
           dataKeys: keys.map(({ id, madeAt }) => ({ id, madeAt, active: id === activeKey })),
         };
       }),
-    rotateDataKey: (call, callback) => answer(call, callback, async () => ({ id: await encryption.rotate() })),
+    rotateDataKey: (call, callback) =>
+      answer(call, callback, async () => {
+        const warnings: string[] = [];
+        return { id: await encryption.rotate((warning) => warnings.push(warning)), warnings };
+      }),
+    recordKeysExport: (call, callback) =>
+      answer(call, callback, async () => {
+        if (!encryption.recordExport) throw new Error('this master does not record exports');
+        await encryption.recordExport(call.request.wrappingKeyIds);
+        return {};
+      }),
   });
 }
 

@@ -46,6 +46,8 @@ export interface MasterStatus {
   readonly leaders?: History;
   /** On the leader, of a cluster that makes backups by itself. */
   readonly backups?: BackupLoopStatus;
+  /** The IDs of the keys in its files that wrap data keys, the current one first. */
+  readonly wrappingKeyIds?: readonly string[] | undefined;
   /** Text of `schedulerConfigFile`, for `trimast explain`. Absent: it has none. */
   readonly schedulerConfiguration?: string;
 }

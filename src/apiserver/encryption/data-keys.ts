@@ -2,9 +2,10 @@
  * The record of the data keys, as it lies in the replicated state (JSON):
  *
  *   { "format": 1, "active": "ID", "keys": [{ "id": "ID", "madeAt": "TIME", "sealed": { "WRAPPING KEY'S ID": "BASE64" } }],
- *     "files": { "WRAPPING KEY'S ID": "PATH" } }
+ *     "files": { "WRAPPING KEY'S ID": "PATH" }, "firstUsedAt": { "WRAPPING KEY'S ID": "TIME" },
+ *     "retired": ["WRAPPING KEY'S ID"] }
  *
- * One key writes, the others are there until nothing needs them any more. Each is closed with every wrapping key of the master that made it:
+ * One key writes, the others are there until nothing needs them any more. plan-rotation.ts chooses its wrapping keys. A wrapping is
  * 12 bytes nonce, 32 bytes key, 16 bytes tag (AES-256-GCM, bound to the id). `files` helps who restores a backup to find the wrapping key. Pure but for
  * random bytes.
  */
@@ -24,6 +25,10 @@ export interface DataKeysRecord {
   readonly active: string;
   readonly keys: readonly DataKeyEntry[];
   readonly files: Readonly<Record<string, string>>;
+  /** When each wrapping key first wrapped a data key. Earlier versions neither write nor keep this and the next field. */
+  readonly firstUsedAt?: Readonly<Record<string, string>> | undefined;
+  /** Wrapping keys that a rotation left out. They wrap nothing again, unless they are put first in their file. */
+  readonly retired?: readonly string[] | undefined;
 }
 
 const keyBytes = 32;
@@ -38,15 +43,31 @@ export function withNewKey(
 ): DataKeysRecord {
   const id = randomBytes(4).toString('hex');
   const entry = { id, madeAt: new Date(nowMs).toISOString(), sealed: sealFor(sealing, id, randomBytes(keyBytes)) };
-  return { format: 1, active: id, keys: [...(record?.keys ?? []), entry], files: withFiles(record, sealing) };
+  const keys = [...(record?.keys ?? []), entry];
+  const used = new Set([...Object.keys(record?.files ?? {}), ...(record?.retired ?? [])]);
+  const retired = [...used].filter((known) => !(known in entry.sealed));
+  return { ...record, format: 1, active: id, keys, files: withFiles(record, sealing), retired };
 }
 
-/** The same keys, closed with these wrapping keys as well. `undefined`: they are already. @throws Error when a key cannot be opened */
+export function withoutRetired(record: DataKeysRecord | undefined, sealing: readonly WrappingKey[]): WrappingKey[] {
+  return sealing.filter(({ id }, index) => index === 0 || !record?.retired?.includes(id));
+}
+
+/** `next`, with the time for each wrapping key that `before` does not know. */
+export function withFirstUse(before: DataKeysRecord | undefined, next: DataKeysRecord, nowMs: number): DataKeysRecord {
+  const added = before ? Object.keys(next.files).filter((id) => !(id in before.files)) : [];
+  if (added.length === 0) return next;
+  const times = Object.fromEntries(added.map((id) => [id, new Date(nowMs).toISOString()]));
+  return { ...next, firstUsedAt: { ...next.firstUsedAt, ...times } };
+}
+
+/** The same keys, wrapped with those of `wanted` that are not retired as well. `undefined`: they are already. @throws Error when a key cannot be opened */
 export function withWrappings(
   record: DataKeysRecord,
-  sealing: readonly WrappingKey[],
+  wanted: readonly WrappingKey[],
   opening: readonly WrappingKey[],
 ): DataKeysRecord | undefined {
+  const sealing = withoutRetired(record, wanted);
   if (record.keys.every(({ sealed }) => sealing.every(({ id }) => sealed[id] !== undefined))) return undefined;
   const keys = record.keys.map((entry) => {
     const missing = sealing.filter(({ id }) => entry.sealed[id] === undefined);

@@ -12,10 +12,18 @@ import { ciphersByRules, followConfiguration, readConfiguration } from './config
 import { dataKeyCipher } from './data-key-cipher.ts';
 import { EncryptedKinds, type StoredKind } from './encrypted-kinds.ts';
 import { EncryptedStore } from './encrypted-store.ts';
+import {
+  decodeExportedKeys,
+  encodeExportedKeys,
+  exportedKeysKey,
+  exportWarning,
+  maxExportedKeys,
+} from './exported-keys.ts';
 import { keepCurrent } from './keep-current.ts';
 import { KeyLearner } from './key-learner.ts';
 import { KeyRing } from './key-ring.ts';
 import { type CompactableStore, followOldForms } from './old-forms.ts';
+import { type OtherMaster, olderKeyWarning } from './plan-rotation.ts';
 import { countForms, type KindCount } from './rewrite.ts';
 import { readWrappingKeys, type WrappingKeyFiles } from './wrapping-keys.ts';
 
@@ -25,6 +33,8 @@ export interface EncryptionOptions {
   /** Removes entries of the log up to this index from this master's disk. */
   readonly forgetLog?: ((index: number) => Promise<void>) | undefined;
   readonly keyFiles: WrappingKeyFiles;
+  /** Asks the other masters for their wrapping keys. Absent: there are no others. */
+  readonly askOthers?: (() => Promise<readonly OtherMaster[]>) | undefined;
   /** Kubernetes' `EncryptionConfiguration`. Absent: Secrets are encrypted, with the cluster's own keys. */
   readonly configurationFile?: string | undefined;
   /** False as long as a master of the cluster would not understand what is encrypted. */
@@ -40,6 +50,7 @@ export interface EncryptionStatus {
   /** The data key that writes, and those that are still needed. */
   readonly activeKey: string | undefined;
   readonly keys: readonly { readonly id: string; readonly madeAt: string }[];
+  readonly warnings?: readonly string[];
 }
 
 const lookEveryMs = 1_000;
@@ -100,7 +111,10 @@ export class Encryption {
 
   async status(): Promise<EncryptionStatus> {
     const { record } = this.#ring;
+    const firstId = this.wrappingKeyIds()?.[0];
+    const warnings = [record && firstId && olderKeyWarning(record, firstId), this.exportWarning()];
     return {
+      warnings: warnings.filter((warning) => warning !== undefined),
       enabled: this.#options.mayWrite(),
       kinds: await countForms(this.#options.store, this.#kinds),
       activeKey: record?.active,
@@ -109,10 +123,39 @@ export class Encryption {
   }
 
   /** A new data key; the leader writes everything anew and then drops the old one. Returns the key's id. @throws Error */
-  async rotate(): Promise<string> {
+  async rotate(warn?: (warning: string) => void): Promise<string> {
     if (!this.#options.mayWrite())
       throw new Error('a master of an earlier version is in the cluster, which cannot read what is encrypted');
-    return this.#ring.rotate();
+    const id = await this.#ring.rotate(await this.#options.askOthers?.(), warn);
+    const warning = this.exportWarning();
+    if (warning !== undefined) warn?.(warning);
+    return id;
+  }
+
+  /** The keys that this master would start with, the current one first. Undefined: its files cannot be read. */
+  wrappingKeyIds(): string[] | undefined {
+    try {
+      return readWrappingKeys(this.#options.keyFiles).opening.map(({ id }) => id);
+    } catch {
+      // The leader's loop and a rotation report the reason.
+      return undefined;
+    }
+  }
+
+  /** Records which wrapping keys the user has just exported. @throws Error */
+  async recordExport(keyIds: readonly string[]): Promise<void> {
+    if (keyIds.length === 0 || keyIds.length > maxExportedKeys || !keyIds.every((id) => /^[0-9a-f]{16}$/.test(id)))
+      throw new Error(`expected 1 to ${maxExportedKeys} IDs of wrapping keys`);
+    const { store, clock } = this.#options;
+    const value = encodeExportedKeys(keyIds, clock.nowMs());
+    await store.transact({ compare: [], success: [{ type: 'put', key: exportedKeysKey, value }] });
+  }
+
+  /** Why the exported keys would fail in a restore. `lastBackupAt` is the time of the newest scheduled backup. */
+  exportWarning(lastBackupAt?: string): string | undefined {
+    const { record } = this.#ring;
+    const item = this.#options.store.get(exportedKeysKey);
+    return record && exportWarning(record, item && decodeExportedKeys(item.value), lastBackupAt);
   }
 
   /** Resolves when what is stored can be read, as far as others have the keys and give them. */

@@ -10,9 +10,11 @@ import {
   decodeDataKeys,
   encodeDataKeys,
   openDataKey,
+  withFirstUse,
   withNewKey,
   withWrappings,
 } from './data-keys.ts';
+import { type OtherMaster, planRotation } from './plan-rotation.ts';
 import type { WrappingKeys } from './wrapping-keys.ts';
 
 export interface KeyRingOptions {
@@ -83,10 +85,19 @@ export class KeyRing {
     await this.change((record) => (record ? undefined : withNewKey(undefined, this.#wrapping.sealing, this.#now())));
   }
 
-  /** A new key writes from now on; the others can still be read. Returns its id. */
-  async rotate(): Promise<string> {
+  /** A new key writes from now on; the others can still be read. Returns its id. @throws Error */
+  async rotate(others: readonly OtherMaster[] = [], warn?: (warning: string) => void): Promise<string> {
     this.#readFiles();
-    const changed = await this.change((record) => withNewKey(record, this.#wrapping.sealing, this.#now()));
+    let warning: string | undefined;
+    const changed = await this.change((record) => {
+      const rotation = planRotation(record, this.#wrapping.sealing, others);
+      warning = rotation.warning;
+      const next = withNewKey(record, rotation.wrapping, this.#now());
+      // A key of the file that has not wrapped anything yet must not be added to the new data key later.
+      const unused = this.#wrapping.sealing.filter((key) => !rotation.wrapping.includes(key)).map(({ id }) => id);
+      return { ...next, retired: [...new Set([...(next.retired ?? []), ...unused])] };
+    });
+    if (warning !== undefined) warn?.(warning);
     return changed!.active;
   }
 
@@ -113,8 +124,9 @@ export class KeyRing {
   ): Promise<DataKeysRecord | undefined> {
     for (;;) {
       const guard = this.guard();
-      const planned = plan(this.#record);
-      if (!planned) return this.#record;
+      const next = plan(this.#record);
+      if (!next) return this.#record;
+      const planned = withFirstUse(this.#record, next, this.#now());
       const put = { type: 'put' as const, key: dataKeysKey, value: encodeDataKeys(planned) };
       const { succeeded } = await this.#options.store.transact({ compare: [guard], success: [put] }, { fenceTerm });
       if (succeeded) return planned;

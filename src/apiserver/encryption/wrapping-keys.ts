@@ -21,7 +21,7 @@ export interface WrappingKeyFiles {
 }
 
 export interface WrappingKeys {
-  /** New data keys are closed with each of these. */
+  /** The keys that may wrap data keys, the current one first. */
   readonly sealing: readonly WrappingKey[];
   /** All that can open one. */
   readonly opening: readonly WrappingKey[];

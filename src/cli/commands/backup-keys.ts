@@ -1,16 +1,47 @@
 /** `trimast backup keys FILE`: exports what a restore needs beside a backup. */
 import { writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { EncryptionService } from '../../gen/trimast/encryption/v1/encryption_pb.ts';
+import { syncPathSync } from '../../lib/fs/durable-file.ts';
+import { wrappingKeyIdsOf } from '../../server/offline/data-keys.ts';
 import { CliError } from '../cli-error.ts';
-import { type ClusterOptions, reachCluster } from '../reach/index.ts';
+import { callMaster } from '../reach/call-master.ts';
+import { type ClusterOptions, type ReachedCluster, reachCluster } from '../reach/index.ts';
 import { exportKeys, masterConfigOf } from '../recovery/keys-file.ts';
 
+const recordTimeoutMs = 10_000;
+
 export async function backupKeys(file: string, options: ClusterOptions): Promise<void> {
-  const { text, elsewhere } = exportKeys(masterConfigOf(reachCluster(options), 'backup keys'));
+  const reached = reachCluster(options);
+  const config = masterConfigOf(reached, 'backup keys');
+  const { text, elsewhere } = exportKeys(config);
+  const { serviceAccountKeyFile, apiServer } = config;
+  const keyIds = wrappingKeyIdsOf({ serviceAccountKeyFile, keyFile: apiServer?.encryption?.keyFile });
   for (const path of elsewhere) process.stderr.write(`Not included, so keep a copy of it too: ${path}\n`);
-  if (file === '-') return void process.stdout.write(text);
+  if (file === '-') process.stdout.write(text);
+  else writeKeysFile(file, text);
+  await recordExport(reached, keyIds);
+}
+
+/** The keys are often exported from a cluster that is down, so a failure does not fail the command. */
+async function recordExport(reached: ReachedCluster, wrappingKeyIds: string[]): Promise<void> {
+  const { recordKeysExport } = EncryptionService.method;
+  try {
+    await callMaster(reached, 'leader', (client) =>
+      client.unary(recordKeysExport, { wrappingKeyIds }, { deadline: Date.now() + recordTimeoutMs }),
+    );
+  } catch {
+    process.stderr.write(
+      'No master recorded this export, so "trimast status" cannot tell whether the file opens new backups.\n',
+    );
+  }
+}
+
+function writeKeysFile(file: string, text: string): void {
   try {
     // An existing file may hold the only keys of older backups.
     writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true });
+    syncPathSync(dirname(file));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'EEXIST')
       throw new CliError(`${file} exists and was left alone: choose another name, or remove it first`);
@@ -18,6 +49,6 @@ export async function backupKeys(file: string, options: ClusterOptions): Promise
   }
   process.stdout.write(
     `Wrote ${file}. Move it off this host: it grants full control of the cluster and decrypts every backup.\n` +
-      'Export it again after you rotate the CA, edit master.json or change the backup settings.\n',
+      'Export it again after you rotate the CA, change an encryption key, edit master.json or change the backup settings.\n',
   );
 }

@@ -14,16 +14,22 @@ export async function encryptionStatus(
     client.unary(getStatus, {}, { deadline: Date.now() + callTimeoutMs }),
   );
   process.stdout.write(options.output === 'json' ? statusAsJson(status) : statusAsText(status));
+  printWarnings(status.warnings);
 }
 
 export async function encryptionRotate(options: ClusterOptions): Promise<void> {
-  const { id } = await callMaster(reachCluster(options), 'leader', (client) =>
+  const { id, warnings } = await callMaster(reachCluster(options), 'leader', (client) =>
     client.unary(rotateDataKey, {}, { deadline: Date.now() + callTimeoutMs }),
   );
   process.stdout.write(
     `Data key ${id} writes from now on. Everything is encrypted anew in the background, and the old key goes ` +
       'when history does not need it any more (about 10 minutes): see "trimast encryption status".\n',
   );
+  printWarnings(warnings);
+}
+
+function printWarnings(warnings: readonly string[]): void {
+  for (const warning of warnings) process.stderr.write(`Warning: ${warning}.\n`);
 }
 
 function statusAsText({ enabled, kinds, dataKeys }: GetStatusResponse): string {

@@ -29,7 +29,11 @@ const services: Readonly<Record<string, Readonly<Record<string, AccessRule>>>> =
     Announce: 'master',
     Rejoin: 'master',
   },
-  'trimast.encryption.v1.EncryptionService': { GetStatus: 'administrator', RotateDataKey: 'administrator' },
+  'trimast.encryption.v1.EncryptionService': {
+    GetStatus: 'administrator',
+    RotateDataKey: 'administrator',
+    RecordKeysExport: 'administrator',
+  },
   'grpc.health.v1.Health': { Check: 'public', List: 'public', Watch: 'public' },
   'grpc.reflection.v1.ServerReflection': { ServerReflectionInfo: 'public' },
   'grpc.reflection.v1alpha.ServerReflection': { ServerReflectionInfo: 'public' },

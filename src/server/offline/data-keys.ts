@@ -109,3 +109,8 @@ function whatIsMissing(record: DataKeysRecord, looked: readonly string[]): strin
     ` for key ${[...new Set(record.keys.flatMap(({ sealed }) => Object.keys(sealed)))].join(' or ')}`
   );
 }
+
+/** The IDs of the wrapping keys in a master's files. @throws Error if a file cannot be used */
+export function wrappingKeyIdsOf(masters: WrappingKeyFiles): string[] {
+  return readWrappingKeys(masters).opening.map(({ id }) => id);
+}

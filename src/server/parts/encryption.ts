@@ -5,6 +5,7 @@ import { systemClock } from '../../lib/clock.ts';
 import type { ObjectStore } from '../../store/types.ts';
 import { levels } from '../cluster-version/levels.ts';
 import type { LeaderLoop } from '../leader-loops.ts';
+import { askStatus } from '../repair/ask-status.ts';
 import type { Consensus } from './consensus.ts';
 import type { Members } from './members.ts';
 import type { MasterContext, Part } from './part.ts';
@@ -22,7 +23,7 @@ export interface ReadableStore extends Part {
 export async function startEncryption(
   { config, logger, ending }: MasterContext,
   { store, raft }: Consensus,
-  { level }: Members,
+  { level, directory }: Members,
 ): Promise<ReadableStore> {
   const { keyFile, configurationFile } = config.apiServer?.encryption ?? {};
   // Once reached it stays, and every write asks.
@@ -41,6 +42,13 @@ export async function startEncryption(
     store,
     forgetLog,
     keyFiles: { serviceAccountKeyFile: config.serviceAccountKeyFile, keyFile },
+    askOthers: () =>
+      Promise.all(
+        directory.others().map(async (member) => ({
+          name: member.name,
+          keyIds: (await askStatus(config, member))?.wrappingKeyIds,
+        })),
+      ),
     configurationFile,
     mayWrite,
     clock: systemClock,

@@ -78,7 +78,7 @@ export interface Https extends Part {
 export async function startHttps(
   { config, settings, self, logger, ending }: MasterContext,
   { store, raft, lifelinePort }: Consensus,
-  { objects }: ReadableStore,
+  { objects, encryption }: ReadableStore,
   certificates: Certificates,
   { hashWatch, progress, leader, nextEpoch, directory, registry, membership, revocations, level }: Members,
   { api, gate, client, clientFor, agents, findNode, dial, connectService }: Api,
@@ -133,12 +133,14 @@ export async function startHttps(
     const problem = progress.problem() ?? leaderless() ?? raft.health().problem;
     const status = await masterStatus(self.name, raft, store, hashWatch.problems, problem, schedulerConfiguration);
     const proposedEpoch = nextEpoch?.proposed();
+    const keysWarning = status.role === 'leader' ? encryption.exportWarning(backups.status?.lastAt) : undefined;
     return {
       ...status,
       epoch: config.epoch ?? 1,
       ...(proposedEpoch !== undefined && { proposedEpoch }),
       machine: await machineUse(config.dataDir),
-      warnings: raft.health().warnings,
+      warnings: [...raft.health().warnings, ...(keysWarning === undefined ? [] : [keysWarning])],
+      wrappingKeyIds: encryption.wrappingKeyIds(),
       stateBytes: store.usage().bytes,
       leaders: leaders.read(),
       ...(backups.status && { backups: backups.status }),

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file trimast/encryption/v1/encryption.proto.
  */
 export const file_trimast_encryption_v1_encryption: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0cmltYXN0L2VuY3J5cHRpb24vdjEvZW5jcnlwdGlvbi5wcm90bxIVdHJpbWFzdC5lbmNyeXB0aW9uLnYxIhIKEEdldFN0YXR1c1JlcXVlc3QijQMKEUdldFN0YXR1c1Jlc3BvbnNlEg8KB2VuYWJsZWQYASABKAgSPAoFa2luZHMYAiADKAsyLS50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2UuS2luZBJDCglkYXRhX2tleXMYAyADKAsyMC50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2UuRGF0YUtleRqrAQoES2luZBIMCgRuYW1lGAEgASgJEg8KB29iamVjdHMYAiABKAQSRwoFZm9ybXMYAyADKAsyOC50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2UuS2luZC5Gb3Jtc0VudHJ5Eg0KBXN0YWxlGAQgASgEGiwKCkZvcm1zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ARo2CgdEYXRhS2V5EgoKAmlkGAEgASgJEg8KB21hZGVfYXQYAiABKAkSDgoGYWN0aXZlGAMgASgIIhYKFFJvdGF0ZURhdGFLZXlSZXF1ZXN0IiMKFVJvdGF0ZURhdGFLZXlSZXNwb25zZRIKCgJpZBgBIAEoCTLfAQoRRW5jcnlwdGlvblNlcnZpY2USXgoJR2V0U3RhdHVzEicudHJpbWFzdC5lbmNyeXB0aW9uLnYxLkdldFN0YXR1c1JlcXVlc3QaKC50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2USagoNUm90YXRlRGF0YUtleRIrLnRyaW1hc3QuZW5jcnlwdGlvbi52MS5Sb3RhdGVEYXRhS2V5UmVxdWVzdBosLnRyaW1hc3QuZW5jcnlwdGlvbi52MS5Sb3RhdGVEYXRhS2V5UmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("CiZ0cmltYXN0L2VuY3J5cHRpb24vdjEvZW5jcnlwdGlvbi5wcm90bxIVdHJpbWFzdC5lbmNyeXB0aW9uLnYxIhIKEEdldFN0YXR1c1JlcXVlc3QinwMKEUdldFN0YXR1c1Jlc3BvbnNlEg8KB2VuYWJsZWQYASABKAgSPAoFa2luZHMYAiADKAsyLS50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2UuS2luZBJDCglkYXRhX2tleXMYAyADKAsyMC50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2UuRGF0YUtleRIQCgh3YXJuaW5ncxgEIAMoCRqrAQoES2luZBIMCgRuYW1lGAEgASgJEg8KB29iamVjdHMYAiABKAQSRwoFZm9ybXMYAyADKAsyOC50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2UuS2luZC5Gb3Jtc0VudHJ5Eg0KBXN0YWxlGAQgASgEGiwKCkZvcm1zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ARo2CgdEYXRhS2V5EgoKAmlkGAEgASgJEg8KB21hZGVfYXQYAiABKAkSDgoGYWN0aXZlGAMgASgIIhYKFFJvdGF0ZURhdGFLZXlSZXF1ZXN0IjUKFVJvdGF0ZURhdGFLZXlSZXNwb25zZRIKCgJpZBgBIAEoCRIQCgh3YXJuaW5ncxgCIAMoCSIzChdSZWNvcmRLZXlzRXhwb3J0UmVxdWVzdBIYChB3cmFwcGluZ19rZXlfaWRzGAEgAygJIhoKGFJlY29yZEtleXNFeHBvcnRSZXNwb25zZTLUAgoRRW5jcnlwdGlvblNlcnZpY2USXgoJR2V0U3RhdHVzEicudHJpbWFzdC5lbmNyeXB0aW9uLnYxLkdldFN0YXR1c1JlcXVlc3QaKC50cmltYXN0LmVuY3J5cHRpb24udjEuR2V0U3RhdHVzUmVzcG9uc2USagoNUm90YXRlRGF0YUtleRIrLnRyaW1hc3QuZW5jcnlwdGlvbi52MS5Sb3RhdGVEYXRhS2V5UmVxdWVzdBosLnRyaW1hc3QuZW5jcnlwdGlvbi52MS5Sb3RhdGVEYXRhS2V5UmVzcG9uc2UScwoQUmVjb3JkS2V5c0V4cG9ydBIuLnRyaW1hc3QuZW5jcnlwdGlvbi52MS5SZWNvcmRLZXlzRXhwb3J0UmVxdWVzdBovLnRyaW1hc3QuZW5jcnlwdGlvbi52MS5SZWNvcmRLZXlzRXhwb3J0UmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * @generated from message trimast.encryption.v1.GetStatusRequest
@@ -45,6 +45,13 @@ export type GetStatusResponse = Message<"trimast.encryption.v1.GetStatusResponse
    * @generated from field: repeated trimast.encryption.v1.GetStatusResponse.DataKey data_keys = 3;
    */
   dataKeys: GetStatusResponse_DataKey[];
+
+  /**
+   * An unfinished key change, or an outdated keys file.
+   *
+   * @generated from field: repeated string warnings = 4;
+   */
+  warnings: string[];
 };
 
 /**
@@ -144,6 +151,13 @@ export type RotateDataKeyResponse = Message<"trimast.encryption.v1.RotateDataKey
    * @generated from field: string id = 1;
    */
   id: string;
+
+  /**
+   * Why an older key still opens the new data key, or that the exported keys do not.
+   *
+   * @generated from field: repeated string warnings = 2;
+   */
+  warnings: string[];
 };
 
 /**
@@ -152,6 +166,36 @@ export type RotateDataKeyResponse = Message<"trimast.encryption.v1.RotateDataKey
  */
 export const RotateDataKeyResponseSchema: GenMessage<RotateDataKeyResponse> = /*@__PURE__*/
   messageDesc(file_trimast_encryption_v1_encryption, 3);
+
+/**
+ * @generated from message trimast.encryption.v1.RecordKeysExportRequest
+ */
+export type RecordKeysExportRequest = Message<"trimast.encryption.v1.RecordKeysExportRequest"> & {
+  /**
+   * @generated from field: repeated string wrapping_key_ids = 1;
+   */
+  wrappingKeyIds: string[];
+};
+
+/**
+ * Describes the message trimast.encryption.v1.RecordKeysExportRequest.
+ * Use `create(RecordKeysExportRequestSchema)` to create a new message.
+ */
+export const RecordKeysExportRequestSchema: GenMessage<RecordKeysExportRequest> = /*@__PURE__*/
+  messageDesc(file_trimast_encryption_v1_encryption, 4);
+
+/**
+ * @generated from message trimast.encryption.v1.RecordKeysExportResponse
+ */
+export type RecordKeysExportResponse = Message<"trimast.encryption.v1.RecordKeysExportResponse"> & {
+};
+
+/**
+ * Describes the message trimast.encryption.v1.RecordKeysExportResponse.
+ * Use `create(RecordKeysExportResponseSchema)` to create a new message.
+ */
+export const RecordKeysExportResponseSchema: GenMessage<RecordKeysExportResponse> = /*@__PURE__*/
+  messageDesc(file_trimast_encryption_v1_encryption, 5);
 
 /**
  * How objects are encrypted where they are stored. On the gRPC port of every master, for administrators (`system:masters`).
@@ -178,6 +222,16 @@ export const EncryptionService: GenService<{
     methodKind: "unary";
     input: typeof RotateDataKeyRequestSchema;
     output: typeof RotateDataKeyResponseSchema;
+  },
+  /**
+   * Records which wrapping keys were exported, so that the cluster can warn when they no longer open its backups.
+   *
+   * @generated from rpc trimast.encryption.v1.EncryptionService.RecordKeysExport
+   */
+  recordKeysExport: {
+    methodKind: "unary";
+    input: typeof RecordKeysExportRequestSchema;
+    output: typeof RecordKeysExportResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_trimast_encryption_v1_encryption, 0);

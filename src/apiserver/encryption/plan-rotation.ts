@@ -1,0 +1,51 @@
+/**
+ * Chooses the wrapping keys of a new data key. Whoever holds a key that has ever wrapped a data key can read every
+ * backup that uses that data key, so an old key must never wrap the new one. It may be left out only when every master
+ * is known to have its replacement. Pure.
+ */
+import { type DataKeysRecord, withoutRetired } from './data-keys.ts';
+import type { WrappingKey } from './wrapping-keys.ts';
+
+export interface OtherMaster {
+  readonly name: string;
+  /** The IDs of its wrapping keys, in the order of its files. Undefined: it does not answer, or is too old to say. */
+  readonly keyIds: readonly string[] | undefined;
+}
+
+export interface Rotation {
+  readonly wrapping: readonly WrappingKey[];
+  /** Why more keys than the first are used. */
+  readonly warning?: string;
+}
+
+/** `sealing` is what this master's file holds. @throws Error if another master could not open the new data key */
+export function planRotation(
+  record: DataKeysRecord | undefined,
+  sealing: readonly WrappingKey[],
+  others: readonly OtherMaster[],
+): Rotation {
+  const first = sealing[0]!;
+  const lagging = others.filter(({ keyIds }) => keyIds?.[0] !== first.id);
+  if (lagging.length === 0) return { wrapping: [first] };
+  const wrapping = withoutRetired(record, sealing);
+  const lockedOut = lagging.find(({ keyIds }) => keyIds && !wrapping.some(({ id }) => keyIds.includes(id)));
+  if (lockedOut)
+    throw new Error(
+      `nothing was changed: ${lockedOut.name} could not read Secrets afterwards, because it has none of the keys ` +
+        `in use in ${first.file}. Put the same keys on every master, the new one first`,
+    );
+  if (wrapping.length === 1) return { wrapping };
+  const reasons = lagging.map(({ name, keyIds }) =>
+    keyIds ? `${name} does not have the new key first` : `${name} does not answer or needs an upgrade`,
+  );
+  const warning = `an older key still opens new backups, because ${reasons.join(', and ')}. Fix that, and rotate again`;
+  return { wrapping, warning };
+}
+
+/** Reports a key change that has not been finished by a rotation. */
+export function olderKeyWarning(record: DataKeysRecord, firstId: string): string | undefined {
+  const active = record.keys.find(({ id }) => id === record.active);
+  const others = Object.keys(active?.sealed ?? {}).filter((id) => id !== firstId);
+  if (others.length === 0) return undefined;
+  return `another key than the current one opens new backups (${others.join(', ')}). To end that, run "trimast encryption rotate"`;
+}
