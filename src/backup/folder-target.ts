@@ -1,7 +1,8 @@
 /** Backups in a folder: written as `NAME.tmp`, synced, then renamed. Only their owner may read them: they hold every Secret. */
 import { createReadStream } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
+import { open, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { makeDirectory, renameDurably } from '../lib/fs/durable-file.ts';
 import { BackupError } from './backup-error.ts';
 import type { BackupTarget, StoredBackup } from './target.ts';
 
@@ -18,7 +19,7 @@ export class FolderTarget implements BackupTarget {
   }
 
   async write(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-    await mkdir(this.#dir, { recursive: true, mode: 0o700 }).catch(unavailable(this.#dir));
+    await makeDirectory(this.#dir).catch(unavailable(this.#dir));
     await this.#removeAbandoned().catch(unavailable(this.#dir));
     const path = join(this.#dir, name);
     const temporary = `${path}.${process.pid}.tmp`;
@@ -32,9 +33,7 @@ export class FolderTarget implements BackupTarget {
       } finally {
         await file.close();
       }
-      await rename(temporary, path);
-      const folder = await open(this.#dir, 'r');
-      await folder.sync().finally(() => folder.close());
+      await renameDurably(temporary, path);
     } catch (error) {
       await rm(temporary, { force: true });
       if (error instanceof Error && 'syscall' in error) return unavailable(this.#dir)(error);

@@ -2,7 +2,7 @@
  * What a cluster needs beside its state to be the same one again: the configuration that its masters share, and the files that it names, which are the CA, the
  * key of service-account tokens and all others. It is JSON. `backup keys` exports it, and `backup create --with-keys` writes it beside the backup as `NAME.keys`.
  */
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import {
   BackupError,
@@ -11,6 +11,7 @@ import {
   parseBackupName,
   type S3Access,
 } from '../../backup/index.ts';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { sharedConfiguration } from '../../server/join/shared-configuration.ts';
@@ -119,7 +120,7 @@ export function placeKeys(folder: string, { files }: KeysFile): void {
     if (!file.startsWith(`${folder}/`))
       throw new CliError(`the file of keys names ${file}, which is outside of ${folder}`);
     if (existsSync(file)) continue;
-    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    makeDirectorySync(dirname(file));
     writeAtomically(file, Buffer.from(content, 'base64').toString('utf8'), file.endsWith('.crt') ? 0o644 : 0o600);
   }
 }
