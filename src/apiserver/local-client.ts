@@ -119,7 +119,8 @@ class LocalClient implements ApiClient {
   ): AsyncIterable<WatchEvent<T>> {
     const { namespace, signal, labelSelector, fieldSelector, resourceVersion, bookmarkIntervalMs } = options;
     const selection = { labelSelector, fieldSelector, resourceVersion };
-    const request = { ...selection, allowWatchBookmarks: true, bookmarkIntervalMs, isInformer: !!options.cached };
+    const bookmarks = { allowWatchBookmarks: true, bookmarkIntervalMs, offerBookmarks: options.offerBookmarks };
+    const request = { ...selection, ...bookmarks, isInformer: !!options.cached };
     const stream = await this.#api.watch({ ...this.#context, signal }, { resource, namespace }, request);
     const { definition } = stream;
     const slices = new Slices({ isBacklog: true });

@@ -11,6 +11,7 @@ import { Slices } from '../lib/async/time-slices.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { backoffMs, delay } from './backoff.ts';
+import { CacheProgress, type CacheState } from './cache-progress.ts';
 import { type Indexer, keyOf, ObjectCache } from './object-cache.ts';
 import { handlersLoop, LoopGuard, type ObjectGuard } from './object-guard.ts';
 import { Replay } from './replay.ts';
@@ -46,7 +47,10 @@ export interface InformerOptions<T> {
   readonly known?: (() => readonly T[]) | undefined;
   /** How far {@link Informer.revision} may fall behind when nothing changes; see {@link ListOptions}. */
   readonly bookmarkIntervalMs?: number | undefined;
-  /** The client honours `bookmarkIntervalMs`, so {@link Informer.refresh} can wait for the watch instead of listing. */
+  /**
+   * The client honours `bookmarkIntervalMs` and `offerBookmarks`, so {@link Informer.refresh} can wait for the watch
+   * instead of listing, and {@link Informer.reach} can confirm a revision.
+   */
   readonly hasBookmarksOnDemand?: boolean | undefined;
   /** Of an object that it holds, handlers see only the deletion, or its latest state when it is released. */
   readonly guard?: ObjectGuard | undefined;
@@ -59,6 +63,7 @@ export class Informer<T extends TypedObject> {
   readonly #options: InformerOptions<T>;
   readonly #clock: Clock;
   readonly #cache: ObjectCache<T>;
+  readonly #progress: CacheProgress;
   readonly #handlers: InformerHandler<T>[] = [];
   #runningReplay: Replay<InformerHandler<T>> | undefined;
   #lastReplay: Promise<void> | undefined;
@@ -84,6 +89,7 @@ export class Informer<T extends TypedObject> {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.#cache = new ObjectCache<T>(options.indexers);
+    this.#progress = new CacheProgress(this.#clock, options.hasBookmarksOnDemand ?? false);
   }
 
   /** True once the first list is in the cache, or the next one after {@link refresh}; false when the signal aborted before. */
@@ -98,6 +104,11 @@ export class Informer<T extends TypedObject> {
   /** The cache holds every change up to here. 0 before the first list. */
   get revision(): number {
     return this.#revision;
+  }
+
+  /** Waits until the cache has every change up to a revision, also of another resource, or until it cannot get there. */
+  reach(revision: number): Promise<CacheState> {
+    return this.#progress.reach(revision);
   }
 
   /** By `namespace/name`, or `name`. */
@@ -202,6 +213,7 @@ export class Informer<T extends TypedObject> {
     const onAbort = () => {
       this.#hasEnded = true;
       this.#synced.resolve(false);
+      this.#progress.failed();
       this.#round.abort();
     };
     signal.addEventListener('abort', onAbort, { once: true });
@@ -224,6 +236,7 @@ export class Informer<T extends TypedObject> {
           if (!this.#hasSynced) this.#options.logger.warn(details, 'cannot list an optional resource, assuming none');
           this.#hasSynced = true;
           this.#synced.resolve(true);
+          this.#progress.confirmed(Number.POSITIVE_INFINITY);
           await delay(this.#clock, absentRetryMs, round);
           continue;
         }
@@ -235,6 +248,7 @@ export class Informer<T extends TypedObject> {
             continue;
           }
         }
+        this.#progress.failed();
         this.#options.logger.warn(
           { resource: this.resource.resource, error: String(error) },
           'list-watch failed, will retry',
@@ -290,6 +304,7 @@ export class Informer<T extends TypedObject> {
     this.#trustsCache = false;
     this.#hasSynced = true;
     this.#synced.resolve(true);
+    this.#progress.confirmed(this.#revision);
   }
 
   async #replace(items: readonly T[], signal: AbortSignal): Promise<void> {
@@ -314,12 +329,15 @@ export class Informer<T extends TypedObject> {
       resourceVersion: this.#resourceVersion,
       cached,
       bookmarkIntervalMs,
+      offerBookmarks: (sendBookmark: () => void) => signal.aborted || this.#progress.watching(sendBookmark),
       signal,
     };
+    this.#progress.watching();
     for await (const event of client.watch<T>(this.resource, options)) {
       if (signal.aborted) return false;
       if (event.type === 'ERROR') throw ApiError.fromStatus(event.object);
       this.#reached(event.object.metadata?.resourceVersion ?? this.#resourceVersion);
+      if (event.type === 'BOOKMARK') this.#progress.confirmed(this.#revision);
       // Only at a bookmark: several events can have one revision.
       if (event.type === 'BOOKMARK' && untilRevision !== undefined && this.#revision >= untilRevision) return true;
       if (event.type === 'BOOKMARK') continue;

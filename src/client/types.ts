@@ -46,6 +46,8 @@ export interface ListOptions {
   readonly cached?: ((key: string) => TypedObject | undefined) | undefined;
   /** Of a watch within a master: how often it says up to where it has told everything; default once a minute. */
   readonly bookmarkIntervalMs?: number | undefined;
+  /** Of a watch within a master: once it is open, this receives a function that queues a bookmark at once. */
+  readonly offerBookmarks?: ((sendBookmark: () => void) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -27,6 +27,8 @@ export interface WatchRequest extends SelectorOptions {
   readonly allowWatchBookmarks?: boolean | undefined;
   /** Absent: {@link defaultBookmarkMs}. */
   readonly bookmarkIntervalMs?: number | undefined;
+  /** Receives a function that queues a bookmark at once. Only for consumers in this process. */
+  readonly offerBookmarks?: ((sendBookmark: () => void) => void) | undefined;
   /** The consumer is an informer in this process, which is never blocked, only behind. */
   readonly isInformer?: boolean | undefined;
   /** Absent or 0: {@link defaultWatchSeconds}, or up to twice that. */
@@ -218,6 +220,7 @@ function startTimers(core: ApiCore, request: WatchRequest, queue: WatchQueue, ne
     // Not the store's revision: a watch that begins in the past, or whose replica was given a snapshot, has yet to be told of what lies between.
     queue.push([{ type: 'BOOKMARK', revision: nextRevision() - 1, initialEventsEnd: false }]);
   };
+  request.offerBookmarks?.(bookmark);
   const repeat = (): void => {
     bookmark();
     cancelBookmark = core.clock.setTimer(bookmarkIntervalMs, repeat);

@@ -1,35 +1,35 @@
 /**
  * Deletes what has lost its owners, and carries out foreground and orphaning deletion.
  *
- * An owner counts as absent only when the API says so (by name, with another uid or none): caches of different resources are not at the same
- * revision. Every write is guarded by uid and resourceVersion.
+ * Both follow `runtime/evidence.ts`. An owner is absent only when the API server says so for its full identity, and a
+ * finalizer is removed only when every resource was searched for dependents as of the deletion. Every write is guarded
+ * by uid and resourceVersion.
  */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
+import type { EventRecorder } from '../../client/events.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { LoopGuard } from '../../client/object-guard.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 import type { ControllerContext } from '../runtime/context.ts';
-import type { CustomResources } from '../shared/custom-resources.ts';
+import { awaitCaches, type Identity, readExactly } from '../runtime/evidence.ts';
+import { type CustomResources, customResourceDefinitions } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { inBursts } from '../workloads/burst.ts';
+import { findDependents } from './dependents.ts';
 import { type GraphNode, ObjectGraph } from './object-graph.ts';
-import {
-  foregroundFinalizer,
-  type GarbageAction,
-  hasCollectorFinalizer,
-  type OwnerState,
-  planGarbage,
-} from './plan.ts';
+import { type GarbageAction, hasCollectorFinalizer, isWaiting, type OwnerState, planGarbage } from './plan.ts';
 
 const workers = 32;
-/** Owners known to be absent: a uid never comes back. The oldest is forgotten first. */
+/** Owners known to be absent, by full identity: such an object never comes back. The oldest is forgotten first. */
 const maxAbsentOwners = 5_000;
+/** How often an owner is checked whose dependents are in no working cache. */
+const uncachedRetryMs = 5_000;
 
 export class GarbageCollector {
   readonly #context: ControllerContext;
@@ -38,36 +38,37 @@ export class GarbageCollector {
   readonly #queue: WorkQueue;
   readonly #guards = new WeakMap<DeletableResource, LoopGuard>();
   readonly #absent = new Set<string>();
-
+  readonly #recorder: EventRecorder;
   readonly #custom: CustomResources | undefined;
 
   constructor(context: ControllerContext, resources: readonly DeletableResource[], custom?: CustomResources) {
     this.#context = context;
     this.#custom = custom;
+    this.#recorder = context.recorderFor('garbage-collector-controller');
     this.#graph = new ObjectGraph(context, resources);
     this.#queue = new WorkQueue({ clock: context.clock });
   }
 
   async run(): Promise<void> {
     const { signal, logger } = this.#context;
-    // Before everything is there, every owner looks absent.
-    await this.#graph.synced();
-    for (const informer of this.#graph.informers.values()) this.#follow(informer);
+    // Before the caches are filled, every owner would have to be read from the API server.
+    await this.#graph.settled();
+    for (const [resource, informer] of this.#graph.informers) this.#follow(resource, informer);
     await this.#custom?.synced;
     this.#custom?.addHandler({
-      add: (resource) => this.#follow(this.#graph.add(resource, true)),
+      add: (resource) => this.#follow(resource, this.#graph.add(resource, true)),
       remove: (resource, deleted) => {
         // A definition goes after its objects: nobody can be asked for them any more.
         const known = this.#graph.remove(resource);
         if (!deleted) return;
-        for (const { metadata } of known) this.#noteAbsent(metadata!.uid!);
+        for (const object of known) this.#noteAbsent(resource, object.metadata as Identity);
         for (const object of known) this.#deleted(object);
       },
     });
     await runWorkers(this.#queue, workers, (uid) => this.reconcile(uid), signal, logger);
   }
 
-  #follow(informer: Informer<TypedObject>): void {
+  #follow(resource: DeletableResource, informer: Informer<TypedObject>): void {
     void informer.attach({
       add: (object) => this.#changed(object),
       update: (object, old) => {
@@ -77,7 +78,7 @@ export class GarbageCollector {
         this.#changed(object);
       },
       delete: (object) => {
-        this.#noteAbsent(object.metadata!.uid!);
+        this.#noteAbsent(resource, object.metadata as Identity);
         this.#deleted(object);
       },
     });
@@ -87,7 +88,7 @@ export class GarbageCollector {
     const { uid, namespace, ownerReferences = [] } = object.metadata!;
     // Most have owners that are well. When one of those goes, or begins to, its dependents are looked at.
     const isInDoubt = (reference: OwnerReference) => {
-      const owner = this.#absent.has(reference.uid) ? undefined : this.#graph.owner(reference, namespace);
+      const owner = this.#graph.owner(reference, namespace);
       return !owner || isDeleting(owner);
     };
     if (isDeleting(object) ? hasCollectorFinalizer(object) : ownerReferences.some(isInDoubt)) this.#queue.add(uid!);
@@ -119,61 +120,95 @@ export class GarbageCollector {
     return guard.skips(object, uid) ? undefined : guard.run(object, () => this.#collect(uid, node));
   }
 
-  async #collect(uid: string, node: GraphNode): Promise<undefined> {
-    const { metadata } = node.object;
-    const owners = isDeleting(node.object)
-      ? []
-      : await Promise.all(
-          (metadata?.ownerReferences ?? []).map(async (reference) => ({
-            reference,
-            state: await this.#stateOf(reference, metadata?.namespace),
-          })),
-        );
-    const dependents = this.#graph.dependents(uid).map(({ object }) => object);
-    await this.#execute(node, planGarbage({ object: node.object, owners, dependents }));
+  async #collect(uid: string, node: GraphNode): Promise<ReconcileResult | undefined> {
+    const { object } = node;
+    if (isDeleting(object)) return hasCollectorFinalizer(object) ? this.#finalize(node) : undefined;
+    const owners = await Promise.all(
+      (object.metadata?.ownerReferences ?? []).map(async (reference) => ({
+        reference,
+        state: await this.#stateOf(reference, object),
+      })),
+    );
+    const dependents = this.#graph.dependents(uid);
+    const action = planGarbage({ object, owners, dependents: dependents.map((dependent) => dependent.object) });
+    await this.#execute(node, action, dependents);
     return undefined;
   }
 
-  async #stateOf(reference: OwnerReference, namespace: string | undefined): Promise<OwnerState> {
-    if (this.#absent.has(reference.uid)) return 'absent';
+  /** Carries out a foreground or orphaning deletion. */
+  async #finalize(node: GraphNode): Promise<ReconcileResult | undefined> {
+    const { client, informers } = this.#context;
+    const { object } = node;
+    // The graph has a cache for a custom resource as soon as its definition is in this one.
+    if (this.#custom)
+      await awaitCaches([informers.of(customResourceDefinitions)], object).catch((error: Error) =>
+        this.#refuse(object, [error.message]),
+      );
+    const { found, hasUncached, unreadable } = await findDependents(client, this.#graph, object);
+    const action = planGarbage({ object, owners: [], dependents: found.map((dependent) => dependent.object) });
+    if (action.type === 'remove-finalizer' && unreadable.length > 0) this.#refuse(object, unreadable);
+    await this.#execute(node, action, found);
+    return hasUncached ? { requeueAfterMs: uncachedRetryMs } : undefined;
+  }
+
+  /** Throws, so that the queue tries again with its backoff. */
+  #refuse(owner: TypedObject, unreadable: readonly string[]): never {
+    const message =
+      'The deletion waits, because dependents may exist among resources that cannot be read. ' +
+      `Repair these, or remove the finalizer: ${unreadable.join(', ')}`;
+    if (!this.#context.signal.aborted) this.#recorder.record(owner, 'Warning', 'DeletionWaiting', message);
+    throw new Error(message);
+  }
+
+  async #stateOf(reference: OwnerReference, dependent: TypedObject): Promise<OwnerState> {
+    const { name, uid, kind, apiVersion } = reference;
     const resource = this.#graph.resourceOf(reference);
+    const namespace = dependent.metadata?.namespace;
+    // The kind of an owner whose definition was deleted is no longer known.
+    const isAbsent = (scope: string | undefined) =>
+      this.#absent.has(absenceKey({ group: groupOf(apiVersion), kind }, { namespace: scope, name, uid }));
+    if (isAbsent(namespace) || isAbsent(undefined)) return 'absent';
     if (!resource) return 'unknown';
-    const owner =
-      this.#graph.owner(reference, namespace) ??
-      (await this.#fetch(resource, reference, resource.namespaced ? namespace : undefined));
+    if (resource.namespaced && namespace === undefined) {
+      const message = `A cluster-scoped object cannot be owned by the namespaced ${kind} "${name}", and is not collected`;
+      this.#recorder.record(dependent, 'Warning', 'OwnerRefInvalidNamespace', message);
+      return 'unknown';
+    }
+    const identity = { namespace: resource.namespaced ? namespace : undefined, name, uid };
+    const owner = this.#graph.owner(reference, namespace) ?? (await this.#fetch(resource, apiVersion, identity));
     if (typeof owner === 'string') return owner;
-    return isDeleting(owner) && owner.metadata?.finalizers?.includes(foregroundFinalizer) ? 'waiting' : 'solid';
+    return isWaiting(owner) ? 'waiting' : 'solid';
   }
 
   async #fetch(
     resource: DeletableResource,
-    reference: OwnerReference,
-    namespace: string | undefined,
+    apiVersion: string,
+    identity: Identity,
   ): Promise<TypedObject | 'absent' | 'unknown'> {
     // In the version that the reference names: one that is not served proves nothing, and keeps the dependent.
-    const version = reference.apiVersion.slice(reference.apiVersion.indexOf('/') + 1);
+    const version = apiVersion.slice(apiVersion.indexOf('/') + 1);
     if (!/^[a-z0-9-]+$/.test(version)) return 'unknown';
     try {
-      const owner = await this.#context.client.get({ ...resource, version }, { namespace, name: reference.name });
-      if (owner.metadata?.uid === reference.uid) return owner;
+      const owner = await readExactly(this.#context.client, { ...resource, version }, identity);
+      if (owner) return owner;
     } catch (error) {
-      if (!isReason(error, 'NotFound')) throw error;
-      // The kind may be gone for now, and the owner still be there.
-      if ((error as ApiError).details?.name !== reference.name) {
-        if (version === resource.version) throw error;
-        return 'unknown';
-      }
+      if (isReason(error, 'NotFound') && version !== resource.version) return 'unknown';
+      throw error;
     }
-    this.#noteAbsent(reference.uid);
+    this.#noteAbsent(resource, identity);
     return 'absent';
   }
 
-  #noteAbsent(uid: string): void {
-    this.#absent.add(uid);
+  #noteAbsent(resource: DeletableResource, identity: Identity): void {
+    this.#absent.add(absenceKey(resource, identity));
     evictOldest(this.#absent, maxAbsentOwners);
   }
 
-  async #execute({ resource, object }: GraphNode, action: GarbageAction): Promise<void> {
+  async #execute(
+    { resource, object }: GraphNode,
+    action: GarbageAction,
+    dependents: readonly GraphNode[],
+  ): Promise<void> {
     switch (action.type) {
       case 'none':
         return;
@@ -196,9 +231,7 @@ export class GarbageCollector {
         return;
       case 'orphan-dependents': {
         const { uid } = object.metadata!;
-        await inBursts(this.#graph.dependents(uid!), (dependent) =>
-          this.#dropOwners(dependent.resource, dependent.object, [uid!]),
-        );
+        await inBursts(dependents, (dependent) => this.#dropOwners(dependent.resource, dependent.object, [uid!]));
         return;
       }
     }
@@ -232,6 +265,14 @@ export class GarbageCollector {
       if (!(error instanceof ApiError && error.reason === 'NotFound')) throw error;
     }
   }
+}
+
+function absenceKey({ group, kind }: { group: string; kind: string }, { namespace = '', name, uid }: Identity): string {
+  return [group, kind, namespace, name, uid].join('\0');
+}
+
+function groupOf(apiVersion: string): string {
+  return apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
 }
 
 /** Whether both belong to the same owners, and go as far. */

@@ -64,6 +64,11 @@ export class ObjectGraph {
     await Promise.all([...this.#informers.values()].map((informer) => informer.synced));
   }
 
+  /** Like {@link synced}, but does not wait for caches that cannot be filled. */
+  async settled(): Promise<void> {
+    await Promise.all([...this.#informers.values()].map((informer) => informer.reach(0)));
+  }
+
   /** What a reference means by its group and kind, in the version that is watched; undefined for kinds that are not watched. */
   resourceOf(reference: OwnerReference): DeletableResource | undefined {
     const group = reference.apiVersion.slice(0, Math.max(0, reference.apiVersion.indexOf('/')));

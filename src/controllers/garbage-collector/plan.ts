@@ -67,8 +67,10 @@ export function planGarbage({ object, owners, dependents }: GarbageObservation):
   return { type: 'delete', propagationPolicy };
 }
 
-function isWaiting(object: TypedObject): boolean {
-  return isDeleting(object) && (object.metadata?.finalizers ?? []).includes(foregroundFinalizer);
+/** Whether it is being deleted in the foreground. With both finalizers it orphans its dependents, so it waits for none. */
+export function isWaiting(object: TypedObject): boolean {
+  const finalizers = object.metadata?.finalizers ?? [];
+  return isDeleting(object) && finalizers.includes(foregroundFinalizer) && !finalizers.includes(orphanFinalizer);
 }
 
 function blocks(dependent: TypedObject, owner: TypedObject): boolean {
