@@ -3,6 +3,7 @@
  *
  * A node of which no master has heard for the grace period: conditions Unknown, taints, its pods not ready at once, and deleted when
  * they tolerate it no longer. They stay Terminating until the node is back to stop them; their replacements do not wait.
+ * Tolerations count only time in which eviction was possible: see `eviction-gate.ts`.
  */
 
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
@@ -11,18 +12,23 @@ import { keyOf } from '../../client/object-cache.ts';
 import type { ReconcileResult } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { FailureBackoff } from '../workloads/failure-backoff.ts';
+import { type EvictionPace, readinessOf } from './disruption.ts';
+import { EvictionGate, slowedIntervalMs } from './eviction-gate.ts';
 import { Liveness } from './liveness.ts';
-import { lacksAddress, type NodePlan, planNode, planPods } from './plan.ts';
+import { isAnyPodAwaited, isSameVerdict, type NodePlan, planNode, planPods } from './plan.ts';
 import { type LastSeen, Rounds } from './rounds.ts';
+import { timersAnnotation } from './taint-timers.ts';
+import { evictsPods } from './taints.ts';
 
 export interface NodeLifecycleOptions {
   readonly lastSeen: LastSeen;
   /** Default 10,000. */
   readonly graceMs?: number | undefined;
-  /** Pods leave after this time at the latest, whatever they tolerate for a while. Absent: as they tolerate (300 s by default). */
+  /** Replaces the default toleration of unhealthy nodes (300 s), and limits other timed ones. Absent: as pods tolerate. */
   readonly evictionMs?: number | undefined;
 }
 
@@ -38,9 +44,19 @@ const evictedByTaint = {
   message: 'Taint manager: deleting due to NoExecute taint',
 } as const;
 
-const readiness = ({ status }: Node) => status?.conditions?.find(({ type }) => type === 'Ready')?.status;
-const isReady = (node: Node) => readiness(node) === 'True';
-const evictsPods = ({ spec }: Node) => spec?.taints?.some(({ effect }) => effect === 'NoExecute') ?? false;
+const paceEvents = {
+  paused: {
+    reason: 'EvictionsPaused',
+    message:
+      'Pods are not evicted from this node while most nodes are unhealthy. Their tolerations restart afterwards.',
+  },
+  slowed: {
+    reason: 'EvictionsSlowed',
+    message: `Most nodes are unhealthy, so pods are evicted from only one node every ${slowedIntervalMs / 1000} s.`,
+  },
+} as const;
+
+const isReady = (node: Node) => readinessOf(node) === 'True';
 
 export function nodeLifecycleController(
   context: ControllerContext,
@@ -53,6 +69,9 @@ export function nodeLifecycleController(
     component: 'node-controller',
   });
   const liveness = new Liveness(graceMs);
+  const gate = new EvictionGate(liveness);
+  /** Of nodes whose evictions are held back: the pace that their last event reported. */
+  const reportedPaces = new Map<string, EvictionPace>();
   const refusals = new FailureBackoff(refusedBaseMs, refusedMaxMs);
   /** By name, so that a round reads no object of a healthy node. */
   const names = new Set<string>();
@@ -70,18 +89,26 @@ export function nodeLifecycleController(
     graceMs,
     liveness,
     nodes: () => [...names],
-    onAnswered: (asked) => loop.wake(asked.filter(isChanging)),
+    onAnswered: (asked) => {
+      const isConfirmed =
+        !liveness.isGraceExtended() && asked.some((name) => !notReady.has(name) && liveness.isHeard(name));
+      const nowMs = clock.monotonicMs();
+      loop.wake(gate.round(isConfirmed, nowMs).filter((name) => refusals.remainingMs(name, nowMs) <= 0));
+      loop.wake(asked.filter(isChanging));
+    },
   });
   /** When nodes that came back just now will have reported what happened while they were away. */
   const caughtUpMs = new Map<string, number>();
   loop.watches<Node>(resources.nodes, ({ object, old, isGone }) => {
     const name = keyOf(object);
+    gate.update(name, isGone ? undefined : object);
     if (isGone || isReady(object)) notReady.delete(name);
     else notReady.add(name);
     if (isGone) {
       names.delete(name);
       rounds.forget(name);
       caughtUpMs.delete(name);
+      reportedPaces.delete(name);
       return [];
     }
     names.add(name);
@@ -110,11 +137,15 @@ export function nodeLifecycleController(
     }
     if (!wanted.conditions && !wanted.taints) return movePods(node, nowMs);
     // The cache shows the node as it is then, and wakes it for its pods.
-    await write(node, wanted).catch((error: unknown) => {
+    await noteRefusal(node, write(node, wanted));
+    return undefined;
+  }
+
+  function noteRefusal(node: Node, writing: Promise<unknown>): Promise<unknown> {
+    return writing.catch((error: unknown) => {
       refusals.failed(keyOf(node), clock.monotonicMs());
       throw error;
     });
-    return undefined;
   }
 
   async function write(node: Node, { conditions, taints, isLost }: NodePlan): Promise<void> {
@@ -137,32 +168,48 @@ export function nodeLifecycleController(
   async function movePods(node: Node, nowMs: number): Promise<ReconcileResult> {
     const name = keyOf(node);
     const catchesUpForMs = (caughtUpMs.get(name) ?? 0) - clock.monotonicMs();
-    const isEveryNodeLost = evictsPods(node) && hasNowhereToGo(node);
-    const { rewrite, evict, requeueAfterMs } = planPods({
+    const observed = {
       node,
       pods: pods.byIndex('node', name),
-      isEveryNodeLost,
+      isEveryNodeLost: false,
       evictionMs,
       hasCaughtUp: catchesUpForMs <= 0,
       nowMs,
-    });
+    };
+    const taints = gate.inForce(node, clock.monotonicMs(), nowMs);
+    const { rewrite, evict, requeueAfterMs } = planPods({ ...observed, node: { ...node, spec: { taints } } });
+    const isAwaited = evictsPods(node) && isAnyPodAwaited(observed);
+    const timers = gate.toSave(node, isAwaited);
+    reportPace(node, isAwaited ? gate.paceOf(node) : 'normal');
+    // The cache may still show a taint that was removed, or a node that is back.
+    const isConfirmed =
+      evict.length > 0 && (await confirm(client, resources.nodes, node, (present) => isSameVerdict(present, node)));
     const results = await Promise.allSettled([
       ...rewrite.map(({ pod, conditions }) => gone(rewriteConditions(pod, conditions))),
-      ...evict.map((pod) => gone(remove(pod))),
+      ...(isConfirmed ? evict : []).map((pod) => gone(remove(pod))),
+      ...(timers === undefined ? [] : [saveTimers(node, timers)]),
     ]);
     const failed = results.find((result) => result.status === 'rejected');
     if (failed) throw failed.reason;
     const times = [requeueAfterMs, catchesUpForMs > 0 ? catchesUpForMs : undefined].filter((ms) => ms !== undefined);
-    // While every node is lost nobody is evicted: look again, since the first that returns changes that for all.
-    if (times.length === 0 && isEveryNodeLost) times.push(graceMs);
     return { requeueAfterMs: times.length > 0 ? Math.min(...times) : undefined };
   }
 
-  function hasNowhereToGo(node: Node): boolean {
-    if (liveness.isEveryNodeLost()) return true;
-    const nodes = loop.objects.list();
-    // A new leader has measured no silence yet, and goes by the verdicts of the last.
-    return lacksAddress(node) ? !nodes.some(isReady) : nodes.every((other) => readiness(other) === 'Unknown');
+  function saveTimers(node: Node, timers: string | null): Promise<unknown> {
+    const metadata = { uid: node.metadata?.uid, annotations: { [timersAnnotation]: timers } };
+    return noteRefusal(node, loop.patch(node, { metadata }));
+  }
+
+  function reportPace(node: Node, pace: EvictionPace): void {
+    const name = keyOf(node);
+    if (pace === (reportedPaces.get(name) ?? 'normal')) return;
+    if (pace === 'normal') {
+      reportedPaces.delete(name);
+      return;
+    }
+    reportedPaces.set(name, pace);
+    context.logger.warn({ node: name }, `evictions ${pace}: most nodes are unhealthy`);
+    loop.recorder.record(node, 'Warning', paceEvents[pace].reason, paceEvents[pace].message);
   }
 
   function rewriteConditions({ metadata }: Pod, conditions: unknown): Promise<unknown> {

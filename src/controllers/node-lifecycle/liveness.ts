@@ -31,6 +31,8 @@ interface Watched {
   silentMs: number;
   isLate: boolean;
   isOverdue: boolean;
+  /** Some master heard from it within the grace period. */
+  isHeard: boolean;
   /** The last round that asked for it. */
   round: number;
 }
@@ -68,14 +70,16 @@ export class Liveness {
       const last = this.#nodes.get(node);
       const isLate = ageMs > lateMs;
       const isOverdue = ageMs > overdueMs;
+      const isHeard = ageMs <= this.#graceMs;
       if (!last) {
-        this.#nodes.set(node, { silentMs: 0, isLate, isOverdue, round });
+        this.#nodes.set(node, { silentMs: 0, isLate, isOverdue, isHeard, round });
         return;
       }
       if (last.isLate && !isLate) this.#returnsMs.push(this.#watchedMs);
       last.silentMs = Math.min(last.silentMs + stepMs, ageMs);
       last.isLate = isLate;
       last.isOverdue = isOverdue;
+      last.isHeard = isHeard;
       last.round = round;
     });
     if (this.#nodes.size > nodes.length)
@@ -95,6 +99,16 @@ export class Liveness {
   /** False while no node has been observed. */
   isEveryNodeLost(): boolean {
     return this.#isEveryNodeLost;
+  }
+
+  /** Whether the last round has evidence that it is alive. A low {@link silentMs} may only mean that the leader is new. */
+  isHeard(node: string): boolean {
+    return this.#nodes.get(node)?.isHeard ?? false;
+  }
+
+  /** Whether many nodes are silent or reconnecting, so that their verdicts are postponed. */
+  isGraceExtended(): boolean {
+    return this.#extendedGraceMs > 0;
   }
 
   #areReconnecting(): boolean {

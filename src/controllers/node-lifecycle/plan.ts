@@ -1,10 +1,12 @@
 /** From what is known of a node to its conditions and taints, and to what becomes of its pods. Pure. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Node, NodeCondition, Pod, PodCondition, Taint } from '../../api/generated/types/core-v1.ts';
 import { addressMissingReason } from '../../api/node-reasons.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished, isReady } from '../shared/pods.ts';
 import { timestamp } from '../shared/time.ts';
+import { readinessOf } from './disruption.ts';
 import { evictionTimeMs, wantedTaints } from './taints.ts';
 
 /** What an agent that is silent can no longer vouch for. */
@@ -102,6 +104,19 @@ export function planPods({ node, pods, isEveryNodeLost, evictionMs, hasCaughtUp,
     evict,
     requeueAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,
   };
+}
+
+/** Whether the node's taints would evict one of the pods sooner or later. */
+export function isAnyPodAwaited({ node, pods, nowMs }: Pick<PodsObservation, 'node' | 'pods' | 'nowMs'>): boolean {
+  const taints = node.spec?.taints ?? [];
+  return pods.some(
+    (pod) => !isDeleting(pod) && !isFinished(pod) && evictionTimeMs(pod, taints, undefined, nowMs) !== undefined,
+  );
+}
+
+/** Whether two versions of a node have the same readiness and the same taints. */
+export function isSameVerdict(a: Node, b: Node): boolean {
+  return readinessOf(a) === readinessOf(b) && isDeepStrictEqual(a.spec?.taints, b.spec?.taints);
 }
 
 const lostReason = 'NodeLost';

@@ -16,6 +16,13 @@ const pressureTaints: Readonly<Record<string, string>> = {
 
 const managed = new Set([notReadyTaint, unreachableTaint, unschedulableTaint, ...Object.values(pressureTaints)]);
 
+/** What admission gives a pod that has no toleration of its own for a node that is not ready or unreachable. */
+const defaultTolerationMs = 300_000;
+
+export function evictsPods({ spec }: Node): boolean {
+  return spec?.taints?.some(({ effect }) => effect === 'NoExecute') ?? false;
+}
+
 /** The taints that the node should have: those of others as they are, ours as its conditions want them, each since when it began. */
 export function wantedTaints(
   node: Node,
@@ -58,7 +65,7 @@ function tolerates(toleration: Toleration, taint: Taint): boolean {
 /**
  * When a pod must leave a node, in milliseconds since 1970; undefined: never.
  *
- * @param capMs upper limit of the time that a pod may stay on a node that is not ready or unreachable, whatever it tolerates for a while.
+ * @param capMs for a node that is not ready or unreachable: replaces the default toleration, and limits other timed ones.
  */
 export function evictionTimeMs(
   pod: Pod,
@@ -70,15 +77,23 @@ export function evictionTimeMs(
   for (const taint of taints) {
     if (taint.effect !== 'NoExecute') continue;
     const tolerations = (pod.spec?.tolerations ?? []).filter((toleration) => tolerates(toleration, taint));
-    const addedMs = taint.timeAdded ? Date.parse(taint.timeAdded) : nowMs;
-    const limits = tolerations.flatMap(({ tolerationSeconds }) =>
-      tolerationSeconds === undefined ? [] : [tolerationSeconds * 1000],
-    );
-    if (tolerations.length > 0 && limits.length === 0) continue;
-    const isOurs = taint.key === notReadyTaint || taint.key === unreachableTaint;
-    if (isOurs && capMs !== undefined && tolerations.length > 0) limits.push(capMs);
-    const atMs = tolerations.length === 0 ? nowMs : addedMs + Math.max(0, Math.min(...limits));
+    const [first] = tolerations;
+    // Kubernetes goes by the first toleration that matches, so a later one must not end an unlimited stay.
+    if (first && first.tolerationSeconds === undefined) continue;
+    const addedMs = Math.max(taint.timeAdded ? Date.parse(taint.timeAdded) : nowMs, arrivalMs(pod));
+    const isCapped = capMs !== undefined && (taint.key === notReadyTaint || taint.key === unreachableTaint);
+    const limits = tolerations
+      .flatMap(({ tolerationSeconds }) => (tolerationSeconds === undefined ? [] : [tolerationSeconds * 1000]))
+      .map((ms) => (!isCapped ? ms : ms === defaultTolerationMs ? capMs : Math.min(ms, capMs)));
+    const limitMs = Math.min(...limits);
+    const atMs = !first || limitMs <= 0 ? nowMs : addedMs + limitMs;
     earliest = Math.min(earliest ?? atMs, atMs);
   }
   return earliest;
+}
+
+/** When the pod was assigned to its node. Its toleration of an older taint counts from then. */
+function arrivalMs({ metadata, status }: Pod): number {
+  const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
+  return Date.parse(scheduled?.lastTransitionTime ?? metadata?.creationTimestamp ?? '') || 0;
 }

@@ -1,0 +1,109 @@
+/**
+ * Decides which NoExecute taints may evict pods now, and keeps their timers. Pure.
+ *
+ * Taints of users act unless every node is lost. The taints for unhealthy nodes also obey `disruption.ts`, and wait
+ * while the leader has no evidence of its own that a Ready node exists.
+ */
+import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
+import { keyOf } from '../../client/object-cache.ts';
+import { Disruption, type EvictionPace, zoneOf } from './disruption.ts';
+import type { Liveness } from './liveness.ts';
+import { isHealthTaint, TaintTimers, type TimerMode, timersAnnotation } from './taint-timers.ts';
+import { evictsPods } from './taints.ts';
+
+/** While evictions are slowed, one node per zone is admitted in this time. Kubernetes' secondary rate is the same. */
+export const slowedIntervalMs = 100_000;
+
+interface Tainted {
+  node: Node;
+  readonly timers: TaintTimers;
+  /** Some of its pods would be evicted sooner or later. */
+  isAwaited: boolean;
+  /** What decided its timers at the last round. */
+  verdict: string;
+}
+
+export class EvictionGate {
+  readonly #liveness: Pick<Liveness, 'isEveryNodeLost'>;
+  readonly #disruption = new Disruption();
+  /** Nodes with a NoExecute taint, or with saved timers that are yet to be removed. */
+  readonly #tainted = new Map<string, Tainted>();
+  readonly #nextAdmissionMs = new Map<string, number>();
+  #isConfirmed = false;
+
+  constructor(liveness: Pick<Liveness, 'isEveryNodeLost'>) {
+    this.#liveness = liveness;
+  }
+
+  /** `node` is undefined when it was deleted. */
+  update(name: string, node: Node | undefined): void {
+    this.#disruption.update(name, node);
+    const known = this.#tainted.get(name);
+    if (!node || (!evictsPods(node) && node.metadata?.annotations?.[timersAnnotation] === undefined))
+      this.#tainted.delete(name);
+    else if (known) known.node = node;
+    else this.#tainted.set(name, { node, timers: new TaintTimers(node), isAwaited: false, verdict: '' });
+  }
+
+  /**
+   * Advances all timers after a round of heartbeats, and returns the nodes that need a pass. `isConfirmed`: a Ready node
+   * was heard from, and no mass silence is waiting for its verdict.
+   */
+  round(isConfirmed: boolean, nowMs: number): string[] {
+    this.#isConfirmed = isConfirmed;
+    const due: string[] = [];
+    for (const [name, tainted] of this.#tainted) {
+      const { node, timers, isAwaited } = tainted;
+      this.#admit(tainted, nowMs);
+      this.#advance(tainted, nowMs);
+      const verdict = [this.paceOf(node), timers.isAdmitted, isConfirmed, this.#isEveryNodeLost()].join();
+      if (verdict !== tainted.verdict || timers.toSave(node, isAwaited) !== undefined) due.push(name);
+      tainted.verdict = verdict;
+    }
+    return due;
+  }
+
+  /** The taints that may evict now; see {@link TaintTimers.inForce}. */
+  inForce(node: Node, monotonicMs: number, nowMs: number): Taint[] {
+    const tainted = this.#tainted.get(keyOf(node));
+    if (!tainted) return [];
+    this.#advance(tainted, monotonicMs);
+    return tainted.timers.inForce(nowMs);
+  }
+
+  /** Records whether pods wait for their eviction, and returns what {@link TaintTimers.toSave} does. */
+  toSave(node: Node, isAwaited: boolean): string | null | undefined {
+    const tainted = this.#tainted.get(keyOf(node));
+    if (tainted) tainted.isAwaited = isAwaited;
+    return tainted?.timers.toSave(node, isAwaited);
+  }
+
+  paceOf(node: Node): EvictionPace {
+    if (this.#isEveryNodeLost()) return 'paused';
+    const isUnhealthy = node.spec?.taints?.some((taint) => taint.effect === 'NoExecute' && isHealthTaint(taint));
+    return isUnhealthy ? this.#disruption.paceIn(zoneOf(node)) : 'normal';
+  }
+
+  /** A new leader has measured no silence yet, and goes by the verdicts of the last. */
+  #isEveryNodeLost(): boolean {
+    return this.#liveness.isEveryNodeLost() || this.#disruption.isEveryNodeUnknown;
+  }
+
+  #admit({ node, timers, isAwaited }: Tainted, nowMs: number): void {
+    if (this.paceOf(node) !== 'slowed') timers.isAdmitted = false;
+    else if (!timers.isAdmitted && isAwaited && nowMs >= (this.#nextAdmissionMs.get(zoneOf(node)) ?? nowMs)) {
+      timers.isAdmitted = true;
+      this.#nextAdmissionMs.set(zoneOf(node), nowMs + slowedIntervalMs);
+    }
+  }
+
+  #advance({ node, timers }: Tainted, nowMs: number): void {
+    const pace = this.paceOf(node);
+    const modeOf = (taint: Taint): TimerMode => {
+      if (!isHealthTaint(taint)) return this.#isEveryNodeLost() ? 'hold' : 'run';
+      if (pace === 'paused' || (pace === 'slowed' && !timers.isAdmitted)) return 'reset';
+      return this.#isConfirmed ? 'run' : 'hold';
+    };
+    timers.advance(node, modeOf, nowMs);
+  }
+}

@@ -1,0 +1,269 @@
+/** When pods leave a tainted node: tolerations count only time in which eviction was possible. */
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Event, Node, Pod, Taint, Toleration } from '../../api/generated/types/core-v1.ts';
+import { resources } from '../../api/types.ts';
+import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
+import { contextFor, ManualClock } from '../testing/harness.ts';
+import { nodeOf, podOf } from '../testing/objects.ts';
+import { nodeLifecycleController } from './controller.ts';
+
+let clock: ManualClock;
+let client: FakeApiClient;
+let stop: () => void;
+let alive: Set<string>;
+let heardMs: Map<string, number>;
+
+beforeEach(() => {
+  clock = new ManualClock(1_000_000);
+  client = new FakeApiClient(clock);
+  stop = () => undefined;
+  alive = new Set();
+  heardMs = new Map();
+});
+afterEach(() => stop());
+
+/** Ends the present leadership, if there is one, and starts the next. */
+function lead(evictionMs?: number): void {
+  stop();
+  const leadership = contextFor(client, clock);
+  stop = leadership.stop;
+  const lastSeen = async (nodes: string[]) =>
+    nodes.map((name) => (heardMs.has(name) ? clock.nowMs() - heardMs.get(name)! : -1));
+  void nodeLifecycleController(leadership.context, { lastSeen, graceMs: 10_000, evictionMs }).run();
+}
+
+async function pass(seconds: number): Promise<void> {
+  for (let second = 0; second < seconds; second++) {
+    clock.advance(1_000);
+    for (const name of alive) heardMs.set(name, clock.nowMs());
+    await client.idle(4);
+  }
+}
+
+const forSeconds = (tolerationSeconds: number): Toleration => ({
+  operator: 'Exists',
+  effect: 'NoExecute',
+  tolerationSeconds,
+});
+
+function addPod(name: string, node: string, ...tolerations: Toleration[]): void {
+  const pod = podOf({ name, node, readySinceMs: 0, createdMs: clock.nowMs() });
+  client.seed(resources.pods, { ...pod, spec: { ...pod.spec!, tolerations } });
+}
+
+/** Nodes `PREFIX0`, `PREFIX1` and so on, each with a pod of its own name. */
+function addNodes(count: number, tolerationSeconds: number, prefix = 'n', labels = {}): string[] {
+  return Array.from({ length: count }, (_, index) => {
+    const name = `${prefix}${index}`;
+    client.seed(resources.nodes, { ...nodeOf(name), metadata: { name, labels } });
+    addPod(name, name, forSeconds(tolerationSeconds));
+    alive.add(name);
+    return name;
+  });
+}
+
+function lose(...names: string[]): void {
+  for (const name of names) alive.delete(name);
+}
+
+function report(name: string, ready: 'True' | 'False'): void {
+  alive.add(name);
+  heardMs.set(name, clock.nowMs());
+  client.change<Node>(resources.nodes, { name }, (node) => {
+    node.status = nodeOf(name, ready).status;
+  });
+}
+
+function setTaints(name: string, ...taints: Taint[]): void {
+  client.change<Node>(resources.nodes, { name }, (node) => {
+    node.spec = { taints };
+  });
+}
+
+const evicted = () =>
+  client.all<Pod>(resources.pods).flatMap(({ metadata }) => (metadata?.deletionTimestamp ? [metadata.name] : []));
+const reasons = () => client.all<Event>(resources.events).map(({ reason }) => reason);
+
+describe('lost nodes', () => {
+  it('get their whole toleration after a time in which every node was lost', async () => {
+    lose(...addNodes(2, 30));
+    lead();
+    await pass(100);
+    expect(reasons()).toContain('EvictionsPaused');
+    report('n0', 'True');
+    await pass(27);
+    expect(evicted()).toEqual([]);
+    await pass(6);
+    expect(evicted()).toEqual(['n1']);
+  });
+
+  it('keep their pods while five of them return one by one', async () => {
+    const names = addNodes(5, 30);
+    lose(...names);
+    lead();
+    await pass(60);
+    for (const [index, name] of names.entries()) {
+      report(name, 'True');
+      await pass(index < 2 ? 60 : 10);
+    }
+    expect(evicted()).toEqual([]);
+  });
+
+  it.each([2, 3])('lose their pods in a cluster of %i with one survivor', async (count) => {
+    const lost = addNodes(count, 30).slice(1);
+    lose(...lost);
+    lead();
+    await pass(48);
+    expect(evicted()).toEqual(lost);
+  });
+
+  it('keep their pods while every node reports that it is not ready', async () => {
+    for (const name of addNodes(2, 5)) report(name, 'False');
+    lead();
+    await pass(30);
+    expect(evicted()).toEqual([]);
+  });
+
+  it('lose their pods although the leader changes more often than they tolerate', async () => {
+    addNodes(2, 60);
+    lose('n1');
+    for (let term = 0; term < 5; term++) {
+      lead();
+      await pass(25);
+      if (term < 2) expect(evicted()).toEqual([]);
+    }
+    expect(evicted()).toEqual(['n1']);
+  });
+
+  it.each([
+    ['stopped', true],
+    ['frozen', false],
+  ])('keep their pods over a night in which the masters were %s', async (_, isStopped) => {
+    addNodes(2, 60);
+    lose('n1');
+    lead();
+    await pass(20);
+    if (isStopped) stop();
+    clock.advance(8 * 3_600_000);
+    if (isStopped) lead();
+    await pass(30);
+    expect(evicted()).toEqual([]);
+    await pass(40);
+    expect(evicted()).toEqual(['n1']);
+  });
+
+  it('keep their pods under a new leader that has heard from no Ready node', async () => {
+    addNodes(2, 23);
+    lose('n1');
+    lead();
+    await pass(33);
+    stop();
+    lose('n0');
+    heardMs.clear();
+    lead();
+    await pass(60);
+    expect(evicted()).toEqual([]);
+  });
+
+  it('lose their pods when a whole zone is lost and another is healthy', async () => {
+    addNodes(1, 5, 'a', { 'topology.kubernetes.io/zone': 'a' });
+    const lost = addNodes(4, 5, 'b', { 'topology.kubernetes.io/zone': 'b' });
+    lose(...lost);
+    lead();
+    await pass(25);
+    expect(evicted()).toEqual(lost);
+  });
+
+  it('do not count toward a disruption if they are labeled so', async () => {
+    addNodes(1, 5);
+    const lost = addNodes(4, 5, 'spot', { 'node.kubernetes.io/exclude-disruption': '' });
+    lose(...lost);
+    lead();
+    await pass(25);
+    expect(evicted()).toEqual(lost);
+  });
+
+  it('lose their pods one node at a time when most of a large cluster is unhealthy', async () => {
+    for (const name of addNodes(60, 5).slice(20)) report(name, 'False');
+    lead();
+    await pass(90);
+    expect(evicted()).toHaveLength(1);
+    expect(reasons()).toContain('EvictionsSlowed');
+    await pass(30);
+    expect(evicted()).toHaveLength(2);
+  });
+
+  it('lose their pods when an administrator declares them out of service, although evictions are paused', async () => {
+    lose(...addNodes(4, 30).slice(1));
+    addPod('db', 'n1', { ...forSeconds(30), key: 'node.kubernetes.io/unreachable' });
+    lead();
+    await pass(60);
+    expect(evicted()).toEqual([]);
+    const { spec } = client.find<Node>(resources.nodes, { name: 'n1' })!;
+    setTaints('n1', ...spec!.taints!, { key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' });
+    await pass(2);
+    expect(evicted()).toEqual(['db']);
+  });
+
+  it('keep pods with the default toleration for as long as evictionMs says', async () => {
+    addNodes(2, 300);
+    addPod('impatient', 'n1', forSeconds(20));
+    lose('n1');
+    lead(400_000);
+    await pass(390);
+    expect(evicted()).toEqual(['impatient']);
+    await pass(30);
+    expect(evicted()).toEqual(['n1', 'impatient']);
+  });
+});
+
+describe('a NoExecute taint without timeAdded', () => {
+  const repair = { key: 'repair', value: 'now', effect: 'NoExecute' };
+  beforeEach(async () => {
+    addNodes(1, 30);
+    lead();
+    await pass(5);
+    setTaints('n0', repair);
+  });
+
+  it('counts from when it was first seen', async () => {
+    await pass(28);
+    expect(evicted()).toEqual([]);
+    await pass(5);
+    expect(evicted()).toEqual(['n0']);
+  });
+
+  it('counts from the start when it is removed and added again, and leaves nothing on the node', async () => {
+    await pass(25);
+    setTaints('n0');
+    await pass(1);
+    expect(client.find<Node>(resources.nodes, { name: 'n0' })?.metadata?.annotations ?? {}).toEqual({});
+    setTaints('n0', repair);
+    await pass(25);
+    expect(evicted()).toEqual([]);
+  });
+
+  it('gives a pod that arrives later its whole toleration', async () => {
+    await pass(40);
+    addPod('late', 'n0', forSeconds(30));
+    await pass(28);
+    expect(evicted()).toEqual(['n0']);
+    await pass(5);
+    expect(evicted()).toEqual(['n0', 'late']);
+  });
+
+  it('never evicts a pod whose first matching toleration has no limit', async () => {
+    addPod('stays', 'n0', { operator: 'Exists' }, forSeconds(1));
+    await pass(10);
+    expect(evicted()).toEqual([]);
+  });
+
+  it('evicts nothing after its removal, although the cache still shows it', async () => {
+    await pass(5);
+    client.holdWatches(resources.nodes);
+    setTaints('n0');
+    addPod('intolerant', 'n0');
+    await pass(40);
+    expect(evicted()).toEqual([]);
+  });
+});

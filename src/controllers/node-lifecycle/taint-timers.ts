@@ -1,0 +1,108 @@
+/**
+ * How long each NoExecute taint of one node has been in force while eviction was possible. Pure.
+ *
+ * `timeAdded` cannot tell that: kubectl does not set it, and it also ages while no master runs or every node is lost.
+ * The times are saved in an annotation of the node, so that the next leader goes on from there:
+ *
+ *     {"seconds":{"KEY=VALUE@TIME_ADDED":120},"isAdmitted":true}
+ *
+ * A missing or unreadable annotation counts as zero, which only delays evictions.
+ */
+import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
+import { notReadyTaint, unreachableTaint } from './taints.ts';
+
+export const timersAnnotation = 'trimast.io/eviction-timers';
+
+/** One step adds at most this much, so that a frozen leader does not count its pause. */
+const maxStepMs = 2_500;
+/** A timer is saved when it has advanced by this long, or by this share of its time if that is more. */
+const minUnsavedMs = 10_000;
+const unsavedShare = 0.05;
+
+/** `run` counts the time, `hold` keeps what was counted, and `reset` forgets it. Pods are evicted only in `run`. */
+export type TimerMode = 'run' | 'hold' | 'reset';
+
+interface Timer {
+  readonly taint: Taint;
+  readonly mode: TimerMode;
+  readonly elapsedMs: number;
+}
+
+/** Whether the controller sets this taint because the node is not Ready. */
+export function isHealthTaint({ key }: Taint): boolean {
+  return key === notReadyTaint || key === unreachableTaint;
+}
+
+export class TaintTimers {
+  /** The node has had its turn while evictions are slowed. */
+  isAdmitted: boolean;
+  #timers = new Map<string, Timer>();
+  #inherited: ReadonlyMap<string, number> | undefined;
+  #lastStepMs: number | undefined;
+
+  constructor(node: Node) {
+    const saved = parse(node);
+    this.#inherited = saved.elapsedMs;
+    this.isAdmitted = saved.isAdmitted;
+  }
+
+  /** `nowMs` is monotonic. A step counts only if the timer ran at its start and at its end. */
+  advance(node: Node, modeOf: (taint: Taint) => TimerMode, nowMs: number): void {
+    const stepMs = Math.min(maxStepMs, nowMs - (this.#lastStepMs ?? nowMs));
+    this.#lastStepMs = nowMs;
+    const timers = new Map<string, Timer>();
+    for (const taint of node.spec?.taints ?? []) {
+      if (taint.effect !== 'NoExecute') continue;
+      const id = `${taint.key}=${taint.value ?? ''}@${taint.timeAdded ?? ''}`;
+      const old = this.#timers.get(id);
+      const mode = modeOf(taint);
+      const beforeMs = mode === 'reset' ? 0 : (old?.elapsedMs ?? this.#inherited?.get(id) ?? 0);
+      timers.set(id, { taint, mode, elapsedMs: beforeMs + (mode === 'run' && old?.mode === 'run' ? stepMs : 0) });
+    }
+    this.#timers = timers;
+    this.#inherited = undefined;
+  }
+
+  /** The taints whose timers run, each with a `timeAdded` that lies its counted time before `nowMs`. */
+  inForce(nowMs: number): Taint[] {
+    return [...this.#timers.values()]
+      .filter(({ mode }) => mode === 'run')
+      .map(({ taint, elapsedMs }) => ({ ...taint, timeAdded: new Date(nowMs - elapsedMs).toISOString() }));
+  }
+
+  /**
+   * The annotation that the node should get: null removes it, and undefined leaves it. Progress is saved only while
+   * `isAwaited`, so that a node without waiting pods causes no writes.
+   */
+  toSave(node: Node, isAwaited: boolean): string | null | undefined {
+    const saved = parse(node);
+    const elapsedMs = (id: string) => this.#timers.get(id)?.elapsedMs ?? 0;
+    const isOutdated = [...saved.elapsedMs].some(([id, savedMs]) => elapsedMs(id) < savedMs);
+    const isBehind = [...this.#timers.keys()].some((id) => {
+      const savedMs = saved.elapsedMs.get(id) ?? 0;
+      return elapsedMs(id) - savedMs >= Math.max(minUnsavedMs, unsavedShare * savedMs);
+    });
+    if (!isOutdated && !(isAwaited && isBehind) && saved.isAdmitted === this.isAdmitted) return undefined;
+    const seconds = [...this.#timers.keys()]
+      .map((id) => [id, Math.floor(elapsedMs(id) / 1000)] as const)
+      .filter(([, count]) => count > 0);
+    if (seconds.length === 0 && !this.isAdmitted) return null;
+    return JSON.stringify({ seconds: Object.fromEntries(seconds), ...(this.isAdmitted && { isAdmitted: true }) });
+  }
+}
+
+/** Ten years. Larger values are not ours, and would not make a valid date. */
+const maxSavedSeconds = 10 * 365 * 86_400;
+
+function parse({ metadata }: Node): { elapsedMs: Map<string, number>; isAdmitted: boolean } {
+  try {
+    const { seconds = {}, isAdmitted } = JSON.parse(metadata?.annotations?.[timersAnnotation] ?? '{}');
+    const entries = Object.entries(seconds).flatMap(([id, count]): [string, number][] =>
+      typeof count === 'number' && count > 0 && count < maxSavedSeconds ? [[id, count * 1000]] : [],
+    );
+    return { elapsedMs: new Map(entries), isAdmitted: isAdmitted === true };
+  } catch {
+    // Somebody else wrote it. The next save replaces it.
+    return { elapsedMs: new Map(), isAdmitted: false };
+  }
+}
