@@ -3,8 +3,9 @@
  * and before their default verdict. They survive reloads, so `firewall-cmd` runs only when the wanted rules change.
  */
 
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { isIP } from 'node:net';
+import { makeDirectory, replaceFile } from '../../lib/fs/durable-file.ts';
 import { runTool } from '../../lib/process/run-tool.ts';
 import type { FirewallBackend, PodTraffic } from './types.ts';
 
@@ -53,7 +54,7 @@ export async function deleteFirewalldPolicies(): Promise<void> {
 
 /** In the format of firewalld.policy(5). */
 async function writePolicies(traffic: PodTraffic): Promise<void> {
-  await mkdir(directory, { recursive: true });
+  await makeDirectory(directory, 0o755);
   for (const { name, hook, egress } of policies) {
     const lines = [
       '<?xml version="1.0" encoding="utf-8"?>',
@@ -64,8 +65,7 @@ async function writePolicies(traffic: PodTraffic): Promise<void> {
       '</policy>\n',
     ];
     // Synced: firewalld does not start with an empty policy file.
-    await writeFile(`${fileOf(name)}.tmp`, lines.join('\n'), { flush: true });
-    await rename(`${fileOf(name)}.tmp`, fileOf(name));
+    await replaceFile(fileOf(name), lines.join('\n'), 0o644);
   }
 }
 

@@ -6,8 +6,9 @@
  */
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { makeDirectory, renameDurably, replaceFile } from '../../lib/fs/durable-file.ts';
 
 export const keyLifeMs = 30 * 24 * 3_600_000;
 const keyBytes = 32;
@@ -48,7 +49,7 @@ export class KeyStore {
   async reconcile({ published, isRotationRequested, nowMs }: KeyRequest): Promise<PublicKeys> {
     const next = await readPublicKey(this.#next);
     if (next !== undefined && next === published) {
-      await rename(this.#next, this.file);
+      await renameDurably(this.#next, this.file);
       return { current: next, toPublish: next };
     }
     const current = (await readPublicKey(this.file)) ?? (await this.#create(this.file));
@@ -63,9 +64,8 @@ export class KeyStore {
 
   async #create(file: string): Promise<string> {
     const key = randomBytes(keyBytes);
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-    await writeFile(`${file}.tmp`, `${key.toString('base64')}\n`, { mode: 0o600, flush: true });
-    await rename(`${file}.tmp`, file);
+    await makeDirectory(this.#directory);
+    await replaceFile(file, `${key.toString('base64')}\n`);
     return derivePublicKey(key);
   }
 }
