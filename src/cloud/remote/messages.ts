@@ -1,6 +1,7 @@
 /** Between the controllers' words and those of `trimast.cloud.v1`. Pure. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { LoadBalancerIngress, Node, NodeAddress, Service } from '../../api/generated/types/core-v1.ts';
+import { sourceRangesOf } from '../../api/kinds/service/source-ranges.ts';
 import * as wire from '../../gen/trimast/cloud/v1/cloud_pb.ts';
 import { identityOf } from '../nodes/plan.ts';
 import type { Machine, NodeIdentity, Route } from '../provider.ts';
@@ -61,6 +62,7 @@ export function toBalancer(
   nodes: readonly Node[],
 ): MessageInitShape<typeof wire.EnsureLoadBalancerRequestSchema> {
   const { metadata, spec = {} } = service;
+  const { ranges, invalid } = sourceRangesOf(service);
   return {
     service: toService(service),
     annotations: metadata?.annotations ?? {},
@@ -69,7 +71,8 @@ export function toBalancer(
     })),
     ipFamilies: spec.ipFamilies ?? [],
     wantedIp: spec.loadBalancerIP ?? '',
-    sourceRanges: spec.loadBalancerSourceRanges ?? [],
+    // An empty list admits every client, and no client has this address.
+    sourceRanges: invalid === undefined ? [...ranges] : ['0.0.0.0/32'],
     sticky: spec.sessionAffinity === 'ClientIP',
     healthCheckPort: spec.healthCheckNodePort ?? 0,
     nodes: nodes.map((node) => toIdentity(identityOf(node))),

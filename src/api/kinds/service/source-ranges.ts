@@ -1,0 +1,20 @@
+/** Which clients a Service's load balancer admits. As upstream, the field takes precedence over the annotation. Pure. */
+import type { Service } from '../../generated/types/core-v1.ts';
+import { parseCidr } from '../../meta/ip.ts';
+
+export const sourceRangesAnnotation = 'service.beta.kubernetes.io/load-balancer-source-ranges';
+
+export interface SourceRanges {
+  /** Empty: every client is admitted, unless a value is invalid. */
+  readonly ranges: readonly string[];
+  /** The first value that is not a CIDR range. No client may be admitted then. */
+  readonly invalid?: string;
+}
+
+export function sourceRangesOf({ metadata, spec }: Service): SourceRanges {
+  const annotation = metadata?.annotations?.[sourceRangesAnnotation]?.trim();
+  const field = spec?.loadBalancerSourceRanges ?? [];
+  const ranges = (field.length > 0 || !annotation ? field : annotation.split(',')).map((range) => range.trim());
+  const invalid = ranges.find((range) => !parseCidr(range));
+  return invalid === undefined ? { ranges } : { ranges: [], invalid };
+}
