@@ -141,6 +141,7 @@ async function startReal(
     hostFirewall: config.hostFirewall ?? 'auto',
     port: config.port,
     onEvent: (type, reason, message) => void begun.promise.then((agent) => agent.recordEvent(type, reason, message)),
+    onProblem: (...warning) => void begun.promise.then((agent) => agent.recordObjectWarning(...warning)),
     onBalancerPorts: (report) => void begun.promise.then((agent) => agent.reportBalancerPorts(report)),
     onUnreachable: (nodes) => {
       unreachable = nodes;

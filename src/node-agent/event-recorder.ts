@@ -3,7 +3,7 @@
  * fails for a day must not fill the log of the masters. Pure but for its memory, which is bounded.
  */
 
-import type { KubernetesObject } from '../api/types.ts';
+import type { KubernetesObject, TypedObject } from '../api/types.ts';
 import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import { EventIds } from '../lib/event-id.ts';
 import type { WantedPod } from './pod/types.ts';
@@ -12,7 +12,9 @@ import type { WantedPod } from './pod/types.ts';
 const MAX_REMEMBERED = 4096;
 
 interface EventObject {
-  readonly kind: 'Pod' | 'Node';
+  /** Default: v1. */
+  readonly apiVersion?: string;
+  readonly kind: string;
   readonly name: string;
   readonly namespace?: string;
   readonly uid: string;
@@ -57,6 +59,17 @@ export class EventRecorder {
     const name = this.#nodeName;
     // As kubelet: a node's uid in events is its name.
     this.#record({ kind: 'Node', name, uid: name }, 'default', { type, reason, message, nowMs });
+  }
+
+  /** A warning about a namespaced object that this node cannot serve. It needs its `apiVersion` and `kind`. */
+  objectWarning(
+    { apiVersion = 'v1', kind = '', metadata }: TypedObject,
+    reason: string,
+    message: string,
+    nowMs: number,
+  ): void {
+    const { name = '', namespace = 'default', uid = '' } = metadata ?? {};
+    this.#record({ apiVersion, kind, name, namespace, uid }, namespace, { type: 'Warning', reason, message, nowMs });
   }
 
   #record(object: EventObject, namespace: string, { type, reason, message, nowMs }: EventText): void {

@@ -15,6 +15,7 @@ import type {
 import type { RuntimeClass } from '../api/generated/types/node-v1.ts';
 import type { PortReport } from '../api/kinds/service/node-load-balancer.ts';
 import { addressMissingReason } from '../api/node-reasons.ts';
+import type { TypedObject } from '../api/types.ts';
 import type { ContentSource } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -151,6 +152,8 @@ export interface NodeAgent {
   readonly lookup: PodLookup;
   /** An event of the node itself. */
   recordEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
+  /** Of a namespaced object, with its `apiVersion` and `kind`, that this node cannot serve. */
+  recordObjectWarning(object: TypedObject, reason: string, message: string): void;
   /** Of a pod that is here. */
   recordPodEvent(podUid: string, type: 'Normal' | 'Warning', reason: string, message: string): void;
   /** Something that the pod's volumes show may have changed. */
@@ -457,6 +460,10 @@ class RunningNode implements NodeAgent {
 
   recordEvent(type: 'Normal' | 'Warning', reason: string, message: string): void {
     this.#events.nodeEvent(type, reason, message, this.#options.clock.nowMs());
+  }
+
+  recordObjectWarning(object: TypedObject, reason: string, message: string): void {
+    this.#events.objectWarning(object, reason, message, this.#options.clock.nowMs());
   }
 
   reportUnreachable(nodes: readonly string[]): void {

@@ -9,7 +9,7 @@ import type {
   PortMatch,
 } from '../policies/compile.ts';
 import { isSelected, selects } from '../policies/compile.ts';
-import { rangeContains } from '../range.ts';
+import { isIPv6Range, rangeContains } from '../range.ts';
 
 export interface Packet {
   readonly from: End;
@@ -62,6 +62,8 @@ function matches({ peers, ports }: PolicyRule, other: End, packet: Packet, label
 
 function isMeant(peer: Peer, { address, pod }: End, labelsOf: NamespaceLabels): boolean {
   if (peer.kind === 'pods') return pod !== undefined && isSelected(peer.selection, pod, labelsOf);
+  // `::/0` contains the mapped form of every IPv4 address, but no IPv4 packet.
+  if (isIPv6Range(peer.range) !== isIPv6Range(address)) return false;
   return rangeContains(peer.range, address) && !peer.except.some((range) => rangeContains(range, address));
 }
 

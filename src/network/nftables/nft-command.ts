@@ -20,6 +20,8 @@ const usualFolders = ['/usr/sbin', '/sbin', '/usr/local/sbin', '/usr/bin'];
 export interface NftCommand {
   /** Applies a script as one transaction. @throws Error with the first lines of what `nft` says */
   apply(script: string): Promise<void>;
+  /** Sends a script to the kernel without committing it. @throws Error as {@link apply} does */
+  check?(script: string): Promise<void>;
   /** What stands under the table's name, without rules' elements, as JSON; undefined: there is no such table. */
   list(family: string, table: string): Promise<string | undefined>;
   /** Calls back with every line of `nft monitor` until the returned function is called. `ended`: the program ended by itself. */
@@ -47,6 +49,10 @@ export async function createNftCommand(directory: string): Promise<NftCommand> {
       const { code, error } = await run(path, ['-f', '-'], script);
       if (code !== 0) throw new Error(`nft refuses the rules: ${withoutNoise(error)}`);
       scripts.taken(script);
+    },
+    async check(script) {
+      const { code, error } = await run(path, ['--check', '-f', '-'], script);
+      if (code !== 0) throw new Error(`nft refuses the rules: ${withoutNoise(error)}`);
     },
     async list(family, table) {
       const { code, output, error } = await run(path, ['-j', '-t', 'list', 'table', family, table]);

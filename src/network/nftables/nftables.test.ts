@@ -186,6 +186,14 @@ describe('Nftables', () => {
     expect(scripts).toHaveLength(1);
   });
 
+  it('reports a refusal, and applies a newer state without a pause', async () => {
+    fail = new Error('syntax error');
+    await new Promise<void>((resolve) => void nft.set(table({ a: { rules: ['nonsense'] } }), resolve));
+    void nft.set(table({ a: { rules: ['drop'] } }));
+    await turns();
+    expect(scripts.flat()).toContain('add rule ip t a drop');
+  });
+
   it('puts right what another program changed, says so, and does not fight without a pause', async () => {
     await nft.set(table({ a: { rules: ['drop'] } }));
     line('delete table ip t');

@@ -42,6 +42,8 @@ interface Kept {
   notBeforeMs: number;
   retryMs: number;
   waiting: (() => void)[];
+  /** Of whoever set `wanted`. It is called once. */
+  onRefused?: (() => void) | undefined;
 }
 
 export class Nftables {
@@ -62,16 +64,32 @@ export class Nftables {
     this.#checkLater();
   }
 
-  /** Resolves once the kernel has this state or a later one. What cannot be applied is logged and tried again. */
-  set(table: Table): Promise<void> {
+  /**
+   * Resolves once the kernel has this state or a later one. What cannot be applied is logged and tried again, until a
+   * later state replaces it. `onRefused` is called if the kernel refuses the whole table and there is no later state.
+   */
+  set(table: Table, onRefused?: () => void): Promise<void> {
     const key = `${table.family} ${table.name}`;
     const kept = this.#tables.get(key) ?? fresh(table);
     this.#tables.set(key, kept);
+    if (kept.retryMs > 0) kept.notBeforeMs = 0;
     kept.wanted = table;
+    kept.onRefused = onRefused;
     kept.dirty = true;
     const done = new Promise<void>((resolve) => kept.waiting.push(resolve));
     this.#runIn(0);
     return done;
+  }
+
+  /** A dry run under another name. Undefined if the kernel would accept the table, and otherwise the reason. */
+  async check(table: Table): Promise<string | undefined> {
+    const lines = replace({ ...table, name: `${table.name}-check` }, undefined);
+    try {
+      await this.#options.command.check?.(`${lines.join('\n')}\n`);
+      return undefined;
+    } catch (error) {
+      return (error as Error).message;
+    }
   }
 
   /** Deletes the table, whoever made it. */
@@ -143,7 +161,7 @@ export class Nftables {
       for (const resolve of waiting) resolve();
     } catch (error) {
       // Most likely something that we build on is not there any more; then making all of it anew helps at once.
-      const again = applied !== undefined;
+      const again = applied !== undefined || kept.wanted !== wanted;
       kept.applied = undefined;
       kept.dirty = true;
       kept.waiting = [...waiting, ...kept.waiting];
@@ -151,6 +169,10 @@ export class Nftables {
       kept.notBeforeMs = clock.monotonicMs() + kept.retryMs;
       this.#options.onFailed?.(name);
       logger[again ? 'warn' : 'error']({ table: name, err: error, retryMs: kept.retryMs }, 'rules not applied');
+      if (again) return;
+      const { onRefused } = kept;
+      kept.onRefused = undefined;
+      onRefused?.();
     }
   }
 

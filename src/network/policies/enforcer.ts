@@ -2,9 +2,12 @@
  * Keeps this node's policy rules as the view says. Rules of the run before stay until the masters have been heard once: what is on disk may
  * lack the newest pods, and theirs must not be without rules meanwhile.
  */
+import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Nftables } from '../nftables/index.ts';
+import { type OnProblem, ProblemReporter } from '../problems.ts';
+import { Refusals } from '../refusals.ts';
 import type { NetworkView } from '../view.ts';
 import type { PolicyPod } from './compile.ts';
 import { droppedPackets } from './drops.ts';
@@ -25,6 +28,7 @@ export interface PolicyEnforcerOptions {
   readonly live: Promise<void>;
   /** A change has reached the kernel. */
   onSync?(ms: number): void;
+  readonly onProblem?: OnProblem;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -32,6 +36,8 @@ export interface PolicyEnforcerOptions {
 export class PolicyEnforcer {
   readonly #options: PolicyEnforcerOptions;
   readonly #planner: PolicyPlanner;
+  readonly #refusals: Refusals<NetworkPolicy>;
+  readonly #reporter: ProblemReporter;
   readonly #stops: (() => void)[] = [];
   #begun = false;
   #scheduled: Promise<void> | undefined;
@@ -39,9 +45,17 @@ export class PolicyEnforcer {
   lastSyncMs = 0;
 
   constructor(options: PolicyEnforcerOptions) {
-    const { view, nodeName, dns, live, clock } = options;
+    const { view, nodeName, dns, live, nftables, clock, logger } = options;
     this.#options = options;
     this.#planner = new PolicyPlanner(nodeName, dns);
+    this.#reporter = new ProblemReporter(options.onProblem, logger);
+    this.#refusals = new Refusals({
+      check: (table) => nftables.check(table),
+      trial: () => this.#planner.trial(),
+      onChange: () => this.#log(this.#sync()),
+      clock,
+      logger,
+    });
     const begin = (): void => {
       if (this.#begun) return;
       this.#begun = true;
@@ -53,6 +67,7 @@ export class PolicyEnforcer {
         if (complete && this.#begun) this.#log(this.#sync());
       }),
       clock.setTimer(firstSyncMs, begin),
+      () => this.#refusals.stop(),
     );
     void live.then(begin);
   }
@@ -93,11 +108,15 @@ export class PolicyEnforcer {
         this.#scheduled = undefined;
         const { nftables, clock } = this.#options;
         const startMs = clock.monotonicMs();
-        nftables.set(this.#planner.plan()).then(() => {
-          this.lastSyncMs = clock.monotonicMs() - startMs;
-          this.#options.onSync?.(this.lastSyncMs);
-          resolve();
-        }, reject);
+        const table = this.#planner.plan((policy) => this.#refusals.reasonOf(policy));
+        this.#reporter.update(this.#planner.problems);
+        nftables
+          .set(table, () => this.#refusals.search())
+          .then(() => {
+            this.lastSyncMs = clock.monotonicMs() - startMs;
+            this.#options.onSync?.(this.lastSyncMs);
+            resolve();
+          }, reject);
       });
     });
     return this.#scheduled;

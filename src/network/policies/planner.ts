@@ -10,7 +10,10 @@
 import { isIPv6 } from 'node:net';
 import type { Namespace, Pod } from '../../api/generated/types/core-v1.ts';
 import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
+import { printedAddress } from '../intervals.ts';
 import type { Chain, NftSet, Table } from '../nftables/types.ts';
+import type { Problem } from '../problems.ts';
+import type { Trial } from '../refusals.ts';
 import type { NetworkChange } from '../view.ts';
 import {
   compilePolicy,
@@ -34,9 +37,18 @@ interface Members {
 }
 
 interface CompiledPolicy {
+  readonly object: NetworkPolicy;
   readonly policy: Policy;
   readonly chains: ReadonlyMap<string, Chain>;
+  /** Why it has no chains. */
+  readonly failure?: string;
 }
+
+/** Why the kernel refuses a policy's rules, if it does. */
+type RefusalOf = (policy: NetworkPolicy) => string | undefined;
+
+/** A policy that cannot be loaded still isolates its pods, and allows nothing. */
+const closed: Chain = { rules: [] };
 
 const directions: readonly Direction[] = ['ingress', 'egress'];
 const established = 'ct state established,related accept';
@@ -73,6 +85,7 @@ export class PolicyPlanner {
   readonly #selections = new Map<string, Members>();
   readonly #groups = new Map<string, Chain>();
   readonly #baseChains: readonly [string, Chain][];
+  #problems = new Map<string, Problem>();
 
   constructor(nodeName: string, dns: readonly string[] = []) {
     this.#nodeName = nodeName;
@@ -83,6 +96,11 @@ export class PolicyPlanner {
 
   get policyCount(): number {
     return this.#policies.size;
+  }
+
+  /** Of the policies that the last plan has closed. */
+  get problems(): Iterable<Problem> {
+    return this.#problems.values();
   }
 
   apply(changes: readonly NetworkChange[]): void {
@@ -109,7 +127,36 @@ export class PolicyPlanner {
     }
   }
 
-  plan(): Table {
+  plan(refusalOf: RefusalOf = () => undefined): Table {
+    this.#problems = new Map();
+    return this.#table(({ object, policy, chains, failure }, direction) => {
+      const why = failure ?? refusalOf(object);
+      if (why === undefined) return chains.get(direction)!;
+      const message = `node ${this.#nodeName} isolates the selected pods, but this policy allows nothing: ${why}`;
+      this.#problems.set(policy.key, { object, reason: 'RulesNotLoaded', message });
+      return closed;
+    });
+  }
+
+  /** The policies that select a pod of this node. */
+  trial(): Trial<NetworkPolicy> {
+    const owners = new Map<string, NetworkPolicy>();
+    const whole = this.#table(({ object, policy, chains }, direction) => {
+      owners.set(chainName(direction, policy), object);
+      return chains.get(direction) ?? closed;
+    });
+    const tablesOf = (objects: readonly NetworkPolicy[]) => {
+      const open = new Set(objects);
+      const chains = new Map(whole.chains);
+      for (const [name, owner] of owners) if (!open.has(owner)) chains.set(name, closed);
+      const named = namedSets(chains);
+      const sets = [...whole.sets].filter(([name]) => !/^(pods|port)-/.test(name) || named.has(name.slice(0, -2)));
+      return [{ ...whole, chains, sets: new Map(sets) }];
+    };
+    return { objects: [...new Set(owners.values())], tablesOf };
+  }
+
+  #table(chainOf: (policy: CompiledPolicy, direction: Direction) => Chain): Table {
     // Without policies packets pay nothing.
     if (this.#policies.size === 0) return { family: 'inet', name: policyTableName, chains: new Map(), sets: new Map() };
     const chains = new Map<string, Chain>(this.#baseChains);
@@ -123,7 +170,7 @@ export class PolicyPlanner {
         const group = groupName(direction, policies);
         usedGroups.add(group);
         chains.set(group, this.#group(group, direction, policies));
-        for (const { policy, chains: own } of policies) chains.set(chainName(direction, policy), own.get(direction)!);
+        for (const one of policies) chains.set(chainName(direction, one.policy), chainOf(one, direction));
         for (const address of pod.addresses) verdicts[direction].set(address, `jump ${group}`);
       }
       for (const address of pod.addresses) self.set(`${address} . ${address}`, '');
@@ -171,10 +218,7 @@ export class PolicyPlanner {
 
   /** Only sets that some rule of this node names. */
   #addReferences(chains: ReadonlyMap<string, Chain>, sets: Map<string, NftSet>): void {
-    const named = new Set<string>();
-    for (const { rules } of chains.values())
-      for (const rule of rules)
-        for (const [, name] of rule.matchAll(/@((?:pods|port)-[0-9a-f]{12})-/g)) named.add(name!);
+    const named = namedSets(chains);
     if (named.size === 0) return;
     for (const members of this.#selections.values()) {
       const name = selectionSet(members.selection.key);
@@ -213,11 +257,17 @@ export class PolicyPlanner {
     }
     const policy = compilePolicy(object);
     const chains = new Map<string, Chain>();
-    for (const direction of directions) {
-      const rules = policy[direction];
-      if (rules) chains.set(direction, { rules: rulesOf(rules, direction) });
+    try {
+      for (const direction of directions) {
+        const rules = policy[direction];
+        if (rules) chains.set(direction, { rules: rulesOf(rules, direction) });
+      }
+      this.#policies.set(key, { object, policy, chains });
+    } catch (error) {
+      // Without rules, its selections are not followed either.
+      const isolating = { ...policy, ingress: policy.ingress && [], egress: policy.egress && [] };
+      this.#policies.set(key, { object, policy: isolating, chains: new Map(), failure: (error as Error).message });
     }
-    this.#policies.set(key, { policy, chains });
   }
 
   #renewSelections(): void {
@@ -251,7 +301,8 @@ export class PolicyPlanner {
     this.#put(key, object && policyPod(object));
   }
 
-  #put(key: string, pod: PolicyPod | undefined): void {
+  #put(key: string, given: PolicyPod | undefined): void {
+    const pod = given && { ...given, addresses: given.addresses.flatMap((one) => printedAddress(one) ?? []) };
     if (pod) this.#pods.set(key, pod);
     else this.#pods.delete(key);
     for (const members of this.#selections.values()) this.#judge(members, key, pod);
@@ -305,6 +356,14 @@ function dnsPod(addresses: readonly string[]): PolicyPod {
       { name: 'dns-tcp', protocol: 'tcp', port: 53 },
     ],
   };
+}
+
+/** The sets of pods and of ports that rules refer to, without the family's suffix. */
+function namedSets(chains: ReadonlyMap<string, Chain>): Set<string> {
+  const named = new Set<string>();
+  for (const { rules } of chains.values())
+    for (const rule of rules) for (const [, name] of rule.matchAll(/@((?:pods|port)-[0-9a-f]{12})-/g)) named.add(name!);
+  return named;
 }
 
 function groupName(direction: Direction, policies: readonly CompiledPolicy[]): string {

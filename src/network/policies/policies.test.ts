@@ -111,7 +111,7 @@ describe('rules', () => {
     [
       'a block with exceptions',
       { ingress: [{ from: [{ ipBlock: { cidr: '10.0.0.0/8', except: ['10.1.0.0/16', '10.2.0.0/16'] } }] }] },
-      ['ip saddr 10.0.0.0/8 ip saddr != 10.1.0.0/16 ip saddr != 10.2.0.0/16 accept'],
+      ['ip saddr { 10.0.0.0/16, 10.3.0.0-10.255.255.255 } accept'],
     ],
     [
       'a block of IPv6, to it',

@@ -1,6 +1,6 @@
 /** One policy's rules as `nft` writes them: each ends in `accept`; what none accepts goes on to the next policy. Pure. */
 import { createHash } from 'node:crypto';
-import { isIPv6Range } from '../range.ts';
+import { intervalsOf, printedIntervals, subtract, union } from '../intervals.ts';
 import type { Direction, Peer, PolicyRule, PortMatch } from './compile.ts';
 
 type Family = 'ip' | 'ip6';
@@ -12,23 +12,40 @@ interface Match {
 }
 
 const anything: Match = { text: '' };
-const families: readonly { readonly family: Family; readonly suffix: '4' | '6' }[] = [
-  { family: 'ip', suffix: '4' },
-  { family: 'ip6', suffix: '6' },
-];
+const families = [
+  { family: 'ip', suffix: '4', version: 'IPv4' },
+  { family: 'ip6', suffix: '6', version: 'IPv6' },
+] as const;
 
+/** Limits for one direction of one policy. Peers multiply with ports, and the kernel's time grows with the square of the sets. */
+const maxRules = 50_000;
+const maxSets = 10_000;
+const maxRuleBytes = 16 * 2 ** 20;
+
+/** @throws RangeError if the rules exceed a limit or a range is invalid */
 export function rulesOf(rules: readonly PolicyRule[], direction: Direction): string[] {
-  const lines: string[] = [];
+  const lines = new Set<string>();
+  const namedSets = new Set<string>();
+  let [count, bytes, anonymousSets] = [0, 0, 0];
   for (const { peers, ports } of rules) {
-    const ofPeers = peers?.flatMap((peer) => peerMatches(peer, direction)) ?? [anything];
+    const ofPeers = peers ? peerMatches(peers, direction) : [anything];
     const ofPorts = ports ? portMatches(ports) : [anything];
     for (const peer of ofPeers)
       for (const port of ofPorts) {
         if (peer.family && port.family && peer.family !== port.family) continue;
-        lines.push([peer.text, port.text, 'accept'].filter((part) => part !== '').join(' '));
+        const line = [peer.text, port.text, 'accept'].filter((part) => part !== '').join(' ');
+        lines.add(line);
+        for (const [set] of line.matchAll(/\{|@\S+/g))
+          if (set === '{') anonymousSets++;
+          else namedSets.add(set);
+        bytes += line.length;
+        if (++count > maxRules || anonymousSets + namedSets.size > maxSets || bytes > maxRuleBytes)
+          throw new RangeError(
+            `its ${direction} rules exceed ${maxRules} rules, ${maxSets} sets or ${maxRuleBytes >> 20} MiB; use fewer peers and ports`,
+          );
       }
   }
-  return [...new Set(lines)];
+  return [...lines];
 }
 
 /** Of the pods that a selection has, `4` and `6` per family. */
@@ -45,15 +62,22 @@ export function shortHash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 12);
 }
 
-function peerMatches(peer: Peer, direction: Direction): Match[] {
+/** All blocks of a family make one match: the kernel limits the length of a rule, but not the size of a set. */
+function peerMatches(peers: readonly Peer[], direction: Direction): Match[] {
   const side = direction === 'ingress' ? 'saddr' : 'daddr';
-  if (peer.kind === 'block') {
-    const family = isIPv6Range(peer.range) ? 'ip6' : 'ip';
-    const excepted = peer.except.map((range) => ` ${family} ${side} != ${range}`).join('');
-    return [{ family, text: `${family} ${side} ${peer.range}${excepted}` }];
-  }
-  const set = selectionSet(peer.selection.key);
-  return families.map(({ family, suffix }) => ({ family, text: `${family} ${side} @${set}-${suffix}` }));
+  const blocks = peers.filter((peer) => peer.kind === 'block');
+  const ofBlocks = families.flatMap(({ family, version }) => {
+    const allowed = blocks.flatMap(({ range, except }) =>
+      intervalsOf([range], version).flatMap((whole) => subtract(whole, intervalsOf(except, version))),
+    );
+    if (allowed.length === 0) return [];
+    return [{ family, text: `${family} ${side} ${printedIntervals(union(allowed), version)}` }];
+  });
+  const sets = peers.flatMap((peer) => (peer.kind === 'pods' ? [selectionSet(peer.selection.key)] : []));
+  const ofPods = sets.flatMap((set) =>
+    families.map(({ family, suffix }) => ({ family, text: `${family} ${side} @${set}-${suffix}` })),
+  );
+  return [...ofBlocks, ...ofPods];
 }
 
 function portMatches(ports: readonly PortMatch[]): Match[] {
@@ -65,7 +89,8 @@ function portMatches(ports: readonly PortMatch[]): Match[] {
       for (const { family, suffix } of families)
         matches.push({ family, text: `${family} daddr . meta l4proto . th dport @${set}-${suffix}` });
     } else if (first === undefined) matches.push({ text: `meta l4proto ${protocol}` });
-    else numbers.set(protocol, [...(numbers.get(protocol) ?? []), [first, last ?? first]]);
+    else if (numbers.has(protocol)) numbers.get(protocol)!.push([first, last ?? first]);
+    else numbers.set(protocol, [[first, last ?? first]]);
   }
   for (const [protocol, its] of numbers) {
     const text = merged(its).map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`));

@@ -1,6 +1,7 @@
 /** Which endpoints a Service's port has for traffic from this node, by upstream's rules (policies, topology, terminating endpoints). Pure. */
 import type { Service, ServicePort } from '../../api/generated/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { printedAddress } from '../intervals.ts';
 
 /** Where this proxy runs. */
 export interface Place {
@@ -89,7 +90,7 @@ function candidates(
 }
 
 function candidateOf(endpoint: Endpoint, port: number, place: Place): Candidate | undefined {
-  const address = endpoint.addresses?.[0];
+  const address = printedAddress(endpoint.addresses?.[0] ?? '');
   if (address === undefined) return undefined;
   const { ready = true, serving = ready, terminating = false } = endpoint.conditions ?? {};
   return {

@@ -9,6 +9,8 @@ import { createHash } from 'node:crypto';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { type Grant, portName } from '../../api/kinds/service/node-load-balancer.ts';
+import { sourceRangesOf } from '../../api/kinds/service/source-ranges.ts';
+import { intervalsOf, printedAddress, printedIntervals } from '../intervals.ts';
 import type { Chain, NftSet } from '../nftables/index.ts';
 import { arrange } from './arrange.ts';
 import { type Backend, type Backends, backendsOf, type Place } from './backends.ts';
@@ -61,20 +63,39 @@ export function contribution(subject: Subject): Contribution {
   return new Builder(subject).build(fronts);
 }
 
+/** For a Service that cannot be loaded: its cluster IP refuses connections, and its other fronts forward nothing. */
+export function closedContribution({ service, family, ownDns }: Subject): Contribution {
+  const address = (service.spec?.clusterIPs ?? [service.spec?.clusterIP])
+    .flatMap((text) => printedAddress(text ?? '') ?? [])
+    .find((one) => one.includes(':') === (family === 'IPv6') && !ownDns.has(one));
+  return address ? { ...nothing, elements: new Map([['cluster-ips', new Map([[address, '']])]]) } : nothing;
+}
+
 class Builder {
   readonly #subject: Subject;
   readonly #elements = new Map<string, Map<string, string>>();
   readonly #chains = new Map<string, Chain>();
   readonly #sets = new Map<string, NftSet>();
+  /** By the balancer's address: its ports share one chain. */
+  readonly #firewalls = new Map<string, string>();
   readonly #shared = new Set<string>();
   readonly #order = new Map<string, readonly string[]>();
   readonly #udp: { front: Front; backends: readonly string[] }[] = [];
 
   readonly #remembersClients: boolean;
+  /** Rules that return for the clients that the load balancer admits. Undefined: it admits all. */
+  readonly #admitted: readonly string[] | undefined;
+  /** The Service has source ranges, but only of the other family. */
+  readonly #isOfOtherFamily: boolean;
 
   constructor(subject: Subject) {
     this.#subject = subject;
-    const { service, slices, maxSets } = subject;
+    const { service, slices, family, maxSets } = subject;
+    const { ranges, invalid } = sourceRangesOf(service);
+    const own = intervalsOf(ranges, family);
+    const rules = own.length > 0 ? [`${words(family).ip} saddr ${printedIntervals(own, family)} return`] : [];
+    this.#admitted = ranges.length > 0 || invalid !== undefined ? rules : undefined;
+    this.#isOfOtherFamily = ranges.length > 0 && own.length === 0;
     const endpoints = slices.reduce((sum, slice) => sum + (slice.endpoints?.length ?? 0), 0);
     // Beyond that a client's endpoint is computed from its address: it stays the same until their number changes.
     this.#remembersClients = (service.spec?.ports?.length ?? 0) * endpoints <= maxSets;
@@ -82,9 +103,7 @@ class Builder {
 
   build(fronts: readonly Front[]): Contribution {
     const { service, slices, family, place } = this.#subject;
-    for (const port of service.spec?.ports ?? []) {
-      const own = fronts.filter((front) => front.port === port);
-      if (own.length === 0) continue;
+    for (const [port, own] of Map.groupBy(fronts, (front) => front.port)) {
       const backends = backendsOf(service, port, slices, family, place);
       const id = `${port.protocol ?? 'TCP'}/${port.name ?? ''}/${port.port}`;
       const cluster = this.#arranged(`cluster ${id}`, backends.cluster);
@@ -163,11 +182,9 @@ class Builder {
     const ofFamily = (address: string) => address.includes(':') === (family === 'IPv6');
     const usesLocal = service.spec?.externalTrafficPolicy === 'Local';
     const rules = [...ownDns].filter(ofFamily).map((address) => `${ip} daddr ${address} return`);
-    const ranges = (service.spec?.loadBalancerSourceRanges ?? []).map((range) => range.trim());
-    if (ranges.length > 0) {
-      const firewall = `firewall-${this.#id(front.key)}`;
-      const allowed = [...new Set(ranges.filter(ofFamily))].sort().map((range) => `${ip} saddr ${range} return`);
-      this.#chains.set(firewall, { rules: [...allowed, 'drop'] });
+    if (this.#admitted) {
+      const firewall = `firewall-${this.#id('node')}`;
+      this.#chains.set(firewall, { rules: [...this.#admitted, 'drop'] });
       rules.push(`jump ${firewall}`);
     }
     // The virtual address follows the leader, not the endpoints. Forwarding loses the client's address, but not the request.
@@ -212,19 +229,14 @@ class Builder {
   }
 
   #firewall(front: Front): void {
-    const { spec } = this.#subject.service;
-    const isIpv6 = this.#subject.family === 'IPv6';
-    const ranges = (spec?.loadBalancerSourceRanges ?? [])
-      .map((range) => range.trim())
-      .filter((range) => range.includes(':') === isIpv6);
-    if (front.kind !== 'balancer' || ranges.length === 0) return;
-    const name = `firewall-${this.#id(front.key)}`;
+    // As in kube-proxy, ranges of one family do not restrict the balancer's address of the other.
+    if (front.kind !== 'balancer' || !this.#admitted || this.#isOfOtherFamily) return;
+    const address = front.key.split(' . ')[0]!;
+    const name = this.#firewalls.get(address) ?? `firewall-${this.#id(front.key)}`;
+    this.#firewalls.set(address, name);
     const { ip } = words(this.#subject.family);
     // The balancer's own address: a pod of the node that comes back to itself through it.
-    const allowed = [...new Set([...ranges, front.key.split(' . ')[0]!])].sort();
-    this.#chains.set(name, {
-      rules: [...allowed.map((range) => `${ip} saddr ${range} return`), 'drop'],
-    });
+    this.#chains.set(name, { rules: [`${ip} saddr ${address} return`, ...this.#admitted, 'drop'] });
     this.#add('firewall-ips', front.key, `goto ${name}`);
   }
 

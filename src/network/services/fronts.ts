@@ -1,6 +1,7 @@
 /** Where a Service can be reached from a node: its addresses and node ports. Pure. */
 import { isIPv6 } from 'node:net';
 import type { Service, ServicePort } from '../../api/generated/types/core-v1.ts';
+import { printedAddress } from '../intervals.ts';
 
 export type FrontKind = 'cluster' | 'external' | 'balancer' | 'nodePort';
 
@@ -20,26 +21,25 @@ export function isProxied({ spec, metadata }: Service): boolean {
 }
 
 export function frontsOf({ spec, status }: Service, family: IpFamily): Front[] {
-  const own = (address: string | undefined): address is string =>
-    address !== undefined && address !== '' && isIPv6(address) === (family === 'IPv6');
-  const clusterIps = spec?.clusterIPs ?? (spec?.clusterIP ? [spec.clusterIP] : []);
+  const own = (texts: readonly (string | undefined)[]): string[] => {
+    const addresses = texts.flatMap((text) => printedAddress(text ?? '') ?? []);
+    return [...new Set(addresses.filter((address) => isIPv6(address) === (family === 'IPv6')))];
+  };
+  const clusterIps = own(spec?.clusterIPs ?? [spec?.clusterIP]);
+  const externalIps = own(spec?.externalIPs ?? []);
   const balancers = (status?.loadBalancer?.ingress ?? []).filter(({ ipMode }) => ipMode !== 'Proxy');
-  const ingress = spec?.type === 'LoadBalancer' ? balancers.map(({ ip }) => ip) : [];
+  const ingress = spec?.type === 'LoadBalancer' ? own(balancers.map(({ ip }) => ip)) : [];
   return (spec?.ports ?? []).flatMap((port) => {
     const protocol = (port.protocol ?? 'TCP').toLowerCase();
-    const at = (kind: FrontKind, addresses: readonly (string | undefined)[]): Front[] =>
-      [...new Set(addresses.filter(own))].map((address) => ({
+    const at = (kind: FrontKind, addresses: readonly string[]): Front[] =>
+      addresses.map((address) => ({
         kind,
         key: `${address} . ${protocol} . ${port.port}`,
         port,
       }));
-    const fronts = [
-      ...at('cluster', clusterIps),
-      ...at('external', spec?.externalIPs ?? []),
-      ...at('balancer', ingress),
-    ];
+    const fronts = [...at('cluster', clusterIps), ...at('external', externalIps), ...at('balancer', ingress)];
     // A node port is on nodes of the families that the Service has.
-    if (port.nodePort && clusterIps.some(own)) {
+    if (port.nodePort && clusterIps.length > 0) {
       fronts.push({ kind: 'nodePort', key: `${protocol} . ${port.nodePort}`, port });
     }
     return fronts;

@@ -7,10 +7,13 @@ import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import type { Grant } from '../../api/kinds/service/node-load-balancer.ts';
 import type { Table } from '../nftables/index.ts';
+import type { Problem } from '../problems.ts';
+import type { Trial } from '../refusals.ts';
 import { backendsOf, type Place } from './backends.ts';
-import { type Contribution, contribution, nothing } from './contribution.ts';
+import { type Contribution, closedContribution, contribution, nothing } from './contribution.ts';
 import { type FrontKind, frontsOf, type IpFamily, isProxied } from './fronts.ts';
 import type { Endpoints } from './half-open.ts';
+import { problemsOf, sizeProblem } from './service-problems.ts';
 import { TablePlanner } from './table.ts';
 
 export interface PlannerInput {
@@ -65,6 +68,7 @@ export class ServicePlanner {
   readonly #checked = new Set<string>();
   /** Nodes of which it has changed whether they are suspect. */
   readonly #reconsidered = new Set<string>();
+  readonly #problems = new Map<string, readonly Problem[]>();
   #place: PlannerPlace = { node: '', zone: undefined, podRanges: [] };
   #onNode: ReadonlyMap<string, Grant> = new Map();
 
@@ -107,7 +111,13 @@ export class ServicePlanner {
     this.#place = { ...this.#place, suspects };
   }
 
-  plan(input: PlannerInput): Plan {
+  /** As of the last plan. */
+  get problems(): Iterable<Problem> {
+    return [...this.#problems.values()].flat();
+  }
+
+  /** `refusalOf`: why the kernel refuses a Service's rules, if it does. It is asked for changed Services. */
+  plan(input: PlannerInput, refusalOf: (service: Service) => string | undefined = () => undefined): Plan {
     const staleFlows: StaleFlows[] = [];
     this.#reconsider(input);
     const dirty = [...this.#dirty];
@@ -117,17 +127,42 @@ export class ServicePlanner {
       if (input.services.get(key)?.spec?.healthCheckNodePort) this.#checked.add(key);
       else this.#checked.delete(key);
     }
-    const subject = (key: string) => ({
-      service: input.services.get(key),
-      onNode: this.#onNode.get(key),
-      slices: [...(this.#slices.get(key) ?? [])].flatMap((slice) => input.endpointSlices.get(slice) ?? []),
-    });
+    const subject = (key: string) => this.#subject(key, input, refusalOf);
+    for (const key of dirty) {
+      const { service, oversize, refusal } = subject(key);
+      const problems = service && isProxied(service) ? problemsOf(service, this.#place.node, oversize ?? refusal) : [];
+      if (problems.length > 0) this.#problems.set(key, problems);
+      else this.#problems.delete(key);
+    }
     const tables = this.#families.flatMap((family) => {
       staleFlows.push(...family.update(dirty, subject, this.#place, this.#ownDns));
       return family.table(this.#place.podRanges) ?? [];
     });
     const hasLost = this.#families.map((family) => family.takeLost()).includes(true);
     return { tables, staleFlows, hasLost };
+  }
+
+  trial(input: PlannerInput): Trial<Service> {
+    const place = this.#place;
+    const keys = new Map([...input.services].map(([key, service]) => [service, key]));
+    const subjects = new Map(
+      [...input.services.keys()].map((key) => [key, this.#subject(key, input, () => undefined)]),
+    );
+    const tablesOf = (services: readonly Service[]) =>
+      families.flatMap((family, index) => {
+        const planner = new FamilyPlanner(family, this.#families[index]!.isUsed);
+        const some = services.map((service) => keys.get(service)!);
+        planner.update(some, (key) => subjects.get(key)!, place, this.#ownDns);
+        return planner.table(place.podRanges) ?? [];
+      });
+    return { objects: [...keys.keys()], tablesOf };
+  }
+
+  #subject(key: string, input: PlannerInput, refusalOf: (service: Service) => string | undefined): Subject {
+    const service = input.services.get(key);
+    const slices = [...(this.#slices.get(key) ?? [])].flatMap((slice) => input.endpointSlices.get(slice) ?? []);
+    const [oversize, refusal] = service ? [sizeProblem(service, slices), refusalOf(service)] : [];
+    return { service, slices, onNode: this.#onNode.get(key), oversize, refusal };
   }
 
   /** What connections are sent to, by the last plan. */
@@ -155,7 +190,10 @@ export class ServicePlanner {
       if (!service || !healthCheckNodePort || service.spec?.externalTrafficPolicy !== 'Local') continue;
       const slices = [...(this.#slices.get(key) ?? [])].flatMap((slice) => input.endpointSlices.get(slice) ?? []);
       const family = ipFamilies[0] === 'IPv6' ? 'IPv6' : 'IPv4';
-      const counts = ports.map((port) => backendsOf(service, port, slices, family, this.#place).localReady);
+      const isClosed = this.#problems.get(key)?.some(({ reason }) => reason === 'RulesNotLoaded');
+      const counts = (isClosed ? [] : ports).map(
+        (port) => backendsOf(service, port, slices, family, this.#place).localReady,
+      );
       const { namespace = '', name = '' } = service.metadata ?? {};
       checks.set(healthCheckNodePort, { namespace, name, localEndpoints: Math.max(0, ...counts) });
     }
@@ -167,6 +205,9 @@ type Subject = {
   readonly service: Service | undefined;
   readonly slices: readonly EndpointSlice[];
   readonly onNode: Grant | undefined;
+  /** Either closes the Service. A refused one keeps its fronts, so that no other Service gets its traffic. */
+  readonly oversize: string | undefined;
+  readonly refusal: string | undefined;
 };
 
 class FamilyPlanner {
@@ -176,14 +217,19 @@ class FamilyPlanner {
   /** Who claims a front, oldest first: two Services may name the same external address. */
   readonly #claims = new Map<string, { key: string; since: string }[]>();
   readonly #fronts = new Map<string, readonly string[]>();
-  #isUsed = false;
+  #isUsed: boolean;
   /** Of all Services that remember their clients. */
   #ownSets = 0;
   #hasLost = true;
 
-  constructor(family: IpFamily) {
+  constructor(family: IpFamily, isUsed = false) {
     this.#family = family;
     this.#tables = new TablePlanner(family);
+    this.#isUsed = isUsed;
+  }
+
+  get isUsed(): boolean {
+    return this.#isUsed;
   }
 
   update(
@@ -193,18 +239,20 @@ class FamilyPlanner {
     ownDns: ReadonlySet<string>,
   ): StaleFlows[] {
     const affected = new Set(dirty);
-    for (const key of dirty) for (const other of this.#claim(key, subject(key).service)) affected.add(other);
+    for (const key of dirty) {
+      const { service, oversize } = subject(key);
+      for (const other of this.#claim(key, oversize ? undefined : service)) affected.add(other);
+    }
     const stale: StaleFlows[] = [];
     for (const key of affected) {
-      const { service, slices, onNode } = subject(key);
+      const { service, slices, onNode, oversize, refusal } = subject(key);
       const before = this.#contributions.get(key);
       const lost = new Set((this.#fronts.get(key) ?? []).filter((front) => this.#claims.get(front)![0]!.key !== key));
       const family = this.#family;
       const otherSets = this.#ownSets - (before?.sets.size ?? 0);
       const maxSets = maxOwnSets - otherSets;
-      const next = service
-        ? contribution({ service, slices, family, place, lost, before, ownDns, maxSets, onNode })
-        : nothing;
+      const build = (oversize ?? refusal) === undefined ? contribution : closedContribution;
+      const next = service ? build({ service, slices, family, place, lost, before, ownDns, maxSets, onNode }) : nothing;
       this.#ownSets = otherSets + next.sets.size;
       const kept = unchangedParts(next, before);
       this.#tables.update(key, before ?? nothing, kept);

@@ -3,25 +3,27 @@
  * into the kernel, changes gather for the next. Before the first complete view nothing is touched: rules of an earlier agent go on.
  */
 import { performance } from 'node:perf_hooks';
-import type { Node } from '../../api/generated/types/core-v1.ts';
+import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { PortReport } from '../../api/kinds/service/node-load-balancer.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { Nftables } from '../nftables/index.ts';
+import type { Nftables, Table } from '../nftables/index.ts';
+import { type OnProblem, ProblemReporter } from '../problems.ts';
+import { Refusals } from '../refusals.ts';
 import type { NetworkChange, NetworkView } from '../view.ts';
 import { type forgetStaleFlows, UdpFlows } from './conntrack.ts';
 import { type forgetHalfOpen, HalfOpenFlows } from './half-open.ts';
 import { HealthCheckServers } from './health-checks.ts';
 import type { readListeners } from './listeners.ts';
 import { NodeBalancer } from './node-balancer.ts';
-import { ServicePlanner } from './planner.ts';
+import { ServicePlanner, type StaleFlows } from './planner.ts';
 
 const zoneLabel = 'topology.kubernetes.io/zone';
 
 export interface ServiceProxyOptions {
   readonly nodeName: string;
   readonly view: NetworkView;
-  readonly nftables: Pick<Nftables, 'set'>;
+  readonly nftables: Pick<Nftables, 'set'> & Partial<Pick<Nftables, 'check'>>;
   /**
    * Resolves when the view may go into the kernel. What an earlier agent left there is newer than what it left in its file, so that a view
    * from the file alone should wait for a master. Absent: at once.
@@ -34,6 +36,7 @@ export interface ServiceProxyOptions {
   onSync?(ms: number): void;
   /** Which ports of LoadBalancer Services the kernel now serves on the node's addresses. Called after every sync. */
   onPorts?(report: PortReport): void;
+  readonly onProblem?: OnProblem;
   readonly clock?: Clock;
   /** Tests: what is done about stale flows. */
   readonly forget?: typeof forgetStaleFlows;
@@ -54,8 +57,13 @@ export class ServiceProxy {
   readonly #halfOpen: HalfOpenFlows;
   readonly #udp: UdpFlows;
   readonly #balancer: NodeBalancer;
+  readonly #refusals: Refusals<Service>;
+  readonly #reporter: ProblemReporter;
   readonly #unsubscribe: () => void;
   readonly #unsubscribeSuspects: () => void;
+  /** What to forget once the kernel has the rules. It outlasts a refused plan. */
+  readonly #staleFlows = new Map<string, StaleFlows>();
+  #hasLost = false;
   #complete = false;
   #ready = false;
   #dirty = false;
@@ -78,6 +86,18 @@ export class ServiceProxy {
         this.#run();
       },
     });
+    this.#reporter = new ProblemReporter(options.onProblem, options.logger);
+    this.#refusals = new Refusals({
+      check: async (table) => options.nftables.check?.(table),
+      trial: () => this.#planner.trial(options.view),
+      onChange: (services) => {
+        for (const { metadata } of services) this.#planner.serviceChanged(`${metadata?.namespace}/${metadata?.name}`);
+        this.#dirty = true;
+        this.#run();
+      },
+      clock: options.clock ?? systemClock,
+      logger: options.logger,
+    });
     void (options.ready ?? Promise.resolve()).then(() => {
       this.#ready = true;
       this.#run();
@@ -95,9 +115,9 @@ export class ServiceProxy {
     return this.#figures;
   }
 
-  /** Resolves once the kernel has everything that the view had told. */
+  /** Resolves once the kernel has everything that the view had told, or has refused it with no Service at fault. */
   async settled(): Promise<void> {
-    while (this.#running) await this.#running;
+    while (this.#running || this.#refusals.searching) await (this.#running ?? this.#refusals.searching);
   }
 
   /** The rules stay. */
@@ -107,6 +127,7 @@ export class ServiceProxy {
     this.#unsubscribeSuspects();
     this.#health.stop();
     this.#balancer.stop();
+    this.#refusals.stop();
   }
 
   #take(changes: readonly NetworkChange[], complete: boolean): void {
@@ -139,7 +160,7 @@ export class ServiceProxy {
   }
 
   async #sync(): Promise<void> {
-    const { view, nftables, logger } = this.#options;
+    const { view, logger } = this.#options;
     // Before the plan, so that a restarted agent neither drops a served port nor takes one from the host.
     if (this.#balancer.needsCheck) await this.#balancer.check();
     if (this.#stopped) return;
@@ -147,16 +168,40 @@ export class ServiceProxy {
     this.#dirty = false;
     const { served, report } = this.#balancer.decide();
     this.#planner.servesOnNode(served);
-    const { tables, staleFlows, hasLost } = this.#planner.plan(view);
+    const { tables, staleFlows, hasLost } = this.#planner.plan(view, (one) => this.#refusals.reasonOf(one));
+    this.#hasLost ||= hasLost;
+    for (const flows of staleFlows) {
+      const key = `${flows.family} ${flows.front}`;
+      this.#staleFlows.set(key, { ...flows, wasEmpty: flows.wasEmpty || this.#staleFlows.get(key)?.wasEmpty === true });
+    }
+    this.#reporter.update(this.#planner.problems);
     const planned = performance.now() - beganMs;
     this.#health.update(this.#planner.healthChecks(view));
-    await Promise.all(tables.map((table) => nftables.set(table)));
+    if ((await Promise.all(tables.map((table) => this.#load(table)))).includes(false)) return this.#refusals.search();
     const lastMs = performance.now() - beganMs;
     this.#figures = { syncs: this.#figures.syncs + 1, lastMs, maxMs: Math.max(lastMs, this.#figures.maxMs) };
     this.#options.onSync?.(lastMs);
     this.#options.onPorts?.(report);
     logger.debug({ planMs: Math.round(planned), ms: Math.round(lastMs) }, 'Services are in the kernel');
-    if (hasLost) this.#halfOpen.lost();
-    if (staleFlows.length > 0) this.#udp.changed(staleFlows);
+    if (this.#hasLost) this.#halfOpen.lost();
+    if (this.#staleFlows.size > 0) this.#udp.changed([...this.#staleFlows.values()]);
+    this.#hasLost = false;
+    this.#staleFlows.clear();
+  }
+
+  /** False if the kernel refuses the table. The next plan does not wait for it; if it loads after all, a sync follows. */
+  #load(table: Table): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      let wasRefused = false;
+      const onRefused = () => {
+        wasRefused = true;
+        resolve(false);
+      };
+      this.#options.nftables.set(table, onRefused).then(() => {
+        resolve(true);
+        this.#dirty ||= wasRefused;
+        this.#run();
+      }, reject);
+    });
   }
 }

@@ -15,6 +15,7 @@ import { createNftCommand, Nftables } from '../../network/nftables/index.ts';
 import type { Overlay, Route } from '../../network/pods/plan.ts';
 import { PolicyEnforcer } from '../../network/policies/index.ts';
 import { policyTableName } from '../../network/policies/planner.ts';
+import type { OnProblem } from '../../network/problems.ts';
 import { ServiceProxy, servicesTable } from '../../network/services/index.ts';
 import { NetworkView } from '../../network/view.ts';
 import type { EncryptionStatus } from '../../network/wireguard/status.ts';
@@ -67,6 +68,8 @@ export interface NetworkingOptions {
   readonly port: number;
   /** Of the node, for people to read. */
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
+  /** A Service or NetworkPolicy cannot be served as it is written. */
+  readonly onProblem?: OnProblem;
   /** Neighbours that this node cannot reach, and itself while a link is down on which it should answer: all of them, when that changes. */
   onUnreachable(nodes: readonly string[]): void;
   /** Which ports of LoadBalancer Services this node serves on its own addresses. */
@@ -151,6 +154,11 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   });
   const pods: PodNetwork = new PodNetwork({ ...options, view, nftables, encryption, onRepaired, onRanges });
   const dns = createDns(options, view, nftables, random);
+  // The view's objects do not name their kind.
+  const problemsOf =
+    (apiVersion: string, kind: string): OnProblem =>
+    (object, reason, message) =>
+      options.onProblem?.({ ...object, apiVersion, kind }, reason, message);
   const proxy = !options.serviceProxy
     ? undefined
     : new ServiceProxy({
@@ -161,6 +169,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
         ownDns: options.clusterDns,
         onSync: (ms) => metrics.synced(ms),
         onPorts: (report) => options.onBalancerPorts?.(report),
+        onProblem: problemsOf('v1', 'Service'),
         logger: logger.child({ part: 'services' }),
       });
   let unreachable: readonly string[] = [];
@@ -187,6 +196,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
         dns: options.clusterDns,
         live: feed.live,
         onSync: (ms) => metrics.policiesSynced(ms),
+        onProblem: problemsOf('networking.k8s.io/v1', 'NetworkPolicy'),
         clock,
         logger: logger.child({ part: 'policies' }),
       });

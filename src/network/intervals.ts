@@ -1,0 +1,73 @@
+/**
+ * Addresses as rules need them. The API accepts spellings that `nft` refuses, and ranges that overlap, so rules are
+ * printed from parsed values and never from an object's text. Pure.
+ */
+import { isIPv4 } from 'node:net';
+import { addressToBigint, bigintToAddress, canonicalAddress, type IpFamily } from '../api/meta/address-range.ts';
+import { parseCidr, validIp } from '../api/meta/ip.ts';
+
+/** Both ends are included. */
+export type Interval = readonly [first: bigint, last: bigint];
+
+/** Undefined if the text is not an address. */
+export function printedAddress(text: string): string | undefined {
+  if (isIPv4(text)) return text;
+  return validIp(text) === undefined ? canonicalAddress(text) : undefined;
+}
+
+/**
+ * The addresses of one family that the ranges cover, sorted and without overlaps.
+ * @throws RangeError if one is not a CIDR range
+ */
+export function intervalsOf(ranges: readonly string[], family: IpFamily): Interval[] {
+  const intervals = ranges.flatMap((range): Interval[] => {
+    const cidr = parseCidr(range);
+    if (!cidr) throw new RangeError(`${JSON.stringify(range)} is not a CIDR range`);
+    if (`IPv${cidr.family}` !== family) return [];
+    const hosts = (1n << BigInt(widthOf(family) - cidr.bits)) - 1n;
+    const value = addressToBigint(cidr.address);
+    return [[value & ~hosts, value | hosts]];
+  });
+  return union(intervals);
+}
+
+/** Intervals that touch or overlap become one. */
+export function union(intervals: readonly Interval[]): Interval[] {
+  const merged: [bigint, bigint][] = [];
+  for (const [first, last] of intervals.toSorted(([a], [b]) => Number(a - b))) {
+    const previous = merged.at(-1);
+    if (!previous || first > previous[1] + 1n) merged.push([first, last]);
+    else if (last > previous[1]) previous[1] = last;
+  }
+  return merged;
+}
+
+/** `holes` are sorted and do not overlap. */
+export function subtract([first, last]: Interval, holes: readonly Interval[]): Interval[] {
+  const left: Interval[] = [];
+  let next = first;
+  for (const [from, to] of holes) {
+    if (to < next || from > last) continue;
+    if (from > next) left.push([next, from - 1n]);
+    next = to + 1n;
+  }
+  return next <= last ? [...left, [next, last]] : left;
+}
+
+/** The right side of a match: one value, or an interval set. There must be at least one interval. */
+export function printedIntervals(intervals: readonly Interval[], family: IpFamily): string {
+  const texts = intervals.map(([first, last]) => {
+    const address = bigintToAddress(first, family);
+    const hosts = last - first;
+    if (hosts === 0n) return address;
+    const isPrefix = (hosts & (hosts + 1n)) === 0n && (first & hosts) === 0n;
+    return isPrefix
+      ? `${address}/${widthOf(family) - hosts.toString(2).length}`
+      : `${address}-${bigintToAddress(last, family)}`;
+  });
+  return texts.length === 1 ? texts[0]! : `{ ${texts.join(', ')} }`;
+}
+
+function widthOf(family: IpFamily): number {
+  return family === 'IPv4' ? 32 : 128;
+}

@@ -1,0 +1,21 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { describe, it } from 'vitest';
+
+const canLoadRules = process.getuid?.() === 0 && spawnSync('unshare', ['--net', 'nft', 'list', 'tables']).status === 0;
+
+/** Rejects with the scenario's failed assertion. The network namespace ends with its process. */
+async function runScenario(name: string, ...numbers: number[]): Promise<void> {
+  const script = join(import.meta.dirname, 'testing/kernel-scenarios.ts');
+  await promisify(execFile)('unshare', ['--net', process.execPath, script, name, ...numbers.map(String)]);
+}
+
+describe.runIf(canLoadRules)('the kernel', { timeout: 180_000 }, () => {
+  it('loads 5,000 exceptions, and an IPv6 address with a dotted end', () => runScenario('long-lists'));
+  it('enforces the other policies when it refuses one, which allows nothing', () => runScenario('refused-policy'));
+  it('serves the other Services when it refuses one', () => runScenario('refused-service'));
+  it('is not given objects whose lists multiply beyond the limits', () => runScenario('oversize'));
+  it('admits clients by the source ranges of the field, or else the annotation', () => runScenario('source-ranges'));
+  it('loads generated objects, and packets agree with net explain', () => runScenario('generated', 1, 2, 40));
+});

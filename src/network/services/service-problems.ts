@@ -1,0 +1,40 @@
+/** What keeps a node from serving a Service as it is written. Pure. */
+import type { Service } from '../../api/generated/types/core-v1.ts';
+import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { sourceRangesAnnotation, sourceRangesOf } from '../../api/kinds/service/source-ranges.ts';
+import { printedAddress } from '../intervals.ts';
+import type { Problem } from '../problems.ts';
+
+/** Addresses multiply with ports and endpoints. `nft` does not load more elements within its timeout. */
+const maxElements = 2_000_000;
+
+/** Why the Service is too large to plan, if it is. */
+export function sizeProblem({ spec, status }: Service, slices: readonly EndpointSlice[]): string | undefined {
+  const addresses = 1 + (spec?.externalIPs?.length ?? 0) + (status?.loadBalancer?.ingress?.length ?? 0);
+  const backends = slices.reduce(
+    (sum, { endpoints, ports }) => sum + (endpoints?.length ?? 0) * (ports?.length ?? 0),
+    0,
+  );
+  if (addresses * ((spec?.ports?.length ?? 0) + backends) <= maxElements) return undefined;
+  return `its addresses, ports and endpoints make more than ${maxElements} combinations; use fewer`;
+}
+
+/** `closedBecause`: why the node has none of its rules. */
+export function problemsOf(object: Service, node: string, closedBecause: string | undefined): Problem[] {
+  const problems: Problem[] = [];
+  if (closedBecause !== undefined) {
+    const message = `node ${node} forwards nothing to this Service: ${closedBecause}`;
+    problems.push({ object, reason: 'RulesNotLoaded', message });
+  }
+  const { invalid } = sourceRangesOf(object);
+  if (invalid !== undefined && object.spec?.type === 'LoadBalancer') {
+    const message = `the load balancer admits no client, because ${JSON.stringify(invalid)} is not a CIDR range; correct the annotation ${sourceRangesAnnotation}`;
+    problems.push({ object, reason: 'InvalidSourceRanges', message });
+  }
+  const address = object.spec?.externalIPs?.find((text) => printedAddress(text) === undefined);
+  if (address !== undefined) {
+    const message = `${JSON.stringify(address)} in spec.externalIPs is not a plain IP address and is not served`;
+    problems.push({ object, reason: 'InvalidAddress', message });
+  }
+  return problems;
+}
