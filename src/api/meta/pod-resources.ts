@@ -29,6 +29,11 @@ export function podLimits(spec: PodSpec): Resources {
   return podTotal(spec, 'limits');
 }
 
+/** The resources that a pod's cgroup enforces, and the only ones that Kubernetes allows in `spec.resources`. */
+export function isPodLevelResource(name: string): boolean {
+  return name === 'cpu' || name === 'memory' || name.startsWith('hugepages-');
+}
+
 function podTotal(spec: PodSpec, list: 'requests' | 'limits'): Resources {
   const sidecars = new Map<string, number>();
   const largestInit = new Map<string, number>();
@@ -46,8 +51,9 @@ function podTotal(spec: PodSpec, list: 'requests' | 'limits'): Resources {
   const result = new Map(sidecars);
   for (const container of spec.containers) add(result, toResources(container.resources?.[list]));
   raise(result, largestInit);
-  // Said of the pod as a whole: that counts instead.
-  for (const [name, amount] of toResources(spec.resources?.[list])) result.set(name, amount);
+  // A pod-level amount counts instead, except that it cannot hide the devices or disk space of the containers.
+  for (const [name, amount] of toResources(spec.resources?.[list]))
+    result.set(name, isPodLevelResource(name) ? amount : Math.max(amount, result.get(name) ?? 0));
   const overhead = toResources(spec.overhead);
   if (list === 'requests') add(result, overhead);
   else for (const [name, amount] of overhead) if (result.has(name)) result.set(name, result.get(name)! + amount);

@@ -1,6 +1,9 @@
 /** What a pod asks for and is limited to, exact and in the notation of its author; the rules are those of `pod-resources.ts`. */
-import type { Pod, PodSpec } from '../generated/types/core-v1.ts';
-import { type Amounts, add, larger, merge, parseAmounts } from './amounts.ts';
+
+import type { Pod, PodSpec, ResourceRequirements } from '../generated/types/core-v1.ts';
+import { isPodLevelResource } from '../meta/pod-resources.ts';
+import { parseQuantity } from '../meta/quantity.ts';
+import { type Amounts, add, larger, parseAmounts } from './amounts.ts';
 
 export function podAmounts({ spec, status }: Pod, list: 'requests' | 'limits'): Amounts {
   if (!spec) return {};
@@ -20,11 +23,26 @@ export function podAmounts({ spec, status }: Pod, list: 'requests' | 'limits'): 
   return withWhole(spec, list, larger(running, largestInit));
 }
 
-/** What is said of the pod as a whole counts instead; what the pod itself costs comes on top. */
+/**
+ * A pod-level limit replaces the containers' sum if they can share it. Otherwise the larger amount counts, because the
+ * API only warns of pod-level resources that do not cover the containers. The overhead comes on top.
+ */
 function withWhole(spec: PodSpec, list: 'requests' | 'limits', amounts: Amounts): Amounts {
-  const whole = merge(amounts, parseAmounts(spec.resources?.[list]), (_, said) => said);
+  const podLevel = parseAmounts(spec.resources?.[list]);
+  const shared = list === 'limits' ? Object.entries(podLevel).filter(([name]) => isSharedLimit(spec, name)) : [];
+  const whole = { ...larger(amounts, podLevel), ...Object.fromEntries(shared) };
   const overhead = parseAmounts(spec.overhead);
   if (list === 'requests') return add(whole, overhead);
   const limited = Object.entries(overhead).filter(([name]) => Object.hasOwn(whole, name));
   return add(whole, Object.fromEntries(limited));
+}
+
+/** A limit of 0 limits nothing. */
+function isSharedLimit({ resources, containers }: PodSpec, name: string): boolean {
+  const limit = limitOf(resources, name);
+  return isPodLevelResource(name) && limit > 0n && containers.every((one) => limitOf(one.resources, name) <= limit);
+}
+
+function limitOf(resources: ResourceRequirements | undefined, name: string): bigint {
+  return parseQuantity(String(resources?.limits?.[name] ?? 0)).nanos;
 }

@@ -1,7 +1,9 @@
 /** Pods: how many, and what they request and are limited to while they may still run. */
+
 import type { Pod, PodAffinityTerm, ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
 import { qosClass } from '../kinds/pod/qos.ts';
 import { deviceClassResourcePrefix } from '../meta/extended-resources.ts';
+import { isPodLevelResource } from '../meta/pod-resources.ts';
 import type { KubernetesObject } from '../types.ts';
 import { type Amounts, one } from './amounts.ts';
 import type { Evaluator, QuotaWrite } from './evaluator.ts';
@@ -38,9 +40,9 @@ export const podEvaluator: Evaluator = {
       case 'NotTerminating':
         return !isTerminating(object);
       case 'BestEffort':
-        return qosClass(pod) === 'BestEffort';
+        return isBestEffort(pod);
       case 'NotBestEffort':
-        return qosClass(pod) !== 'BestEffort';
+        return !isBestEffort(pod);
       case 'PriorityClass':
         return inPriorityClass(selector, pod);
       case 'CrossNamespacePodAffinity':
@@ -51,7 +53,8 @@ export const podEvaluator: Evaluator = {
   },
   problem(object, resources) {
     const { spec } = object as Pod;
-    if (spec?.resources?.requests || spec?.resources?.limits) return undefined;
+    if (Object.keys({ ...spec?.resources?.requests, ...spec?.resources?.limits }).some(isPodLevelResource))
+      return undefined;
     const wanted = demanded.filter((name) => resources.includes(name));
     const missing = wanted.flatMap((name) => {
       const containers = [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])].filter(
@@ -98,6 +101,12 @@ function mayRun({ status, metadata }: Pod, nowMs: number): boolean {
   const { deletionTimestamp, deletionGracePeriodSeconds } = metadata ?? {};
   if (!deletionTimestamp || deletionGracePeriodSeconds === undefined) return true;
   return nowMs <= Date.parse(deletionTimestamp) + deletionGracePeriodSeconds * 1000;
+}
+
+/** Pod-level amounts of 0 make a pod's class BestEffort, although its containers keep their resources. */
+function isBestEffort(pod: Pod): boolean {
+  const { containers = [], initContainers } = pod.spec ?? {};
+  return [pod, { spec: { containers, initContainers } }].every((one) => qosClass(one) === 'BestEffort');
 }
 
 function isTerminating(object: KubernetesObject): boolean {

@@ -103,3 +103,18 @@ test('claims keep within bounds; other namespaces are free; a range that contrad
     }),
   ).rejects.toMatchObject({ reason: 'Invalid' });
 });
+
+test('the bounds of a pod apply to its pod-level resources', async () => {
+  const { client } = await apiWith({ type: 'Pod', max: { memory: '256Mi' } });
+  const create = (whole: Requirements, own: Requirements) =>
+    client.create<Pod>(resources.pods, {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'p', namespace: 'default' },
+      spec: { resources: whole, containers: [{ name: 'c', image: 'i', resources: own }] },
+    });
+  const memory = (amount: string) => ({ limits: { memory: amount } });
+  await expect(create({ requests: { memory: '3Gi' } }, memory('64Mi'))).rejects.toThrow('but limit is 3Gi');
+  await expect(create(memory('0'), memory('2Gi'))).rejects.toThrow('but limit is 2Gi');
+  await create(memory('256Mi'), {});
+});

@@ -2,6 +2,7 @@
  * LimitRanges of a namespace (Kubernetes, "LimitRanger"): new pods are given the default requests and limits of their containers, and must
  * keep within the bounds; so must new claims. What this replica knows of LimitRanges decides, which may be a moment behind.
  */
+
 import type { Quantity } from '../../api/generated/types/apimachinery.ts';
 import type {
   Container,
@@ -10,7 +11,9 @@ import type {
   PersistentVolumeClaim,
   Pod,
 } from '../../api/generated/types/core-v1.ts';
-import { addQuantities, compareQuantities, formatQuantity, parseQuantity } from '../../api/meta/quantity.ts';
+import { compareQuantities, parseQuantity } from '../../api/meta/quantity.ts';
+import { formatAmounts } from '../../api/quota/amounts.ts';
+import { podAmounts } from '../../api/quota/pod-amounts.ts';
 import { resources } from '../../api/types.ts';
 import type { Store } from '../../store/types.ts';
 import { forbidden } from '../errors.ts';
@@ -116,34 +119,10 @@ function amountsOf(quantities: Readonly<Record<string, Quantity>> | undefined): 
   return (quantities ?? {}) as Amounts;
 }
 
-/** Of all containers that run together; an init container that runs before them counts if it alone is more. */
-function total(pod: Pod, field: keyof Resources): Amounts {
-  let running: Amounts = {};
-  let largestInit: Amounts = {};
-  for (const container of pod.spec?.initContainers ?? []) {
-    const own = resourcesOf(container)[field];
-    if (container.restartPolicy === 'Always') running = merge(running, own, add);
-    largestInit = merge(largestInit, container.restartPolicy === 'Always' ? running : merge(running, own, add), larger);
-  }
-  for (const container of pod.spec?.containers ?? []) running = merge(running, resourcesOf(container)[field], add);
-  return merge(running, largestInit, larger);
-}
-
-function merge(a: Amounts, b: Amounts, combine: (a: string, b: string) => string): Amounts {
-  const merged: Record<string, string> = { ...a };
-  for (const [resource, amount] of Object.entries(b)) {
-    const before = merged[resource];
-    merged[resource] = before === undefined ? amount : combine(before, amount);
-  }
-  return merged;
-}
-
-function add(a: string, b: string): string {
-  return formatQuantity(addQuantities(parseQuantity(a), parseQuantity(b)));
-}
-
-function larger(a: string, b: string): string {
-  return compare(a, b) < 0 ? b : a;
+/** Of the containers or the pod as a whole, as quotas count it, but without the overhead. */
+function total({ spec }: Pod, field: keyof Resources): Amounts {
+  const { containers = [], initContainers, resources } = spec ?? {};
+  return formatAmounts(podAmounts({ spec: { containers, initContainers, resources } }, field));
 }
 
 function compare(a: string, b: string): number {

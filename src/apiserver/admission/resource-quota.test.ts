@@ -114,3 +114,37 @@ test('an update is charged for what it adds; a dry run is judged and not charged
   await expect(dry('NodePort')).rejects.toThrow('exceeded quota: q, requested: services.nodeports=1');
   expect(await usedOf(client)).toEqual({ services: '1', 'services.nodeports': '1' });
 });
+
+test.each([
+  ['limits.memory=2Gi', { limits: { memory: '0' } }, { limits: { memory: '2Gi' } }],
+  ['limits.memory=2Gi', { limits: { memory: '1Mi' } }, { limits: { memory: '2Gi' } }],
+  ['requests.cpu=1', { requests: { cpu: '1m' } }, { requests: { cpu: '1' } }],
+  [
+    'requests.example.com/gpu=1',
+    { requests: { 'example.com/gpu': '0' }, limits: { 'example.com/gpu': '0' } },
+    { limits: { 'example.com/gpu': '1' } },
+  ],
+])('pod-level resources below those of the containers do not lower the charge of %s', async (charge, whole, own) => {
+  const spec = { resources: whole, containers: [{ name: 'c', image: 'i', resources: own }] };
+  const { client } = await createTestApi();
+  await quotaOf(client, { hard: { [charge.split('=')[0]!]: '0' } });
+  await expect(client.create(resources.pods, pod('a', undefined, spec))).rejects.toThrow(`requested: ${charge},`);
+});
+
+test('a pod-level limit that the containers share is charged once', async () => {
+  const { client } = await createTestApi();
+  await quotaOf(client, { hard: { 'limits.memory': '1Gi' } });
+  const limited = { limits: { memory: '1Gi' }, requests: { memory: '1Mi' } };
+  const containers = ['a', 'b'].map((name) => ({ name, image: 'i', resources: limited }));
+  await client.create(resources.pods, pod('a', undefined, { resources: { limits: limited.limits }, containers }));
+  expect(await usedOf(client)).toEqual({ 'limits.memory': '1Gi' });
+});
+
+test('empty or zero pod-level resources take a pod out of neither a quota nor its scope', async () => {
+  const { client } = await createTestApi();
+  await quotaOf(client, { hard: { 'requests.memory': '1Mi' }, scopes: ['NotBestEffort'] });
+  const zero = { resources: { requests: { memory: '0' } } };
+  await expect(client.create(resources.pods, pod('a', { memory: '1Gi' }, zero))).rejects.toThrow('exceeded quota');
+  const empty = { resources: { requests: {} } };
+  await expect(client.create(resources.pods, pod('a', { cpu: '1' }, empty))).rejects.toThrow('must specify');
+});

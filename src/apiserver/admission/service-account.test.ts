@@ -12,7 +12,7 @@ async function api(account: Partial<ServiceAccount> = {}) {
     const plain = pod('p') as Pod;
     return client.create(resources.pods, { ...plain, spec: { ...plain.spec, ...spec } } as never) as Promise<Pod>;
   };
-  return { create };
+  return { client, create };
 }
 
 test('a pod runs as default, with a token, the CA and its namespace mounted in every container', async () => {
@@ -57,5 +57,27 @@ test('an account that does not exist is refused', async () => {
   const { create } = await api();
   await expect(create({ serviceAccountName: 'nobody' })).rejects.toThrow(
     'pods "p" is forbidden: error looking up service account default/nobody: serviceaccount "nobody" not found',
+  );
+});
+
+test('an account that enforces mountable secrets admits only those that it lists', async () => {
+  const annotations = { 'kubernetes.io/enforce-mountable-secrets': 'true' };
+  const { client, create } = await api({
+    metadata: { name: 'robot', namespace: 'default', annotations },
+    secrets: [{ name: 'listed' }],
+  });
+  const container = (name: string) => ({ name: 'c', image: 'x', envFrom: [{ secretRef: { name } }] });
+  const refused: Partial<Pod['spec']>[] = [
+    { volumes: [{ name: 'v', secret: { secretName: 'other' } }] },
+    { initContainers: [container('other')] },
+    { imagePullSecrets: [{ name: 'listed' }] },
+  ];
+  for (const spec of refused)
+    await expect(create({ ...spec, serviceAccountName: 'robot' })).rejects.toThrow('service account robot does not');
+  const made = await create({ serviceAccountName: 'robot', containers: [container('listed')] });
+  const ephemeralContainers = [{ ...container('other'), name: 'debug' }];
+  const debugged = { ...made, spec: { ...made.spec, ephemeralContainers } };
+  await expect(client.update(resources.pods, debugged as never, 'ephemeralcontainers' as never)).rejects.toThrow(
+    'secret "other"',
   );
 });

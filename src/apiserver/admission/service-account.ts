@@ -2,32 +2,36 @@
  * Pods run as a ServiceAccount: `default` of their namespace if they name none. They get its pull secrets, and a volume with a token,
  * the cluster's CA and their namespace (Kubernetes, "ServiceAccount admission controller").
  */
+
 import type { Container, Pod, PodSpec, ServiceAccount, Volume } from '../../api/generated/types/core-v1.ts';
 import { generateName } from '../../api/meta/generate-name.ts';
+import { isMirrorPod } from '../../api/meta/pod-references.ts';
 import { resources } from '../../api/types.ts';
 import type { Store } from '../../store/types.ts';
 import { forbidden } from '../errors.ts';
 import { objectKey } from '../keys.ts';
 import { decodeShared, recordOf } from '../object-record.ts';
-import { concerns, objectOf } from './scope.ts';
+import { unlistedSecret } from './mountable-secrets.ts';
+import { concerns, isAbout, objectOf } from './scope.ts';
 import type { AdmissionPlugin } from './types.ts';
 
 const tokenFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
 const volumePrefix = 'kube-api-access-';
 /** One hour and a bit: the bit tells the API that the client did not choose the time itself. */
 const tokenSeconds = 3_607;
-const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
 export function serviceAccount(store: Pick<Store, 'get'>): AdmissionPlugin {
+  const creation = concerns(resources.pods, 'CREATE');
   return {
     name: 'ServiceAccount',
     treatsAlike: () => true,
-    ...concerns(resources.pods, 'CREATE'),
+    handles: (scope) =>
+      creation.handles(scope) || (isAbout(scope, resources.pods) && scope.subresource === 'ephemeralcontainers'),
     mutate(request) {
       const pod = objectOf<Pod>(request);
       const { spec } = pod;
       // A mirror of a static pod runs without the API.
-      if (!spec || pod.metadata?.annotations?.[mirrorAnnotation] !== undefined) return;
+      if (!spec || isMirrorPod(pod) || !creation.handles(request)) return;
       spec.serviceAccountName ||= spec.serviceAccount || 'default';
       // The deprecated name of the same field is kept equal, as upstream does.
       spec.serviceAccount = spec.serviceAccountName;
@@ -43,6 +47,19 @@ export function serviceAccount(store: Pick<Store, 'get'>): AdmissionPlugin {
       if (!spec.imagePullSecrets?.length && account.imagePullSecrets?.length) {
         spec.imagePullSecrets = account.imagePullSecrets.map(({ name }) => ({ name }));
       }
+    },
+    // After mutating webhooks, which may add Secrets or name another account.
+    validate(request) {
+      const pod = objectOf<Pod>(request);
+      const { spec } = pod;
+      if (!spec?.serviceAccountName || isMirrorPod(pod)) return;
+      const item = store.get(objectKey(resources.serviceAccounts, request.namespace ?? '', spec.serviceAccountName));
+      // An update is judged only by the containers that it adds.
+      const known = new Set((request.oldObject as Pod | undefined)?.spec?.ephemeralContainers?.map(({ name }) => name));
+      const ephemeralContainers = spec.ephemeralContainers?.filter(({ name }) => !known.has(name));
+      const judged = request.oldObject ? { containers: [], ephemeralContainers } : spec;
+      const why = item && unlistedSecret(judged, decodeShared(recordOf(item)) as ServiceAccount);
+      if (why) throw forbidden(request.definition, request.name, why);
     },
   };
 }

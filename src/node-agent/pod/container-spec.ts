@@ -1,4 +1,5 @@
 /** What the runtime is told of one container. Pure, but for the hash. */
+
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { Container, SeccompProfile as SeccompProfileField } from '../../api/generated/types/core-v1.ts';
@@ -17,6 +18,7 @@ import type { ContainerKind } from './plan.ts';
 import { containerResources } from './qos.ts';
 import { hasOnlyOwnGroups, supplementalGroups } from './sandbox-spec.ts';
 import { annotationKeys, isSidecar, type WantedPod } from './types.ts';
+import { checkHostAccess } from './unsafe-fields.ts';
 
 export interface ContainerContext {
   readonly attempt: number;
@@ -55,8 +57,9 @@ export function containerLogPath(name: string, attempt: number): string {
   return `${name}/${attempt}.log`;
 }
 
-/** @throws RunAsNonRootError */
+/** @throws RunAsNonRootError, or Error if the container asks for access that the API refuses */
 export function containerSpec(pod: WantedPod, container: Container, context: ContainerContext): ContainerSpec {
+  checkHostAccess(pod, container);
   const { namespace, name, uid } = pod.metadata;
   const known = new Map(context.env.map((entry) => [entry.name, entry.value]));
   const expand = (text: string) => expandReferences(text, known);

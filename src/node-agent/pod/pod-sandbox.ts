@@ -1,4 +1,5 @@
 /** The sandbox of one pod: its network, its cgroup and the users that it runs as. */
+
 import { DeviceError } from '../devices/types.ts';
 import type { SandboxSpec } from '../runtime/runtime.ts';
 import type { CurrentPod } from './current-pod.ts';
@@ -6,6 +7,7 @@ import { podDns } from './pod-dns.ts';
 import type { PodImages } from './pod-images.ts';
 import { sandboxSpec } from './sandbox-spec.ts';
 import type { Failure } from './types.ts';
+import { ignoredFields } from './unsafe-fields.ts';
 
 export class PodSandbox {
   readonly #pod: CurrentPod;
@@ -48,6 +50,7 @@ export class PodSandbox {
       await context.cgroups?.apply(given);
       const handler = context.runtimeHandler?.(wanted).name;
       for (const omission of podDns(wanted, node).omissions) this.#pod.event('Warning', 'DNSConfigForming', omission);
+      for (const message of ignoredFields(wanted)) this.#pod.event('Warning', 'FieldIgnored', message);
       await context.ensureAddresses?.();
       const run = (firstHostId?: number) => runtime.runSandbox(this.spec(attempt, firstHostId, handler));
       const sandbox = wanted.spec.hostUsers === false ? userIds.give(run) : run();

@@ -1,4 +1,5 @@
 /** What the runtime is told of a pod's sandbox. Pure. */
+import { isOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
 import { type PortMapping, runtimeLabels, type SandboxSpec } from '../runtime/runtime.ts';
 import { type DnsContext, podDns } from './pod-dns.ts';
 import type { WantedPod } from './types.ts';
@@ -16,14 +17,19 @@ export interface SandboxContext extends DnsContext {
 const MAX_HOSTNAME = 63;
 
 export function podHostname(pod: WantedPod): string {
-  const name = pod.spec.hostnameOverride || pod.spec.hostname || pod.metadata.name;
+  const name = overrideOf(pod) || pod.spec.hostname || pod.metadata.name;
   return name.slice(0, MAX_HOSTNAME).replace(/[-.]+$/, '');
+}
+
+/** Earlier releases stored any text, and it becomes a line of /etc/hosts. */
+function overrideOf({ spec: { hostnameOverride = '' } }: WantedPod): string {
+  return isOneLine(hostnameOverride) ? hostnameOverride : '';
 }
 
 /** The name under which the pod finds itself in its hosts file, when it has a subdomain. */
 export function podFqdn(pod: WantedPod, clusterDomain: string): string | undefined {
-  const { subdomain, hostnameOverride } = pod.spec;
-  if (!subdomain || hostnameOverride) return undefined;
+  const { subdomain } = pod.spec;
+  if (!subdomain || overrideOf(pod)) return undefined;
   return `${podHostname(pod)}.${subdomain}.${pod.metadata.namespace}.svc.${clusterDomain}`;
 }
 

@@ -39,7 +39,8 @@ export function createMounter(): Mounter {
     async mount({ type, source, target, options }) {
       const how = type === 'bind' ? ['--bind'] : ['-t', type];
       const more = options.length > 0 ? ['-o', options.join(',')] : [];
-      await runWithin(MOUNT_TIMEOUT_MS, 'mount', [...how, ...more, source, target]).catch((error) => {
+      // A pod chooses the source of an NFS volume, which must not be read as an option.
+      await runWithin(MOUNT_TIMEOUT_MS, 'mount', [...how, ...more, '--', source, target]).catch((error) => {
         if (!(error instanceof TimeoutError)) throw error;
         const problem = `"${source}" could not be mounted within ${MOUNT_TIMEOUT_MS / 1000} s: does its server answer?`;
         throw new Error(problem, { cause: error });

@@ -1,4 +1,5 @@
 /** The files of a configMap, secret, downwardAPI or projected volume: path → bytes and mode. Pure. */
+
 import type {
   ConfigMap,
   DownwardAPIVolumeFile,
@@ -8,6 +9,7 @@ import type {
   Volume,
   VolumeProjection,
 } from '../../api/generated/types/core-v1.ts';
+import { permissionBits } from '../../api/kinds/pod/validate-files.ts';
 import { MissingObjectError, type PodObjects } from '../pod/env.ts';
 import { type FieldContext, fieldValue, resourceValue } from '../pod/fields.ts';
 
@@ -30,6 +32,12 @@ const MAX_PATH_BYTES = 4096;
 
 /** Undefined for a volume of another kind. @throws MissingObjectError when an object or key is not there and not optional. */
 export function volumePayload(volume: Volume, context: FieldContext, objects: VolumeObjects): Payload | undefined {
+  const files = filesOf(volume, context, objects);
+  // The files belong to root, and a stored pod may ask for the setuid bit.
+  return files && new Map([...files].map(([path, file]) => [path, { ...file, mode: file.mode & permissionBits }]));
+}
+
+function filesOf(volume: Volume, context: FieldContext, objects: VolumeObjects): Payload | undefined {
   const { configMap, secret, downwardAPI, projected } = volume;
   if (configMap) return configMapFiles(configMap, configMap.defaultMode ?? DEFAULT_MODE, objects);
   if (secret) {

@@ -8,6 +8,7 @@ import { readlinkSync } from 'node:fs';
 import { chmod, mkdir, open, readdir, readFile, readlink, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Container, Volume, VolumeMount } from '../../api/generated/types/core-v1.ts';
+import { isClaimVolume } from '../../api/kinds/pod/validate-devices.ts';
 import { claimNameOf } from '../../api/meta/pod-claims.ts';
 import type { NodeLogs } from '../logs/node-logs.ts';
 import { terminationMessagePath } from '../pod/container-spec.ts';
@@ -67,7 +68,7 @@ export interface PodStorage {
   volumeFile(pod: WantedPod, volume: string, path: string): Promise<string | undefined>;
   /** The mounts of one container; makes its termination-message file and the pod's hosts file. */
   mounts(request: MountRequest): Promise<Mount[]>;
-  /** The devices of volumes that a container gets as they are. */
+  /** The devices of volumes that a container gets as they are. @throws Error unless each is a claim's block device */
   devices(pod: WantedPod, container: Container): Promise<Device[]>;
   /** At most 4 KiB; empty when there is none. */
   terminationMessage(podUid: string, container: string, attempt: number): Promise<string>;
@@ -222,7 +223,14 @@ class DiskStorage implements PodStorage {
       (container.volumeDevices ?? []).map(async ({ name, devicePath }) => {
         const volume = pod.spec.volumes?.find((one) => one.name === name);
         if (!volume) throw new Error(`container "${container.name}" uses device "${name}", which is not in the pod`);
+        const refusal = `container "${container.name}" cannot use volume "${name}" as a device`;
+        if (!isClaimVolume(volume))
+          throw new Error(`${refusal}: only a PersistentVolumeClaim with volumeMode Block can be in volumeDevices`);
         const hostPath = await this.#shownAt(this.#placeOf(pod.metadata.uid, name));
+        await expectAnswer(hostPath);
+        // Given a directory, the runtime would grant every device node in it.
+        if (!(await stat(hostPath)).isBlockDevice())
+          throw new Error(`${refusal}: it is not a block device: use a claim with volumeMode Block`);
         return { containerPath: devicePath, hostPath, readOnly: !sourceOf(this.#sources, volume).isWritable(volume) };
       }),
     );

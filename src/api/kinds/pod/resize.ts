@@ -46,7 +46,9 @@ export function validateResize(pod: Pod, old: Pod): FieldError[] {
     return [fieldForbidden('', 'static pods cannot be resized')];
   }
   if (old.spec.os?.name === 'windows') return [fieldForbidden('', 'windows pods cannot be resized')];
-  const errors = validatePod(pod);
+  // A pod that an earlier release stored keeps its errors.
+  const known = new Set(validatePod(old).map((error) => JSON.stringify(error)));
+  const errors = validatePod(pod).filter((error) => !known.has(JSON.stringify(error)));
   if (errors.length === 0 && qosClass(pod) !== (old.status?.qosClass ?? qosClass(old))) {
     const detail = 'Pod QOS Class may not change as a result of resizing';
     errors.push(fieldInvalid('spec', old.status?.qosClass ?? '', detail));

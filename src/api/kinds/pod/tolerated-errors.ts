@@ -2,6 +2,7 @@
  * Errors for which Kubernetes rejects a pod, and Trimast only warns. Earlier releases ran such pods, so a refusal
  * would keep a stored workload from replacing them.
  */
+
 import type { FieldError } from '../../definition.ts';
 import type { PodSpec } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
@@ -9,6 +10,10 @@ import { ambiguousIp } from '../ambiguous-addresses.ts';
 import { atMost, each, oneOf, present, requiredOneOf, unique } from '../checks.ts';
 import { containersOf, type PlacedContainer } from './placed-containers.ts';
 import { hasAmounts, validatePodLevelResources } from './pod-level-resources.ts';
+import { toleratedDeviceErrors } from './validate-devices.ts';
+import { toleratedModeErrors } from './validate-files.ts';
+import { toleratedNameErrors } from './validate-names-in-files.ts';
+import { toleratedProfileErrors } from './validate-profiles.ts';
 
 const maxRestartRules = 20;
 const maxExitCodes = 255;
@@ -30,7 +35,12 @@ export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
       ...validateResizePolicy(placed, spec),
       ...validateSleepHooks(placed, spec),
       ...validateEnvFileVolumes(placed, spec),
+      ...toleratedDeviceErrors(placed.container, placed.field),
+      ...toleratedProfileErrors(placed.container.securityContext, `${placed.field}.securityContext`),
     ]),
+    ...toleratedProfileErrors(spec.securityContext, `${field}.securityContext`),
+    ...each(`${field}.volumes`, spec.volumes, toleratedModeErrors),
+    ...toleratedNameErrors(spec, field),
     ...validatePodLevelResources(spec, field),
     ...each(`${field}.dnsConfig.nameservers`, spec.dnsConfig?.nameservers, (ip, at) => ambiguousIp(at, ip)),
     ...each(`${field}.hostAliases`, spec.hostAliases, ({ ip }, at) => ambiguousIp(`${at}.ip`, ip)),

@@ -1,9 +1,11 @@
 /** Containers, init containers and ephemeral containers of a pod or template. */
+
 import type { FieldError } from '../../definition.ts';
 import type { Container, ContainerPort, PodSpec, VolumeMount } from '../../generated/types/core-v1.ts';
 import { fieldDuplicate, fieldForbidden, fieldInvalid, fieldNotFound, fieldRequired } from '../../meta/field-error.ts';
 import { dns1123Label, validPortName } from '../../meta/names.ts';
 import { each, matches, oneOf, portNumber, required, requiredName, unique } from '../checks.ts';
+import { validateDevices } from './validate-devices.ts';
 import { validateEnv, validateEnvFiles } from './validate-env.ts';
 import { validateHook, validateProbe } from './validate-probes.ts';
 import { validateResources } from './validate-resources.ts';
@@ -44,7 +46,8 @@ function validateContainer(container: Container, spec: PodSpec, field: string): 
     ...validatePorts(container.ports, spec.hostNetwork === true, `${field}.ports`),
     ...validateEnv(container, field),
     ...validateEnvFiles(container, spec.volumes, field),
-    ...validateMounts(container.volumeMounts, spec, `${field}.volumeMounts`),
+    ...validateMounts(container, spec, `${field}.volumeMounts`),
+    ...validateDevices(container, spec.volumes, field),
     ...validateProbe(container.livenessProbe, `${field}.livenessProbe`, true),
     ...validateProbe(container.readinessProbe, `${field}.readinessProbe`, false),
     ...validateProbe(container.startupProbe, `${field}.startupProbe`, true),
@@ -110,7 +113,11 @@ function hostPortConflicts(spec: PodSpec, field: string): FieldError[] {
   );
 }
 
-function validateMounts(mounts: readonly VolumeMount[] | undefined, spec: PodSpec, field: string): FieldError[] {
+function validateMounts(
+  { volumeMounts: mounts, securityContext }: Container,
+  spec: PodSpec,
+  field: string,
+): FieldError[] {
   const volumes = new Set((spec.volumes ?? []).map((volume) => volume.name));
   const paths = new Set<string>();
   return each(field, mounts, (mount, here) => {
@@ -128,6 +135,10 @@ function validateMounts(mounts: readonly VolumeMount[] | undefined, spec: PodSpe
     }
     const propagation = ['None', 'HostToContainer', 'Bidirectional'];
     errors.push(...oneOf(`${here}.mountPropagation`, mount.mountPropagation, propagation));
+    if (mount.mountPropagation === 'Bidirectional' && !securityContext?.privileged) {
+      const detail = 'Bidirectional mount propagation is available only to privileged containers';
+      errors.push(fieldForbidden(`${here}.mountPropagation`, detail));
+    }
     return [...errors, ...validateRecursiveReadOnly(mount, `${here}.recursiveReadOnly`)];
   });
 }

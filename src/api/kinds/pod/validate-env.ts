@@ -42,6 +42,7 @@ export function validateEnvFiles(
       ...required(`${at}.key`, key),
       ...(isKnown ? [] : [fieldNotFound(`${at}.volumeName`, volumeName)]),
       ...required(`${at}.path`, path),
+      ...(path?.split('/').includes('..') ? [fieldInvalid(`${at}.path`, path, "must not contain '..'")] : []),
     ];
   });
 }

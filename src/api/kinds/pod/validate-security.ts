@@ -1,8 +1,10 @@
 /** Security contexts. */
+
 import type { FieldError } from '../../definition.ts';
 import type { PodSecurityContext, PodSpec, SeccompProfile, SecurityContext } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { each, inRange, oneOf, requiredName, unique } from '../checks.ts';
+import { validateProfileNames } from './validate-profiles.ts';
 
 const maxId = 2_147_483_647;
 const maxSysctlNameChars = 253;
@@ -19,6 +21,7 @@ export function validateContainerSecurity(
     ...inRange(`${field}.runAsUser`, context.runAsUser, 0, maxId),
     ...inRange(`${field}.runAsGroup`, context.runAsGroup, 0, maxId),
     ...validateSeccomp(context.seccompProfile, `${field}.seccompProfile`),
+    ...validateProfileNames(context, field),
     ...oneOf(`${field}.procMount`, context.procMount, ['Default', 'Unmasked']),
   ];
   if (context.procMount === 'Unmasked' && hostUsers !== false) {
@@ -71,6 +74,7 @@ export function validatePodSecurity(
       (index) => `${field}.securityContext.sysctls[${index}].name`,
     ),
     ...validateSeccomp(context.seccompProfile, `${field}.securityContext.seccompProfile`),
+    ...validateProfileNames(context, `${field}.securityContext`),
   ];
 }
 

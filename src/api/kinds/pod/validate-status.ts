@@ -1,10 +1,12 @@
 /** Validation of `pods/status`. The spec is the stored one. */
+
 import type { FieldError } from '../../definition.ts';
 import type { Pod } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { dns1123Label, dns1123Subdomain } from '../../meta/names.ts';
 import { each, requiredName, unique } from '../checks.ts';
 import { sameJson } from '../strategy.ts';
+import { validateMirrorUpdate } from './validate-update.ts';
 
 export function validatePodStatus(pod: Pod, old: Pod): FieldError[] {
   const { nominatedNodeName, extendedResourceClaimStatus: claim } = pod.status ?? {};
@@ -12,7 +14,7 @@ export function validatePodStatus(pod: Pod, old: Pod): FieldError[] {
   if (old.spec?.nodeName && nominatedNodeName && nominatedNodeName !== old.status?.nominatedNodeName) {
     errors.push(fieldForbidden('status.nominatedNodeName', 'may not be set on pods that are already bound to a node'));
   }
-  return errors;
+  return [...errors, ...validateMirrorUpdate(pod, old)];
 }
 
 function validateExtendedClaim({ spec, status }: Pod): FieldError[] {

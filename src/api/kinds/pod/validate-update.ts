@@ -1,7 +1,9 @@
 /** What may change in a pod that exists: very little. */
+
 import type { FieldError } from '../../definition.ts';
 import type { Container, Pod, PodSpec, Toleration } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid } from '../../meta/field-error.ts';
+import { isMirrorPod, mirrorAnnotation } from '../../meta/pod-references.ts';
 import { sameJson } from '../strategy.ts';
 
 const immutableSpec =
@@ -11,7 +13,7 @@ const immutableSpec =
 
 export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
   if (!pod.spec || !old.spec) return [];
-  const errors: FieldError[] = [];
+  const errors = validateMirrorUpdate(pod, old);
   for (const list of ['containers', 'initContainers'] as const) {
     if ((pod.spec[list]?.length ?? 0) !== (old.spec[list]?.length ?? 0)) {
       return [fieldForbidden(`spec.${list}`, 'pod updates may not add or remove containers')];
@@ -37,10 +39,22 @@ export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
     errors.push(fieldForbidden('spec.schedulingGates', 'only deletion is allowed, but found new scheduling gate'));
   }
   const gated = gates.size > 0;
+  // Admission has added the selector of the pod's RuntimeClass.
+  const { nodeSelector } = pod.spec;
+  if (gated && Object.entries(old.spec.nodeSelector ?? {}).some(([key, value]) => nodeSelector?.[key] !== value)) {
+    const detail = 'only additions to spec.nodeSelector are allowed (no mutations or deletions)';
+    errors.push(fieldInvalid('spec.nodeSelector', nodeSelector, detail));
+  }
   if (!sameJson(fixedPart(pod.spec, old.spec, gated), fixedPart(old.spec, old.spec, gated))) {
     errors.push(fieldForbidden('spec', immutableSpec));
   }
   return errors;
+}
+
+/** A mirror pod skips the checks of its ServiceAccount, which is safe only because no agent runs it. */
+export function validateMirrorUpdate(pod: Pod, old: Pod): FieldError[] {
+  if (isMirrorPod(pod) === isMirrorPod(old)) return [];
+  return [fieldForbidden(`metadata.annotations[${mirrorAnnotation}]`, 'may not add or remove mirror pod annotation')];
 }
 
 /** The spec without what may change. */
@@ -57,7 +71,8 @@ function fixedPart(spec: PodSpec, old: PodSpec, gated: boolean): object {
   if (gated) {
     // The scheduler has not looked yet: constraints may still be added.
     delete fixed.nodeSelector;
-    delete fixed.affinity;
+    // Quotas judge affinity to other pods only at creation.
+    fixed.affinity = { podAffinity: spec.affinity?.podAffinity, podAntiAffinity: spec.affinity?.podAntiAffinity };
   }
   return fixed;
 }

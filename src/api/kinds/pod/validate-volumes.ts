@@ -1,4 +1,5 @@
 /** Volumes of a pod or template. */
+
 import type { FieldError } from '../../definition.ts';
 import type { KeyToPath, Volume } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
@@ -6,8 +7,8 @@ import { dns1123Label } from '../../meta/names.ts';
 import { parseQuantity } from '../../meta/quantity.ts';
 import { each, oneOf, required, requiredName, unique } from '../checks.ts';
 import { localPath } from './validate-containers.ts';
+import { fileMode, validateVolumeFiles } from './validate-files.ts';
 
-const maxMode = 0o777;
 const hostPathTypes = [
   '',
   'DirectoryOrCreate',
@@ -29,6 +30,7 @@ export function validateVolumes(volumes: readonly Volume[] | undefined, field: s
     ...each(field, volumes, (volume, here) => [
       ...requiredName(`${here}.name`, volume.name, dns1123Label),
       ...validateSource(volume, here),
+      ...validateVolumeFiles(volume, here),
     ]),
   ];
 }
@@ -87,10 +89,4 @@ function validateFiles(
       ...fileMode(`${here}.mode`, item.mode),
     ]),
   ];
-}
-
-/** People write modes in octal, and so does the message. */
-function fileMode(field: string, mode: number | undefined): FieldError[] {
-  if (mode === undefined || (mode >= 0 && mode <= maxMode)) return [];
-  return [fieldInvalid(field, mode, 'must be a number between 0 and 0777 (octal), both inclusive')];
 }

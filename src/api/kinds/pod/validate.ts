@@ -1,11 +1,22 @@
 /** Pod specs, of pods and of templates. */
+
 import { isIP } from 'node:net';
 import type { FieldError } from '../../definition.ts';
-import type { Pod, PodSpec } from '../../generated/types/core-v1.ts';
+import type { Pod, PodSpec, ResourceRequirements } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
 import { dns1123Label, dns1123Subdomain, validQualifiedName } from '../../meta/names.ts';
-import { each, inRange, matches, oneOf, required, requiredName } from '../checks.ts';
+import {
+  each,
+  inRange,
+  matches,
+  notNegativeQuantity,
+  oneOf,
+  required,
+  requiredName,
+  requiredOneOf,
+} from '../checks.ts';
 import { validateContainers } from './validate-containers.ts';
+import { validateNamesInFiles } from './validate-names-in-files.ts';
 import { validateScheduling } from './validate-scheduling.ts';
 import { validatePodSecurity } from './validate-security.ts';
 import { validateVolumeSources } from './validate-volume-sources.ts';
@@ -39,9 +50,21 @@ export function validatePodSpec(spec: PodSpec, field: string): FieldError[] {
       requiredName(`${here}.conditionType`, gate.conditionType, validQualifiedName),
     ),
     ...each(`${field}.hostAliases`, spec.hostAliases, (alias, here) => validateAddress(`${here}.ip`, alias.ip)),
+    ...validateNamesInFiles(spec, field),
+    ...(spec.os ? requiredOneOf(`${field}.os.name`, spec.os.name, ['linux', 'windows']) : []),
+    ...validateNoneNegative(spec.resources, `${field}.resources`),
     ...validatePodSecurity(spec.securityContext, spec, field),
     ...validateScheduling(spec, field),
   ];
+}
+
+/** A negative amount would make room on a node. The other errors of pod-level resources are warnings. */
+function validateNoneNegative(resources: ResourceRequirements | undefined, field: string): FieldError[] {
+  return (['requests', 'limits'] as const).flatMap((list) =>
+    Object.entries(resources?.[list] ?? {}).flatMap(([name, amount]) =>
+      notNegativeQuantity(`${field}.${list}[${name}]`, amount),
+    ),
+  );
 }
 
 function validateDns(spec: PodSpec, field: string): FieldError[] {

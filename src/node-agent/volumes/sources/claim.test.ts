@@ -69,6 +69,17 @@ async function mountsOf(pod: WantedPod, container: Container = pod.spec.containe
   return storage.mounts(request);
 }
 
+it('gives a container no device from a directory', async () => {
+  const container = testContainer('app', { volumeDevices: [{ name: 'data', devicePath: '/dev/data' }] });
+  const scratch = podOf('uid-1', { containers: [container], volumes: [{ name: 'data', emptyDir: {} }] });
+  await prepare(scratch, {});
+  await expect(storageWith().devices(scratch, container)).rejects.toThrow('only a PersistentVolumeClaim');
+  // An ephemeral container is added after the claim was mounted.
+  const mounted = podOf('uid-2');
+  await prepare(mounted, { hostPath: { path: data } });
+  await expect(storageWith().devices(mounted, container)).rejects.toThrow('is not a block device');
+});
+
 it('says in one sentence what is missing', async () => {
   const pod = podOf('uid-1');
   const missing = { local: { path: '/no/such' } };

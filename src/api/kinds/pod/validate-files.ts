@@ -1,0 +1,58 @@
+/** Modes and paths of the files in Secret, ConfigMap, downward API and projected volumes. The agent writes them as root. */
+import type { FieldError } from '../../definition.ts';
+import type { Volume } from '../../generated/types/core-v1.ts';
+import { fieldInvalid } from '../../meta/field-error.ts';
+import { each } from '../checks.ts';
+
+export const permissionBits = 0o777;
+/** A mode written in decimal by mistake, such as 644, sets the sticky bit, which means nothing on a file. */
+const maxHarmlessMode = 0o1777;
+
+interface FileSource {
+  readonly defaultMode?: number | undefined;
+  readonly items?: readonly { readonly path?: string | undefined; readonly mode?: number | undefined }[] | undefined;
+}
+
+/** Beyond what `validateVolumes` checks in Secret and ConfigMap volumes. */
+export function validateVolumeFiles(volume: Volume, field: string): FieldError[] {
+  const { secret, configMap } = volume;
+  const paths = [...placed({ secret, configMap }, field), ...otherSources(volume, field)].flatMap(([at, { items }]) =>
+    each(`${at}.items`, items, ({ path }, here) => reservedPath(`${here}.path`, path)),
+  );
+  return [...paths, ...modeErrors(volume, field, maxHarmlessMode)];
+}
+
+export function toleratedModeErrors(volume: Volume, field: string): FieldError[] {
+  return modeErrors(volume, field, permissionBits);
+}
+
+/** People write modes in octal, and so does the message. */
+export function fileMode(field: string, mode: number | undefined, max = permissionBits): FieldError[] {
+  if (mode === undefined || (mode >= 0 && mode <= max)) return [];
+  return [fieldInvalid(field, mode, 'must be a number between 0 and 0777 (octal), both inclusive')];
+}
+
+function modeErrors(volume: Volume, field: string, max: number): FieldError[] {
+  return otherSources(volume, field).flatMap(([at, { defaultMode, items }]) => [
+    ...fileMode(`${at}.defaultMode`, defaultMode, max),
+    ...each(`${at}.items`, items, ({ mode }, here) => fileMode(`${here}.mode`, mode, max)),
+  ]);
+}
+
+function otherSources({ downwardAPI, projected }: Volume, field: string): [string, FileSource][] {
+  return [
+    ...placed({ downwardAPI }, field),
+    ...(projected?.sources ?? []).flatMap(({ secret, configMap, downwardAPI }, index) =>
+      placed({ secret, configMap, downwardAPI }, `${field}.projected.sources[${index}]`),
+    ),
+  ];
+}
+
+function placed(sources: Record<string, FileSource | undefined>, field: string): [string, FileSource][] {
+  return Object.entries(sources).flatMap(([name, source]) => (source ? [[`${field}.${name}`, source]] : []));
+}
+
+/** The agent's own entries in a volume begin with two dots. `../` is reported as a step upwards. */
+function reservedPath(field: string, path = ''): FieldError[] {
+  return /^\.\.[^/]/.test(path) ? [fieldInvalid(field, path, "must not start with '..'")] : [];
+}

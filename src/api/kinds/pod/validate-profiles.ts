@@ -1,0 +1,41 @@
+/** The names of seccomp and AppArmor profiles. Pod Security trusts `Localhost` to mean a profile that an administrator installed. */
+import type { FieldError } from '../../definition.ts';
+import type { SecurityContext } from '../../generated/types/core-v1.ts';
+import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
+import { requiredOneOf } from '../checks.ts';
+import { isOneLine } from './validate-names-in-files.ts';
+
+type Profiles = Pick<SecurityContext, 'seccompProfile' | 'appArmorProfile'>;
+
+/** `field`: a `securityContext`. */
+export function validateProfileNames({ seccompProfile, appArmorProfile }: Profiles, field: string): FieldError[] {
+  const errors: FieldError[] = [];
+  const path = seccompProfile?.localhostProfile;
+  if (path?.split('/').includes('..'))
+    errors.push(fieldInvalid(`${field}.seccompProfile.localhostProfile`, path, "must not contain '..'"));
+  if (appArmorProfile?.type !== 'Localhost') return errors;
+  const { localhostProfile: name } = appArmorProfile;
+  const here = `${field}.appArmorProfile.localhostProfile`;
+  if (!name) errors.push(fieldRequired(here, 'must be set when AppArmor type is Localhost'));
+  else if (name !== name.trim() || !isOneLine(name))
+    errors.push(fieldInvalid(here, name, 'must not be padded with whitespace or contain control characters'));
+  return errors;
+}
+
+/** An absolute path is looked up in the profile directory, and an unknown type gets the runtime's default. */
+export function toleratedProfileErrors(
+  { seccompProfile, appArmorProfile }: Profiles = {},
+  field: string,
+): FieldError[] {
+  const errors: FieldError[] = [];
+  const path = seccompProfile?.localhostProfile;
+  if (path?.startsWith('/'))
+    errors.push(fieldInvalid(`${field}.seccompProfile.localhostProfile`, path, 'must be a relative path'));
+  if (!appArmorProfile) return errors;
+  const { type, localhostProfile: name } = appArmorProfile;
+  const here = `${field}.appArmorProfile`;
+  errors.push(...requiredOneOf(`${here}.type`, type, ['Localhost', 'RuntimeDefault', 'Unconfined']));
+  if (type !== 'Localhost' && name !== undefined)
+    errors.push(fieldInvalid(`${here}.localhostProfile`, name, 'can only be set when AppArmor type is Localhost'));
+  return errors;
+}

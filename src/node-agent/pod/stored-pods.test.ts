@@ -1,0 +1,68 @@
+/** Pods that the API refuses, but that an earlier release may have stored. */
+import { expect, test } from 'vitest';
+import type { Container, PodSpec } from '../../api/generated/types/core-v1.ts';
+import { testContainer, testPod } from '../testing/pods.ts';
+import { hostsFile } from '../volumes/hosts-file.ts';
+import { volumePayload } from '../volumes/payload.ts';
+import { containerSpec } from './container-spec.ts';
+import { podDns } from './pod-dns.ts';
+import { podHostname } from './sandbox-spec.ts';
+
+function specOf(more: Partial<Container>, spec: Partial<PodSpec> = {}) {
+  const container = testContainer('app', more);
+  return containerSpec(testPod({ containers: [container], ...spec }), container, {
+    attempt: 0,
+    streak: 0,
+    kind: 'regular',
+    image: { id: 'sha256:1' },
+    env: [],
+    mounts: [],
+    nodeMemoryBytes: 2 ** 30,
+    seccompDir: '/seccomp',
+    hasAppArmor: true,
+  });
+}
+
+test('a seccomp profile outside the profile directory is refused', () => {
+  const securityContext = { seccompProfile: { type: 'Localhost', localhostProfile: '../pods/open.json' } };
+  expect(() => specOf({ securityContext })).toThrow('seccomp profile "../pods/open.json"');
+  expect(() => specOf({}, { securityContext })).toThrow('seccomp profile');
+});
+
+test('an AppArmor profile name with a line break is refused', () => {
+  const securityContext = { appArmorProfile: { type: 'Localhost', localhostProfile: 'a\nb' } };
+  expect(() => specOf({ securityContext })).toThrow('AppArmor profile "a\\nb"');
+});
+
+test('only a privileged container gets Bidirectional propagation', () => {
+  const volumeMounts = [{ name: 'v', mountPath: '/v', mountPropagation: 'Bidirectional' }];
+  expect(() => specOf({ volumeMounts })).toThrow('must be privileged');
+  expect(specOf({ volumeMounts, securityContext: { privileged: true } }).security.privileged).toBe(true);
+});
+
+test('a projected file gets no setuid or setgid bit', () => {
+  const items = [{ path: 'name', mode: 0o6755, fieldRef: { fieldPath: 'metadata.name' } }];
+  const allocatable = { cpu: '1', memory: '1', ephemeralStorage: '1' };
+  const context = { pod: testPod(), podIps: [], hostIp: '192.0.2.1', nodeName: 'n', allocatable };
+  const objects = { configMap: () => undefined, secret: () => undefined };
+  for (const source of [{ downwardAPI: { items } }, { projected: { sources: [{ downwardAPI: { items } }] } }])
+    expect(volumePayload({ name: 'v', ...source }, context, objects)?.get('name')?.mode).toBe(0o755);
+});
+
+test('no name adds a line to the hosts file', () => {
+  const hostAliases = [{ ip: '192.0.2.1', hostnames: ['good', 'a\n192.0.2.66 bad'] }];
+  const pod = testPod({ hostAliases, hostnameOverride: 'a\n192.0.2.66 bad' });
+  const text = hostsFile(pod, ['10.0.0.1'], 'cluster.local');
+  expect(text).toContain('192.0.2.1\tgood\n');
+  expect(text).not.toContain('192.0.2.66');
+  expect(podHostname(pod)).toBe('web');
+});
+
+test('no search domain or option adds a line to resolv.conf', () => {
+  const bad = 'a\nnameserver 192.0.2.66';
+  const dnsConfig = { searches: ['good', bad], options: [{ name: 'ndots', value: bad }, { name: 'edns0' }] };
+  const hostDns = { servers: [], searches: [], options: [] };
+  const { config, omissions } = podDns(testPod({ dnsConfig }), { clusterDns: [], clusterDomain: 'c', hostDns });
+  expect(config).toEqual({ servers: [], searches: ['good'], options: ['edns0'] });
+  expect(omissions).toHaveLength(2);
+});
