@@ -9,6 +9,7 @@ it.each([
   'GET https://user:canary@example.org/?sig=canary',
   'AWS_SECRET_ACCESS_KEY=canary',
   '{"oidc":[{"clientSecret":"a canary"}],"headers":{"x-team":"canary"}}',
+  'on node "a": pre hook in pod "db-0", container "db": exit status 2: + mysqldump -pcanary',
   'cut off: {"password": "a \\" canary", "b',
 ])('redactLog hides %j, also within a JSON record', (text) => {
   expect(redactLog(text)).not.toContain('canary');

@@ -11,6 +11,8 @@ const forms: readonly (readonly [RegExp, string])[] = [
   [/LS0tLS1CRUdJTi[\w+/=]+/g, hidden],
   [/\beyJ[\w-]+\.[\w-]+\.[\w-]*/g, hidden],
   [/("(?:headers|env)": ?)\{[^}]*\}?/g, `$1${hidden}`],
+  // What a failed backup hook printed, in the logs of earlier versions and in problems. JSON text escapes the quotes.
+  [/((?:pre|post) hook in pod \\?"[^"]*", container \\?"[^"]*"): .*/g, `$1: ${hidden}`],
   // Join tokens.
   [/\b(?:master|worker)\.[a-z2-7]+\.[\w-]{16,}\.[\w-]+/g, hidden],
   [/\b(Bearer|Basic) +[\w.~+/=-]{8,}/gi, `$1 ${hidden}`],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EnvVar, Pod } from '../../api/generated/types/core-v1.ts';
-import { hooksOf, hookVariables } from './hooks.ts';
+import { hooksOf, hookVariables, withoutHookOutput } from './hooks.ts';
 
 const { pre, post, timeout } = hookVariables;
 const podWith = (env: EnvVar[], state: object = { running: {} }) =>
@@ -26,4 +26,10 @@ test.each<EnvVar>([
   { name: timeout, value: 'soon' },
 ])('%j is refused', (variable) => {
   expect(() => hooksOf([podWith([variable])])).toThrow(`${variable.name} of pod "db"`);
+});
+
+test('withoutHookOutput keeps which hook failed, and drops what it printed', () => {
+  const hook = 'on node "a": pre hook in pod "db-0", container "db"';
+  expect(withoutHookOutput(`${hook}: exit status 2: + mysqldump -pcanary`)).toBe(`${hook} failed`);
+  expect(withoutHookOutput(`${hook} did not end within 5 s`)).toBe(`${hook} did not end within 5 s`);
 });

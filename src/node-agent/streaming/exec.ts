@@ -27,6 +27,10 @@ export interface ExecRequest {
   readonly containerId: string;
   readonly command: readonly string[];
   readonly tty: boolean;
+  /** `NAME=VALUE`, in addition to the container's environment. */
+  readonly env?: readonly string[];
+  /** Gets the ID of the command's process on the host. */
+  readonly onStart?: (pid: number) => void;
 }
 
 /** Runs a command to its end and says how it ended. Tests have one of their own. */
@@ -64,7 +68,7 @@ export class ContainerdExecutor implements CommandExecutor {
         timeLimit(),
       );
       try {
-        return await this.#attend(ids, fifos, streams);
+        return await this.#attend(ids, fifos, streams, request.onStart);
       } finally {
         await this.#tasks.unary(Tasks.method.deleteProcess, ids, timeLimit()).catch((error: unknown) => {
           this.#logger.warn({ err: error, ...ids }, 'could not delete a finished exec process');
@@ -82,7 +86,12 @@ export class ContainerdExecutor implements CommandExecutor {
     this.#containers.close();
   }
 
-  async #attend(ids: { containerId: string; execId: string }, fifos: Fifos, streams: ProcessStreams): Promise<Status> {
+  async #attend(
+    ids: { containerId: string; execId: string },
+    fifos: Fifos,
+    streams: ProcessStreams,
+    onStart: ExecRequest['onStart'],
+  ): Promise<Status> {
     const outputs = [
       { from: fifos.stdout, to: streams.stdout },
       { from: fifos.stderr, to: streams.stderr },
@@ -91,7 +100,7 @@ export class ContainerdExecutor implements CommandExecutor {
     if (!streams.stdout) fifos.stdout?.resume();
     const outputsEnded = Promise.all(outputs.map(({ from }) => closed(from)));
 
-    await this.#tasks.unary(Tasks.method.start, ids, timeLimit());
+    const { pid } = await this.#tasks.unary(Tasks.method.start, ids, timeLimit());
     const kill = () => {
       this.#tasks.unary(Tasks.method.kill, { ...ids, signal: sigkill }, timeLimit()).catch((error: unknown) => {
         this.#logger.debug(
@@ -103,6 +112,7 @@ export class ContainerdExecutor implements CommandExecutor {
     if (streams.signal.aborted) kill();
     else streams.signal.addEventListener('abort', kill, { once: true });
     try {
+      onStart?.(pid);
       if (fifos.stdin && streams.stdin) this.#feed(ids, streams.stdin, fifos.stdin);
       streams.onResize((size) => {
         this.#tasks.unary(Tasks.method.resizePty, { ...ids, ...size }, timeLimit()).catch((error: unknown) => {
@@ -137,7 +147,7 @@ export class ContainerdExecutor implements CommandExecutor {
     const value = container?.spec?.value;
     if (!value) throw new ApiError('InternalError', `container ${request.containerId} has no OCI spec in containerd`);
     const { process } = JSON.parse(Buffer.from(value).toString()) as { process: { env?: string[] } };
-    const env = process.env ?? [];
+    const env = [...(process.env ?? []), ...(request.env ?? [])];
     const needsTerm = request.tty && !env.some((variable) => variable.startsWith('TERM='));
     return Buffer.from(
       JSON.stringify({

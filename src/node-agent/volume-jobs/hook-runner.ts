@@ -1,16 +1,23 @@
 /**
  * Runs the hooks around a snapshot. A pre hook may lock a database, so its post hook is written to disk first and
- * runs in any case: after a failure, and after a restart of the agent.
+ * runs in any case: after a failure, and after a restart of the agent. Only a hook that cannot be killed holds it back,
+ * because no hook starts in a container while a failed one lives there.
  */
+import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Hook } from '../../backup/volumes/hooks.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { PodLookup } from '../pod-lookup.ts';
 import type { CommandExecutor } from '../streaming/exec.ts';
+import { endHookProcesses, type HookRun } from './hook-processes.ts';
 
 const maxErrorLength = 300;
 const containerWaitMs = 15_000;
+/** How long the runtime may take to report the end of a hook that was killed. */
+const killedWaitMs = 10_000;
 
 interface Command {
   readonly title: string;
@@ -19,15 +26,25 @@ interface Command {
   readonly timeoutMs: number;
 }
 
+const runsFile = (postsFile: string) => join(dirname(postsFile), 'running-hooks.json');
+
 export class HookRunner {
   readonly #executor: CommandExecutor;
   readonly #pods: PodLookup;
   readonly #file: string;
+  readonly #endProcesses: typeof endHookProcesses;
+  /** By container: the hook that runs, or that has failed and may have processes left. */
+  readonly #runs = new Map<string, HookRun>();
+  /** By container: resolves when the runtime has reported the end of the last hook. */
+  readonly #endings = new Map<string, Promise<unknown>>();
 
-  constructor(executor: CommandExecutor, pods: PodLookup, file: string) {
+  constructor(executor: CommandExecutor, pods: PodLookup, file: string, endProcesses = endHookProcesses) {
+    this.#endProcesses = endProcesses;
     this.#executor = executor;
     this.#pods = pods;
     this.#file = file;
+    const runs = readKept(runsFile(file));
+    for (const run of Array.isArray(runs) ? (runs as HookRun[]) : []) this.#runs.set(run.containerId, run);
   }
 
   /** One call at a time. @throws Error if a hook or `work` fails */
@@ -58,8 +75,9 @@ export class HookRunner {
     await this.#runPosts(posts);
   }
 
-  /** Runs the post hooks that an earlier agent did not get to. @throws Error if one fails */
-  finishInterrupted(): Promise<void> {
+  /** Kills the hook that an earlier agent left, and runs the post hooks that it owed. @throws Error if one fails */
+  async finishInterrupted(): Promise<void> {
+    for (const containerId of [...this.#runs.keys()]) await this.#endLastRun(containerId);
     const posts = readKept(this.#file);
     return this.#runPosts(Array.isArray(posts) ? posts : []);
   }
@@ -91,6 +109,8 @@ export class HookRunner {
   }
 
   async #run({ title, containerId, command, timeoutMs }: Command, canceled?: AbortSignal): Promise<void> {
+    if (!(await this.#endLastRun(containerId)))
+      throw new Error(`${title} was not started, because an earlier hook cannot be killed: restart the pod`);
     let errors = '';
     const stderr = new Writable({
       write(chunk: Buffer, _encoding, done) {
@@ -103,14 +123,42 @@ export class HookRunner {
     // containerd refuses a process that has only one of the two outputs.
     const stdout = new Writable({ write: (_chunk, _encoding, done) => done() });
     const streams = { stdin: undefined, stdout, stderr, signal, onResize() {}, async finish() {} };
+    const run = { containerId, variable: `TRIMAST_BACKUP_HOOK_ID=${randomUUID()}` };
+    this.#keepRun(containerId, run);
+    const onStart = (pid: number) => this.#keepRun(containerId, { ...run, pid });
     const ended = this.#executor
-      .exec({ containerId, command, tty: false }, streams)
+      .exec({ containerId, command, tty: false, env: [run.variable], onStart }, streams)
       .catch(({ message }: Error) => ({ status: 'Failure', message }));
+    this.#endings.set(containerId, ended);
     // The executor kills the command, but its children can keep the runtime from reporting that.
-    const late = new Promise<undefined>((resolve) => deadline.addEventListener('abort', () => resolve(undefined)));
-    const outcome = await Promise.race([ended, late]);
-    if (!outcome) throw new Error(`${title} did not end within ${timeoutMs / 1000} s`);
+    const stopped = new Promise<undefined>((resolve) => signal.addEventListener('abort', () => resolve(undefined)));
+    const outcome = await Promise.race([ended, stopped]);
+    // What a successful hook leaves in the background stays: it may hold a lock until the post hook.
+    if (outcome?.status === 'Success') return this.#keepRun(containerId, undefined);
+    await this.#endLastRun(containerId);
+    if (!outcome)
+      throw new Error(`${title} ${deadline.aborted ? `did not end within ${timeoutMs / 1000} s` : 'was canceled'}`);
     const words = errors.replace(/[\s\p{Cc}]+/gu, ' ').trim();
-    if (outcome.status !== 'Success') throw new Error([title, outcome.message, words].filter(Boolean).join(': '));
+    throw new Error([title, outcome.message, words].filter(Boolean).join(': '));
+  }
+
+  /** Resolves to whether no process is left of the container's last failed or interrupted hook. */
+  async #endLastRun(containerId: string): Promise<boolean> {
+    const run = this.#runs.get(containerId);
+    if (!run) return true;
+    if (!(await this.#endProcesses(run))) return false;
+    // Some runtimes hide their processes from the host.
+    const reported = (this.#endings.get(containerId) ?? Promise.resolve()).then(() => true);
+    if (!(await Promise.race([reported, delay(killedWaitMs, false, { ref: false })]))) return false;
+    // The hook may have been starting during the first search.
+    if (!(await this.#endProcesses(this.#runs.get(containerId) ?? run))) return false;
+    this.#keepRun(containerId, undefined);
+    return true;
+  }
+
+  #keepRun(containerId: string, run: HookRun | undefined): void {
+    if (run) this.#runs.set(containerId, run);
+    else for (const map of [this.#runs, this.#endings]) map.delete(containerId);
+    writeKept(runsFile(this.#file), [...this.#runs.values()]);
   }
 }

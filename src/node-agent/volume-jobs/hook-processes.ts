@@ -1,0 +1,32 @@
+/**
+ * Ends all processes of a hook. The runtime kills only the command itself, which leaves the rest of a pipeline running.
+ * The others are found in the container's cgroup, by their session or by a variable that they inherit.
+ */
+import { endProcesses, listProcesses, readProcessFile } from '../../lib/process/process-table.ts';
+
+const endWithinMs = 10_000;
+/** A process may fork between being listed and being killed. */
+const maxRounds = 10;
+
+/** One run of a hook. */
+export interface HookRun {
+  readonly containerId: string;
+  /** `NAME=VALUE` in its environment, with a value that no other run has. */
+  readonly variable: string;
+  /** Of the command, which leads a session. Absent until it has started. */
+  readonly pid?: number | undefined;
+}
+
+/** Resolves to whether none is left. */
+export async function endHookProcesses({ containerId, variable, pid: leader }: HookRun): Promise<boolean> {
+  for (let round = 0; round < maxRounds; round++) {
+    const pids: number[] = [];
+    for (const { pid, session } of await listProcesses()) {
+      if (!(await readProcessFile(pid, 'cgroup')).includes(containerId)) continue;
+      if (session === leader || (await readProcessFile(pid, 'environ')).split('\0').includes(variable)) pids.push(pid);
+    }
+    if (pids.length === 0) return true;
+    if (!(await endProcesses(pids, endWithinMs))) return false;
+  }
+  return false;
+}
