@@ -1,12 +1,20 @@
 /** Makes a volume's data readable for one backup. */
-import type { Consistency } from '../../backup/volumes/consistency.ts';
+import { statfs } from 'node:fs/promises';
+import {
+  type Consistency,
+  defaultMaxPauseMs,
+  pauseProblem,
+  sourceAnnotations,
+} from '../../backup/volumes/consistency.ts';
 import type { JobRequests } from '../../backup/volumes/jobs.ts';
 import { inodeCount } from '../../storage/local/file-system.ts';
+import { PauseError } from '../../storage/local/freeze.ts';
 import type { VolumeRecord } from '../../storage/local/records.ts';
+import { NoRoomError } from '../../storage/local/temporary-snapshot.ts';
 import type { Transfers } from '../../storage/local/transfers.ts';
 import type { HookRunner } from './hook-runner.ts';
 import type { JobControl } from './job-table.ts';
-import { withImage } from './private-mount.ts';
+import { withImage, withLiveFiles } from './private-mount.ts';
 
 export interface BackupSource {
   readonly record: VolumeRecord;
@@ -24,20 +32,68 @@ export interface SourceContext extends JobControl {
   readonly hooks: HookRunner;
 }
 
-/** What `read` has read is a valid backup only if the returned promise resolves. */
-export function withBackupSource<T>(
+const annotated = (key: keyof typeof sourceAnnotations, value: string) => `${sourceAnnotations[key]}=${value}`;
+const orLive = `or give its pod a hook that dumps the data and annotate the claim with ${annotated('consistency', 'live')}`;
+
+/**
+ * What `read` has read is a valid backup only if the returned promise resolves. A backup is `live` only on the claim's
+ * request: as a fallback, torn copies of a database would take the place of its good backups.
+ */
+export async function withBackupSource<T>(
   job: JobRequests['backup'],
-  { disks, hooks, signal, report }: SourceContext,
+  context: SourceContext,
   read: (source: BackupSource) => Promise<T>,
 ): Promise<T> {
+  const { consistency } = job.source ?? {};
+  const isInUse = () => context.disks.isInUse(job.volumeId);
+  if (consistency === 'unused') return readUnused(job, context, read);
+  if (consistency === 'live' && (await isInUse())) return readLive(job, context, read);
+  try {
+    return await readSnapshot(job, context, read);
+  } catch (cause) {
+    if (cause instanceof PauseError) {
+      const advice = `Allow a longer pause with the claim's annotation ${annotated('maxPause', '1m')}, ${orLive}`;
+      throw new Error(`${pauseProblem}: ${cause.message}. ${advice}`, { cause });
+    }
+    if (!(cause instanceof NoRoomError)) throw cause;
+    if (consistency !== 'snapshot' && !(await isInUse())) return readUnused(job, context, read);
+    throw new Error(`${cause.message}. Add a disk to the node, back the claim up while no pod uses it, ${orLive}`, {
+      cause,
+    });
+  }
+}
+
+const readSnapshot: typeof withBackupSource = (job, { disks, hooks, signal, report }, read) => {
   report('taking a snapshot');
   return disks.withSnapshot(
     job.volumeId,
     (take) => hooks.around(job.claim.namespace, job.hooks, take, signal),
-    async ({ image, record }) => {
+    async ({ image, record, signal: lost }) => {
       const within = withImage(record.isBlock ? 'readDevice' : 'readFiles', image);
       const inodes = record.isBlock ? 0 : await inodeCount(image);
-      return read({ record, consistency: 'snapshot', inodes, signal, within });
+      return read({ record, consistency: 'snapshot', inodes, signal: AbortSignal.any([signal, lost]), within });
     },
+    { maxPauseMs: job.source?.maxPauseMs ?? defaultMaxPauseMs, signal },
   );
-}
+};
+
+const readUnused: typeof withBackupSource = (job, { disks, signal }, read) =>
+  disks.withUnused(job.volumeId, async ({ image, record }, needed) => {
+    const within = withImage(record.isBlock ? 'readDevice' : 'readUnusedFiles', image);
+    const inodes = record.isBlock ? 0 : await inodeCount(image);
+    return read({ record, consistency: 'unused', inodes, signal: AbortSignal.any([signal, needed]), within });
+  });
+
+const readLive: typeof withBackupSource = (job, { disks, hooks, signal: canceled }, read) =>
+  disks.withMounted(job.volumeId, async (volume, needed) => {
+    const signal = AbortSignal.any([canceled, needed]);
+    const { files: inodes } = await statfs(volume.mountPoint);
+    const within = withLiveFiles(volume, job.source?.directory);
+    let reading: ReturnType<typeof read> | undefined;
+    const work = async () => {
+      reading = read({ record: volume.record, consistency: 'live', inodes, signal, within });
+      await reading;
+    };
+    await hooks.around(job.claim.namespace, job.hooks, work, signal);
+    return reading!;
+  });

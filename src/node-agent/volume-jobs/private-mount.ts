@@ -4,6 +4,7 @@
  */
 import { deviceEntry, volumeEntry } from '../../backup/volumes/catalog.ts';
 import { dependentCommand } from '../../lib/process/dependent-process.ts';
+import { deviceId, type MountedVolume } from '../../storage/local/loop-devices.ts';
 
 /** A snapshot is a private copy, and is mounted writable so that its journal can be replayed. */
 const mountOptions = 'loop,nosuid,nodev,noexec,noatime,nodiscard,noinit_itable';
@@ -15,10 +16,35 @@ if find ${volumeEntry} -type l -printf '%l\\0' | LC_ALL=C.UTF-8 grep -zaqxv '.*'
   echo 'a symbolic link has a target that is not UTF-8, which needs restic 0.16 or later' >&2; exit 1
 fi`;
 
-const mounting = `mkdir -p ${volumeEntry}; mount -t ext4 -o ${mountOptions} "$1" ${volumeEntry}; shift`;
+const mountingWith = (options: string) =>
+  `mkdir -p ${volumeEntry}; mount -t ext4 -o ${options} "$1" ${volumeEntry}; shift`;
+const mounting = mountingWith(mountOptions);
+
+/**
+ * Takes the mount point, its device ID, and a directory or nothing. Pods write while restic reads as root, so without
+ * `nosymfollow` a pod could swap a directory for a link and get the node's files into its backup.
+ */
+const showingLive = `
+mkdir -p ${volumeEntry} live
+mount --bind "$1" live
+mount -o remount,bind,ro,nosuid,nodev,noexec,noatime,nosymfollow live
+[ "$(stat -c %d live)" = "$2" ] || { echo 'the volume is no longer mounted' >&2; exit 1; }
+findmnt -no VFS-OPTIONS --mountpoint live | grep -q nosymfollow ||
+  { echo 'a live backup needs Linux 5.10 and util-linux 2.38, for the mount option nosymfollow' >&2; exit 1; }
+if [ -z "$3" ]; then
+  mount --bind live ${volumeEntry}
+else
+  [ -d "live/$3" ] || { echo "the volume has no directory \\"$3\\"" >&2; exit 1; }
+  mount -t tmpfs -o "size=4k,mode=$(stat -c '%a,uid=%u,gid=%g' live)" tmpfs ${volumeEntry}
+  mkdir "${volumeEntry}/$3"
+  mount --no-canonicalize --bind "live/$3" "${volumeEntry}/$3"
+fi
+shift 3`;
 
 const scripts = {
   readFiles: `${mounting}; ${refuseLinksNotUtf8}; "$@"`,
+  // The image is the volume's own, and must not change.
+  readUnusedFiles: `${mountingWith(`${mountOptions},ro,noload`)}; ${refuseLinksNotUtf8}; exec "$@"`,
   // syncfs reports write errors, which umount does not.
   writeFiles: `${mounting}; "$@"; sync -f ${volumeEntry}; umount ${volumeEntry}`,
   readDevice: `touch ${deviceEntry}; mount --bind "$1" ${deviceEntry}; shift; "$@"`,
@@ -26,5 +52,15 @@ const scripts = {
 
 /** For `ResticOptions.within`. As a slave, the namespace does not keep the mounts of deleted pods alive. */
 export function withImage(use: keyof typeof scripts, image: string): string[] {
-  return dependentCommand('unshare', ['--mount', '--propagation=slave', 'sh', '-ec', scripts[use], 'sh', image]);
+  return inNamespace(scripts[use], [image]);
+}
+
+/** Shows the files of a mounted volume, or only its top-level `directory`. */
+export function withLiveFiles({ mountPoint, device }: MountedVolume, directory = ''): string[] {
+  const script = `${showingLive}; ${refuseLinksNotUtf8}; exec "$@"`;
+  return inNamespace(script, [mountPoint, String(deviceId(device)), directory]);
+}
+
+function inNamespace(script: string, args: readonly string[]): string[] {
+  return dependentCommand('unshare', ['--mount', '--propagation=slave', 'sh', '-ec', script, 'sh', ...args]);
 }

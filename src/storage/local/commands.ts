@@ -1,6 +1,7 @@
 /** The system's tools for file systems and loop devices. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { dependentCommand } from '../../lib/process/dependent-process.ts';
 
 const execute = promisify(execFile);
 
@@ -30,5 +31,26 @@ export async function run(program: string, args: readonly string[]): Promise<str
     if (code === 'ENOENT') throw new Error(`this node has no program "${program}"`, { cause: error });
     const words = stderr.trim().replace(/\s*\n\s*/g, ' ');
     throw new Error(words === '' ? message : `${program}: ${words}`, { cause: error });
+  }
+}
+
+/**
+ * Runs a program that is killed with the driver, or when `signal` is aborted. Settles only after it has ended, so that
+ * it writes nothing later.
+ */
+export async function runToEnd(program: string, args: readonly string[], signal?: AbortSignal): Promise<void> {
+  signal?.throwIfAborted();
+  const [command, ...rest] = dependentCommand(program, args);
+  const running = execute(command, rest);
+  const kill = () => running.child.kill('SIGKILL');
+  signal?.addEventListener('abort', kill);
+  try {
+    await running;
+  } catch (error) {
+    signal?.throwIfAborted();
+    const { stderr = '', message } = error as CommandError;
+    throw new Error(stderr.trim().replace(/\s*\n\s*/g, ' ') || message, { cause: error });
+  } finally {
+    signal?.removeEventListener('abort', kill);
   }
 }

@@ -7,8 +7,9 @@ const blockBytes = 4096;
 /** Of e2fsck: what was wrong is mended. */
 const mended = 1;
 
-/** The superblock begins with the number of inodes. */
-const superblockOffset = 1024;
+/** The superblock's place in the image, and the places of its fields. */
+const superblock = { offset: 1024, inodes: 0, incompatibleFeatures: 0x60 };
+const needsRecovery = 0x4;
 
 /**
  * Reserves no blocks for root, and lets every user write. After a disk error the file system becomes read-only. It has
@@ -26,9 +27,21 @@ export async function formatImage(image: string, inodes = 0): Promise<void> {
 }
 
 /** The number of inodes, used or free, of the file system in an image. */
-export async function inodeCount(image: string): Promise<number> {
+export function inodeCount(image: string): Promise<number> {
+  return readSuperblock(image, superblock.inodes);
+}
+
+/** Replays the journal of an image that was not unmounted cleanly, as its next mount would. It must not be mounted. */
+export async function replayJournal(image: string): Promise<void> {
+  const isClean = async () => ((await readSuperblock(image, superblock.incompatibleFeatures)) & needsRecovery) === 0;
+  if (await isClean()) return;
+  await runForCode('e2fsck', ['-p', '-E', 'journal_only', image]);
+  if (!(await isClean())) throw new Error(`cannot replay the volume's journal: run "e2fsck -f ${image}"`);
+}
+
+async function readSuperblock(image: string, field: number): Promise<number> {
   const file = await open(image, 'r');
-  const { buffer } = await file.read(Buffer.alloc(4), 0, 4, superblockOffset).finally(() => file.close());
+  const { buffer } = await file.read(Buffer.alloc(4), 0, 4, superblock.offset + field).finally(() => file.close());
   return buffer.readUInt32LE();
 }
 
@@ -36,7 +49,9 @@ export async function inodeCount(image: string): Promise<number> {
 export async function mountImage(image: string, target: string, options: readonly string[]): Promise<void> {
   // A loop device turns discards and the zeroing of inode tables into holes in the image.
   const all = ['loop', ...options, 'nodiscard', 'noinit_itable'];
-  const mount = () => run('mount', ['-t', 'ext4', '-o', all.join(','), image, target]);
+  // Otherwise mount would reuse the read-only loop device of a backup that is ending, and give pods a read-only volume.
+  const access = options.some((flags) => flags.split(',').includes('ro')) ? [] : ['--read-write'];
+  const mount = () => run('mount', [...access, '-t', 'ext4', '-o', all.join(','), image, target]);
   await mount().catch(async (error) => {
     // e2fsck cannot tell that an image is mounted through a loop device.
     if (!(await isDetached(image))) throw error;

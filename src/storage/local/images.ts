@@ -3,7 +3,11 @@
  * image, so a hole that cannot be filled corrupts data silently. Images of snapshots are sparse.
  */
 import { open, stat, truncate } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { type CopyLimits, copyWithinPause } from './bounded-copy.ts';
 import { run } from './commands.ts';
+import { canReflink, copySparse, copySteps, reflink, whileUnchanged } from './copy-steps.ts';
+import { mountedVolume } from './loop-devices.ts';
 
 /** `st_blocks` counts in these. */
 const sectorBytes = 512;
@@ -50,32 +54,47 @@ export async function allocatedBytes(path: string): Promise<number> {
   return (found?.blocks ?? 0) * sectorBytes;
 }
 
-/**
- * One process of its own for all three steps: it thaws the file system also when the driver is killed meanwhile. When everything is killed, the next start
- * does that (`recover.ts`).
- */
-const copying = `
-if [ -n "$3" ]; then
-  trap 'exit 1' HUP INT TERM
-  trap '[ -z "$frozen" ] || fsfreeze --unfreeze "$3"' EXIT
-  frozen=yes
-  fsfreeze --freeze "$3" || { frozen=; exit 1; }
-fi
-cp --reflink=always "$1" "$2" 2>/dev/null && echo shared || cp --reflink=never --sparse=always "$1" "$2" || exit 1
-[ -z "$4" ] || sync "$2"
-`;
+/** A user waits for a CSI snapshot or clone, so its limit allows a whole copy under the freeze even on a slow disk. */
+const patientPause = { baseMs: 60_000, bytesPerMs: 5_000 };
+
+export interface CopyOptions extends Partial<Pick<CopyLimits, 'around' | 'hasRoomForCopy'>> {
+  readonly isDurable?: boolean;
+  readonly maxPauseMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
 
 /**
- * Where the file system can, both share their data until one of them is written, which takes milliseconds.
+ * Copies an image as of one moment, and resolves to whether the two share their blocks. `mountPoint` is that of the
+ * image's file system, if it is mounted. The copy is synced after the thaw.
  *
- * `mountPoint`: of the file system in the image, if it is mounted. Nobody writes there while it is copied. Resolves to whether data is shared.
+ * @throws PauseError, or Error if the image may have changed during the copy
  */
 export async function copyImage(
   from: string,
   to: string,
   mountPoint: string | undefined,
-  { isDurable = true } = {},
+  options: CopyOptions = {},
 ): Promise<boolean> {
-  const args = [from, to, mountPoint ?? '', isDurable ? 'sync' : ''];
-  return (await run('sh', ['-c', copying, 'copy', ...args])).trim() === 'shared';
+  const { isDurable = true, around = (take) => take(), hasRoomForCopy = () => true, signal } = options;
+  const volume = mountPoint === undefined ? undefined : await mountedVolume(from);
+  if (mountPoint !== undefined && !volume) throw new Error(`the volume is not mounted at ${mountPoint}`);
+  let isShared = await canReflink(from, dirname(to));
+  if (volume) {
+    const { baseMs, bytesPerMs } = patientPause;
+    const maxPauseMs = options.maxPauseMs ?? baseMs + Math.ceil((await allocatedBytes(from)) / bytesPerMs);
+    const limits = { maxPauseMs, canReflink: isShared, hasRoomForCopy, around };
+    isShared = await copyWithinPause(copySteps(volume, to, signal), limits);
+  } else {
+    const copy = async () => {
+      if (isShared)
+        await reflink(from, to, signal).catch((error: unknown) => {
+          if (!hasRoomForCopy()) throw error;
+          isShared = false;
+        });
+      if (!isShared) await copySparse(from, to, signal);
+    };
+    await around(() => whileUnchanged(from, copy));
+  }
+  if (isDurable) await run('sync', [to]);
+  return isShared;
 }

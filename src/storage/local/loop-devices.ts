@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import type { MountPoint } from '../../lib/fs/mountinfo.ts';
+import { type MountPoint, readMounts } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 
 export interface LoopDevice {
@@ -10,6 +10,13 @@ export interface LoopDevice {
   readonly path: string;
   /** `7:3` */
   readonly number: string;
+}
+
+export interface MountedVolume {
+  readonly image: string;
+  readonly device: LoopDevice;
+  /** Where the root of its file system is mounted. */
+  readonly mountPoint: string;
 }
 
 const blockDevices = '/sys/block';
@@ -66,4 +73,26 @@ export async function refreshLoopSize({ path }: LoopDevice): Promise<void> {
 export function placesOf(device: LoopDevice, mounts: readonly MountPoint[]): string[] {
   const isNode = ({ root }: MountPoint) => root === `/${basename(device.path)}` || root === device.path;
   return mounts.filter((mount) => mount.device === device.number || isNode(mount)).map(({ target }) => target);
+}
+
+/** Undefined: the root of the image's file system is not mounted in this namespace. */
+export async function mountedVolume(image: string): Promise<MountedVolume | undefined> {
+  const mounts = await readMounts();
+  for (const device of await loopDevicesOf(image)) {
+    const mount = mounts.find((one) => one.device === device.number && one.root === '/');
+    if (mount) return { image, device, mountPoint: mount.target };
+  }
+  return undefined;
+}
+
+/** The `st_dev` of the files on the device. */
+export function deviceId({ number }: LoopDevice): number {
+  const [major = 0, minor = 0] = number.split(':').map(Number);
+  return major * 256 + (minor % 256) + Math.floor(minor / 256) * 2 ** 20;
+}
+
+/** The kernel's count of the sectors that were written or discarded on the device. */
+export async function writtenSectors({ path }: LoopDevice): Promise<number> {
+  const fields = (await readFile(join(blockDevices, basename(path), 'stat'), 'utf8')).trim().split(/\s+/);
+  return Number(fields[6]) + Number(fields[13] ?? 0);
 }

@@ -51,6 +51,7 @@ export class Mounting {
       const found = await settled(await this.#volumes.find(id), asBlock);
       const image = found.disk.volumes.imageOf(id);
       await refuseSealed(image);
+      if (await this.#volumes.readers.end(id, 'mounted')) await isDetached(image);
       await growImage(image, found.record.capacityBytes);
       await this.#volumes.reallocate(found);
       if (found.record.isBlock) {

@@ -132,6 +132,25 @@ export class Pool {
     return this.#reserving(bytes, choose, make);
   }
 
+  /**
+   * Sets a reservation to as much as the disk has, up to `mostBytes`. Resolves to false if that is less than
+   * `leastBytes`. The caller removes the reservation from the disk.
+   */
+  reserve(
+    disk: Disk,
+    reservation: { promisedBytes: number; usedBytes: number },
+    leastBytes: number,
+    mostBytes: number,
+  ): Promise<boolean> {
+    return this.#deciding.run(async () => {
+      const available = Math.max(reservation.promisedBytes, reservation.usedBytes) + (await disk.room());
+      if (available < leastBytes) return false;
+      reservation.promisedBytes = Math.min(available, mostBytes);
+      disk.reservations.add(reservation);
+      return true;
+    });
+  }
+
   async #reserving<T>(bytes: number, choose: () => Promise<Disk>, make: (disk: Disk) => Promise<T>): Promise<T> {
     const reservation = { promisedBytes: bytes, usedBytes: 0 };
     // One after the other: nobody may promise what another is about to.

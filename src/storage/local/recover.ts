@@ -3,13 +3,17 @@ import { readMounts } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 import type { Disk } from './disk.ts';
 import { loopDevicesOf, placesOf } from './loop-devices.ts';
+import { endOldCopiers } from './old-copiers.ts';
 import type { AnyRecord } from './records.ts';
 import { readUnfinished, removeUnfinished } from './shelf.ts';
+import { removeTrace } from './write-tracker.ts';
 
 export async function recoverDisk(disk: Disk): Promise<void> {
-  for (const record of await readUnfinished(disk.folder)) {
-    const source = copiedVolume(record);
-    if (source !== undefined) await thaw(disk.volumes.imageOf(source));
+  const interrupted = await endOldCopiers((id) => disk.volumes.get(id) !== undefined);
+  const sources = (await readUnfinished(disk.folder)).map(copiedVolume).filter((id) => id !== undefined);
+  for (const id of new Set([...interrupted, ...sources])) {
+    await thaw(disk.volumes.imageOf(id));
+    await removeTrace(disk.volumes.imageOf(id));
   }
   await removeUnfinished(disk.folder);
 }

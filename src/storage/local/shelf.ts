@@ -78,6 +78,18 @@ export class Shelf<R extends AnyRecord> {
     }
   }
 
+  /** Runs `use` with the path of an image that is removed afterwards, or by the next start. */
+  async withUnfinished<T>(draft: R, use: (image: string) => Promise<T>): Promise<T> {
+    const building = join(this.#unfinished, draft.id);
+    await mkdir(building, { recursive: true, mode: 0o700 });
+    try {
+      await writeRecord(building, draft);
+      return await use(join(building, 'image'));
+    } finally {
+      await rm(building, { recursive: true, force: true });
+    }
+  }
+
   async replace(record: R): Promise<void> {
     await writeRecord(join(this.#folder, record.id), record);
     this.#records.set(record.id, record);

@@ -1,11 +1,19 @@
 /** What backups, restores and moves need from the node's disks beyond CSI. Every operation can be repeated. */
-import { randomUUID } from 'node:crypto';
 import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
-import { allocateImage, copyImage, writtenBytes } from './images.ts';
-import { loopDevicesOf } from './loop-devices.ts';
+import type { Around } from './bounded-copy.ts';
+import { whileUnchanged } from './copy-steps.ts';
+import { replayJournal } from './file-system.ts';
+import { allocateImage } from './images.ts';
+import { isDetached, loopDevicesOf, type MountedVolume, mountedVolume } from './loop-devices.ts';
 import type { Pool } from './pool.ts';
-import type { SnapshotRecord, VolumeRecord } from './records.ts';
-import { readSeal, writeSeal } from './seal.ts';
+import type { VolumeRecord } from './records.ts';
+import { readSeal, refuseSealed, writeSeal } from './seal.ts';
+import {
+  type SnapshotOptions,
+  snapshotShortage,
+  type TemporarySnapshot,
+  withTemporarySnapshot,
+} from './temporary-snapshot.ts';
 import type { Volumes } from './volumes.ts';
 
 export interface VolumeImage {
@@ -42,6 +50,7 @@ export class Transfers {
     return this.#turns.run(id, async () => {
       const { image } = await this.#find(id);
       await writeSeal(image, reader);
+      await this.#volumes.readers.end(id, 'moved');
       return (await loopDevicesOf(image)).length > 0;
     });
   }
@@ -80,46 +89,65 @@ export class Transfers {
     });
   }
 
-  /**
-   * Runs `use` with a temporary snapshot, which is taken when `around` calls `take`. The snapshot never leaves the
-   * disk's `unfinished` directory, so the next start removes it and thaws the volume if the driver is killed.
-   */
-  async withSnapshot<T>(
+  /** Runs `use` with a temporary snapshot of a moment during the call of `take`. See {@link withTemporarySnapshot}. */
+  withSnapshot<T>(
     id: string,
-    around: (take: () => Promise<void>) => Promise<void>,
-    use: (snapshot: VolumeImage) => Promise<T>,
+    around: Around,
+    use: (snapshot: TemporarySnapshot) => Promise<T>,
+    options: SnapshotOptions = {},
   ): Promise<T> {
-    const { disk, record } = await this.#volumes.find(id);
-    const source = disk.volumes.imageOf(id);
-    const { capacityBytes, isBlock, fileSystemBytes } = record;
-    const draft: SnapshotRecord = {
-      ...{ id: randomUUID(), name: 'backup', volumeId: id, capacityBytes, isBlock, fileSystemBytes },
-      ...{ sharedBytes: 0, createdMs: Date.now() },
-    };
-    // Shared blocks take space later, when the volume overwrites them.
-    const shared = { promisedBytes: 0, usedBytes: 0 };
-    const take = async (image: string) => {
-      const bytes = await writtenBytes(source);
-      await this.#pool.withRoomOn(disk, bytes, async () => {
-        const mountPoint = await this.#volumes.frozenPlace(source, isBlock);
-        if (await copyImage(source, image, mountPoint, { isDurable: false })) shared.promisedBytes = bytes;
-      });
-    };
-    const discard = new Error('the snapshot is temporary');
-    let result: T | undefined;
-    disk.reservations.add(shared);
-    try {
-      await disk.snapshots.add(draft, async (image) => {
-        await around(() => this.#turns.run(id, () => take(image)));
-        result = await use({ image, record });
-        throw discard;
-      });
-    } catch (error) {
-      if (error !== discard) throw error;
-    } finally {
-      disk.reservations.delete(shared);
-    }
-    return result as T;
+    const parts = { pool: this.#pool, volumes: this.#volumes, turns: this.#turns };
+    return withTemporarySnapshot(parts, id, { ...options, around }, use);
+  }
+
+  /** See {@link snapshotShortage}. */
+  async snapshotShortage(id: string): Promise<string | undefined> {
+    return snapshotShortage(this.#pool, await this.#volumes.find(id));
+  }
+
+  /** Whether the volume is staged for pods. */
+  async isInUse(id: string): Promise<boolean> {
+    return (await loopDevicesOf((await this.#find(id)).image)).length > 0;
+  }
+
+  /**
+   * Runs `use` with the image of a volume that is not in use. A pod that needs the volume aborts the signal and waits
+   * for `use` to end. What was read is valid only if the returned promise resolves.
+   */
+  withUnused<T>(id: string, use: (volume: VolumeImage, signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#reading(id, true, async (volume) => {
+      const { image, record } = volume;
+      if (!(await isDetached(image))) throw new Error('a pod uses the volume, so it cannot be backed up as "unused"');
+      if (!record.isBlock) await replayJournal(image);
+      return (signal) => whileUnchanged(image, () => use(volume, signal));
+    });
+  }
+
+  /** Runs `use` with the mounted file system, which pods go on writing. */
+  withMounted<T>(
+    id: string,
+    use: (volume: VolumeImage & MountedVolume, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    return this.#reading(id, false, async ({ image, record }) => {
+      if (record.isBlock) throw new Error('a volume that a pod uses as a device cannot be copied');
+      const mounted = await mountedVolume(image);
+      if (!mounted) throw new Error('the volume is not mounted');
+      return (signal) => use({ ...mounted, record }, signal);
+    });
+  }
+
+  /** Only `prepare` has the volume's turn. */
+  async #reading<T>(
+    id: string,
+    isExclusive: boolean,
+    prepare: (volume: VolumeImage) => Promise<(signal: AbortSignal) => Promise<T>>,
+  ): Promise<T> {
+    const { result } = await this.#turns.run(id, async () => {
+      const volume = await this.#find(id);
+      await refuseSealed(volume.image);
+      return { result: this.#volumes.readers.start(id, isExclusive, await prepare(volume)) };
+    });
+    return result;
   }
 
   async #find(id: string): Promise<VolumeImage> {

@@ -6,8 +6,9 @@ import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import type { Disk } from './disk.ts';
 import { formatImage } from './file-system.ts';
 import { allocatedBytes, allocateImage, copyImage, growImage, makeImage } from './images.ts';
-import { detachLoop, loopDevicesOf, placesOf } from './loop-devices.ts';
+import { detachLoop, isDetached, loopDevicesOf, placesOf } from './loop-devices.ts';
 import type { Found, Pool } from './pool.ts';
+import { Readers } from './readers.ts';
 import type { ClaimName, ContentSource, VolumeRecord } from './records.ts';
 import { chooseSize, fits, type SizeRange } from './sizes.ts';
 
@@ -29,6 +30,7 @@ interface Content {
 }
 
 export class Volumes {
+  readonly readers: Readers = new Readers();
   readonly #pool: Pool;
   readonly #turns: KeyedSemaphore;
 
@@ -85,7 +87,8 @@ export class Volumes {
       const [place] = devices.flatMap((device) => placesOf(device, mounts));
       if (place !== undefined)
         throw new GrpcError(grpcStatus.failedPrecondition, `the volume is in use: it is mounted at ${place}`);
-      for (const device of devices) await detachLoop(device);
+      if (await this.readers.end(id, 'deleted')) await isDetached(disk.volumes.imageOf(id));
+      for (const device of await loopDevicesOf(disk.volumes.imageOf(id))) await detachLoop(device);
       await disk.volumes.remove(id);
     });
   }

@@ -16,6 +16,7 @@ import { GrpcClient } from '../../../lib/grpc/service.ts';
 import { silentLogger } from '../../../lib/logger.ts';
 import { run } from '../commands.ts';
 import { type LocalStorage, type LocalStorageOptions, startLocalStorage } from '../driver.ts';
+import type { Transfers } from '../transfers.ts';
 
 export type Capability = MessageInitShape<typeof VolumeCapabilitySchema>;
 
@@ -49,6 +50,10 @@ export class TestDriver {
       logger: silentLogger,
       ...options,
     });
+  }
+
+  get transfers(): Transfers {
+    return this.#running!.transfers;
   }
 
   async createVolume(name: string, sizeMib: bigint, capability: Capability = asFileSystem): Promise<string> {

@@ -1,0 +1,153 @@
+/** What a backup reads, on real volumes whose disks are too small for a whole snapshot. */
+import { execFile, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { open, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { SourceOptions } from '../../backup/volumes/consistency.ts';
+import type { JobRequests } from '../../backup/volumes/jobs.ts';
+import { run } from '../../storage/local/commands.ts';
+import { canMount, mountDisk } from '../../storage/local/testing/frozen.ts';
+import { TestDriver } from '../../storage/local/testing/test-driver.ts';
+import { type BackupSource, withBackupSource } from './backup-source.ts';
+import type { HookRunner } from './hook-runner.ts';
+
+const mib = 2 ** 20;
+const hasXfs = spawnSync('mkfs.xfs', ['-V']).status === 0 && /\bxfs\b/.test(readFileSync('/proc/filesystems', 'utf8'));
+
+describe.skipIf(!canMount)('withBackupSource', () => {
+  let driver: TestDriver;
+  let volumeId: string;
+  let place: string;
+  let events: string[];
+  beforeEach(() => {
+    driver = new TestDriver();
+    events = [];
+  });
+  afterEach(() => driver.remove(), 120_000);
+
+  const fill = (sizeMib: number, byte = 1) =>
+    writeFile(join(place, 'large'), Buffer.alloc(sizeMib * mib, byte), { flush: true });
+
+  async function start(type: 'ext4' | 'xfs' = 'ext4', [diskMib, volumeMib, dataMib] = [96, 64, 40]) {
+    await mountDisk(driver.disk, type, diskMib);
+    await driver.start();
+    volumeId = await driver.createVolume('claim', BigInt(volumeMib));
+    place = await driver.mount(volumeId);
+    await fill(dataMib);
+    writeFileSync(join(place, 'note'), 'old', { flush: true });
+  }
+
+  function backUp<T>(options: SourceOptions, read: (source: BackupSource) => Promise<T>): Promise<T> {
+    const around: HookRunner['around'] = async (_namespace, _hooks, work) => {
+      events.push('pre');
+      await work().finally(() => events.push('post'));
+    };
+    const source = { maxPauseMs: 100_000, ...options };
+    const job = { volumeId, claim: { namespace: 'shop' }, hooks: [], source } as unknown as JobRequests['backup'];
+    const context = { disks: driver.transfers, hooks: { around } as HookRunner, report() {} };
+    return withBackupSource(job, { ...context, signal: new AbortController().signal }, read);
+  }
+
+  async function sh({ within: [program, ...args], consistency }: BackupSource, script: string): Promise<string> {
+    events.push('read');
+    const { stdout } = await promisify(execFile)(program!, [...args, 'sh', '-ec', script], { cwd: driver.folder });
+    return `${consistency}: ${stdout.trim()}`;
+  }
+  const note = (source: BackupSource) => sh(source, 'cat volume/note');
+  const aborted = async ({ signal }: BackupSource) => void (signal.aborted || (await once(signal, 'abort')));
+
+  test('a used volume without room for a snapshot fails with advice, and is never read live by default', async () => {
+    await start();
+    await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot.*backup.trimast.io\/consistency=live/);
+    await expect(backUp({ consistency: 'unused' }, note)).rejects.toThrow('a pod uses the volume');
+    expect(events).toEqual([]);
+    expect(await driver.transfers.snapshotShortage(volumeId)).toContain('needs up to 64 MiB');
+  });
+
+  test('the blocks of deleted files need no room, and the volume stays allocated', async () => {
+    await start();
+    rmSync(join(place, 'large'));
+    expect(await backUp({}, note)).toBe('snapshot: old');
+    const [blocks] = (await run('stat', ['-c', '%b', join(driver.disk, 'volumes', volumeId, 'image')])).split('\n');
+    expect(Number(blocks) * 512).toBeGreaterThanOrEqual(64 * mib);
+  });
+
+  test('the snapshot goes to another disk that has room, and is removed', async () => {
+    await start();
+    const second = join(driver.folder, 'second');
+    await driver.start({ disks: [driver.disk, second] });
+    const read = (source: BackupSource) =>
+      writeFile(join(place, 'note'), 'new', { flush: true }).then(() => note(source));
+    expect(await backUp({}, read)).toBe('snapshot: old');
+    expect(events).toEqual(['pre', 'post', 'read']);
+    expect(readdirSync(join(second, 'unfinished'))).toEqual([]);
+    expect(await driver.transfers.snapshotShortage(volumeId)).toBeUndefined();
+  });
+
+  test('an unused volume is read in place, with what its journal holds after a power cut', async () => {
+    await start();
+    const image = join(driver.disk, 'volumes', volumeId, 'image');
+    const crashed = join(driver.folder, 'crashed');
+    await run('cp', [image, crashed]);
+    await driver.unmount(volumeId);
+    await run('dd', [`if=${crashed}`, `of=${image}`, 'bs=1M', 'conv=notrunc']);
+    expect(await backUp({}, note)).toBe('unused: old');
+    await expect(backUp({ consistency: 'snapshot' }, note)).rejects.toThrow('no room for a snapshot');
+  });
+
+  test('a pod that needs an unused volume gets it, and the backup fails', async () => {
+    await start();
+    await driver.unmount(volumeId);
+    let mounting: Promise<string> | undefined;
+    const read = async (source: BackupSource) => {
+      mounting = driver.mount(volumeId);
+      await aborted(source);
+      return note(source);
+    };
+    await expect(backUp({ consistency: 'unused' }, read)).rejects.toThrow('was mounted while the backup read it');
+    await writeFile(join(await mounting!, 'note'), 'writable');
+  });
+
+  test('an unused volume that is written behind the driver gives no backup', async () => {
+    await start();
+    await driver.unmount(volumeId);
+    const write = () => run('debugfs', ['-w', '-R', 'mkdir new', join(driver.disk, 'volumes', volumeId, 'image')]);
+    await expect(backUp({}, write)).rejects.toThrow('was written during it');
+  });
+
+  test('a live backup reads between the hooks, cannot write, and follows no link', async () => {
+    await start();
+    writeFileSync(join(driver.folder, 'outside'), 'of the node');
+    symlinkSync(driver.folder, join(place, 'link'));
+    const script = 'cat volume/note; if cat volume/link/outside || touch volume/new; then exit 1; fi';
+    expect(await backUp({ consistency: 'live' }, (source) => sh(source, script))).toBe('live: old');
+    expect(events).toEqual(['pre', 'read', 'post']);
+    mkdirSync(join(place, 'dump'));
+    writeFileSync(join(place, 'dump/all.sql'), '');
+    const list = (source: BackupSource) => sh(source, 'find volume | xargs');
+    expect(await backUp({ consistency: 'live', directory: 'dump' }, list)).toBe(
+      'live: volume volume/dump volume/dump/all.sql',
+    );
+    await expect(backUp({ consistency: 'live', directory: 'link' }, list)).rejects.toThrow('has no directory "link"');
+  });
+
+  test.runIf(hasXfs)('a reflink needs room only for changes, and is dropped before they fill the disk', async () => {
+    await start('xfs', [800, 420, 360]);
+    expect(await backUp({}, note)).toBe('snapshot: old');
+    const overwrite = async (source: BackupSource) => {
+      const file = await open(join(place, 'large'), 'r+');
+      for (let at = 0; at < 360; at += 10) {
+        await file.write(Buffer.alloc(10 * mib, 2), 0, 10 * mib, at * mib);
+        await file.datasync();
+      }
+      await file.close();
+      events.push('all writes succeeded');
+      await aborted(source);
+    };
+    await expect(backUp({}, overwrite)).rejects.toThrow('dropped to keep the disk from filling up');
+    expect(events).toContain('all writes succeeded');
+  });
+});

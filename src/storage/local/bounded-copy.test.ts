@@ -1,0 +1,152 @@
+import { describe, expect, test } from 'vitest';
+import { type CopyLimits, type CopySteps, copyWithinPause } from './bounded-copy.ts';
+import { PauseError } from './freeze.ts';
+
+const maxPauseMs = 5_000;
+
+/** A volume of numbered blocks, whose writer goes on at every step unless the volume is frozen. */
+class FakeDisk {
+  readonly image = Array.from({ length: 16 }, () => 0);
+  copy: number[] = [];
+  /** The image when it was last frozen. */
+  moment: number[] | undefined;
+  readonly calls: string[] = [];
+  readonly frozenCalls: string[] = [];
+  isFrozen = false;
+  isTracking = false;
+  canTrack = true;
+  /** Another process thaws the volume. */
+  ignoresFreeze = false;
+  failingCall = -1;
+  readonly durationsMs: Record<string, number> = {};
+  #nowMs = 0;
+  #writes = 0;
+  readonly #changed = new Set<number>();
+
+  readonly steps: CopySteps = {
+    nowMs: () => this.#nowMs,
+    flush: () => this.#step('flush'),
+    writtenSectors: () => this.#step('count').then(() => this.#writes),
+    syncCopy: () => this.#step('syncCopy'),
+    reflink: () => this.#copyAll('reflink'),
+    copyAll: () => this.#copyAll('copyAll'),
+    copyRanges: async (ranges) => {
+      for (const { offset } of ranges) this.copy[offset] = this.image[offset]!;
+      await this.#step('copyRanges');
+    },
+    whileFrozen: async (limitMs, work) => {
+      await this.#step('freeze');
+      const startMs = this.#nowMs;
+      [this.isFrozen, this.moment] = [true, [...this.image]];
+      await work(new AbortController().signal).finally(() => {
+        this.isFrozen = false;
+      });
+      await this.#step('thaw');
+      if (this.#nowMs - startMs > limitMs) throw new PauseError('late');
+    },
+    track: async () => {
+      await this.#step('track');
+      if (!this.canTrack) return undefined;
+      this.isTracking = true;
+      this.#changed.clear();
+      return {
+        take: () => {
+          const ranges = [...this.#changed].map((offset) => ({ offset, length: 1 }));
+          this.#changed.clear();
+          return ranges;
+        },
+        requireComplete: () => this.#step('requireComplete'),
+        stop: async () => {
+          this.isTracking = false;
+        },
+      };
+    },
+  };
+
+  run(limits: Partial<CopyLimits> = {}): Promise<boolean> {
+    const around: CopyLimits['around'] = (take) =>
+      this.#step('pre')
+        .then(take)
+        .then(() => this.#step('post'));
+    return copyWithinPause(this.steps, {
+      maxPauseMs,
+      canReflink: false,
+      hasRoomForCopy: () => false,
+      around,
+      ...limits,
+    });
+  }
+
+  async #copyAll(name: string): Promise<void> {
+    this.copy = [...this.image];
+    await this.#step(name);
+  }
+
+  async #step(name: string): Promise<void> {
+    this.#nowMs += this.durationsMs[name] ?? 1;
+    if (this.isFrozen) this.frozenCalls.push(name);
+    if (!this.isFrozen || this.ignoresFreeze) {
+      const block = (++this.#writes * 7) % this.image.length;
+      this.image[block] = this.#writes;
+      this.#changed.add(block);
+    }
+    if (this.calls.push(name) - 1 === this.failingCall) throw new Error(`${name} failed`);
+  }
+}
+
+describe.each([
+  { way: 'a reflink', canReflink: true, canTrack: true },
+  { way: 'tracked writes', canReflink: false, canTrack: true },
+  { way: 'a whole copy', canReflink: false, canTrack: false },
+])('with $way', ({ canReflink, canTrack }) => {
+  const newDisk = (settings: Partial<FakeDisk> = {}) => Object.assign(new FakeDisk(), { canTrack }, settings);
+
+  test('the copy shows the moment of a freeze between the hooks', async () => {
+    const disk = newDisk();
+    expect(await disk.run({ canReflink })).toBe(canReflink);
+    expect(disk.copy).toEqual(disk.moment);
+    expect(disk.calls.filter((name) => /^(pre|freeze|post)$/.test(name))).toEqual(['pre', 'freeze', 'post']);
+  });
+
+  test('a failure of any step fails the copy, and leaves the volume thawed and untracked', async () => {
+    const good = newDisk();
+    await good.run({ canReflink });
+    for (const [failingCall, name] of good.calls.entries()) {
+      const disk = newDisk({ failingCall });
+      await expect(disk.run({ canReflink })).rejects.toThrow(`${name} failed`);
+      expect(disk).toMatchObject({ isFrozen: false, isTracking: false });
+    }
+  });
+
+  test('a write during the freeze makes the copy invalid', async () => {
+    await expect(newDisk({ ignoresFreeze: true }).run({ canReflink })).rejects.toThrow('should have been frozen');
+  });
+});
+
+test('only changes are copied under the freeze, however long the whole copy takes', async () => {
+  const disk = new FakeDisk();
+  disk.durationsMs.copyAll = 3_600_000;
+  await disk.run();
+  expect(disk.frozenCalls).toEqual(['count', 'copyRanges', 'requireComplete', 'count']);
+});
+
+test.each([
+  { slow: 'copyRanges', canTrack: true },
+  { slow: 'flush', canTrack: true },
+  { slow: 'copyAll', canTrack: false },
+])('a volume is not frozen when the trial of $slow is too slow', async ({ slow, canTrack }) => {
+  const disk = Object.assign(new FakeDisk(), { canTrack });
+  disk.durationsMs[slow] = maxPauseMs;
+  await expect(disk.run()).rejects.toThrow(PauseError);
+  expect(disk.calls).not.toContain('freeze');
+  await disk.run({ maxPauseMs: 4 * maxPauseMs });
+  expect(disk.copy).toEqual(disk.moment);
+});
+
+test('a reflink that is too slow gives way to a copy only if that has room', async () => {
+  const disk = new FakeDisk();
+  disk.durationsMs.reflink = 2 * maxPauseMs;
+  await expect(disk.run({ canReflink: true })).rejects.toThrow(PauseError);
+  expect(await disk.run({ canReflink: true, hasRoomForCopy: () => true })).toBe(false);
+  expect(disk.copy).toEqual(disk.moment);
+});

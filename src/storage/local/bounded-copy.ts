@@ -1,0 +1,124 @@
+/**
+ * Copies the image of a mounted volume, as of one moment, with a bounded pause of its writes. The first way that the
+ * host supports is taken:
+ *
+ * 1. A reflink under the freeze.
+ * 2. A copy while the volume runs, then passes over what has changed, and only the last pass under the freeze.
+ * 3. A whole copy under the freeze.
+ *
+ * Ways 2 and 3 freeze only after a trial of the same work was fast enough. The effects come in as {@link CopySteps}.
+ */
+import type { ByteRange } from './changed-chunks.ts';
+import { PauseError } from './freeze.ts';
+import type { WriteTracker } from './write-tracker.ts';
+
+const maxPasses = 10;
+/** Further passes are not worth their time once one is this short. */
+const shortPassMs = 1_000;
+/** The share of the limit that a trial may take. The rest is for variation, and for the freeze itself. */
+const trialShare = { pass: 0.5, whole: 0.7 };
+
+export interface CopySteps {
+  nowMs(): number;
+  /** Writes the volume's dirty pages to its image, which a freeze would do with the writers waiting. */
+  flush(): Promise<void>;
+  /** Changes with every write to the image. */
+  writtenSectors(): Promise<number>;
+  whileFrozen(limitMs: number, work: (signal: AbortSignal) => Promise<void>): Promise<void>;
+  track(): Promise<WriteTracker | undefined>;
+  reflink(signal: AbortSignal): Promise<void>;
+  copyAll(signal?: AbortSignal): Promise<void>;
+  copyRanges(ranges: readonly ByteRange[], signal?: AbortSignal): Promise<void>;
+  syncCopy(): Promise<void>;
+}
+
+/** Calls `take` once. The copy shows a moment during that call. */
+export type Around = (take: () => Promise<void>) => Promise<void>;
+
+export interface CopyLimits {
+  readonly maxPauseMs: number;
+  readonly canReflink: boolean;
+  /** Whether the disk has room for a copy that shares no blocks. Asked when a reflink has failed. */
+  hasRoomForCopy(): boolean;
+  readonly around: Around;
+}
+
+/** Resolves to whether the copy shares blocks with the image. @throws PauseError, or what a step throws */
+export async function copyWithinPause(steps: CopySteps, limits: CopyLimits): Promise<boolean> {
+  const { maxPauseMs, canReflink, around } = limits;
+  if (!canReflink) {
+    await copyBlocks(steps, maxPauseMs, around);
+    return false;
+  }
+  let isShared = true;
+  await around(async () => {
+    await steps.flush();
+    await underFreeze(steps, maxPauseMs, steps.reflink).catch((error: unknown) => {
+      // A reflink takes time for each extent, so that of a fragmented image can be too slow.
+      if (!limits.hasRoomForCopy()) throw error;
+      isShared = false;
+      return copyBlocks(steps, maxPauseMs, (take) => take());
+    });
+  });
+  return isShared;
+}
+
+async function copyBlocks(steps: CopySteps, maxPauseMs: number, around: Around): Promise<void> {
+  const tracker = await steps.track();
+  if (!tracker) return copyWhole(steps, maxPauseMs, around);
+  try {
+    await steps.copyAll();
+    // Otherwise the freeze would compete for the disk with the writeback of the copy.
+    await steps.syncCopy();
+    await catchUp(steps, tracker, maxPauseMs);
+    await around(async () => {
+      await catchUp(steps, tracker, maxPauseMs);
+      await underFreeze(steps, maxPauseMs, async (signal) => {
+        await steps.copyRanges(tracker.take(), signal);
+        await tracker.requireComplete();
+      });
+    });
+  } finally {
+    await tracker.stop();
+  }
+}
+
+/** Copies changes until a pass is short. The next one then has only the writes of that short time to copy. */
+async function catchUp(steps: CopySteps, tracker: WriteTracker, maxPauseMs: number): Promise<void> {
+  for (let pass = 1; ; pass++) {
+    const startMs = steps.nowMs();
+    await steps.flush();
+    await steps.copyRanges(tracker.take());
+    const tookMs = steps.nowMs() - startMs;
+    if (tookMs <= maxPauseMs * trialShare.pass && (tookMs <= shortPassMs || pass >= maxPasses / 2)) return;
+    if (pass === maxPasses)
+      throw new PauseError(`the volume is written so fast that copying its changes takes ${secondsText(tookMs)}`);
+  }
+}
+
+async function copyWhole(steps: CopySteps, maxPauseMs: number, around: Around): Promise<void> {
+  await steps.flush();
+  const trialMs = Math.ceil(maxPauseMs * trialShare.whole);
+  const [startMs, deadline] = [steps.nowMs(), AbortSignal.timeout(trialMs)];
+  await steps.copyAll(deadline).catch((error: unknown) => {
+    if (!deadline.aborted) throw error;
+  });
+  if (deadline.aborted || steps.nowMs() - startMs > trialMs)
+    throw new PauseError(`this kernel cannot trace writes, and a whole copy takes more than ${secondsText(trialMs)}`);
+  await around(async () => {
+    await steps.flush();
+    await underFreeze(steps, maxPauseMs, steps.copyAll);
+  });
+}
+
+/** The device's own counter proves that nothing was written, whoever else may have frozen or thawed the volume. */
+function underFreeze(steps: CopySteps, maxPauseMs: number, copy: (signal: AbortSignal) => Promise<void>) {
+  return steps.whileFrozen(maxPauseMs, async (signal) => {
+    const before = await steps.writtenSectors();
+    await copy(signal);
+    if ((await steps.writtenSectors()) !== before)
+      throw new Error('the copy is invalid: the volume was written while it should have been frozen');
+  });
+}
+
+const secondsText = (ms: number) => `${(ms / 1000).toFixed(1)} s`;

@@ -1,0 +1,57 @@
+/** Which parts of an image were written, according to the kernel's `block_rq_complete` events. Pure. */
+
+export interface ByteRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+const sectorBytes = 512;
+const leastChunkBytes = 16 * 1024;
+/** Bounds the map, which has one byte for each chunk. Larger images get larger chunks. */
+const maxChunks = 16 * 1024 * 1024;
+/** `block_rq_complete: 7,3 WS () 2048 + 8 [0]`. Newer kernels print the I/O priority before the error code. */
+const eventPattern = /^(?:block_rq_complete: )?\d+,\d+ (\w+) \(.*?\) (\d+) \+ (\d+) /;
+
+export class ChangedChunks {
+  readonly #imageBytes: number;
+  readonly #chunkBytes: number;
+  readonly #isChanged: Uint8Array;
+  #sectors = 0;
+  #gap: string | undefined;
+
+  constructor(imageBytes: number) {
+    this.#imageBytes = imageBytes;
+    this.#chunkBytes = Math.max(1, Math.ceil(imageBytes / maxChunks / leastChunkBytes)) * leastChunkBytes;
+    this.#isChanged = new Uint8Array(Math.ceil(imageBytes / this.#chunkBytes));
+  }
+
+  /** Every request but a read counts as a write. A line that is no event, such as a notice of lost ones, is a gap. */
+  add(line: string): void {
+    const [, kind, first, count] = eventPattern.exec(line) ?? [];
+    if (kind === undefined) this.#gap ??= `the kernel's trace says "${line.slice(0, 100)}"`;
+    if (kind === undefined || kind.includes('R') || count === '0') return;
+    const [from, to] = [Number(first) * sectorBytes, (Number(first) + Number(count)) * sectorBytes];
+    if (to > this.#imageBytes) this.#gap ??= 'the volume has grown';
+    this.#isChanged.fill(1, Math.floor(from / this.#chunkBytes), Math.ceil(to / this.#chunkBytes));
+    this.#sectors += Number(count);
+  }
+
+  /** Returns what was written since the last call. */
+  take(): ByteRange[] {
+    const ranges: ByteRange[] = [];
+    for (let first = this.#isChanged.indexOf(1); first >= 0; first = this.#isChanged.indexOf(1, first)) {
+      const next = this.#isChanged.indexOf(0, first);
+      const end = next < 0 ? this.#isChanged.length : next;
+      this.#isChanged.fill(0, first, end);
+      const offset = first * this.#chunkBytes;
+      ranges.push({ offset, length: Math.min(end * this.#chunkBytes, this.#imageBytes) - offset });
+    }
+    return ranges;
+  }
+
+  /** `countedSectors`: what the device's own statistics say was written. @throws Error unless every write was seen */
+  requireComplete(countedSectors: number): void {
+    if (this.#sectors < countedSectors) this.#gap ??= `${this.#sectors} of ${countedSectors} sectors were traced`;
+    if (this.#gap !== undefined) throw new Error(`the copy is invalid, because writes were missed: ${this.#gap}`);
+  }
+}

@@ -1,0 +1,160 @@
+/** Freezes of real file systems, and what becomes of them when their owners die. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { open, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { endProcesses, listProcesses, signalProcess } from '../../lib/process/process-table.ts';
+import { copyWithinPause } from './bounded-copy.ts';
+import { run } from './commands.ts';
+import { copySteps } from './copy-steps.ts';
+import { freezeGuardName, PauseError, whileFrozen } from './freeze.ts';
+import { type MountedVolume, mountedVolume } from './loop-devices.ts';
+import { canMount, isFrozen } from './testing/frozen.ts';
+import { TestDriver } from './testing/test-driver.ts';
+
+const longMs = 600_000;
+
+describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
+  let driver: TestDriver;
+  let id: string;
+  let volume: MountedVolume;
+  beforeEach(async () => {
+    driver = new TestDriver();
+    await driver.start();
+    id = await driver.createVolume('claim', 32n);
+    await driver.mount(id);
+    volume = (await mountedVolume(join(driver.disk, 'volumes', id, 'image')))!;
+  }, 120_000);
+  afterEach(() => driver.remove(), 120_000);
+
+  /** A write waits for the thaw. */
+  const thawed = () => writeFile(join(volume.mountPoint, 'file'), 'written');
+  const scripts = async (name: string) =>
+    (await listProcesses()).filter(({ command }) => command[3] === name && command[4] === volume.image);
+  const killGuard = async () =>
+    endProcesses(
+      (await scripts(freezeGuardName)).map(({ pid }) => pid),
+      longMs,
+    );
+  const restarted = async () => {
+    await driver.start();
+    await driver.transfers.has(id);
+  };
+
+  /** A process that stands for an agent in the middle of a copy. */
+  async function frozenByAgent(limitMs: number): Promise<number> {
+    const script = `import { whileFrozen } from '${import.meta.dirname}/freeze.ts';
+      await whileFrozen(${JSON.stringify(volume)}, ${limitMs}, () => new Promise(() => console.log('frozen')));`;
+    const agent = spawn(process.execPath, ['--input-type=module', '-e', script], { detached: true });
+    onTestFinished(() => void agent.kill('SIGKILL'));
+    await once(agent.stdout, 'data');
+    return agent.pid!;
+  }
+
+  test('lasts for its work, and a second one neither starts nor thaws it', async () => {
+    await whileFrozen(volume, longMs, async () => {
+      await expect(whileFrozen(volume, longMs, async () => undefined)).rejects.toThrow(/cannot freeze.*busy/);
+      expect(await isFrozen(volume.mountPoint)).toBe(true);
+    });
+    expect(await isFrozen(volume.mountPoint)).toBe(false);
+  });
+
+  test('ends at its limit, and the work that outlasted it is invalid', async () => {
+    await expect(whileFrozen(volume, 1_000, thawed)).rejects.toThrow(PauseError);
+  });
+
+  test('is invalid if another process thawed the volume', async () => {
+    const thaw = async () => void (await run('fsfreeze', ['--unfreeze', volume.mountPoint]));
+    await expect(whileFrozen(volume, longMs, thaw)).rejects.toThrow('another process thawed');
+  });
+
+  test('is refused where another file system is mounted', async () => {
+    const other = await driver.mount(await driver.createVolume('other', 32n), undefined, '-other');
+    const work = vi.fn();
+    await expect(whileFrozen({ ...volume, mountPoint: other }, longMs, work)).rejects.toThrow('is not mounted at');
+    expect(work).not.toHaveBeenCalled();
+  });
+
+  test('is ended by the agent, and invalid, if its guard is killed', async () => {
+    await expect(whileFrozen(volume, longMs, async () => void (await killGuard()))).rejects.toThrow('was killed');
+    expect(await isFrozen(volume.mountPoint)).toBe(false);
+  });
+
+  test('ends when the agent is killed with all its children and its process group', async () => {
+    const pid = await frozenByAgent(longMs);
+    expect(await isFrozen(volume.mountPoint)).toBe(true);
+    for (const child of await listProcesses()) if (child.parent === pid) signalProcess(child.pid, 'SIGKILL');
+    signalProcess(-pid, 'SIGKILL');
+    await thawed();
+  });
+
+  test('ends at its limit when the agent hangs', async () => {
+    signalProcess(await frozenByAgent(3_000), 'SIGSTOP');
+    await thawed();
+  });
+
+  test('is ended by the next agent, together with its guard', async () => {
+    await frozenByAgent(longMs);
+    await restarted();
+    expect(await scripts(freezeGuardName)).toEqual([]);
+    expect(await isFrozen(volume.mountPoint)).toBe(false);
+  });
+
+  test("by an earlier version's copy script is ended, and that script cannot thaw the next one", async () => {
+    const building = join(driver.disk, 'unfinished/3f0e');
+    mkdirSync(building, { recursive: true });
+    writeFileSync(join(building, 'record.json'), JSON.stringify({ id: '3f0e', volumeId: id }));
+    const script = `trap 'exit 1' HUP INT TERM; trap 'fsfreeze --unfreeze "$3"' EXIT
+      fsfreeze --freeze "$3"; echo frozen; sleep 600`;
+    const old = spawn('sh', ['-c', script, 'copy', volume.image, join(building, 'image'), volume.mountPoint, '']);
+    onTestFinished(() => void old.kill('SIGKILL'));
+    await once(old.stdout, 'data');
+    await restarted();
+    expect(await scripts('copy')).toEqual([]);
+    expect(await isFrozen(volume.mountPoint)).toBe(false);
+    expect(existsSync(building)).toBe(false);
+  });
+
+  test.for([true, false])('gives a copy that equals the frozen image (tracked: %s)', async (isTracked, { skip }) => {
+    const to = join(driver.folder, 'copy');
+    const steps = copySteps(volume, to);
+    const tracker = await steps.track();
+    await tracker?.stop();
+    if (isTracked && !tracker) skip('this kernel cannot trace block requests');
+    const file = await open(join(volume.mountPoint, 'counters'), 'w');
+    let isWriting = true;
+    const writing = (async () => {
+      for (let count = 0; isWriting; count++) {
+        await file.write(String(count), ((count * 37) % 200) * 65_536);
+        await file.datasync();
+      }
+    })();
+    const whileFrozen: typeof steps.whileFrozen = (limitMs, work) =>
+      steps.whileFrozen(limitMs, async (signal) => {
+        await work(signal);
+        await run('cmp', [volume.image, to]);
+      });
+    // This write is certain to come after the first copy.
+    const around = (take: () => Promise<void>) => writeFile(join(volume.mountPoint, 'dump'), 'dump').then(take);
+    const limits = { maxPauseMs: longMs, canReflink: false, hasRoomForCopy: () => true, around };
+    const track = isTracked ? steps.track : async () => undefined;
+    await copyWithinPause({ ...steps, whileFrozen, track }, limits).finally(async () => {
+      isWriting = false;
+      await writing;
+      await file.close();
+    });
+    await run('e2fsck', ['-fn', to]);
+    expect(await run('debugfs', ['-R', 'cat dump', to])).toBe('dump');
+  });
+
+  test('a sealed volume is neither mounted nor read in place until it is unsealed', async () => {
+    await driver.unmount(id);
+    await driver.transfers.seal(id, 'worker-2');
+    await expect(driver.mount(id)).rejects.toThrow('being moved to node "worker-2"');
+    await expect(driver.transfers.withUnused(id, async () => undefined)).rejects.toThrow('being moved');
+    await driver.transfers.unseal(id);
+    expect(readdirSync(await driver.mount(id))).toEqual([]);
+  });
+});

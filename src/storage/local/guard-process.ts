@@ -1,0 +1,55 @@
+/**
+ * A guard is a shell script that undoes something when the agent cannot. It runs in its own session and is no child of
+ * the agent, so it survives the agent and its process tree. It talks through a socket on file descriptor 3, and reads
+ * the end of that socket both when the agent releases it and when the agent dies.
+ */
+import { spawn } from 'node:child_process';
+import type { Duplex } from 'node:stream';
+
+const maxOutputLength = 2_000;
+
+export interface Guard {
+  /** Resolves to whether the script printed this line before it ended. */
+  printed(line: string): Promise<boolean>;
+  /** Resolves when the script and its children have ended. */
+  readonly ended: Promise<void>;
+  /** Waits for the script to end, and resolves to the lines that it printed. */
+  release(): Promise<string[]>;
+}
+
+/** `name` becomes `$0`, by which a later agent recognizes the process. */
+export function startGuard(name: string, script: string, args: readonly string[]): Guard {
+  const detaching = `(trap '' HUP INT TERM PIPE; exec >&3 2>&3\n${script}\n) &`;
+  const child = spawn('sh', ['-c', detaching, name, ...args], {
+    detached: true,
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
+  });
+  const socket = child.stdio[3] as Duplex | undefined;
+  let output = '';
+  const lines = () => output.split('\n').filter(Boolean);
+  const ended = new Promise<void>((resolve) => {
+    socket?.once('close', () => resolve()).on('error', () => resolve());
+    child.once('error', ({ message }) => {
+      output += `${message}\n`;
+      resolve();
+    });
+  });
+  socket?.on('data', (chunk: Buffer) => {
+    output = (output + chunk.toString()).slice(-maxOutputLength);
+  });
+  return {
+    ended,
+    printed: (line) =>
+      new Promise((resolve) => {
+        const look = () => void (lines().includes(line) && resolve(true));
+        socket?.on('data', look);
+        look();
+        void ended.then(() => resolve(false));
+      }),
+    async release() {
+      socket?.end();
+      await ended;
+      return lines();
+    },
+  };
+}

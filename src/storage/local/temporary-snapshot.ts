@@ -1,0 +1,142 @@
+/** The snapshot from which a backup is read: where it goes, the room that it holds, and its end. */
+import { randomUUID } from 'node:crypto';
+import { mkdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
+import type { Around } from './bounded-copy.ts';
+import { run } from './commands.ts';
+import { canReflink } from './copy-steps.ts';
+import type { Disk } from './disk.ts';
+import { allocatedBytes, copyImage, writtenBytes } from './images.ts';
+import type { Found, Pool } from './pool.ts';
+import type { SnapshotRecord, VolumeRecord } from './records.ts';
+import { guardSpace, leastRoomForChangesBytes, type SpaceGuard } from './space-guard.ts';
+import type { Volumes } from './volumes.ts';
+
+export class NoRoomError extends Error {}
+
+export interface SnapshotParts {
+  readonly pool: Pool;
+  readonly volumes: Volumes;
+  readonly turns: KeyedSemaphore;
+}
+
+export interface SnapshotOptions {
+  /** Absent: as for a CSI snapshot. */
+  readonly maxPauseMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface TemporarySnapshot {
+  readonly image: string;
+  readonly record: VolumeRecord;
+  /** Aborted when the snapshot is no longer whole. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * What `use` has read is valid only if the returned promise resolves. The snapshot never leaves the `unfinished`
+ * directory, so the next start removes it and thaws the volume if the driver is killed.
+ *
+ * @throws NoRoomError, PauseError
+ */
+export async function withTemporarySnapshot<T>(
+  parts: SnapshotParts,
+  id: string,
+  options: SnapshotOptions & { readonly around: Around },
+  use: (snapshot: TemporarySnapshot) => Promise<T>,
+): Promise<T> {
+  const { pool, volumes, turns } = parts;
+  const found = await volumes.find(id);
+  const { record } = found;
+  const source = found.disk.volumes.imageOf(id);
+  const { disk, isShared } = await turns.run(id, () => chooseDisk(parts, found));
+  const { capacityBytes, isBlock, fileSystemBytes } = record;
+  const draft: SnapshotRecord = {
+    ...{ id: randomUUID(), name: 'backup', volumeId: id, capacityBytes, isBlock, fileSystemBytes },
+    ...{ sharedBytes: 0, createdMs: Date.now() },
+  };
+  const reservation = { promisedBytes: 0, usedBytes: 0 };
+  let guard: SpaceGuard | undefined;
+  const reserve = async (image: string) => {
+    const bytes = await writtenBytes(source);
+    reservation.usedBytes = await allocatedBytes(image);
+    const least = isShared ? Math.min(bytes, leastRoomForChangesBytes) : bytes;
+    if (!(await pool.reserve(disk, reservation, least, bytes))) throw noRoom(least, await disk.room());
+    if (reservation.promisedBytes < bytes) guard = await guardSpace(image, reservation.promisedBytes);
+  };
+  const take = async (image: string) => {
+    const mountPoint = await volumes.frozenPlace(source, isBlock);
+    if (!isShared) await reserve(image);
+    // A pre hook may have written a dump, which needs room too.
+    const around: Around = (copy) => options.around(() => reserve(image).then(copy));
+    const limits = { ...options, around, hasRoomForCopy: () => guard === undefined, isDurable: false };
+    // Shared blocks take space later, when the volume overwrites them.
+    if (!(await copyImage(source, image, mountPoint, limits))) disk.reservations.delete(reservation);
+  };
+  try {
+    return await disk.snapshots.withUnfinished(draft, async (image) => {
+      try {
+        await turns.run(id, () => take(image));
+        return await use({ image, record, signal: guard?.signal ?? new AbortController().signal });
+      } finally {
+        // Its error replaces the reader's, which is only a consequence.
+        await guard?.release();
+      }
+    });
+  } finally {
+    disk.reservations.delete(reservation);
+  }
+}
+
+/** Resolves to why a snapshot of the volume would not fit once the volume is full, if that is so. */
+export async function snapshotShortage(pool: Pool, found: Found<VolumeRecord>): Promise<string | undefined> {
+  const { capacityBytes } = found.record;
+  const isShared = await sharesBlocks(found);
+  const bytes = isShared ? Math.min(capacityBytes, leastRoomForChangesBytes) : capacityBytes;
+  const disks = isShared ? [found.disk] : [found.disk, ...pool.configuredDisks];
+  const room = Math.max(...(await Promise.all(disks.map((disk) => disk.room()))));
+  return room < bytes ? `a snapshot needs up to ${mibText(bytes)}, and the node has ${mibText(room)}` : undefined;
+}
+
+/** Prefers the volume's own disk. The caller has the volume's turn. */
+async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeRecord>) {
+  if (await sharesBlocks(found)) return { disk: found.disk, isShared: true };
+  const image = found.disk.volumes.imageOf(found.record.id);
+  const mountPoint = await volumes.frozenPlace(image, found.record.isBlock);
+  const disks = [found.disk, ...pool.configuredDisks];
+  const rooms = await Promise.all(disks.map((disk) => disk.room()));
+  const most = Math.max(...rooms);
+  let bytes = await writtenBytes(image);
+  if (bytes > most && mountPoint !== undefined && (await trimFor(most, mountPoint, found.disk))) {
+    await volumes.reallocate(found);
+    bytes = await writtenBytes(image);
+  }
+  if (bytes > most) throw noRoom(bytes, most);
+  return { disk: disks[rooms.findIndex((room) => room >= bytes)]!, isShared: false };
+}
+
+/** Discards the blocks of deleted files, if the snapshot could then fit. Resolves to whether the image may have holes. */
+async function trimFor(roomBytes: number, mountPoint: string, disk: Disk): Promise<boolean> {
+  await run('sync', ['--file-system', mountPoint]);
+  const { blocks, bfree, bsize } = await statfs(mountPoint);
+  // The holes must be allocated again, which a disk that is nearly full might not allow.
+  if ((blocks - bfree) * bsize > roomBytes || (await disk.room()) === 0) return false;
+  // If the disk does not support discards, the snapshot is refused for its size.
+  await run('fstrim', [mountPoint]).catch(() => undefined);
+  return true;
+}
+
+async function sharesBlocks({ disk, record }: Found<VolumeRecord>): Promise<boolean> {
+  const unfinished = join(disk.folder, 'unfinished');
+  await mkdir(unfinished, { recursive: true, mode: 0o700 });
+  return canReflink(disk.volumes.imageOf(record.id), unfinished);
+}
+
+const mibText = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`;
+
+function noRoom(bytes: number, roomBytes: number): NoRoomError {
+  return new NoRoomError(
+    `the node has no room for a snapshot: it needs ${mibText(bytes)} and has ${mibText(roomBytes)}`,
+  );
+}

@@ -1,0 +1,29 @@
+/** Helpers for tests of freezes, on file systems that the test has made. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { run } from '../commands.ts';
+import { allocateImage, makeImage } from '../images.ts';
+
+export const canMount: boolean = process.getuid?.() === 0 && spawnSync('losetup', ['--find']).status === 0;
+
+/** The kernel refuses a second freeze. Leaves the file system as it was. */
+export async function isFrozen(mountPoint: string): Promise<boolean> {
+  try {
+    await run('fsfreeze', ['--freeze', mountPoint]);
+  } catch (error) {
+    if (/busy/.test((error as Error).message)) return true;
+    throw error;
+  }
+  await run('fsfreeze', ['--unfreeze', mountPoint]);
+  return false;
+}
+
+/** Mounts a new file system, whose image lies beside the mount point. */
+export async function mountDisk(mountPoint: string, type: 'ext4' | 'xfs', sizeMib: number): Promise<void> {
+  const image = `${mountPoint}.image`;
+  await makeImage(image, sizeMib * 2 ** 20);
+  await run(`mkfs.${type}`, ['-q', ...(type === 'ext4' ? ['-m', '0'] : []), image]);
+  await allocateImage(image);
+  mkdirSync(mountPoint, { recursive: true });
+  await run('mount', ['-o', 'loop', image, mountPoint]);
+}
