@@ -1,6 +1,10 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { PkiDirectory } from '../../pki/pki-directory.ts';
 import type { MasterStatus } from './master-questions.ts';
-import { describeMaster, describeNode } from './remote-status.ts';
+import { describeMaster, describeNode, etcdAccess } from './remote-status.ts';
 
 const master = {
   id: 1,
@@ -31,4 +35,15 @@ test('a node is what its Ready condition says', () => {
   });
   expect(describeNode(node('True') as never)).toMatchObject({ name: 'w1', state: 'running' });
   expect(describeNode(node('Unknown') as never)).toMatchObject({ state: 'not ready', problem: 'no heartbeat' });
+});
+
+test("etcd clients are shown their own certificate, and never the master's", () => {
+  const directory = mkdtempSync(join(tmpdir(), 'trimast-status-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const pki = new PkiDirectory(directory);
+  const access = () =>
+    etcdAccess([{ ...master, etcdAddress: '10.0.0.1:2379' }], { config: { tls: pki.files('master') } as never });
+  expect(access()).toBeUndefined();
+  writeFileSync(pki.files('etcd-client').certFile, '');
+  expect(access()).toEqual({ endpoints: ['https://10.0.0.1:2379'], ...pki.files('etcd-client') });
 });

@@ -1,7 +1,10 @@
 /** `trimast status` where the members are not processes of this machine: what the masters and the API say of them. */
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { HttpClient } from '../../client/http-client.ts';
+import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { splitAddress } from '../../server/load-config.ts';
 import type { ClusterStatus, EtcdAccess, MemberStatus } from '../commands/status.ts';
 import { answerTimeoutMs, leaderOf, MasterQuestions, type MasterStatus } from './master-questions.ts';
@@ -100,8 +103,12 @@ export function describeNode({ metadata, status }: Node): MemberStatus {
   };
 }
 
-/** The master's own certificate serves etcd's clients on its machine. */
-function etcdAccess(masters: readonly ReachedMaster[], { config }: MachineCluster): EtcdAccess | undefined {
+/** The certificate for etcd clients is stored beside the master's own, whose key must not be handed out. */
+export function etcdAccess(
+  masters: readonly ReachedMaster[],
+  { config }: Pick<MachineCluster, 'config'>,
+): EtcdAccess | undefined {
   const endpoints = masters.flatMap(({ etcdAddress }) => (etcdAddress ? [`https://${etcdAddress}`] : []));
-  return endpoints.length === 0 ? undefined : { endpoints, ...config.tls };
+  const files = { ...new PkiDirectory(dirname(config.tls.certFile)).files('etcd-client'), caFile: config.tls.caFile };
+  return endpoints.length > 0 && existsSync(files.certFile) ? { endpoints, ...files } : undefined;
 }
