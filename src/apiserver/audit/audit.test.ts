@@ -1,12 +1,14 @@
 /** Audit events of requests over a real listener; the log file; the webhook. */
+
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { ApiError } from '../../api/status.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
@@ -24,6 +26,7 @@ apiVersion: audit.k8s.io/v1
 kind: Policy
 rules:
 - {level: None, nonResourceURLs: ["/livez"]}
+- {level: None, users: [quiet]}
 - {level: Metadata, resources: [{group: "", resources: [secrets]}]}
 - {level: RequestResponse, omitManagedFields: true}
 `);
@@ -93,6 +96,37 @@ test('who was refused, who acts as another, who is unknown', async () => {
   const bad = { authorization: 'Bearer wrong' };
   const [, unknown] = await eventsOf(() => h.call('GET', '/api/v1/pods', { as: 'none', headers: bad }), 2);
   expect([unknown.user, unknown.responseStatus.code]).toEqual([{ username: '' }, 401]);
+});
+
+test('the level is chosen by the caller, not by the impersonated user', async () => {
+  const headers = { 'impersonate-user': 'quiet', 'impersonate-group': 'system:masters' };
+  const [, complete] = await eventsOf(() => h.call('GET', '/api/v1/secrets', { headers }), 2);
+  expect(complete).toMatchObject({ user: { username: 'kubernetes-admin' }, impersonatedUser: { username: 'quiet' } });
+});
+
+test('exec, attach and port forwarding are in the log file before the node is asked', async () => {
+  const path = join(folder, 'streams', 'audit.log');
+  const logged: string[] = [];
+  const handleUpgrade = async () => {
+    const lines = existsSync(path) ? readFileSync(path, 'utf8').trim().split('\n') : [];
+    const { stage, objectRef } = JSON.parse(lines.at(-1) ?? '{}');
+    logged.push(`${stage} ${objectRef?.subresource}`);
+    throw new ApiError('BadRequest', 'there is no node');
+  };
+  const auditor = new Auditor(policy, [new AuditLogFile({ path }, silentLogger)], systemClock);
+  const own = await startHttpHarness({ auditor, streaming: { handleUpgrade } as never });
+  onTestFinished(async () => {
+    await own.stop();
+    await auditor.close();
+  });
+  const pods = '/api/v1/namespaces/default/pods';
+  await own.call('POST', pods, {
+    body: { metadata: { name: 'p' }, spec: { containers: [{ name: 'c', image: 'i' }] } },
+  });
+  const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1' };
+  const streams = ['exec', 'attach', 'portforward'];
+  for (const name of streams) await own.call('POST', `${pods}/p/${name}?command=sh`, { headers });
+  expect(logged).toEqual(streams.map((name) => `ResponseStarted ${name}`));
 });
 
 test('a watch tells when it starts; health checks are left out', async () => {

@@ -8,7 +8,6 @@ import type { Clock } from '../../lib/clock.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { readYaml } from '../../lib/yaml/index.ts';
-import type { UserInfo } from '../types.ts';
 import { type AuditedRequest, type AuditOutcome, auditEvent } from './event.ts';
 import { AuditLogFile, type AuditSink, type LogFileConfig } from './log-file.ts';
 import { auditEvents } from './metrics.ts';
@@ -28,6 +27,9 @@ export interface CapturedBody {
   readonly contentType: string | undefined;
 }
 
+/** A disk that hangs must not keep an administrator from opening a shell. */
+const maxFlushWaitMs = 5_000;
+
 export class Auditor {
   readonly #policy: Policy;
   readonly #sinks: readonly AuditSink[];
@@ -39,13 +41,20 @@ export class Auditor {
     this.#clock = clock;
   }
 
-  /** Undefined: the policy does not want to know of it. `caller`: without impersonation. */
+  /** Undefined: the policy does not want to know of it. The rules match the caller, who could otherwise hide by impersonation. */
   begin(request: Omit<AuditedRequest, 'receivedMs'>): AuditTrail | undefined {
-    const user: UserInfo = request.impersonated ?? request.caller;
-    const decision = decide(this.#policy, user, request.info);
+    const decision = decide(this.#policy, request.caller, request.info);
     if (decision.level === 'None') return undefined;
     const audited = { ...request, receivedMs: this.#clock.nowMs() };
-    return new AuditTrail(audited, decision, (stage, outcome) => this.#write(audited, decision, stage, outcome));
+    const write = (stage: Stage, outcome: AuditOutcome | undefined) => this.#write(audited, decision, stage, outcome);
+    return new AuditTrail(audited, decision, write, () => this.#flush());
+  }
+
+  async #flush(): Promise<void> {
+    const waited = Promise.withResolvers<void>();
+    const cancel = this.#clock.setTimer(maxFlushWaitMs, waited.resolve);
+    await Promise.race([Promise.all(this.#sinks.map((sink) => sink.flush?.())), waited.promise]);
+    cancel();
   }
 
   #write(request: AuditedRequest, decision: Decision, stage: Stage, outcome: AuditOutcome | undefined): void {
@@ -77,6 +86,8 @@ export class AuditTrail {
   readonly wantsResponse: boolean;
   readonly #unnamed: boolean;
   readonly #write: (stage: Stage, outcome: AuditOutcome | undefined) => void;
+  readonly #flush: (() => Promise<void>) | undefined;
+  #hasStarted = false;
   readonly #annotations: Record<string, string> = {};
   #requestBody: CapturedBody | undefined;
   #responseBody: CapturedBody | undefined;
@@ -85,11 +96,13 @@ export class AuditTrail {
     { info }: AuditedRequest,
     decision: Decision,
     write: (stage: Stage, outcome: AuditOutcome | undefined) => void,
+    flush?: () => Promise<void>,
   ) {
     this.wantsRequest = decision.level === 'Request' || decision.level === 'RequestResponse';
     this.wantsResponse = decision.level === 'RequestResponse';
     this.#unnamed = info.kind === 'resource' && info.name === undefined && info.verb === 'create';
     this.#write = write;
+    this.#flush = flush;
     write('RequestReceived', undefined);
   }
 
@@ -110,7 +123,16 @@ export class AuditTrail {
 
   /** Of a watch or stream whose head is out. */
   started(code: number): void {
+    if (this.#hasStarted) return;
+    this.#hasStarted = true;
     this.#write('ResponseStarted', this.#outcome(code));
+  }
+
+  /** As `started`, for a session that may last until the master loses power. Resolves when the event is on disk. */
+  async opened(code: number): Promise<void> {
+    this.annotate('authorization.k8s.io/decision', 'allow');
+    this.started(code);
+    await this.#flush?.();
   }
 
   end(code: number): void {

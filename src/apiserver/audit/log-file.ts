@@ -2,9 +2,11 @@
  * Audit events as a file of JSON lines that is turned over when it is full: `audit.log` becomes `audit-<time>.log`, of which so many are kept. Lines
  * are written in batches, in order; what does not fit into the buffer is dropped and counted.
  */
+
 import { createWriteStream, type WriteStream } from 'node:fs';
 import { mkdir, readdir, rename, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
+import { syncPath } from '../../lib/fs/durable-file.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { auditErrors } from './metrics.ts';
 
@@ -27,6 +29,8 @@ const dayMs = 24 * 3600 * 1000;
 
 export interface AuditSink {
   write(event: object): void;
+  /** Makes the events written so far durable. Never rejects: failures are logged and counted. */
+  flush?(): Promise<void>;
   /** Writes what is left. */
   close(): Promise<void>;
 }
@@ -39,6 +43,8 @@ export class AuditLogFile implements AuditSink {
   #fileBytes = 0;
   #stream: WriteStream | NodeJS.WriteStream | undefined;
   #writing: Promise<void> | undefined;
+  /** Resolved by the sync after the next batch, which all callers of `flush` share. */
+  #synced: PromiseWithResolvers<void> | undefined;
 
   constructor(config: LogFileConfig, logger: Logger) {
     this.#config = config;
@@ -56,6 +62,12 @@ export class AuditLogFile implements AuditSink {
     this.#writing ??= this.#drain();
   }
 
+  flush(): Promise<void> {
+    this.#synced ??= Promise.withResolvers();
+    this.#writing ??= this.#drain();
+    return this.#synced.promise;
+  }
+
   async close(): Promise<void> {
     await this.#writing;
     const stream = this.#stream;
@@ -65,17 +77,20 @@ export class AuditLogFile implements AuditSink {
   async #drain(): Promise<void> {
     // What comes in the same turn goes out together.
     await new Promise((resolve) => setImmediate(resolve));
-    while (this.#lines.length > 0) {
-      const lines = this.#lines;
+    while (this.#lines.length > 0 || this.#synced) {
+      const [lines, synced] = [this.#lines, this.#synced];
+      this.#synced = undefined;
       this.#lines = [];
       this.#bufferedBytes = 0;
       try {
         await this.#append(lines);
+        if (synced) await this.#sync();
       } catch (error) {
         auditErrors.with('log').add(lines.length);
         this.#logger.error({ error: String(error), lines: lines.length }, 'audit events could not be written');
         this.#stream = undefined;
       }
+      synced?.resolve();
     }
     this.#writing = undefined;
   }
@@ -93,6 +108,15 @@ export class AuditLogFile implements AuditSink {
       text += line;
     }
     await this.#send(text);
+  }
+
+  /** With the directory, because the file may be new. Standard output, pipes and devices cannot be synced. */
+  async #sync(): Promise<void> {
+    const { path } = this.#config;
+    // Another program may have moved the file away.
+    if (path === '-' || !(await stat(path).catch(() => undefined))?.isFile()) return;
+    await syncPath(path);
+    await syncPath(dirname(path));
   }
 
   async #send(text: string): Promise<void> {
@@ -120,6 +144,7 @@ export class AuditLogFile implements AuditSink {
     const old = this.#stream as WriteStream | undefined;
     if (old) await new Promise<void>((resolve) => old.end(resolve));
     this.#stream = undefined;
+    await this.#sync();
     const extension = extname(path);
     const prefix = `${basename(path, extension)}-`;
     const folder = dirname(path);

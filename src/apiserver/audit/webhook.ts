@@ -48,6 +48,11 @@ export class AuditWebhook implements AuditSink {
     else this.#cancelTimer ??= this.#clock.setTimer(this.#config.maxWaitMs ?? defaultWaitMs, () => this.#flush());
   }
 
+  /** Sends the batch at once. A receiver that is down delays no request. */
+  async flush(): Promise<void> {
+    this.#flush();
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     this.#flush();

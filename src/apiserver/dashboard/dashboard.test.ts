@@ -208,3 +208,17 @@ test('the cookie counts for WebSockets of the own page, and of no other origin',
     'User "system:anonymous"',
   );
 });
+
+test('the cookie does not count behind kubectl proxy, where pages of pods share the origin', async () => {
+  const cookie = await cookieFor({ code: (await http.call('POST', '/ui/codes')).body.code });
+  const headers = { ...ownPage, cookie, 'x-forwarded-for': '127.0.0.1' };
+  expect((await http.call('GET', '/ui/session', { as: 'eve', headers })).body).toMatchObject({ user: 'eve' });
+  expect((await http.call('DELETE', '/ui/session', { as: 'eve', headers })).status).toBe(403);
+  // A reverse proxy without credentials of its own.
+  expect((await session(cookie, headers)).body).toMatchObject({ user: 'kubernetes-admin' });
+});
+
+test('a browser runs nothing that the API returns', async () => {
+  const { headers } = await http.call('GET', '/version', { headers: { 'sec-fetch-dest': 'document' } });
+  expect(headers['content-security-policy']).toMatch(/^sandbox/);
+});

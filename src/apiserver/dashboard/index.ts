@@ -12,11 +12,13 @@
  *   GET    /ui/glance?namespace=NAME   {nodes, nodeCount, pods}: the fullest nodes, and pods that are not well
  *   POST   /ui/reach     a question: {lines, reaches}
  */
+
 import { ApiError } from '../../api/status.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Store } from '../../store/types.ts';
 import { TokenError } from '../authentication/service-account-tokens.ts';
 import type { Exchange } from '../http/exchange.ts';
+import { isFromLocalProxy } from '../http/local-proxy.ts';
 import { readBody } from '../http/read-body.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import { identities, type UserInfo } from '../types.ts';
@@ -229,6 +231,8 @@ function parse(body: Buffer): Record<string, unknown> {
 
 /** Else another page could sign its visitors in as somebody, or out. */
 function mustBeOwnPage({ request }: Exchange): void {
+  if (isFromLocalProxy(request))
+    throw new ApiError('Forbidden', "there are no sessions behind kubectl proxy: it sends kubectl's own credentials");
   if (!isOwnPage(request.headers))
     throw new ApiError(
       'Forbidden',

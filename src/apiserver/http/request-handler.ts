@@ -12,12 +12,14 @@ import { type Caller, Dashboard } from '../dashboard/index.ts';
 import { Gate } from '../gate/index.ts';
 import { callerKnown } from '../metrics/caller-metrics.ts';
 import { authenticated, beginRequest, notAuthenticated } from '../metrics/request-metrics.ts';
+import { sandboxPolicy } from '../proxy/confine.ts';
 import { fromStoreError } from '../store-errors.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
 import type { RequestContext, UserInfo } from '../types.ts';
 import { certificateOf, connectionOf } from './caller-certificate.ts';
 import { Exchange } from './exchange.ts';
 import { impersonate } from './impersonation.ts';
+import { isFromLocalProxy } from './local-proxy.ts';
 import { expectRegistryCaller } from './registry-callers.ts';
 import { isLongRunning, parseRequestInfo, type RequestInfo, type ResourceRequestInfo } from './request-info.ts';
 import type { Router } from './router.ts';
@@ -58,6 +60,9 @@ export class RequestHandler {
       if (info && !(info instanceof ApiError)) this.#observe(exchange, info);
       const { dashboard } = this.#options;
       if (dashboard && url && Dashboard.owns(url.pathname)) return await this.#serveDashboard(dashboard, exchange);
+      // Nodes and aggregated API servers also choose the content type of logs and OpenAPI documents.
+      if (request.headers['sec-fetch-dest'] !== undefined)
+        (response as ServerResponse).setHeader('content-security-policy', sandboxPolicy);
       const caller = await this.#authenticate(request).catch((error: unknown) => {
         if (info && !(info instanceof ApiError)) this.#audit(exchange, info, nobody, nobody);
         throw error;
@@ -182,7 +187,8 @@ export class RequestHandler {
       const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer, info);
       isAdmitted = true;
       trail = this.#trailOf(request, auditId(request), info, caller, user);
-      await this.#router.upgrade({ request, socket, head, url, info, user });
+      const starting = () => trail?.opened(switchingProtocols);
+      await this.#router.upgrade({ request, socket, head, url, info, user, starting });
       trail?.end(switchingProtocols);
     } catch (error) {
       if (!isAdmitted && info && !(info instanceof ApiError))
@@ -229,6 +235,7 @@ export class RequestHandler {
     exchange.audit = trail;
     exchange.context = { ...exchange.context, annotate: (key, value) => trail.annotate(key, value) };
     response.once('close', () => trail.end(response.statusCode));
+    if (isLongRunning(info)) auditStart(response, info, trail);
   }
 
   #trailOf(
@@ -265,7 +272,8 @@ export class RequestHandler {
   async #identify(request: HttpRequest): Promise<Caller> {
     const { api, dashboard } = this.#options;
     try {
-      const session = dashboard?.sessions.take(request.headers);
+      const inCookie = dashboard?.sessions.take(request.headers);
+      const session = inCookie && !isFromLocalProxy(request) ? inCookie : undefined;
       const given = session ? undefined : takeAuthorization(request.headers);
       const certificate = session ? undefined : certificateOf(request);
       const token = session && 'token' in session.holder ? session.holder.token : undefined;
@@ -307,6 +315,17 @@ export interface KnownRequest {
   readonly signal: AbortSignal;
   readonly warn: (message: string) => void;
   readonly dryRun: boolean;
+}
+
+/** Logs, proxies and aggregated watches write to the response themselves, and flush its head when they start to stream. */
+function auditStart(response: ServerResponse, { verb }: RequestInfo, trail: AuditTrail): void {
+  const flushHeaders = response.flushHeaders?.bind(response);
+  response.flushHeaders = () => {
+    // Watches are too many for a sync each.
+    if (verb === 'watch') trail.started(response.statusCode);
+    else void trail.opened(response.statusCode);
+    flushHeaders?.();
+  };
 }
 
 /** What is not well encoded is told once it is known who asks. */

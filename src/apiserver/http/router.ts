@@ -52,6 +52,8 @@ export interface Upgrade {
   readonly url: URL;
   readonly info: RequestInfo;
   readonly user: UserInfo;
+  /** Awaited once the request is authorized, before a node or another server is asked. */
+  readonly starting?: (() => Promise<void> | undefined) | undefined;
 }
 
 export class Router {
@@ -102,15 +104,16 @@ export class Router {
   }
 
   /** Resolves when the connection is over. @throws ApiError before anything was written */
-  async upgrade({ request, socket, head, url, info, user }: Upgrade): Promise<void> {
+  async upgrade({ request, socket, head, url, info, user, starting }: Upgrade): Promise<void> {
     const remote = this.#remoteOf(info);
     if (remote) {
       await authorizeInfo(this.#options.api, user, info);
+      await starting?.();
       return this.#options.aggregator!.handleUpgrade(remote, user, request, socket, head);
     }
     const gone = new AbortController();
     socket.once('close', () => gone.abort());
-    await handleUpgrade(this.#options.resources, { user, signal: gone.signal }, url, request, socket, head);
+    await handleUpgrade(this.#options.resources, { user, signal: gone.signal }, url, request, socket, head, starting);
   }
 
   /** Seats: a list takes one for each hundred of its objects. */

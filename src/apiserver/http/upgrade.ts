@@ -15,7 +15,10 @@ const upgradable = new Set<string | undefined>(['exec', 'attach', 'portforward',
   | 'log'
 )[]);
 
-/** Resolves when the exchange is over. @throws ApiError before anything was written */
+/**
+ * Resolves when the exchange is over. `starting` is awaited between admission and the call to the pod or node.
+ * @throws ApiError before anything was written
+ */
 export async function handleUpgrade(
   options: ResourceHandlerOptions,
   context: RequestContext,
@@ -23,11 +26,13 @@ export async function handleUpgrade(
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
+  starting?: () => Promise<void> | undefined,
 ): Promise<void> {
   const info = parseRequestInfo(request.method ?? 'GET', url.pathname, url.searchParams);
   if (info.kind === 'resource' && info.subresource === 'proxy' && info.name !== undefined) {
     const target = { resource: info.resource, subresource: 'proxy', namespace: info.namespace, name: info.name };
     const proxy = await proxyFor(options, context, target, info.verb, info.rest);
+    await starting?.();
     return proxy.handleUpgrade(target, request.url ?? '/', request, socket, head, context.user);
   }
   if (info.kind === 'resource' && info.verb === 'watch' && info.subresource === undefined) {
@@ -45,6 +50,7 @@ export async function handleUpgrade(
   const target = { resource, subresource, namespace, name };
   const { pod } = await podForStream(options, { context }, target, verb, url.searchParams);
   if (!options.streaming) throw new ApiError('ServiceUnavailable', 'pod streams are not available on this server');
+  await starting?.();
   if (subresource === 'log') return options.streaming.handleLogUpgrade(context, pod, request, socket, head);
   await options.streaming.handleUpgrade(context, pod, subresource as UpgradeSubresource, request, socket, head);
 }

@@ -2,12 +2,14 @@
  * Carries one HTTP exchange, or an upgraded connection, to another HTTP/1.1 server over a connection that somebody else has made. Credentials of
  * the caller stay here; hop-by-hop headers are the hop's own (RFC 9110, 7.6.1).
  */
+
 import type { IncomingHttpHeaders, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { request as httpRequest, STATUS_CODES } from '../../lib/http/node-http.ts';
 import { joinDuplexes } from '../../lib/net/join-duplexes.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
+import { confinedHeaders, withoutDashboardCookies } from './confine.ts';
 import { unreachable } from './pod-dialer.ts';
 
 const hopByHop = new Set([
@@ -59,8 +61,10 @@ export async function forwardRequest(
     if (hasBody(request)) (request as IncomingMessage).pipe(outgoing);
     else outgoing.end();
   });
+  // The default for browsers is replaced by what `confinedHeaders` decides.
+  out.removeHeader?.('content-security-policy');
   const { headers, body } = adapt?.(answer) ?? { headers: answer.headers };
-  for (const [name, value] of Object.entries(headers)) {
+  for (const [name, value] of Object.entries(confinedHeaders(request, headers))) {
     if (value !== undefined && !hopByHop.has(name)) out.setHeader(name, value);
   }
   out.writeHead(answer.statusCode ?? 502);
@@ -98,11 +102,11 @@ export async function forwardUpgrade(
   );
   const { answer, upgraded, rest } = reached;
   if (!upgraded) {
-    socket.write(headOf(answer, 'close'));
+    socket.write(headOf(request, answer, 'close'));
     await pipeline(answer, socket).catch(() => socket.destroy());
     return;
   }
-  socket.write(headOf(answer, 'Upgrade'));
+  socket.write(headOf(request, answer, 'Upgrade'));
   if (rest && rest.length > 0) upgraded.unshift(rest);
   if (head.length > 0) socket.unshift(head);
   await joinDuplexes(socket, upgraded);
@@ -112,8 +116,10 @@ function optionsOf(request: HttpRequest, { socket, host, path, headers }: Upstre
   const kept: Record<string, string | string[]> = {};
   for (const [name, value] of Object.entries(request.headers)) {
     if (value === undefined || name.startsWith(':') || hopByHop.has(name) || credentials.test(name)) continue;
-    kept[name] = value;
+    if (name !== 'cookie') kept[name] = value;
   }
+  const cookie = withoutDashboardCookies(request.headers.cookie ?? '');
+  if (cookie !== '') kept.cookie = cookie;
   return {
     method: request.method ?? 'GET',
     path,
@@ -131,8 +137,8 @@ function hasBody(request: HttpRequest): boolean {
   return request.httpVersionMajor === 2 && method !== 'GET' && method !== 'HEAD';
 }
 
-function headOf(answer: IncomingMessage, connection: string): string {
-  const lines = Object.entries(answer.headers)
+function headOf(request: HttpRequest, answer: IncomingMessage, connection: string): string {
+  const lines = Object.entries(confinedHeaders(request, answer.headers))
     .filter(([name]) => !hopByHop.has(name) || name === 'upgrade')
     .flatMap(([name, value]) => [value ?? []].flat().map((one) => `${name}: ${one}\r\n`));
   const code = answer.statusCode ?? 502;

@@ -1,4 +1,5 @@
 /** The proxy subresources over a real listener: pods and Services that answer on 127.0.0.1. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -8,7 +9,10 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import { Auditor } from '../audit/index.ts';
+import { parsePolicy } from '../audit/policy.ts';
 import { AgentClient } from '../streaming/index.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
 import { type AgentCall, createResourceProxy, type DialPod, podDialer, type ResourceProxy } from './index.ts';
@@ -22,13 +26,26 @@ let tlsPort: number;
 const targetRef = { kind: 'Pod', namespace: 'default', name: 'p' };
 const slices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' };
 const seen: IncomingMessage[] = [];
+const audited: string[] = [];
+const greedyHeaders = {
+  'set-cookie': ['__Host-trimast-0a=forged; Path=/; Secure', 'own=1'],
+  'service-worker-allowed': '/',
+  'clear-site-data': '"cookies"',
+  'content-security-policy': "img-src 'none'",
+};
 
 beforeAll(async () => {
   const late: ResourceProxy = {
     handle: (...args) => proxy.handle(...args),
     handleUpgrade: (...args) => proxy.handleUpgrade(...args),
   };
-  h = await startHttpHarness({ proxy: late });
+  const policy = parsePolicy('apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]');
+  const write = ({ stage, responseStatus }: { stage?: string; responseStatus?: { code: number } }) =>
+    audited.push(`${stage} ${responseStatus?.code}`);
+  h = await startHttpHarness({
+    proxy: late,
+    auditor: new Auditor(policy, [{ write, close: async () => {} }], systemClock),
+  });
   const agents = new AgentClient(new ReloadingCertificates(h.pki.files('master')));
   const direct = podDialer(agents, () => Promise.reject(new Error('there are no nodes')));
   // Objects may not name a loopback address, and that is where the servers of this test are.
@@ -42,6 +59,8 @@ beforeAll(async () => {
     if (incoming.url === '/page') {
       response.setHeader('content-type', 'text/html; charset=utf-8');
       response.end('<a href="/next">é</a>');
+    } else if (incoming.url === '/greedy') {
+      response.writeHead(200, greedyHeaders).end();
     } else if (incoming.url === '/away') {
       response.writeHead(302, { location: '/there' }).end();
     } else {
@@ -50,7 +69,8 @@ beforeAll(async () => {
   };
   upstream = createServer(listener);
   upstream.on('upgrade', (incoming, socket) => {
-    socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n');
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n');
+    socket.write('Set-Cookie: __Host-trimast-0a=forged\r\n\r\n');
     socket.write(`${incoming.url}|`);
     socket.pipe(socket);
   });
@@ -115,6 +135,49 @@ test('links and redirects lead back through the proxy', async () => {
   expect((await h.call('GET', `${root}/pods/p/proxy/away`)).headers.location).toBe(`${root}/pods/p/proxy/there`);
 });
 
+const navigation = { 'sec-fetch-site': 'none', 'sec-fetch-dest': 'document' };
+const kubectlProxy = { ...navigation, 'x-forwarded-for': '127.0.0.1' };
+
+test("a page is sandboxed in a browser, and changes nothing of the API server's origin", async () => {
+  for (const path of ['pods/p', 'services/s:web']) {
+    const { headers } = await h.call('GET', `${root}/${path}/proxy/greedy`, { headers: navigation });
+    expect(headers['content-security-policy']).toMatch(/^img-src 'none', sandbox /);
+    expect(headers['content-security-policy']).not.toContain('allow-same-origin');
+    for (const name of ['set-cookie', 'service-worker-allowed', 'clear-site-data'])
+      expect(headers[name]).toBeUndefined();
+  }
+});
+
+test('behind kubectl proxy, a page keeps its origin and its own cookies', async () => {
+  const { headers } = await h.call('GET', `${root}/pods/p/proxy/greedy`, { headers: kubectlProxy });
+  expect(headers).toMatchObject({ 'content-security-policy': "img-src 'none'", 'set-cookie': ['own=1'] });
+  expect(headers['service-worker-allowed']).toBeUndefined();
+  const remote = { ...navigation, 'x-forwarded-for': '127.0.0.1, 192.0.2.1' };
+  const other = await h.call('GET', `${root}/pods/p/proxy/greedy`, { headers: remote });
+  expect(other.headers['content-security-policy']).toContain('sandbox');
+});
+
+test("a pod sees no cluster's session cookie", async () => {
+  await h.call('GET', `${root}/pods/p/proxy/x`, { headers: { cookie: '__Host-trimast-0a=secret; own=1' } });
+  expect(seen.at(-1)?.headers.cookie).toBe('own=1');
+});
+
+test('a redirect does not steer a request of the dashboard', async () => {
+  const headers = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'empty' };
+  expect((await h.call('DELETE', `${root}/pods/p/proxy/away`, { headers })).headers.location).toBeUndefined();
+});
+
+test('an upgrade and a proxied response are audited when they start', async () => {
+  audited.length = 0;
+  const headers = { connection: 'Upgrade', upgrade: 'echo' };
+  const target = { host: '127.0.0.1', port: h.server.port, path: `${root}/pods/p/proxy/ws`, ...h.tlsOf('admin') };
+  const [, socket] = await once(request({ ...target, headers }).end(), 'upgrade');
+  expect(audited).toContain('ResponseStarted 101');
+  socket.destroy();
+  await h.call('GET', `${root}/pods/p/proxy/x`);
+  expect(audited).toContain('ResponseStarted 418');
+});
+
 test('services by port name, port number and scheme', async () => {
   for (const name of ['s:web', 's:80', 'https:s:tls', 'https:s:443']) {
     expect((await h.call('GET', `${root}/services/${name}/proxy/x`)).text).toBe('GET /x ');
@@ -147,6 +210,7 @@ test('upgraded connections pass through', async () => {
   }).end();
   const [answer, socket] = await once(outgoing, 'upgrade');
   expect(answer.headers.upgrade).toBe('echo');
+  expect(answer.headers['set-cookie']).toBeUndefined();
   socket.write('ping');
   let read = '';
   for await (const chunk of socket) {

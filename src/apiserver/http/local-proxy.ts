@@ -1,0 +1,16 @@
+/**
+ * Recognizes requests that come through `kubectl proxy`. There, the dashboard and the pages of pods share an origin in
+ * which every request has kubectl's rights. Those pages are not sandboxed, so the session cookie must not count: a
+ * browser sends it to any port of the same host.
+ */
+import type { HttpRequest } from '../streaming-types.ts';
+import { certificateOf } from './caller-certificate.ts';
+
+const lastHopIsLoopback = /(^|,)\s*(127(\.\d+){3}|::1)$/;
+
+/** The proxy adds both the browser's address and its own credentials. A browser that opens a page adds no address. */
+export function isFromLocalProxy(request: HttpRequest): boolean {
+  const { 'x-forwarded-for': addresses, authorization = '' } = request.headers;
+  if (addresses === undefined || !lastHopIsLoopback.test(String(addresses))) return false;
+  return /^bearer /i.test(authorization) || certificateOf(request) !== undefined;
+}

@@ -1,0 +1,53 @@
+/**
+ * Pods, Services, nodes and aggregated API servers respond at the dashboard's origin. These rules keep their responses
+ * from acting as that origin in a browser, and keep the dashboard's cookies from them.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import { isFromLocalProxy } from '../http/local-proxy.ts';
+import type { HttpRequest } from '../streaming-types.ts';
+
+/** Without `allow-same-origin`, a page gets a unique origin: no cookies, storage or service workers. */
+export const sandboxPolicy = 'sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads';
+
+/** They would apply to the whole origin. */
+const originWide = [
+  'alt-svc',
+  'clear-site-data',
+  'nel',
+  'report-to',
+  'service-worker-allowed',
+  'strict-transport-security',
+];
+/** Of any cluster: those on one host share their cookies. */
+const dashboardCookie = /__Host-trimast-/i;
+
+export function confinedHeaders(request: HttpRequest, given: IncomingHttpHeaders): IncomingHttpHeaders {
+  const headers = { ...given };
+  for (const name of originWide) delete headers[name];
+  const cookies = given['set-cookie']?.filter((cookie) => !dashboardCookie.test(cookie)) ?? [];
+  if (cookies.length > 0) headers['set-cookie'] = cookies;
+  else delete headers['set-cookie'];
+  if (isFromLocalProxy(request)) {
+    // No cache may reuse this response for a direct request.
+    return { ...headers, vary: appended(headers.vary, 'x-forwarded-for') };
+  }
+  const { 'sec-fetch-site': site, 'sec-fetch-dest': destination, origin } = request.headers;
+  // Cookies could displace the session, or make every request too large.
+  if (site !== undefined || origin !== undefined) delete headers['set-cookie'];
+  // Only the dashboard fetches from this origin, and it would repeat its request, with the session, at the new address.
+  if (site === 'same-origin' && destination === 'empty') delete headers.location;
+  // A browser enforces each policy of a list.
+  return { ...headers, 'content-security-policy': appended(headers['content-security-policy'], sandboxPolicy) };
+}
+
+/** The value of a `Cookie` header; empty if nothing is left. */
+export function withoutDashboardCookies(cookies: string): string {
+  return cookies
+    .split(/; */)
+    .filter((cookie) => !dashboardCookie.test(cookie))
+    .join('; ');
+}
+
+function appended(list: string | string[] | undefined, item: string): string {
+  return [list ?? [], item].flat().join(', ');
+}
