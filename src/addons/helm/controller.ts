@@ -18,10 +18,12 @@ import { failure, type Problem, podProblem, waiting } from '../health.ts';
 import { ownerOf } from '../plan.ts';
 import { type Addon, AddonError, addonResource, systemNamespace } from '../types.ts';
 import { type HelmCommand, installCommand, secretNamesOf, uninstallCommand } from './command.ts';
+import { ensureGuard, guardedAnnotation, guardResources, removeGuard } from './guard.ts';
 import { helmJob, inputSecret, jobNameOf, stateOfJob } from './job.ts';
 import { planRun } from './plan.ts';
-import { annotateKept, failInterrupted, isWrittenFor, listRevisions, releaseKept } from './release.ts';
+import { adoptRelease, annotateKept, failInterrupted, isWrittenFor, listRevisions, releaseKept } from './release.ts';
 import {
+  adoptAnnotation,
   type ChartRun,
   chartLabel,
   type HelmChart,
@@ -32,8 +34,14 @@ import {
   releaseOf,
   uninstallFinalizer,
 } from './types.ts';
+import { unusedConfigWarnings } from './unused-configs.ts';
+import { lastUnverified, verifyRevisions } from './verify.ts';
 
 const workers = 2;
+/** No watch covers a release's revisions or objects, so a chart that they hold up is polled. */
+const recheckMs = 30_000;
+/** A write that another master admitted just before it saw a new guard must be stored before revisions are counted. */
+const guardSettleMs = 2_000;
 /** An object that was copied from k3s still has its finalizer. */
 const ownFinalizers = [uninstallFinalizer, 'wrangler.cattle.io/on-helm-chart-remove'];
 const background = { propagationPolicy: 'Background' } as const;
@@ -44,6 +52,9 @@ export class HelmController implements Runnable {
   readonly #addons: Informer<Addon>;
   readonly #definitions: Informer<TypedObject>;
   readonly #configs: Informer<HelmChartConfig>;
+  readonly #unusedConfigs: Runnable;
+  /** By chart key: when this controller first saw the guard that it is about to record. */
+  readonly #newGuards = new Map<string, { readonly id: string; readonly sinceMs: number }>();
 
   constructor(context: ControllerContext, cluster: ClusterObjects) {
     const loop = new ControlLoop<HelmChart>(context, { resource: helmResources.charts, kind: 'HelmChart' });
@@ -63,6 +74,9 @@ export class HelmController implements Runnable {
         const { namespace = '', name } = change.object.metadata!;
         return loop.objects.byNamespace(namespace).filter((chart) => namesOf(chart).includes(name));
       };
+    this.#unusedConfigs = unusedConfigWarnings(context);
+    for (const resource of guardResources)
+      loop.watches(resource, ({ object }) => [object.metadata?.annotations?.[guardedAnnotation]]);
     loop.watches(resources.jobs, chartOfJob);
     loop.watches(resources.pods, chartOfJob);
     loop.watches(
@@ -75,8 +89,13 @@ export class HelmController implements Runnable {
     );
   }
 
-  run(): Promise<void> {
-    return this.#loop.runs(workers, (chart) => this.#reconcile(chart)).run();
+  async run(): Promise<void> {
+    const bury = (key: string) => {
+      this.#newGuards.delete(key);
+      return removeGuard(this.#cluster.client, key);
+    };
+    const charts = this.#loop.runs(workers, (chart) => this.#reconcile(chart), { bury });
+    await Promise.all([charts.run(), this.#unusedConfigs.run()]);
   }
 
   async #reconcile(chart: HelmChart): Promise<ReconcileResult | undefined> {
@@ -103,7 +122,7 @@ export class HelmController implements Runnable {
       if (!isRefused && !(error instanceof AddonError)) throw error;
       await this.#report(chart, chart.status?.run, failure(error.message));
       if (isRefused) throw error;
-      return undefined;
+      return { requeueAfterMs: recheckMs };
     }
   }
 
@@ -125,10 +144,17 @@ export class HelmController implements Runnable {
       if (!revisions.some((one) => isWrittenFor(one, chart.metadata?.uid))) return this.#finish(chart);
     }
 
+    const id = await ensureGuard(client, chart);
+    if (chart.status?.guard?.id !== id) return this.#recordGuard(chart, id, job);
+
     const command = isDeleted ? uninstallCommand(chart) : await this.#installCommand(chart);
     const { bootstrap, podSecurityContext, securityContext, backOffLimit: maxRetries } = chart.spec;
-    // A new image alone is no reason to upgrade a release, but it may be what an unfinished run needs.
     const inputs = sha256(JSON.stringify([command, bootstrap, podSecurityContext, securityContext])).slice(0, 16);
+    if (!run && !isDeleted && chart.metadata?.annotations?.[adoptAnnotation] === 'true') {
+      await adoptRelease(client, chart);
+      return this.#report(chart, { number: 0, inputs, state: 'Succeeded', failures: 0 }, undefined);
+    }
+    // A new image alone is no reason to upgrade a release, but it may be what an unfinished run needs.
     const hasOldImage = job && state?.state === 'Pending' && job.spec?.template.spec?.containers[0]?.image !== image;
     const observed = run && hasOldImage ? { ...run, inputs: '' } : run;
     const step = planRun({ run: observed, job: state, inputs, maxRetries, nowMs: this.#loop.nowMs });
@@ -151,11 +177,26 @@ export class HelmController implements Runnable {
     return step.action === 'wait' && step.afterMs ? { requeueAfterMs: step.afterMs } : undefined;
   }
 
+  async #recordGuard(chart: HelmChart, id: string, lastJob: Job | undefined): Promise<ReconcileResult | undefined> {
+    const key = keyOf(chart);
+    const nowMs = this.#loop.context.clock.monotonicMs();
+    if (this.#newGuards.get(key)?.id !== id) this.#newGuards.set(key, { id, sinceMs: nowMs });
+    const leftMs = this.#newGuards.get(key)!.sinceMs + guardSettleMs - nowMs;
+    if (leftMs > 0) return { requeueAfterMs: leftMs };
+    const revisions = await listRevisions(this.#cluster.client, releaseOf(chart));
+    const guard = { id, lastUnverified: lastUnverified(chart, revisions, lastJob) };
+    await this.#loop.writeStatus(chart, { ...chart.status, guard });
+    return undefined;
+  }
+
   async #installCommand(chart: HelmChart): Promise<HelmCommand> {
-    const config = this.#configs.get(keyOf(chart))?.spec;
+    // Not from the cache: a config that it shows late would count as a change, and upgrade an adopted release.
+    const { namespace, name = '' } = chart.metadata!;
+    const config = (await gone(this.#cluster.client.get<HelmChartConfig>(helmResources.configs, { namespace, name })))
+      ?.spec;
     const read = async (resource: GroupVersionResource, names: readonly string[]) => {
       const entries = names.map(async (name) => {
-        const key = { namespace: chart.metadata?.namespace, name };
+        const key = { namespace, name };
         const found = await gone(this.#cluster.client.get<Secret | ConfigMap>(resource, key));
         return [name, found && (found.data ?? {})] as const;
       });
@@ -173,6 +214,7 @@ export class HelmController implements Runnable {
     const revisions = await listRevisions(client, releaseOf(chart));
     const [latest] = revisions;
     if (!latest) return;
+    await verifyRevisions(this.#cluster, chart, revisions);
     if (chart.metadata?.deletionTimestamp) {
       for (const note of await releaseKept(this.#cluster, latest))
         this.#loop.context.logger.info({ chart: keyOf(chart) }, note);
@@ -186,6 +228,7 @@ export class HelmController implements Runnable {
     const { finalizers = [], resourceVersion, uid } = chart.metadata!;
     const own = { namespace: systemNamespace, labelSelector: `${chartLabel}=${uid}` };
     await this.#cluster.client.deleteCollection(resources.jobs, { ...own, ...background });
+    await removeGuard(this.#cluster.client, keyOf(chart));
     const others = finalizers.filter((one) => !ownFinalizers.includes(one));
     await this.#loop.patch(chart, { metadata: { resourceVersion, finalizers: others } });
   }
@@ -194,7 +237,9 @@ export class HelmController implements Runnable {
     const message = problem && { message: problem.message };
     await this.#loop.writeStatus(chart, {
       observedGeneration: chart.metadata?.generation,
-      ...(run && { run, jobName: jobNameOf(chart, run.number) }),
+      ...(chart.status?.guard && { guard: chart.status.guard }),
+      ...(run && { run }),
+      ...(run?.number ? { jobName: jobNameOf(chart, run.number) } : {}),
       conditions: [
         { type: 'Ready', status: problem ? 'False' : 'True', ...message },
         { type: 'Failed', status: problem?.isFailure ? 'True' : 'False', ...(problem?.isFailure && message) },

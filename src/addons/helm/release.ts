@@ -13,7 +13,7 @@ import { type ClusterObjects, resourceOf } from '../cluster-objects.ts';
 import { KeepRules } from '../keep.ts';
 import { describe, referenceTo } from '../plan.ts';
 import { AddonError, type ObjectReference } from '../types.ts';
-import { chartLabel, type ReleaseKey } from './types.ts';
+import { adoptAnnotation, chartLabel, type HelmChart, type ReleaseKey, releaseOf } from './types.ts';
 
 const maxReleaseBytes = 32 * 1024 * 1024;
 const keepPolicy = { 'helm.sh/resource-policy': 'keep' };
@@ -23,7 +23,7 @@ interface Release {
   readonly info?: object;
 }
 
-const labelOf = ({ metadata }: Secret, key: string) => metadata?.labels?.[key] ?? '';
+export const labelOf = ({ metadata }: Secret, key: string): string => metadata?.labels?.[key] ?? '';
 
 /** The newest first. */
 export async function listRevisions(client: ApiClient, { namespace, name }: ReleaseKey): Promise<Secret[]> {
@@ -35,6 +35,18 @@ export async function listRevisions(client: ApiClient, { namespace, name }: Rele
 
 export const isWrittenFor = (revision: Secret, chartUid: string | undefined): boolean =>
   labelOf(revision, chartLabel) === chartUid;
+
+/** Marks the deployed release as the chart's own, as a run of Helm would. @throws AddonError if there is none */
+export async function adoptRelease(client: ApiClient, chart: HelmChart): Promise<void> {
+  const { namespace, name } = releaseOf(chart);
+  const [latest] = await listRevisions(client, { namespace, name });
+  const advice = `to run Helm, remove the annotation ${adoptAnnotation}`;
+  if (!latest) throw new AddonError(`there is no release ${namespace}/${name} to adopt; ${advice}`);
+  const status = labelOf(latest, 'status');
+  if (status !== 'deployed') throw new AddonError(`the release to adopt is ${status} and not deployed; ${advice}`);
+  const patch = { metadata: { labels: { [chartLabel]: chart.metadata?.uid } } };
+  await client.patch(resources.secrets, { namespace, name: latest.metadata!.name! }, 'merge', patch);
+}
 
 /** Helm refuses to touch a release whose last operation seems to be in progress. Call this only when no Job runs. */
 export async function failInterrupted(client: ApiClient, revision: Secret): Promise<void> {
@@ -92,10 +104,20 @@ function objectsIn(text: string, revision: Secret) {
   }
 }
 
-function decode(revision: Secret): Release {
+/** The revision's JSON. @throws AddonError */
+export function textOf(revision: Secret): string {
   try {
     const packed = Buffer.from(Buffer.from(revision.data?.release ?? '', 'base64').toString('latin1'), 'base64');
-    return JSON.parse(gunzipSync(packed, { maxOutputLength: maxReleaseBytes }).toString('utf8')) ?? {};
+    return gunzipSync(packed, { maxOutputLength: maxReleaseBytes }).toString('utf8');
+  } catch (error) {
+    throw unreadable(revision, error);
+  }
+}
+
+function decode(revision: Secret): Release {
+  const text = textOf(revision);
+  try {
+    return JSON.parse(text) ?? {};
   } catch (error) {
     throw unreadable(revision, error);
   }

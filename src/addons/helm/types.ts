@@ -16,6 +16,8 @@ export const uninstallFinalizer = `${addonGroup}/uninstall`;
 export const chartLabel = `${addonGroup}/chart`;
 /** On a HelmChart that was copied with its release, with the value "true": Helm does not run until its inputs change. */
 export const adoptAnnotation = `${addonGroup}/adopt`;
+/** On a HelmChart: an administrator has reviewed the revisions up to this number, which must be `lastUnverified`. */
+export const trustAnnotation = `${addonGroup}/trust-revisions`;
 
 interface Named {
   readonly name: string;
@@ -58,6 +60,7 @@ export interface ChartCondition {
 
 /** The latest Job. It is recorded before it is created. */
 export interface ChartRun {
+  /** 0: the release was adopted, and no Job has run. */
   readonly number: number;
   /** A digest of everything that Helm is given. */
   readonly inputs: string;
@@ -68,7 +71,15 @@ export interface ChartRun {
   readonly failedAt?: string | undefined;
 }
 
+/** The admission policy that protects the release's revisions. */
+export interface ChartGuard {
+  readonly id: string;
+  /** Revisions up to this number are older than the policy, and of unknown origin. */
+  readonly lastUnverified: number;
+}
+
 export interface HelmChartStatus {
+  readonly guard?: ChartGuard | undefined;
   readonly observedGeneration?: number | undefined;
   readonly jobName?: string | undefined;
   readonly run?: ChartRun | undefined;

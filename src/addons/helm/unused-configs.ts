@@ -1,0 +1,26 @@
+/** Warns about a HelmChartConfig without a HelmChart. Its values may be meant to restrict access, and they have no effect. */
+import { keyOf } from '../../client/object-cache.ts';
+import type { ControllerContext } from '../../controllers/runtime/context.ts';
+import { ControlLoop, type Runnable } from '../../controllers/runtime/control-loop.ts';
+import { type HelmChart, type HelmChartConfig, helmGroup, helmResources } from './types.ts';
+
+/** A config is usually applied just before its chart. */
+const graceMs = 5_000;
+/** Events expire after an hour. */
+const repeatMs = 30 * 60_000;
+
+export function unusedConfigWarnings(context: ControllerContext): Runnable {
+  const kind = 'HelmChartConfig';
+  const loop = new ControlLoop<HelmChartConfig>(context, { resource: helmResources.configs, kind });
+  const charts = loop.watches<HelmChart>(helmResources.charts, ({ object, isGone }) => (isGone ? [keyOf(object)] : []));
+  return loop.runs(1, async (config) => {
+    if (charts.get(keyOf(config))) return undefined;
+    const ageMs = loop.nowMs - Date.parse(String(config.metadata?.creationTimestamp));
+    if (ageMs >= 0 && ageMs < graceMs) return { requeueAfterMs: graceMs - ageMs };
+    const advice =
+      config.metadata?.name === 'traefik' ? '; the add-on "ingress" is not a chart and has its own options' : '';
+    const message = `these values have no effect, because there is no HelmChart ${keyOf(config)}${advice}`;
+    loop.recorder.record({ ...config, apiVersion: `${helmGroup}/v1`, kind }, 'Warning', 'NoHelmChart', message);
+    return { requeueAfterMs: repeatMs };
+  });
+}

@@ -1,0 +1,141 @@
+/**
+ * Checks the revisions that were stored before their guard existed, which anybody with rights in the namespace may have
+ * written. Helm may act on such a revision only if it names nothing but the release's own objects and runs no hook.
+ */
+import type { Job } from '../../api/generated/types/batch-v1.ts';
+import type { Secret } from '../../api/generated/types/core-v1.ts';
+import type { TypedObject } from '../../api/types.ts';
+import { readDocuments } from '../../lib/yaml/index.ts';
+import { isManifest } from '../bundle.ts';
+import type { ClusterObjects } from '../cluster-objects.ts';
+import { findCondition } from '../health.ts';
+import { describe, referenceTo } from '../plan.ts';
+import { AddonError, type Manifest, systemNamespace } from '../types.ts';
+import { isWrittenFor, labelOf, textOf } from './release.ts';
+import { type HelmChart, type ReleaseKey, releaseOf, trustAnnotation } from './types.ts';
+
+interface StoredRelease {
+  readonly name?: string;
+  readonly namespace?: string;
+  readonly version?: number;
+  readonly manifest?: string;
+  readonly hooks?: readonly { readonly events?: readonly string[] }[];
+}
+
+/** Helm's own numbers start at 1, so any other label counts as 1. */
+function numberOf(revision: Secret): number {
+  const label = labelOf(revision, 'version');
+  return /^[1-9]\d{0,8}$/.test(label) ? Number(label) : 1;
+}
+
+/** When the guard has just been created: the highest number of a revision that needs checking, or 0. */
+export function lastUnverified(chart: HelmChart, revisions: readonly Secret[], lastJob: Job | undefined): number {
+  // Whoever writes Secrets there can get a token of Helm's account anyway.
+  if (releaseOf(chart).namespace === systemNamespace) return 0;
+  const writtenAt = ({ metadata }: TypedObject) => Number(metadata?.resourceVersion);
+  const isUntouched =
+    lastJob !== undefined &&
+    findCondition(lastJob, 'Complete', 'True') &&
+    revisions.every((one) => writtenAt(one) < writtenAt(lastJob)) &&
+    revisions.slice(0, 1).every((latest) => isWrittenFor(latest, chart.metadata?.uid));
+  return isUntouched ? 0 : revisions.reduce((highest, one) => Math.max(highest, numberOf(one)), 0);
+}
+
+/** @throws AddonError if the next Job could be steered by a revision that is not verified */
+export async function verifyRevisions(
+  cluster: ClusterObjects,
+  chart: HelmChart,
+  revisions: readonly Secret[],
+): Promise<void> {
+  const upTo = chart.status?.guard?.lastUnverified ?? 0;
+  if (chart.metadata?.annotations?.[trustAnnotation] === String(upTo)) return;
+  const release = releaseOf(chart);
+  const checked = async <T>({ metadata }: Secret, check: () => T | Promise<T>): Promise<T> => {
+    try {
+      return await check();
+    } catch (error) {
+      if (!(error instanceof AddonError)) throw error;
+      throw new AddonError(
+        `Helm does not run, because others could write Secret ${release.namespace}/${metadata?.name}, and ${error.message}. ` +
+          `Review "helm get all", then annotate this HelmChart with ${trustAnnotation}=${upTo}`,
+      );
+    }
+  };
+  const unverified = revisions.filter((one) => numberOf(one) <= upTo);
+  // Helm orders revisions by the number inside them, and not by their label.
+  const numbers = new Map(revisions.map((one) => [one, numberOf(one)]));
+  for (const one of unverified) numbers.set(one, (await checked(one, () => read(one, release))).version ?? 0);
+  const last = [...numbers.values()].reduce((highest, number) => Math.max(highest, number), Number.NEGATIVE_INFINITY);
+  const isUsed = (one: Secret) =>
+    numbers.get(one) === last || one === revisions[0] || labelOf(one, 'status') === 'deployed';
+  for (const one of unverified.filter(isUsed))
+    await checked(one, async () => {
+      const { manifest, hooks } = read(one, release);
+      if (
+        chart.metadata?.deletionTimestamp &&
+        /-delete/.test(JSON.stringify((hooks ?? []).map((hook) => hook?.events)))
+      )
+        throw new AddonError('it has hooks that run on uninstall');
+      for (const object of objectsIn(manifest ?? '')) await requireOwned(cluster, object, release);
+    });
+}
+
+async function requireOwned(cluster: ClusterObjects, object: Manifest, release: ReleaseKey): Promise<void> {
+  const kind = cluster.kindOf(object);
+  const reference = referenceTo(object, kind?.namespaced ?? true, release.namespace);
+  if (!kind) throw new AddonError(`it lists ${describe(reference)}, whose kind is unknown`);
+  const live = await cluster.get(reference);
+  const owner = (key: string) => live?.metadata?.annotations?.[`meta.helm.sh/release-${key}`];
+  if (live && (owner('name') !== release.name || owner('namespace') !== release.namespace))
+    throw new AddonError(`it lists ${describe(reference)}, which does not belong to the release`);
+}
+
+/** Refuses JSON that Go would read differently: it ignores the case of keys, and merges repeated ones. */
+function read(revision: Secret, { name, namespace }: ReleaseKey): StoredRelease {
+  const text = textOf(revision);
+  const release: StoredRelease = parsed(() => JSON.parse(text)) ?? {};
+  const hooks = release.hooks ?? [];
+  const isPlain =
+    Array.isArray(hooks) &&
+    Number.isSafeInteger(release.version ?? 0) &&
+    [release, ...hooks].every((part) => Object.keys(part ?? {}).every((key) => /^[a-z_]+$/.test(key))) &&
+    countKeys(text) === countKeys(JSON.stringify(release));
+  if (!isPlain) throw new AddonError('it is not in the form that Helm writes');
+  if ((release.name ?? name) !== name || (release.namespace ?? namespace) !== namespace)
+    throw new AddonError('it describes another release');
+  if (revision.metadata?.ownerReferences?.length) throw new AddonError('it has an owner that can delete it');
+  return release;
+}
+
+function countKeys(json: string): number {
+  let count = 0;
+  let isInString = false;
+  for (let at = 0; at < json.length; at++) {
+    if (json[at] === '\\') at++;
+    else if (json[at] === '"') isInString = !isInString;
+    else if (json[at] === ':' && !isInString) count++;
+  }
+  return count;
+}
+
+/** Helm splits a manifest at each line that starts with three dashes, whatever YAML says. */
+function objectsIn(manifest: string): Manifest[] {
+  const flatten = (value: unknown): Manifest[] => {
+    const { items } = (value ?? {}) as { items?: unknown };
+    if (Array.isArray(items)) return [...(isManifest(value) ? [value] : []), ...items.flatMap(flatten)];
+    if (value === null || value === undefined) return [];
+    if (isManifest(value)) return [value];
+    throw new AddonError('it lists an object without a kind or name');
+  };
+  const documents = parsed(() => manifest.split(/^---/m).flatMap((text) => readDocuments(text)));
+  return documents.flatMap(({ value }) => flatten(value));
+}
+
+function parsed<T>(parse: () => T): T {
+  try {
+    return parse();
+  } catch {
+    // The parser's message may quote a Secret of the release.
+    throw new AddonError('it cannot be parsed');
+  }
+}
