@@ -14,6 +14,7 @@ read -r stat </proc/self/stat
 # shellcheck disable=SC2086 # words
 identify $stat >"$folder/first"
 
+[ ! -e "$disk.img" ] || mount -o loop,noinit_itable "$disk.img" "$disk"
 mount -t overlay -o "lowerdir=$base,upperdir=$disk/changes,workdir=$disk/work" machine "$new"
 # containerd's snapshots are overlays, too, and cannot lie on one.
 mount --bind "$disk/lib" "$new/var/lib"

@@ -15,6 +15,8 @@ export interface SetOptions {
   readonly init?: string;
   /** Folders of this host that every machine sees under the same path, and cannot change. */
   readonly hostFolders?: readonly string[];
+  /** A power failure loses what was not synced, as on a real host. */
+  readonly losesUnsyncedWrites?: boolean;
 }
 
 /** What the network has addresses for. */
@@ -110,10 +112,11 @@ export class MachineSet {
   }
 
   #make(name: string, names: readonly string[]): Machine {
-    const { root, init = '', hostFolders = [] } = this.#options;
+    const { root, init = '', hostFolders = [], losesUnsyncedWrites = false } = this.#options;
     const hosts = names.flatMap((one, at) => (one === '' ? [] : [`${addressOf(at + 1)} ${one}`]));
     return new Machine({
       ...{ folder: join(this.folder, name), name, index: this.#machines.length + 1, set: this.id, root, init },
+      losesUnsyncedWrites,
       hostFolders: [...hostFolders, this.socketFolder],
       hosts: ['127.0.0.1 localhost', ...hosts].join('\n'),
     });

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { entrances, machineCgroups, makeCgroups, removeCgroups } from './cgroups.ts';
+import { cutDiskImage, makeDiskImage, releaseDiskImage } from './disk-image.ts';
 import { detachLoopDevices } from './loop-devices.ts';
 import { addressOf, connectMachine, gateway, setCable } from './network.ts';
 import { must, type Output, run, succeeded } from './run.ts';
@@ -37,6 +38,8 @@ export interface MachineOptions {
   readonly hostFolders: readonly string[];
   /** Text of /etc/hosts. */
   readonly hosts: string;
+  /** Its disk is an image (`disk-image.ts`), which the host cannot look into. */
+  readonly losesUnsyncedWrites: boolean;
 }
 
 export class Machine {
@@ -96,20 +99,25 @@ export class Machine {
     if ((await this.run('test', '-x', '/etc/rc.local')).code === 0) await this.daemon('rc.local', '/etc/rc.local');
   }
 
-  /** Everything in it is killed at once; the disk stays as it is. */
+  /** Everything in it is killed at once; the disk stays, less unsynced writes if it is an image. */
   async powerOff(): Promise<void> {
     const first = this.#first();
-    if (first) process.kill(first, 'SIGKILL');
+    const isImage = existsSync(this.#image);
+    try {
+      if (first && isImage) await cutDiskImage(this.#image, first);
+    } finally {
+      this.#kill();
+    }
     // The first process goes last: when it is gone, nothing of the machine runs or is mounted.
     while (this.#first()) await new Promise((done) => setTimeout(done, 5));
     await removeCgroups(this.#cgroup);
-    await detachLoopDevices(join(this.#disk, 'lib/trimast'));
+    await (isImage ? releaseDiskImage(this.#image) : detachLoopDevices(join(this.#disk, 'lib/trimast')));
   }
 
   /** Off, and everything lost: the next start begins with an empty machine. */
   async burn(): Promise<void> {
     await this.powerOff();
-    rmSync(this.#disk, { recursive: true, force: true });
+    for (const path of [this.#disk, this.#image]) rmSync(path, { recursive: true, force: true });
   }
 
   /** For everything in the machine, until it is powered off. /proc/meminfo still shows the host's memory. */
@@ -193,6 +201,9 @@ export class Machine {
   get #disk(): string {
     return join(this.#options.folder, 'disk');
   }
+  get #image(): string {
+    return `${this.#disk}.img`;
+  }
   /** Process id and start time of the first process. */
   get #firstFile(): string {
     return join(this.#options.folder, 'first');
@@ -207,6 +218,15 @@ export class Machine {
     } catch {
       // It was never on, or has ended.
       return undefined;
+    }
+  }
+
+  #kill(): void {
+    const first = this.#first();
+    try {
+      if (first) process.kill(first, 'SIGKILL');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
   }
 
@@ -227,6 +247,11 @@ export class Machine {
       'machine-id': randomUUID().replaceAll('-', ''),
     };
     for (const [file, text] of Object.entries(files)) writeFileSync(join(etc, file), `${text}\n`);
+    if (this.#options.losesUnsyncedWrites) {
+      await makeDiskImage(this.#image, making);
+      rmSync(making, { recursive: true });
+      mkdirSync(making);
+    }
     renameSync(making, this.#disk);
   }
 }

@@ -11,6 +11,7 @@ import { ensureRoot } from './root-folder.ts';
 
 const usage = `usage: machines.ts [--dir FOLDER] COMMAND
   up [--machines 3] [--from-host | --root FOLDER] [--suite bookworm] [--package NAME]... [--init PROGRAM] [--host-folder FOLDER]...
+     [--lose-unsynced-writes]
   run MACHINE COMMAND...     in a machine; sh for a shell
   client COMMAND...          a program of this host, in their network
   off|on|burn|unplug|plug-in MACHINE...|all
@@ -71,6 +72,7 @@ async function up(dir: string, args: string[]): Promise<number> {
     options: {
       ...{ machines: text, root: text, suite: text, package: texts, init: text, 'host-folder': texts },
       'from-host': { type: 'boolean' },
+      'lose-unsynced-writes': { type: 'boolean' },
     },
   });
   const { suite = 'bookworm', package: packages = [] } = values;
@@ -80,7 +82,8 @@ async function up(dir: string, args: string[]): Promise<number> {
   else if (!existsSync(ownRoot)) await makeWorkerRoot(ownRoot);
   const names = Array.from({ length: Number(values.machines ?? 3) }, (_, index) => `m${index + 1}`);
   const hostFolders = values['host-folder'] ?? [repository];
-  const set = await MachineSet.create(dir, { names, root, init: values.init ?? '', hostFolders });
+  const losesUnsyncedWrites = values['lose-unsynced-writes'] === true;
+  const set = await MachineSet.create(dir, { names, root, init: values.init ?? '', hostFolders, losesUnsyncedWrites });
   for (const { name, address } of set.machines) console.log(`${name}\t${address}`);
   return 0;
 }

@@ -1,0 +1,54 @@
+/**
+ * A machine's disk as an ext4 image, on which a power cut loses what was not synced. `boot.sh` mounts the image inside
+ * the machine's mount namespace, so the mount and its loop device end with the machine.
+ */
+import { readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { must, run } from './run.ts';
+
+/** The file is sparse. */
+const imageBytes = 32 * 2 ** 30;
+const releaseTimeoutMs = 60_000;
+
+/**
+ * Arguments: PID DEVICE. EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and the open journal
+ * transaction. It must precede the kill, because unmounting syncs. The device is checked on the open descriptor, so
+ * the request can reach no file system of the host.
+ */
+const cutPower = `
+  my ($pid, $device) = @ARGV;
+  open(my $disk, '<', "/proc/$pid/root/var/lib") or exit;
+  (stat $disk)[0] == (stat $device)[6] or die "/var/lib of process $pid is not on $device\\n";
+  ioctl($disk, 0x8004587d, my $flags = pack('L', 2)) or die "shut down $device: $!\\n";
+  kill 'KILL', $pid;`;
+
+export async function makeDiskImage(image: string, content: string): Promise<void> {
+  const making = `${image}.new`;
+  writeFileSync(making, '');
+  truncateSync(making, imageBytes);
+  await must('mkfs.ext4', ['-q', '-d', content, '-E', 'lazy_itable_init,lazy_journal_init', making]);
+  renameSync(making, image);
+}
+
+/** Stops all writes to the image, and kills the machine's first process. */
+export async function cutDiskImage(image: string, firstPid: number): Promise<void> {
+  for (const device of await devicesOf(image)) await must('perl', ['-e', cutPower, String(firstPid), device]);
+}
+
+/** The machine is off. The loop devices of its volumes still hold its file system, so they are detached. */
+export async function releaseDiskImage(image: string): Promise<void> {
+  const deadline = performance.now() + releaseTimeoutMs;
+  for (let [device] = await devicesOf(image); device !== undefined; [device] = await devicesOf(image)) {
+    if (performance.now() > deadline) throw new Error(`${image} is still in use as ${device}`);
+    const number = readFileSync(`/sys/block/${device.slice('/dev/'.length)}/dev`, 'utf8').trim();
+    const all = await must('losetup', ['--list', '--noheadings', '--output', 'NAME,BACK-MAJ:MIN']);
+    for (const [name, backing] of all.split('\n').map((line) => line.trim().split(/\s+/)))
+      if (backing === number && (await devicesOf(image)).includes(device)) await run('losetup', ['--detach', name!]);
+    await delay(20);
+  }
+}
+
+async function devicesOf(image: string): Promise<string[]> {
+  const names = await must('losetup', ['--associated', image, '--noheadings', '--output', 'NAME']);
+  return names.split(/\s+/).filter(Boolean);
+}
