@@ -13,6 +13,7 @@ const checks: [name: string, command: string, args: string[]][] = [
   ['contracts (buf lint)', bin('buf'), ['lint']],
   ['documentation links', process.execPath, [join(root, 'tools/check-docs.ts')]],
   ['import direction', process.execPath, [join(root, 'tools/check-imports.ts')]],
+  ['durable file writes', process.execPath, [join(root, 'tools/check-renames.ts')]],
 ];
 
 /** The protobuf contracts of these commits must keep working. */

@@ -4,9 +4,10 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { keepMasterAccess } from '../lib/fs/master-account.ts';
+import { makeDirectorySync, replaceFileSync } from '../lib/fs/durable-file.ts';
+import { refuseEmptyFiles } from '../lib/fs/empty-file.ts';
 import { replacePair, settlePair } from '../lib/tls/pair-files.ts';
 import type { CertificateAuthority, CertificateRequest } from './certificate-authority.ts';
 
@@ -47,7 +48,8 @@ export class PkiDirectory {
 
   /** Makes the CA and the service-account key where they are missing. Returns true when the CA is new. */
   async init(clusterName: string): Promise<boolean> {
-    mkdirSync(this.path, { recursive: true, mode: 0o700 });
+    makeDirectorySync(this.path);
+    refuseEmptyFiles([this.serviceAccountKeyFile, this.caFile, join(this.path, 'ca.key')]);
     if (!existsSync(this.serviceAccountKeyFile)) {
       const { createServiceAccountKey } = await import('./service-account-key.ts');
       writeAtomically(this.serviceAccountKeyFile, createServiceAccountKey(), 0o600);
@@ -57,7 +59,7 @@ export class PkiDirectory {
 
   /** Makes the CA where it is missing. Returns true when it is new. */
   async initAuthority(commonName: string): Promise<boolean> {
-    mkdirSync(this.path, { recursive: true, mode: 0o700 });
+    makeDirectorySync(this.path);
     if (this.exists) return false;
     const { createCa } = await import('./certificate-authority.ts');
     const authority = await createCa(commonName);
@@ -90,6 +92,7 @@ export class PkiDirectory {
     if (!this.exists || !existsSync(keyFile)) {
       throw new Error(`no CA in ${this.path} (ca.crt and ca.key): run "trimast pki init --pki ${this.path}" first`);
     }
+    refuseEmptyFiles([this.caFile, keyFile]);
     const { loadCa } = await import('./certificate-authority.ts');
     try {
       return await loadCa({
@@ -114,16 +117,7 @@ function isGood(certFile: string, { dnsNames = [], ips = [], days = 365 }: Certi
   }
 }
 
+/** On disk when the call returns. */
 export function writeAtomically(path: string, content: string, mode: number): void {
-  const temporary = `${path}.${process.pid}.tmp`;
-  // Root also writes in the master's directories, so it must not follow a link that it finds there.
-  rmSync(temporary, { force: true });
-  const file = openSync(temporary, 'wx', mode);
-  try {
-    writeFileSync(file, content);
-    keepMasterAccess(file, path);
-  } finally {
-    closeSync(file);
-  }
-  renameSync(temporary, path);
+  replaceFileSync(path, content, mode);
 }

@@ -3,8 +3,9 @@
  * RocksDB's lock keeps these away from a folder that is in use.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, readdir } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { makeDirectory } from '../lib/fs/durable-file.ts';
 import { decodeConfiguration } from './core/configuration.ts';
 import type { Configuration, Entry, SnapshotMeta } from './core/types.ts';
 import { LogDirectory } from './log-directory.ts';
@@ -118,7 +119,7 @@ export async function seedFolder(
   meta: SnapshotMeta,
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  await mkdir(dataDir, { recursive: true });
+  await makeDirectory(dataDir, 0o777);
   const present = (await readdir(dataDir)).find((name) => name === 'log' || name.startsWith('snapshot-'));
   if (present) throw new Error(`"${dataDir}" is not empty: it has "${present}"`);
   const writer = await SnapshotWriter.create(dataDir, meta, 'seed');

@@ -1,6 +1,7 @@
 /** The small C programs behind faults that neither Linux nor Node.js offers by itself: compiled once per cluster folder, by the machine's own compiler. */
-import { existsSync, mkdirSync, renameSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync, renameDurablySync, syncPathSync } from '../../lib/fs/durable-file.ts';
 import { CliError } from '../cli-error.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 import { repositoryRoot } from '../host/program-paths.ts';
@@ -23,11 +24,12 @@ export async function buildTool(tool: NativeTool, folder: string): Promise<strin
   const source = join(sources, `${tool}.c`);
   const output = join(folder, tool === 'faults' ? 'faults.so' : tool);
   if (existsSync(output) && statSync(output).mtimeMs > statSync(source).mtimeMs) return output;
-  mkdirSync(folder, { recursive: true });
+  makeDirectorySync(folder, 0o777);
   // Whoever finds the file finds a whole one.
   const draft = `${output}.${process.pid}.${drafts++}`;
   const result = await tryRun('cc', ['-O2', '-o', draft, source, ...flags[tool]]);
   if (result.exitCode !== 0) throw new CliError(`compile ${source}: ${result.stderr.trim()}`);
-  renameSync(draft, output);
+  syncPathSync(draft);
+  renameDurablySync(draft, output);
   return output;
 }

@@ -1,6 +1,7 @@
 /** `trimast agent --config F`: the agent of a node, until SIGTERM. Pods go on without it. */
 
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
+import { refuseEmptyFiles } from '../../lib/fs/empty-file.ts';
 import { createLogger, flushLog } from '../../lib/logger.ts';
 import { beginAnew } from '../../lib/process/program.ts';
 import { useSmallPools } from '../../lib/runtime-tuning/buffer-pool.ts';
@@ -20,8 +21,10 @@ export async function agent(options: { config: string }): Promise<void> {
   useSmallPools();
   const read = () => readAgentConfig(options.config);
   const logger = createLogger('agent');
+  refuseEmptyFiles([options.config]);
   if (await catchUp(options.config, read(), logger)) logger.info('this node now gets images from other nodes');
   const config = read();
+  refuseEmptyFiles([config.tls.caFile]);
   useTlsPolicy(config.tlsPolicy);
   tidyUpAfterStart(quietCollector());
   loadLateParts(async () => {

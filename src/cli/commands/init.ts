@@ -1,16 +1,18 @@
 /** `trimast init`: this machine becomes the first master of a new cluster, and says how others join. */
 
 import { randomBytes } from 'node:crypto';
-import { mkdirSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
+import { readConfigObject } from '../../lib/config/read-config.ts';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { defaultTlsPolicy } from '../../lib/tls/server-policy.ts';
+import type { AgentSettings } from '../../node-agent/config.ts';
 import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
 import type { CloudConfig, MasterConfig } from '../../server/config.ts';
 import { cloudFields } from '../../server/config-fields.ts';
 import { dnsService } from '../../server/dns-service.ts';
 import { type JoinRole, joinRoles } from '../../server/join/join-token.ts';
 import { at, machinePorts } from '../../server/join/machine-ports.ts';
-import { chooseAddons, enableAddons, ingressPorts } from '../addons/defaults.ts';
+import { type AddonChoice, chooseAddons, enableAddons, ingressPorts } from '../addons/defaults.ts';
 import { ownSubnets } from '../install/addresses.ts';
 import { planNetwork } from '../install/cluster-network.ts';
 import { hasSystemd } from '../install/end-program.ts';
@@ -24,13 +26,14 @@ import { issueMasterCertificates, issueNodeCertificate } from '../install/master
 import { setMasterLabel } from '../install/master-label.ts';
 import { preflight, preflightEncryption } from '../install/preflight.ts';
 import { networkProblem, presentProblem, rightsProblem } from '../install/preflight-rules.ts';
-import { choosePlace, refuse, sayWhereItListens } from '../install/prepare.ts';
+import { choosePlace, type Place, refuse, sayWhereItListens } from '../install/prepare.ts';
 import { renderFounder } from '../install/render-machine.ts';
 import { machineServices, type Services } from '../install/services.ts';
 import { setUpWorker, waitForNode } from '../install/set-up-worker.ts';
 import { createToken } from '../install/token-client.ts';
 import { tokenLifeMs } from '../install/token-life.ts';
 import { undoOnFailure, undoWorkerOnFailure } from '../install/undo.ts';
+import { UnfinishedSetup } from '../install/unfinished-setup.ts';
 import { waitFor } from '../install/wait.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { readPart } from '../local-cluster/read-part.ts';
@@ -68,6 +71,19 @@ export interface InitOptions extends ScheduleOptions, NodeOptions {
   readonly addons?: readonly string[] | undefined;
 }
 
+interface InitPlan {
+  readonly place: Place;
+  readonly addons: AddonChoice;
+}
+
+interface InitRun {
+  readonly paths: MachinePaths;
+  readonly services: Services;
+  readonly progress: Progress;
+  readonly options: InitOptions;
+  readonly settings: AgentSettings | undefined;
+}
+
 export async function init(options: InitOptions): Promise<void> {
   const progress = new Progress();
   const paths = new MachinePaths();
@@ -86,7 +102,9 @@ export async function init(options: InitOptions): Promise<void> {
     cloudConfig === undefined ? undefined : readPart<CloudConfig>('--cloud-config', cloudConfig, cloudFields);
   const services = machineServices(paths, options);
   refuse(services.problem);
-  await withLock(paths.lockFile, async () => {
+  const setup = new UnfinishedSetup<InitPlan>(paths, 'init', options);
+  const run = { paths, services, progress, options, settings };
+  const begin = async () => {
     const roles = { master: true, worker: options.worker === true };
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
     refuse(
@@ -112,7 +130,7 @@ export async function init(options: InitOptions): Promise<void> {
         ...(backup?.serviceCidr !== undefined && { serviceCidr: backup.serviceCidr }),
       },
     );
-    const { virtualAddress, clusterDomain } = network;
+    const { virtualAddress } = network;
     refuse(networkProblem({ ...network, ...place, virtualAddress, names: apiNames }, facts.occupied));
     const schedule = await planMachineBackup(paths, options, backup?.keys);
     if (hasSystemd() && !options.foreground) refuse(serviceDirectoryProblem(paths, schedule.config));
@@ -135,9 +153,10 @@ export async function init(options: InitOptions): Promise<void> {
       ...(cloud && { cloud }),
       ...(schedule.config && { backup: schedule.config }),
     };
+    const plan = { place, addons };
     let epoch: number | undefined;
     await undoOnFailure(paths, services, async () => {
-      mkdirSync(paths.masterData, { recursive: true, mode: 0o700 });
+      makeDirectorySync(paths.masterData);
       backup?.placeKeys(paths.configDir);
       await new PkiDirectory(paths.pkiDir).init(clusterId);
       await new PkiDirectory(paths.frontProxyDir).initAuthority(`trimast-front-proxy-ca-${clusterId}`);
@@ -146,40 +165,70 @@ export async function init(options: InitOptions): Promise<void> {
       schedule.writeFiles();
       writeAuditPolicy(paths, config);
       config = { ...config, user: await chooseUser(paths, config, progress) };
+      setup.record(plan);
       writeConfig(paths, config);
       epoch = await backup?.begin(paths, progress);
       await services.start('master');
       await waitForMaster(paths, place.address, services);
     });
-    // From now on a master without data has lost it, and must not begin the cluster again.
-    const { found: _, ...formed } = config;
-    writeConfig(paths, { ...formed, ...(epoch !== undefined && { epoch }), join: true });
-    progress.done('the master answers');
-    await enableAddons(accessTo(paths, place.address), addons, progress);
-    if (roles.worker) {
-      noteHostSettings(paths);
-      await issueNodeCertificate(paths, place.name, [place.address]);
-      const grpc = at(place.address, machinePorts.grpc);
-      const clusterDns = dnsService(network.serviceCidr).spec!.clusterIPs!;
-      const apiServers = [at(place.address, machinePorts.api)];
-      const node = {
-        ...place,
-        masters: [grpc],
-        apiServers,
-        clusterDomain,
-        clusterDns,
-        settings: inheritedSettings(config, settings),
-      };
-      await undoWorkerOnFailure(services, () => setUpWorker(paths, node, services, progress));
-      await waitForNode(paths, node, services, progress);
-      await setMasterLabel(paths, true, progress);
-    }
-    if (config.hardened) closeUnitFiles();
-    if (backup) progress.line(`\n${afterRestoreAdvice}`);
-    progress.line(`\n${backupAdvice(schedule.config)}`);
-    progress.line(await nextSteps(paths, place.address, virtualAddress, services));
+    await finish(run, plan, config, epoch);
+  };
+  await withLock(paths.lockFile, () => {
+    const { plan } = setup;
+    return setup.run(plan && paths.isMaster ? () => resume(run, plan) : begin);
   });
   await services.hold();
+}
+
+/** The keys and the configuration of an interrupted run are on disk. */
+async function resume(run: InitRun, plan: InitPlan): Promise<void> {
+  const { paths, services, progress, options } = run;
+  const read = () => readConfigObject(paths.masterConfig) as unknown as MasterConfig;
+  progress.line(`Continuing the interrupted setup of cluster ${read().clusterId}.`);
+  // The last step of a restore removes `found`. Whatever an earlier attempt left is moved aside.
+  if (options.fromBackup !== undefined && read().found) {
+    const backup = await readFromBackup(options.fromBackup, options.key, progress, options);
+    await services.end('master');
+    await backup.begin(paths, progress);
+  }
+  await services.start('master');
+  await waitForMaster(paths, plan.place.address, services);
+  await finish(run, plan, read());
+}
+
+/** The master serves. Every step can be repeated. */
+async function finish(run: InitRun, { place, addons }: InitPlan, config: MasterConfig, epoch?: number): Promise<void> {
+  const { paths, services, progress, options, settings } = run;
+  const { network } = config;
+  const { virtualAddress, clusterDomain } = network;
+  // From now on a master without data has lost it, and must not begin the cluster again.
+  const { found: _, ...formed } = config;
+  writeConfig(paths, { ...formed, ...(epoch !== undefined && { epoch }), join: true });
+  progress.done('the master answers');
+  await enableAddons(accessTo(paths, place.address), addons, progress);
+  if (options.worker) {
+    noteHostSettings(paths);
+    await issueNodeCertificate(paths, place.name, [place.address]);
+    const grpc = at(place.address, machinePorts.grpc);
+    const clusterDns = dnsService(network.serviceCidr).spec!.clusterIPs!;
+    const apiServers = [at(place.address, machinePorts.api)];
+    const node = {
+      ...place,
+      masters: [grpc],
+      apiServers,
+      clusterDomain,
+      clusterDns,
+      settings: inheritedSettings(config, settings),
+    };
+    const setUp = () => setUpWorker(paths, node, services, progress);
+    await (paths.isWorker ? setUp() : undoWorkerOnFailure(services, setUp));
+    await waitForNode(paths, node, services, progress);
+    await setMasterLabel(paths, true, progress);
+  }
+  if (config.hardened) closeUnitFiles();
+  if (options.fromBackup !== undefined) progress.line(`\n${afterRestoreAdvice}`);
+  progress.line(`\n${backupAdvice(config.backup)}`);
+  progress.line(await nextSteps(paths, place.address, virtualAddress, services));
 }
 
 function writeConfig(paths: MachinePaths, config: MasterConfig): void {

@@ -1,8 +1,10 @@
 /** `trimast join ADDRESS --token T`: this machine becomes a worker or a master of a cluster that is there; the token says which. */
 
-import { mkdirSync } from 'node:fs';
+import { readConfigObject } from '../../lib/config/read-config.ts';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
+import type { MasterConfig } from '../../server/config.ts';
 import { parseJoinToken } from '../../server/join/join-token.ts';
 import { keyPurpose, type WorkerAnswer } from '../../server/join/types.ts';
 import { readAgentConfig } from '../config-file.ts';
@@ -13,7 +15,7 @@ import { checkReachable } from '../install/greeting.ts';
 import { closeUnitFiles, inheritedSettings } from '../install/hardened.ts';
 import { noteHostSettings } from '../install/host-settings.ts';
 import { identityFrom } from '../install/identity.ts';
-import { joinAsMaster } from '../install/join-as-master.ts';
+import { finishJoinAsMaster, joinAsMaster } from '../install/join-as-master.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { setMasterLabel } from '../install/master-label.ts';
 import { preflight, preflightEncryption } from '../install/preflight.ts';
@@ -23,6 +25,7 @@ import { nodeCertificateName } from '../install/render-machine.ts';
 import { machineServices } from '../install/services.ts';
 import { type JoinedWorker, setUpWorker, waitForNode } from '../install/set-up-worker.ts';
 import { undoOnFailure, undoWorkerOnFailure } from '../install/undo.ts';
+import { UnfinishedSetup } from '../install/unfinished-setup.ts';
 import { withLock } from '../local-cluster/lock.ts';
 import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../node-options.ts';
 import { Progress } from '../progress.ts';
@@ -35,6 +38,10 @@ export interface JoinOptions extends NodeOptions {
   readonly foreground?: boolean | undefined;
 }
 
+type JoinPlan =
+  | { readonly role: 'master'; readonly place: Place; readonly worker: boolean }
+  | { readonly role: 'worker'; readonly node: JoinedWorker; readonly hardened: boolean };
+
 export async function join(master: string, options: JoinOptions): Promise<void> {
   const progress = new Progress();
   const paths = new MachinePaths();
@@ -43,8 +50,9 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
   const services = machineServices(paths, options);
   const settings = nodeSettings(options);
   refuse(services.problem);
-  await withLock(paths.lockFile, async () => {
-    const asMaster = parseJoinToken(options.token.trim())?.role === 'master';
+  const asMaster = parseJoinToken(options.token.trim())?.role === 'master';
+  const setup = new UnfinishedSetup<JoinPlan>(paths, `join ${master} as ${asMaster ? 'master' : 'worker'}`, options);
+  const begin = async () => {
     // A worker that becomes a master stays the node that it is, with or without --worker.
     const agent = asMaster && paths.isWorker ? readAgentConfig(paths.agentConfig) : undefined;
     const roles: Roles = { master: asMaster, worker: !agent && (!asMaster || options.worker === true) };
@@ -66,15 +74,18 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
     if (ranges && roles.worker) refuse(overlapProblem(ranges, facts.occupied));
     if (roles.worker && encryption === 'wireguard') await preflightEncryption(place, settings, progress);
     progress.done('the cluster reaches this machine');
-    if (asMaster)
-      await joinAsMaster({ paths, services, contact, place, listen, progress, worker: roles.worker, settings });
-    else {
+    if (asMaster) {
+      const { worker } = roles;
+      const beforeConfig = () => setup.record({ role: 'master', place, worker });
+      await joinAsMaster({ paths, services, contact, place, listen, progress, worker, settings, beforeConfig });
+    } else {
       let node: JoinedWorker | undefined;
       const becomeWorker = async () => {
         const answer = await enrol(paths, contact, place);
         node = { ...place, ...answer, settings: inheritedSettings(answer, settings) };
         progress.done('certificate');
         noteHostSettings(paths);
+        setup.record({ role: 'worker', node, hardened: answer.hardened === true });
         await setUpWorker(paths, node, services, progress);
         if (answer.hardened) closeUnitFiles();
       };
@@ -82,9 +93,25 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
       else await undoOnFailure(paths, services, becomeWorker);
       await waitForNode(paths, node!, services, progress);
     }
-    await setMasterLabel(paths, true, progress);
-    progress.line(services.hint ?? 'Done.');
-  });
+  };
+  const resume = async (plan: JoinPlan) => {
+    progress.line(`Continuing the interrupted setup as a ${plan.role}.`);
+    if (plan.role === 'master') {
+      const config = readConfigObject(paths.masterConfig) as unknown as MasterConfig;
+      return finishJoinAsMaster({ ...plan, paths, services, progress, settings }, config);
+    }
+    await setUpWorker(paths, plan.node, services, progress);
+    if (plan.hardened) closeUnitFiles();
+    await waitForNode(paths, plan.node, services, progress);
+  };
+  await withLock(paths.lockFile, () =>
+    setup.run(async () => {
+      const { plan } = setup;
+      await (plan && (asMaster ? paths.isMaster : paths.isWorker) ? resume(plan) : begin());
+      await setMasterLabel(paths, true, progress);
+      progress.line(services.hint ?? 'Done.');
+    }),
+  );
   await services.hold();
 }
 
@@ -98,7 +125,7 @@ async function enrol(paths: MachinePaths, contact: Contact, place: Place): Promi
   const administrator = paths.isMaster ? identityFrom(paths, 'admin') : undefined;
   const answer = await contact.ask<WorkerAnswer>('/trimast/join/worker', request, administrator);
   const { caFile, certFile, keyFile } = new PkiDirectory(paths.pkiDir).files(nodeCertificateName(place.name));
-  mkdirSync(paths.pkiDir, { recursive: true, mode: 0o700 });
+  makeDirectorySync(paths.pkiDir);
   writeAtomically(keyFile, key.keyPem, 0o600);
   writeAtomically(certFile, answer.certificate, 0o644);
   if (!paths.isMaster) writeAtomically(caFile, answer.authorities, 0o644);

@@ -1,8 +1,9 @@
 /** `trimast leave`: this machine goes, and the cluster stays whole: pods move first, and a master is let go only if the others can do without it. */
-import { readFileSync, renameSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { settleOutcome } from '../../lib/async/settle-outcome.ts';
+import { renameDurablySync } from '../../lib/fs/durable-file.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
 import { MasterList } from '../../node-agent/session/master-list.ts';
@@ -68,7 +69,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
     for (const file of [paths.masterConfig, paths.agentConfig].filter((_, index) =>
       index === 0 ? paths.isMaster : paths.isWorker,
     ))
-      renameSync(file, `${file}.left`);
+      renameDurablySync(file, `${file}.left`);
     progress.done('its programs have ended');
   });
   progress.line('This machine has left. After "trimast reset", which keeps volumes, it can join again.');

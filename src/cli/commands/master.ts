@@ -1,6 +1,7 @@
 /** `trimast master --config F`: one control-plane replica, until SIGTERM. */
 
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
+import { refuseEmptyFiles } from '../../lib/fs/empty-file.ts';
 import { useSmallPools } from '../../lib/runtime-tuning/buffer-pool.ts';
 import { checkMasterConfig } from '../../server/check-config.ts';
 import { disableProblem } from '../../server/disable.ts';
@@ -27,7 +28,9 @@ export async function master(options: { config: string; disable?: readonly strin
     await import('../../pki/service-account-key.ts');
     (await import('../../api/codec/protobuf/messages.ts')).findMessage('');
   });
+  refuseEmptyFiles([options.config]);
   const config = loadMasterConfig(options.config, warnOfUnknownField);
+  refuseEmptyFiles([config.serviceAccountKeyFile, config.tls.caFile]);
   const problem = disableProblem(options.disable ?? []);
   if (problem !== undefined) throw new CliError(`--disable ${problem}`, { exitCode: 2 });
   await prepareDashboard();

@@ -3,8 +3,9 @@
  * state of all masters, in a new epoch and with revisions far ahead. Nothing is deleted; old data is moved aside.
  */
 
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { renameDurablySync } from '../../lib/fs/durable-file.ts';
 import { raftClusterId } from '../../server/cluster/cluster-identity.ts';
 import { laterRevision } from '../../server/offline/later-than-all.ts';
 import { seedFolders, stateOfFolder } from '../../server/offline/state-folder.ts';
@@ -133,7 +134,7 @@ async function replaceFolders(
   for (const { name } of masters) {
     const folder = paths.memberData(name);
     if (existsSync(folder)) progress.done(`moved the old data to ${setAside(folder, `epoch-${epoch - 1}`)}`);
-    renameSync(fresh(name), folder);
+    renameDurablySync(fresh(name), folder);
   }
   saveCluster(paths, { ...cluster, epoch, formed: true });
   progress.done(`${masters.length} masters begin at revision ${revision}, epoch ${epoch}`);

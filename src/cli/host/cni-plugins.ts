@@ -1,6 +1,7 @@
 /** The stock CNI plugins of this host. */
-import { copyFileSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync, renameDurablySync, syncPathSync } from '../../lib/fs/durable-file.ts';
 
 /** Debian's, Fedora's and RHEL's, and that of the upstream archive. */
 const directories = ['/usr/lib/cni', '/opt/cni/bin', '/usr/libexec/cni'];
@@ -14,12 +15,13 @@ export function stockCniDirectory(root = '/'): string {
  * These are copies, because a link would dangle in the pod that installs its plugin there. Existing files stay.
  */
 export function copyMissingPlugins(from: string, to: string): void {
-  mkdirSync(to, { recursive: true });
+  makeDirectorySync(to, 0o777);
   for (const name of readdirSync(from)) {
     const [source, target] = [join(from, name), join(to, name)];
     if (lstatSync(target, { throwIfNoEntry: false }) || !statSync(source, { throwIfNoEntry: false })?.isFile())
       continue;
     copyFileSync(source, `${target}.tmp`);
-    renameSync(`${target}.tmp`, target);
+    syncPathSync(`${target}.tmp`);
+    renameDurablySync(`${target}.tmp`, target);
   }
 }

@@ -11,17 +11,16 @@ import {
   chmodSync,
   constants,
   existsSync,
-  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { makeDirectorySync, renameDurablySync, syncPathSync } from '../../lib/fs/durable-file.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import { findProcesses } from './processes.ts';
 import { isPackage, repositoryRoot } from './program-paths.ts';
@@ -53,7 +52,7 @@ export async function memberProgram(cache = cacheDir): Promise<string> {
   const hash = createHash('sha256');
   for (const [name, code] of files) hash.update(`${name}\0${code}\0`);
   const folder = join(cache, prefix + hash.digest('hex').slice(0, 16));
-  mkdirSync(cache, { recursive: true });
+  makeDirectorySync(cache, 0o777);
   writeFolder(folder, files);
   const script = join(folder, 'member-main.mjs');
   writeAtomically(indexFile, JSON.stringify({ script, sources } satisfies Known), 0o644);
@@ -146,7 +145,8 @@ function writeFolder(folder: string, files: ReadonlyMap<string, string>): void {
     // A master reads it as its own user.
     for (const name of files.keys()) chmodSync(join(building, name), 0o644);
     chmodSync(building, 0o755);
-    renameSync(building, folder);
+    for (const name of [...files.keys(), '.']) syncPathSync(join(building, name));
+    renameDurablySync(building, folder);
   } catch (error) {
     rmSync(building, { recursive: true, force: true });
     // Another command was quicker.

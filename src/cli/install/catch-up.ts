@@ -2,8 +2,9 @@
  * A node that an earlier version has set up with `init` or `join` has a containerd that knows nothing of other nodes' images. Its agent makes up for that
  * when it first begins as a version that shares them; pods go on while containerd begins anew.
  */
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
@@ -30,11 +31,11 @@ export async function catchUp(
     const before = readFileSync(paths.containerdConfig, 'utf8');
     const after = withRegistries(before, paths.registriesDir, folder);
     if (after === undefined) throw new Error(`${paths.containerdConfig} has settings of its own for registries`);
-    mkdirSync(paths.registriesDir, { recursive: true, mode: 0o700 });
+    makeDirectorySync(paths.registriesDir);
     if (after !== before) {
       writeAtomically(paths.containerdConfig, after, 0o600);
       // Without a file in it containerd asks registries themselves until the agent runs.
-      if (!existsSync(folder)) mkdirSync(folder, { recursive: true, mode: 0o700 });
+      if (!existsSync(folder)) makeDirectorySync(folder);
       await restart(paths);
     }
     const config = JSON.parse(readFileSync(configFile, 'utf8')) as AgentConfig;

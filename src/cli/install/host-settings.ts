@@ -1,6 +1,7 @@
 /** Kernel settings that the agent changes for the whole host, noted at setup so that `reset` can put them back. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
@@ -14,7 +15,7 @@ const noteFile = (paths: MachinePaths): string => join(paths.configDir, 'host-se
 export function noteHostSettings(paths: MachinePaths): void {
   if (existsSync(noteFile(paths))) return;
   const isOff = (file: string) => existsSync(file) && readFileSync(file, 'utf8').trim() === '0';
-  mkdirSync(paths.configDir, { recursive: true, mode: 0o700 });
+  makeDirectorySync(paths.configDir);
   writeKept(
     noteFile(paths),
     settings.filter((setting) => isOff(join(paths.root, setting))),

@@ -1,8 +1,8 @@
 /** One master more: it gets what all masters have, is taken in as a learner, and votes when it has caught up. */
 
-import { mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import type { AgentSettings } from '../../node-agent/config.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import type { MasterConfig } from '../../server/config.ts';
@@ -39,10 +39,12 @@ export interface NewMaster {
   readonly worker: boolean;
   /** Of the worker. */
   readonly settings?: AgentSettings | undefined;
+  /** Called just before the configuration is written that makes this host a master. */
+  readonly beforeConfig?: () => void;
 }
 
 export async function joinAsMaster(request: NewMaster): Promise<void> {
-  const { paths, services, contact, place, listen, progress, worker, settings } = request;
+  const { paths, services, contact, place, listen, progress } = request;
   const { name, address } = place;
   let config: MasterConfig | undefined;
   const configure = async () => {
@@ -56,31 +58,43 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
     const { clusterId, network, apiNames = [] } = config;
     await issueMasterCertificates(paths, { clusterId, name, address, network, apiNames });
     config = { ...config, user: await chooseUser(paths, config, progress) };
+    request.beforeConfig?.();
     writeAtomically(paths.masterConfig, `${JSON.stringify(config, undefined, 2)}\n`, 0o600);
     progress.done('certificates and configuration');
   };
   await (paths.isWorker ? undoMasterOnFailure(paths, configure) : undoOnFailure(paths, services, configure));
+  await finishJoinAsMaster(request, config!);
+}
+
+/** The keys and the configuration are on disk. Every step can be repeated. */
+export async function finishJoinAsMaster(
+  request: Omit<NewMaster, 'contact' | 'listen'>,
+  config: MasterConfig,
+): Promise<void> {
+  const { paths, services, place, progress, worker, settings } = request;
+  const { name, address } = place;
   await services.start('master');
-  if (config!.hardened) closeUnitFiles();
-  const voters = await waitForVote(config!, services);
+  if (config.hardened) closeUnitFiles();
+  const voters = await waitForVote(config, services);
   progress.done(`${name} has caught up and votes`);
   if (voters % 2 === 0)
     progress.line(`  ${voters} masters survive no more losses than ${voters - 1}: let one more join.`);
-  progress.line(backupAdvice(config!.backup));
+  progress.line(backupAdvice(config.backup));
   if (!worker) return;
   noteHostSettings(paths);
   await issueNodeCertificate(paths, name, [address]);
-  const { network, members } = config!;
+  const { network, members } = config;
   const node = {
     ...place,
     masters: members.map(({ grpcAddress }) => grpcAddress),
     apiServers: members.map(({ apiAddress }) => apiAddress),
     clusterDomain: network.clusterDomain,
     clusterDns: dnsService(network.serviceCidr).spec!.clusterIPs!,
-    settings: inheritedSettings(config!, settings),
+    settings: inheritedSettings(config, settings),
   };
-  await undoWorkerOnFailure(services, () => setUpWorker(paths, node, services, progress));
-  if (config!.hardened) closeUnitFiles();
+  const setUp = () => setUpWorker(paths, node, services, progress);
+  await (paths.isWorker ? setUp() : undoWorkerOnFailure(services, setUp));
+  if (config.hardened) closeUnitFiles();
   await waitForNode(paths, node, services, progress);
 }
 
@@ -90,12 +104,12 @@ function configOf(paths: MachinePaths, { config, member }: MasterAnswer, listen:
 }
 
 function writeFiles(paths: MachinePaths, { files }: MasterAnswer): void {
-  mkdirSync(paths.masterData, { recursive: true, mode: 0o700 });
+  makeDirectorySync(paths.masterData);
   for (const { path, content } of files) {
     const file = resolve(paths.configDir, path);
     if (!file.startsWith(`${paths.configDir}/`))
       throw new CliError(`the master sent a file for ${file}: it was not written`);
-    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    makeDirectorySync(dirname(file));
     writeAtomically(file, Buffer.from(content, 'base64').toString('utf8'), file.endsWith('.crt') ? 0o644 : 0o600);
   }
 }

@@ -1,6 +1,7 @@
 /** `/var/lib/kubelet` as a link to the agent's directory, for node software that uses the path on the host itself. */
 import { lstatSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { syncDirectorySync } from '../../lib/fs/durable-file.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
@@ -9,7 +10,9 @@ const linkOf = (paths: MachinePaths): string => join(paths.root, 'var/lib/kubele
 /** Whatever is at that path already stays. */
 export function linkKubeletDirectory(paths: MachinePaths): void {
   const link = linkOf(paths);
-  if (!lstatSync(link, { throwIfNoEntry: false })) symlinkSync(dataPaths(paths.agentData).kubelet, link);
+  if (lstatSync(link, { throwIfNoEntry: false })) return;
+  symlinkSync(dataPaths(paths.agentData).kubelet, link);
+  syncDirectorySync(dirname(link));
 }
 
 export function unlinkKubeletDirectory(paths: MachinePaths): void {

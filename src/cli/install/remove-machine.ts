@@ -3,7 +3,8 @@
  * Backups stay. Users' data stays unless `deleteData` is set.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { syncDirectorySync } from '../../lib/fs/durable-file.ts';
 import { removeFirewallRules } from '../../network/firewall/detect.ts';
 import { routeProtocol, tunnelName } from '../../network/pods/plan.ts';
 import { removeDevices } from '../../network/wireguard/device.ts';
@@ -78,6 +79,8 @@ export async function removeMachine(
   const kept = removeState(paths, { deleteData, spared });
   for (const folder of [paths.runDir, paths.configDir, paths.logsDir])
     kept.push(...removeTree(folder, undefined, spared));
+  for (const directory of [paths.stateDir, paths.configDir].flatMap((path) => [path, dirname(path)]))
+    if (existsSync(directory)) syncDirectorySync(directory);
   note(`files removed${existsSync(paths.backupsDir) ? `, but for the backups in ${paths.backupsDir}` : ''}`);
   return kept;
 }

@@ -1,6 +1,7 @@
 /** Takes the master role off a machine. Its node, pods, volumes and images are not touched. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync, removeDurablySync } from '../../lib/fs/durable-file.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { sharedConfiguration } from '../../server/join/shared-configuration.ts';
@@ -29,12 +30,12 @@ export function masterFiles(paths: MachinePaths, config: MasterConfig): string[]
 }
 
 export function removeFiles(files: readonly string[]): void {
-  for (const file of files) rmSync(file, { recursive: true, force: true });
+  for (const file of files) removeDurablySync(file);
 }
 
 /** For a master that may be the last: backups and set-aside data are useless without its keys. Returns the file. */
 export function keepKeys(paths: MachinePaths, config: MasterConfig): string {
-  mkdirSync(paths.backupsDir, { recursive: true, mode: 0o700 });
+  makeDirectorySync(paths.backupsDir);
   const file = join(paths.backupsDir, clusterKeysName(config.clusterId));
   const { text } = exportKeys(config);
   // Older backups may need the keys that are there.

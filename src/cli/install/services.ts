@@ -1,7 +1,8 @@
 /** A machine's programs as services: systemd's where it runs, else those of `trimast run`, which is started in the background. */
 
 import { spawn } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
+import { makeDirectorySync, removeDurablySync } from '../../lib/fs/durable-file.ts';
 import { masterAccountName } from '../../lib/fs/master-account.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import { CliError } from '../cli-error.ts';
@@ -17,7 +18,7 @@ import type { MachinePaths } from './machine-paths.ts';
 import { launcherProblem } from './preflight-rules.ts';
 import { configOf, logOf, pauseFileOf, supervise } from './supervisor.ts';
 import { renderUnit, type ServiceName, serviceNames, unitName } from './systemd-units.ts';
-import { unitFile, writeUnit } from './unit-files.ts';
+import { syncUnitLinks, unitFile, writeUnit } from './unit-files.ts';
 
 const shownLines = 12;
 
@@ -60,6 +61,7 @@ function systemdServices(paths: MachinePaths): Services {
       writeUnit(service, renderUnit(service, paths, { trimast: launcher, containerd }, unprivileged));
       await run('systemctl', ['daemon-reload']);
       await run('systemctl', ['enable', '--quiet', unitName(service)]);
+      syncUnitLinks();
       await run('systemctl', ['restart', unitName(service)]);
     },
     async stop() {
@@ -68,6 +70,7 @@ function systemdServices(paths: MachinePaths): Services {
         await tryRun('systemctl', ['disable', '--now', '--quiet', unitName(service)]);
         rmSync(unitFile(service), { force: true });
       }
+      syncUnitLinks();
       await run('systemctl', ['daemon-reload']);
     },
     async end(service) {
@@ -75,7 +78,8 @@ function systemdServices(paths: MachinePaths): Services {
     },
     async remove(service) {
       if (existsSync(unitFile(service))) await run('systemctl', ['disable', '--now', '--quiet', unitName(service)]);
-      for (const path of [unitFile(service), configOf(paths, service)]) rmSync(path, { force: true });
+      syncUnitLinks();
+      for (const path of [unitFile(service), configOf(paths, service)]) removeDurablySync(path);
     },
     hold: async () => undefined,
     async isRunning(service) {
@@ -103,7 +107,7 @@ function plainServices(paths: MachinePaths, foreground: boolean): Services {
         own = { ending, ended: supervise(paths, ending.signal, (line) => process.stdout.write(`${line}\n`)) };
         return;
       }
-      mkdirSync(paths.logsDir, { recursive: true, mode: 0o700 });
+      makeDirectorySync(paths.logsDir);
       const log = openSync(logOf(paths, supervisorName), 'a', 0o600);
       try {
         const args = [...process.execArgv, mainScript, 'run'];
@@ -126,7 +130,7 @@ function plainServices(paths: MachinePaths, foreground: boolean): Services {
     },
     async remove(service) {
       // Its supervisor sees that, and ends it, too.
-      rmSync(configOf(paths, service), { force: true });
+      removeDurablySync(configOf(paths, service));
       await endProgram(paths, service);
     },
     hold: async () => own?.ended,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { HttpClient } from '../../client/http-client.ts';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { standardCni } from '../../node-agent/network/cni-paths.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import { copyMissingPlugins } from '../host/cni-plugins.ts';
@@ -37,9 +38,8 @@ export async function setUpWorker(
   services: Services,
   progress: Progress,
 ): Promise<void> {
-  for (const folder of [paths.cniConfDir, paths.registriesDir, paths.manifestsDir])
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-  for (const folder of [paths.agentData, paths.containerdData]) mkdirSync(folder, { recursive: true, mode: 0o700 });
+  for (const folder of [paths.cniConfDir, paths.registriesDir, paths.manifestsDir]) makeDirectorySync(folder);
+  for (const folder of [paths.agentData, paths.containerdData]) makeDirectorySync(folder);
   // Pods with users of their own pass through it to their files.
   mkdirSync(paths.containerdState, { recursive: true, mode: 0o711 });
   writeAtomically(paths.containerdConfig, prepareCni(paths, worker), 0o600);
@@ -64,7 +64,7 @@ export async function setUpWorker(
 function prepareCni(paths: MachinePaths, { settings }: JoinedWorker): string {
   if (settings?.podNetwork !== false)
     return renderMachineContainerd(paths, cniBinDir(), paths.cniConfDir, settings?.seLinux);
-  mkdirSync(standardCni.confDir, { recursive: true });
+  makeDirectorySync(standardCni.confDir, 0o777);
   copyMissingPlugins(cniBinDir(), standardCni.binDir);
   return renderMachineContainerd(paths, standardCni.binDir, standardCni.confDir, settings.seLinux);
 }

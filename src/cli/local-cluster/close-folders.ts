@@ -2,8 +2,9 @@
  * A cluster's folder is its owner's alone: it holds keys and the members' data. Checked whenever a member starts, so that folders of earlier versions are
  * closed, too. What members write while they run they close themselves.
  */
-import { chmodSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { closeFolder, closeTree } from '../../lib/fs/private-directory.ts';
 import type { ClusterPaths } from './paths.ts';
 
@@ -32,6 +33,6 @@ export function closeClusterFolders(paths: ClusterPaths): string[] {
 
 /** Mounts and tasks of containerd: users of a pod's own have to pass through to their files, but need not see what else there is. */
 export function openForPassage(folder: string): void {
-  mkdirSync(folder, { recursive: true });
+  makeDirectorySync(folder, 0o777);
   chmodSync(folder, 0o711);
 }

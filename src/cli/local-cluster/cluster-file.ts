@@ -1,5 +1,6 @@
 /** `cluster.json`: the topology, written once when the cluster is made and never changed. */
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
 import { readEpoch } from '../../server/cluster/epoch-file.ts';
 import { CliError } from '../cli-error.ts';
@@ -45,7 +46,7 @@ function latestEpoch(cluster: Cluster, paths: ClusterPaths): number {
 }
 
 export function saveCluster(paths: ClusterPaths, cluster: Cluster): void {
-  mkdirSync(paths.dir, { recursive: true, mode: 0o700 });
+  makeDirectorySync(paths.dir);
   writeAtomically(paths.clusterFile, `${JSON.stringify(cluster, undefined, 2)}\n`, 0o600);
 }
 

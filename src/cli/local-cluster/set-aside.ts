@@ -1,5 +1,6 @@
 /** Old data is never deleted by a repair: it is moved beside the folder, under a name that says when and why. */
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync } from 'node:fs';
+import { renameDurablySync } from '../../lib/fs/durable-file.ts';
 
 /** Returns the new path; undefined when there was nothing. */
 export function setAside(folder: string, why: string): string | undefined {
@@ -8,7 +9,7 @@ export function setAside(folder: string, why: string): string | undefined {
   for (let count = 1; ; count++) {
     const aside = `${folder}.${why}-${time}${count === 1 ? '' : `-${count}`}`;
     if (existsSync(aside)) continue;
-    renameSync(folder, aside);
+    renameDurablySync(folder, aside);
     return aside;
   }
 }

@@ -19,6 +19,7 @@ import {
 } from 'node:fs';
 import { chmod, chown, lchown, mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, join, parse } from 'node:path';
+import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { type Account, findMasterAccount } from '../../lib/fs/master-account.ts';
 import { canonical } from '../host/program-paths.ts';
 import { run } from '../host/run.ts';
@@ -33,7 +34,7 @@ export async function grantOwnFiles(paths: MachinePaths, needs: MasterNeeds, acc
   const { dataDir } = needs;
   if ([paths.agentData, paths.configDir].some((other) => isWithin(canonical(other), canonical(dataDir))))
     throw new Error(`dataDir ${dataDir} holds more than the master's data`);
-  mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+  makeDirectorySync(dataDir);
   for (const directory of [dataDir, paths.pkiDir]) await chownTree(directory, account);
   if (existsSync(paths.kubeconfig)) lchownSync(paths.kubeconfig, account.uid, account.gid);
   if (existsSync(paths.stateDir)) openToGroup(paths.stateDir, account, 0o010);
@@ -65,7 +66,7 @@ export async function grantOutputDirectories(paths: MachinePaths, needs: MasterN
   if (auditLog !== undefined && !isOwn(auditLog)) {
     const directory = dirname(auditLog);
     if (isWithin(directory, paths.logsDir)) {
-      mkdirSync(paths.logsDir, { recursive: true, mode: 0o700 });
+      makeDirectorySync(paths.logsDir);
       openToGroup(paths.logsDir, account, 0o010);
     }
     const isLog = (name: string) => name.startsWith(parse(auditLog).name);

@@ -2,8 +2,8 @@
  * The one way to write a file that must survive a power cut. When a function returns, the content and the directory
  * entry are on disk. A reader, and the host after a cut, sees the whole old content or the whole new content.
  */
-import { randomUUID } from 'node:crypto';
-import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { keepMasterAccess } from './master-account.ts';
@@ -41,25 +41,25 @@ export function replaceFileSync(path: string, content: string | Uint8Array, mode
 /** The content of `from` must be synced already. */
 export async function renameDurably(from: string, to: string): Promise<void> {
   await rename(from, to);
-  for (const directory of parentsOf(from, to)) await syncPath(directory);
+  for (const directory of parentsOf(from, to)) await syncDirectory(directory);
 }
 
 /** The content of `from` must be synced already. */
 export function renameDurablySync(from: string, to: string): void {
   renameSync(from, to);
-  for (const directory of parentsOf(from, to)) syncPathSync(directory);
+  for (const directory of parentsOf(from, to)) syncDirectorySync(directory);
 }
 
 /** Also creates missing parents. */
 export async function makeDirectory(path: string, mode = 0o700): Promise<void> {
   const first = await mkdir(resolve(path), { recursive: true, mode });
-  for (const directory of changedDirectories(path, first)) await syncPath(directory);
+  for (const directory of changedDirectories(path, first)) await syncDirectory(directory);
 }
 
 /** Also creates missing parents. */
 export function makeDirectorySync(path: string, mode = 0o700): void {
   const first = mkdirSync(resolve(path), { recursive: true, mode });
-  for (const directory of changedDirectories(path, first)) syncPathSync(directory);
+  for (const directory of changedDirectories(path, first)) syncDirectorySync(directory);
 }
 
 /** Syncs a file's content, or a directory's entries. */
@@ -78,9 +78,34 @@ export function syncPathSync(path: string): void {
   }
 }
 
+/** Removes a file or a tree. A missing one is no error. */
+export function removeDurablySync(path: string): void {
+  rmSync(path, { recursive: true, force: true });
+  if (existsSync(dirname(path))) syncDirectorySync(dirname(path));
+}
+
+/** Like `syncPath`, but accepts a directory that cannot be synced at all. */
+export async function syncDirectory(path: string): Promise<void> {
+  await syncPath(path).catch(unlessUnsupported);
+}
+
+/** Like `syncPathSync`, but accepts a directory that cannot be synced at all. */
+export function syncDirectorySync(path: string): void {
+  try {
+    syncPathSync(path);
+  } catch (error) {
+    unlessUnsupported(error);
+  }
+}
+
+/** Some shared file systems cannot sync a directory, and a user cannot open one that is writable but not readable. */
+function unlessUnsupported(error: unknown): void {
+  if (!['EINVAL', 'ENOTSUP', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+}
+
 /** The name is unique, because threads and processes may write one file at once. It is never an existing link. */
 function temporaryPath(path: string): string {
-  return `${path}.${randomUUID()}.tmp`;
+  return `${path}.${randomBytes(6).toString('hex')}.tmp`;
 }
 
 function parentsOf(from: string, to: string): Set<string> {

@@ -2,14 +2,15 @@
  * Folders and files that hold secrets are their owner's alone: 0700 and 0600. What an earlier version or a hand left open is put right at every
  * start. Links are not followed and other file systems not entered, so that nothing but our own files is touched.
  */
-import { chmodSync, type Dirent, lstatSync, mkdirSync, readdirSync, type Stats } from 'node:fs';
+import { chmodSync, type Dirent, lstatSync, readdirSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync } from './durable-file.ts';
 
 const forOthers = 0o077;
 
 /** Makes the folder, or closes it where it is there. @throws Error when it cannot be made or belongs to somebody else */
 export function closeFolder(path: string): void {
-  mkdirSync(path, { recursive: true, mode: 0o700 });
+  makeDirectorySync(path);
   close(path, lstatSync(path));
 }
 

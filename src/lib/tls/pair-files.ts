@@ -4,19 +4,9 @@
  * Processes that share the files take turns.
  */
 
-import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
-import { keepMasterAccess } from '../fs/master-account.ts';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { replaceFileSync } from '../fs/durable-file.ts';
 
 export interface PairFiles {
   readonly certFile: string;
@@ -35,17 +25,7 @@ const keyBlock = /-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?-----END [A-Z ]*PRIV
 
 /** On disk when the call returns; a reader sees the old content or the new one. */
 export function writeDurably(path: string, content: string, mode: number): void {
-  // Threads of one process may write the same file.
-  const temporary = `${path}.${randomUUID()}.tmp`;
-  const file = openSync(temporary, 'w', mode);
-  try {
-    writeSync(file, content);
-    keepMasterAccess(file, path);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
-  renameSync(temporary, path);
+  replaceFileSync(path, content, mode);
 }
 
 /** False: another process is writing them just now, or `unless` says that nothing is to be done any more. */

@@ -10,7 +10,8 @@
  * Agents that know no notes read such a line as a forgotten file, which changes nothing.
  * The last line about a file counts. One that was cut off by a kill is ignored: its batch is sent again.
  */
-import { appendFileSync, closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { replaceFileSync } from '../../lib/fs/durable-file.ts';
 import type { LogSource } from '../record.ts';
 
 const version = 1;
@@ -153,8 +154,7 @@ export class Positions {
       [...byName].map(([name, value]) => noteRowOf(pipeline, { name, value })),
     );
     const text = `${JSON.stringify({ version })}\n${rows.join('')}${notes.join('')}`;
-    writeFileSync(`${this.#path}.tmp`, text, { mode: 0o600, flush: true });
-    renameSync(`${this.#path}.tmp`, this.#path);
+    replaceFileSync(this.#path, text);
     this.#bytes = 0;
     return openSync(this.#path, 'a');
   }

@@ -3,8 +3,9 @@
  *
  * A file that cannot be read is never overwritten, because it may list devices that running pods use.
  */
-import { mkdir, open, readFile, rename } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { makeDirectory, replaceFile } from '../../lib/fs/durable-file.ts';
 
 const FORMAT = 1;
 
@@ -53,21 +54,7 @@ export class Checkpoint<T extends object> {
   }
 
   async #write(text: string): Promise<void> {
-    const folder = dirname(this.#file);
-    const temporary = `${this.#file}.tmp`;
-    if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await sync(dirname(folder), 'r');
-    await sync(temporary, 'w', text);
-    await rename(temporary, this.#file);
-    await sync(folder, 'r');
-  }
-}
-
-async function sync(path: string, flags: 'r' | 'w', text?: string): Promise<void> {
-  const handle = await open(path, flags, 0o600);
-  try {
-    if (text !== undefined) await handle.writeFile(text);
-    await handle.sync();
-  } finally {
-    await handle.close();
+    await makeDirectory(dirname(this.#file));
+    await replaceFile(this.#file, text);
   }
 }

@@ -4,10 +4,11 @@
  * worth the time that its compression takes, and goes. What pipelines have not sent yet is neither compressed nor removed ({@link KeptLogs}).
  */
 import { createReadStream, createWriteStream } from 'node:fs';
-import { link, readdir, rename, rm, stat } from 'node:fs/promises';
+import { link, readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { renameDurably, syncPath } from '../../lib/fs/durable-file.ts';
 
 export interface RotationLimits {
   readonly maxBytes: number;
@@ -44,7 +45,7 @@ export async function rotateLog(
   if (stats.size < limits.maxBytes) return 0;
   const rotated = `${path}.${timeSuffix(nowMs)}`;
   await cleanUp(path, limits, kept);
-  await rename(path, rotated);
+  await renameDurably(path, rotated);
   try {
     await reopen();
   } catch (error) {
@@ -78,7 +79,8 @@ async function cleanUp(path: string, { maxFiles, maxBytes }: RotationLimits, kep
     if (kept && !(await kept.isSent(file))) continue;
     if ((await stat(file)).size <= maxBytes * maxFiles) {
       await pipeline(createReadStream(file), createGzip(), createWriteStream(`${file}.gz.tmp`));
-      await rename(`${file}.gz.tmp`, `${file}.gz`);
+      await syncPath(`${file}.gz.tmp`);
+      await renameDurably(`${file}.gz.tmp`, `${file}.gz`);
     }
     await rm(file, { force: true });
   }

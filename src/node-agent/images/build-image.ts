@@ -4,9 +4,10 @@
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { makeDirectory, replaceFile } from '../../lib/fs/durable-file.ts';
 import { type TarEntry, writeTar } from './tar-writer.ts';
 
 /** The image of every pod's sandbox; containerd's `sandbox_image`. */
@@ -88,7 +89,7 @@ export async function buildBaseImages(
   const busybox = await readProgram(busyboxPath, 'busybox-static');
   const { stdout } = await promisify(execFile)(busyboxPath, ['--list'], { timeout: 10_000 });
   const applets = stdout.split('\n').filter((name) => name !== '' && name !== 'busybox');
-  await mkdir(outDir, { recursive: true });
+  await makeDirectory(outDir, 0o777);
   const pause = await writeArchive(join(outDir, 'pause.tar'), {
     reference: PAUSE_IMAGE,
     files: [{ kind: 'file', name: 'pause', data: catatonit, mode: 0o755 }],
@@ -126,9 +127,7 @@ async function readProgram(path: string, debianPackage: string): Promise<Buffer>
 }
 
 async function writeArchive(path: string, image: ImageConfig): Promise<string> {
-  const temporary = `${path}.${process.pid}.tmp`;
-  await writeFile(temporary, buildImage(image));
-  await rename(temporary, path);
+  await replaceFile(path, buildImage(image), 0o644);
   return path;
 }
 

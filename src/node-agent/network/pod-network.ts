@@ -6,9 +6,10 @@
  */
 
 import { type FSWatcher, watch } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
+import { replaceFile } from '../../lib/fs/durable-file.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Nftables } from '../../network/nftables/index.ts';
 import { masquerade, masqueradeTableName } from '../../network/pods/masquerade.ts';
@@ -245,8 +246,7 @@ export class PodNetwork {
     const path = join(cniConfDir, configName);
     if ((await readFile(path, 'utf8').catch(() => '')) === config) return;
     await mkdir(ipamDir, { recursive: true });
-    await writeFile(`${path}.tmp`, config, { mode: 0o600 });
-    await rename(`${path}.tmp`, path);
+    await replaceFile(path, config);
     logger.info({ ranges, mtu }, 'pod network configured');
   }
 

@@ -2,10 +2,11 @@
  * What masters said (the wanted set; the network) on disk, so that a restarted agent without any master keeps its pods, names and policies.
  * One JSON file, replaced atomically and readable by root only. A file that cannot be read is the same as none: the next full set brings everything.
  */
-import { type FileHandle, mkdir, open, readFile, rename } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Slices } from '../../lib/async/time-slices.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { renameDurably } from '../../lib/fs/durable-file.ts';
 import { jsonPieces } from '../../lib/json-pieces.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { WantedState } from './wanted-set.ts';
@@ -74,7 +75,7 @@ export class WantedCache<S extends object = WantedState> {
       } finally {
         await file.close();
       }
-      await rename(temporary, this.#path);
+      await renameDurably(temporary, this.#path);
     } catch (error) {
       // The agent works without; only a restart without masters would miss it.
       this.#logger.error({ err: error, path: this.#path }, 'what masters said is not saved');

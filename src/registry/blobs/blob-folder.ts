@@ -26,6 +26,7 @@ import {
 import { dirname, join } from 'node:path';
 import { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { syncPath } from '../../lib/fs/durable-file.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { algorithmOf, type Digest, hexOf, isDigest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
@@ -256,7 +257,7 @@ export class BlobFolder {
     await this.#touchFile(upload);
     await rename(upload, path);
     for (const folder of [dirname(path), dirname(dirname(path)), dirname(dirname(dirname(path)))])
-      await syncFolder(folder);
+      await syncPath(folder);
     this.#usedBytes += sizeBytes - (before?.sizeBytes ?? 0);
     return { digest, sizeBytes };
   }
@@ -386,15 +387,6 @@ async function writeSums(blobPath: string, sums: Buffer): Promise<void> {
   const next = `${blobPath}.${randomUUID()}.new`;
   await writeFile(next, sums, { flag: 'wx', mode: 0o600, flush: true });
   await rename(next, `${blobPath}.sums`);
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
 }
 
 function ifMissing(error: NodeJS.ErrnoException): undefined {

@@ -8,8 +8,9 @@
  * that the state has lost, and must be kept. The files are below `blobs/` so that they stay and move with the blobs.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { renameDurably } from '../../lib/fs/durable-file.ts';
 import type { Digest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
 
@@ -66,7 +67,7 @@ export class EpochFiles {
     const next = join(await this.#make(epoch), `${randomUUID()}.new`);
     try {
       await writeFile(next, content, { mode: 0o600, flush: true });
-      await rename(next, path);
+      await renameDurably(next, path);
     } finally {
       await rm(next, { force: true });
     }

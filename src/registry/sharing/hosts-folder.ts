@@ -2,9 +2,9 @@
  * The folder in which containerd looks up how registries are reached (`config_path`): what the operator has configured in another folder, with this
  * node's mirror before it. Files that stand beside a `hosts.toml` are linked, so that relative paths in it hold.
  */
-import { randomUUID } from 'node:crypto';
-import { mkdir, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { replaceFile } from '../../lib/fs/durable-file.ts';
 import { fromCertificates, hostsFile, type MirrorHost, withMirror } from './with-mirror.ts';
 
 const fileName = 'hosts.toml';
@@ -49,9 +49,7 @@ async function writeHost(from: string, to: string, usual: string, mirror: Mirror
 /** Replaced as a whole: containerd may be reading. Only root may read it, as it has the mirror's secret. */
 async function writeIfOther(file: string, text: string): Promise<void> {
   if ((await readFile(file, 'utf8').catch(ifMissing(undefined))) === text) return;
-  const next = `${file}.${randomUUID()}`;
-  await writeFile(next, text, { mode: 0o600 });
-  await rename(next, file);
+  await replaceFile(file, text);
 }
 
 async function foldersIn(folder: string): Promise<string[]> {

@@ -2,8 +2,9 @@
  * `NAME.epoch.json` beside a master's certificate: the latest epoch of its cluster that this machine knows. It does not lie with the data, for it has to
  * refuse an old disk that comes back. What the configuration says counts where it is later.
  */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFileSync } from '../../lib/fs/durable-file.ts';
 import type { KnownEpoch } from '../../raft/index.ts';
 import type { MasterConfig } from '../config.ts';
 
@@ -23,13 +24,7 @@ export function readEpoch(owner: Owner): KnownEpoch {
 
 /** On disk when it returns: others rely on it. */
 export function writeEpoch(owner: Owner, known: KnownEpoch): void {
-  const file = fileOf(owner);
-  const text = `${JSON.stringify({ clusterId: owner.clusterId, ...known })}\n`;
-  writeFileSync(`${file}.tmp`, text, { mode: 0o600, flush: true });
-  renameSync(`${file}.tmp`, file);
-  const folder = openSync(dirname(file), 'r');
-  fsyncSync(folder);
-  closeSync(folder);
+  replaceFileSync(fileOf(owner), `${JSON.stringify({ clusterId: owner.clusterId, ...known })}\n`);
 }
 
 function fileOf({ name, tls }: Owner): string {

@@ -1,7 +1,9 @@
 /** What a master is, whatever its addresses and certificates are: an Ed25519 key pair, made at its first start and never replaced by itself. */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { makeDirectorySync, replaceFileSync } from '../../lib/fs/durable-file.ts';
+import { refuseEmptyFiles } from '../../lib/fs/empty-file.ts';
 
 export interface IdentityKey {
   /** SubjectPublicKeyInfo in DER. */
@@ -13,11 +15,10 @@ export interface IdentityKey {
 export function loadIdentityKey(file: string): IdentityKey {
   if (!existsSync(file)) {
     const { privateKey } = generateKeyPairSync('ed25519');
-    mkdirSync(dirname(file), { recursive: true });
-    const temporary = `${file}.${process.pid}.tmp`;
-    writeFileSync(temporary, privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
-    renameSync(temporary, file);
+    makeDirectorySync(dirname(file), 0o777);
+    replaceFileSync(file, privateKey.export({ type: 'pkcs8', format: 'pem' }));
   }
+  refuseEmptyFiles([file]);
   let key: KeyObject;
   try {
     key = createPrivateKey(readFileSync(file));

@@ -2,8 +2,9 @@
  * Who is a member now and where: consensus says who, the registry where, the configuration file fills in for members that have not announced
  * themselves yet. A copy lies in the data folder, so that a master that lost its state still knows whom to ask.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFileSync } from '../../lib/fs/durable-file.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RaftNode } from '../../raft/types.ts';
 import type { MasterConfig, MasterMember } from '../config.ts';
@@ -119,8 +120,7 @@ export function addressesToAsk(config: MasterConfig): string[] {
 
 function saveCopy(file: string, members: readonly DirectoryMember[], logger: Logger): void {
   try {
-    writeFileSync(`${file}.tmp`, `${JSON.stringify(members, undefined, 2)}\n`);
-    renameSync(`${file}.tmp`, file);
+    replaceFileSync(file, `${JSON.stringify(members, undefined, 2)}\n`, 0o644);
   } catch (error) {
     logger.warn({ reason: (error as Error).message }, 'the copy of the list of members could not be written');
   }

@@ -3,8 +3,9 @@
  * mount point of a disk, so the old data is moved within it. The configuration file comes last: a crash before leaves a master that is refused, with the old
  * data beside the new.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync, renameDurablySync, syncDirectorySync } from '../../lib/fs/durable-file.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import type { MasterConfig } from '../config.ts';
 import { asideName, building, dataIn } from './epoch-folder.ts';
@@ -31,7 +32,7 @@ export async function beginAlone({ configFile, config, state, epoch }: BeginRequ
   const self = config.members.find(({ id }) => id === memberId)!;
   const fresh = join(dataDir, building);
   rmSync(fresh, { recursive: true, force: true });
-  mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+  makeDirectorySync(dataDir);
   const revision = await seedFolders(state, {
     identity: { clusterId, epoch },
     members: [{ id: memberId, name: self.name, address: self.raftAddress }],
@@ -39,7 +40,7 @@ export async function beginAlone({ configFile, config, state, epoch }: BeginRequ
     atLeast: laterRevision(Date.now()),
   });
   const aside = moveAside(dataDir, epoch);
-  for (const name of readdirSync(fresh)) renameSync(join(fresh, name), join(dataDir, name));
+  for (const name of readdirSync(fresh)) renameDurablySync(join(fresh, name), join(dataDir, name));
   rmSync(fresh, { recursive: true });
   writeConfig(configFile, memberId, epoch);
   return { epoch, revision, aside };
@@ -51,7 +52,8 @@ export function moveAside(dataDir: string, epoch: number): string | undefined {
   if (names.length === 0) return undefined;
   const aside = join(dataDir, asideName(epoch));
   mkdirSync(aside, { mode: 0o700 });
-  for (const name of names) renameSync(join(dataDir, name), join(aside, name));
+  syncDirectorySync(dataDir);
+  for (const name of names) renameDurablySync(join(dataDir, name), join(aside, name));
   return aside;
 }
 

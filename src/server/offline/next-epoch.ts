@@ -7,9 +7,10 @@
  *   "place"  it has moved; the new data takes its place
  */
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { makeDirectorySync, removeDurablySync, renameDurablySync, replaceFileSync } from '../../lib/fs/durable-file.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { writeEpoch } from '../cluster/epoch-file.ts';
 import type { MasterConfig } from '../config.ts';
@@ -47,14 +48,15 @@ export async function beginNextEpoch(config: MasterConfig, logger: Logger): Prom
     advance('clear');
   }
   if (progress.phase === 'clear') {
-    mkdirSync(aside, { recursive: true, mode: 0o700 });
-    for (const name of dataIn(dataDir)) renameSync(join(dataDir, name), join(aside, name));
+    makeDirectorySync(aside);
+    for (const name of dataIn(dataDir)) renameDurablySync(join(dataDir, name), join(aside, name));
     advance('place');
   }
-  if (existsSync(fresh)) for (const name of readdirSync(fresh)) renameSync(join(fresh, name), join(dataDir, name));
+  if (existsSync(fresh))
+    for (const name of readdirSync(fresh)) renameDurablySync(join(fresh, name), join(dataDir, name));
   rmSync(fresh, { recursive: true, force: true });
   writeEpoch(config, { epoch });
-  rmSync(join(dataDir, markerName));
+  removeDurablySync(join(dataDir, markerName));
   logger.warn({ epoch, aside }, 'this master goes on alone with what it has, in a new epoch; the old data is aside');
   return true;
 }
@@ -76,7 +78,5 @@ function read(dataDir: string): Progress | undefined {
 }
 
 function write(dataDir: string, progress: Progress): void {
-  const file = join(dataDir, markerName);
-  writeFileSync(`${file}.tmp`, `${JSON.stringify(progress)}\n`, { flush: true });
-  renameSync(`${file}.tmp`, file);
+  replaceFileSync(join(dataDir, markerName), `${JSON.stringify(progress)}\n`);
 }

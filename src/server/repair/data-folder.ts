@@ -9,8 +9,9 @@
  *   "copy"     the member goes on at another machine: this one stands aside until somebody empties the folder
  */
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeDirectorySync, removeDurablySync, renameDurablySync, replaceFileSync } from '../../lib/fs/durable-file.ts';
 import { finishRenewal } from '../../raft/log-renewal.ts';
 import type { RaftPeer } from '../../raft/types.ts';
 
@@ -50,11 +51,11 @@ function readJson<T>(dir: string, name: string): T | undefined {
 }
 
 export function writeRebuild(dataDir: string, rebuild: Rebuild): void {
-  replaceFile(dataDir, markerName, rebuild);
+  writeJson(dataDir, markerName, rebuild);
 }
 
 export function endRebuild(dataDir: string): void {
-  rmSync(join(dataDir, markerName), { force: true });
+  removeDurablySync(join(dataDir, markerName));
 }
 
 /** `DISK`: what marks this folder, at random, and with whom it began a cluster. It goes with the data, so that who has lost them is not taken for who had them. */
@@ -79,14 +80,12 @@ export function newDiskMark(): string {
 }
 
 export function writeDisk(dataDir: string, disk: Disk): void {
-  replaceFile(dataDir, diskName, disk);
+  writeJson(dataDir, diskName, disk);
 }
 
-function replaceFile(dataDir: string, name: string, content: object): void {
-  mkdirSync(dataDir, { recursive: true });
-  const file = join(dataDir, name);
-  writeFileSync(`${file}.tmp`, `${JSON.stringify(content)}\n`, { flush: true });
-  renameSync(`${file}.tmp`, file);
+function writeJson(dataDir: string, name: string, content: object): void {
+  makeDirectorySync(dataDir, 0o777);
+  replaceFileSync(join(dataDir, name), `${JSON.stringify(content)}\n`);
 }
 
 export function hasLog(dataDir: string): boolean {
@@ -107,10 +106,10 @@ export function discardContent(dataDir: string, since: Date, reason?: string): s
     .replace(/[-:]/g, '')
     .replace(/\.(\d+)Z/, '$1Z');
   const aside = join(dataDir, `${asidePrefix}${time}`);
-  mkdirSync(aside, { recursive: true });
-  if (reason !== undefined) replaceFile(aside, reasonName, { reason });
+  makeDirectorySync(aside, 0o777);
+  if (reason !== undefined) writeJson(aside, reasonName, { reason });
   for (const name of readdirSync(dataDir))
-    if (!keptNames.has(name) && !setAsideNames.test(name)) renameSync(join(dataDir, name), join(aside, name));
+    if (!keptNames.has(name) && !setAsideNames.test(name)) renameDurablySync(join(dataDir, name), join(aside, name));
   // The last complete data follows the copies of earlier rebuilds. Anything later is left from a rebuild that failed.
   const earlier = discarded(dataDir).filter((dir) => dir !== aside);
   for (const dir of earlier.slice(maxAside + 1)) rmSync(dir, { recursive: true });

@@ -1,6 +1,6 @@
 /** Brings one member up: its configuration is written, its process runs. What runs already is left alone. */
-import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { makeDirectorySync } from '../../../lib/fs/durable-file.ts';
 import { closeFolder } from '../../../lib/fs/private-directory.ts';
 import { dataPaths } from '../../../node-agent/data-paths.ts';
 import { PkiDirectory, writeAtomically } from '../../../pki/pki-directory.ts';
@@ -58,7 +58,7 @@ export async function ensureMember(
 }
 
 export function writeConfig(cluster: Cluster, member: Member, paths: ClusterPaths): void {
-  mkdirSync(paths.configDir, { recursive: true });
+  makeDirectorySync(paths.configDir, 0o777);
   closeFolder(paths.memberData(member.name));
   if (member.kind === 'containerd') {
     writeAtomically(paths.configFile(member.name, 'toml'), containerdConfig(cluster, member, paths), 0o600);
@@ -80,7 +80,7 @@ function containerdConfig(cluster: Cluster, member: Member, paths: ClusterPaths)
   const socket = paths.containerdSocket(worker);
   for (const dir of [paths.runtimeDir, paths.containerdState(worker)]) openForPassage(dir);
   for (const dir of [dirname(socket), paths.cniConfDir(worker), paths.registriesDir]) {
-    mkdirSync(dir, { recursive: true });
+    makeDirectorySync(dir, 0o777);
   }
   const hasOwnPlugins = cluster.agent?.podNetwork === false;
   if (hasOwnPlugins) copyMissingPlugins(stockCniDirectory(), paths.cniBinDir(worker));

@@ -1,7 +1,8 @@
 /** Starts a member as a process of its own: detached, in its network namespace, with its output in its log. */
 
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, renameSync, statSync } from 'node:fs';
+import { closeSync, openSync, statSync } from 'node:fs';
+import { makeDirectorySync, renameDurablySync } from '../../../lib/fs/durable-file.ts';
 import {
   allocatorEnvironment,
   type RuntimeProfile,
@@ -54,7 +55,7 @@ export async function launch(
   paths: ClusterPaths,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<ProcessIdentity> {
-  for (const dir of [paths.logsDir, paths.runDir]) mkdirSync(dir, { recursive: true, mode: 0o700 });
+  for (const dir of [paths.logsDir, paths.runDir]) makeDirectorySync(dir);
   const logFile = paths.logFile(member.name);
   rotate(logFile);
   const log = openSync(logFile, 'a', 0o600);
@@ -90,5 +91,5 @@ export async function launch(
 
 function rotate(logFile: string): void {
   const size = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
-  if (size > rotateBytes) renameSync(logFile, `${logFile}.1`);
+  if (size > rotateBytes) renameDurablySync(logFile, `${logFile}.1`);
 }

@@ -1,6 +1,7 @@
 /** What the agent keeps of one `podCertificate` source. The file is on the node's tmpfs and outside of every volume. */
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { makeDirectory, replaceFile } from '../../../lib/fs/durable-file.ts';
 import type { PodKey } from './pod-key.ts';
 
 export interface Credential {
@@ -28,7 +29,6 @@ export async function loadState(file: string): Promise<CertificateState> {
 }
 
 export async function saveState(file: string, state: CertificateState): Promise<void> {
-  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-  await writeFile(`${file}.tmp`, JSON.stringify(state), { mode: 0o600 });
-  await rename(`${file}.tmp`, file);
+  await makeDirectory(dirname(file));
+  await replaceFile(file, JSON.stringify(state));
 }

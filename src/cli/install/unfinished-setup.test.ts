@@ -1,0 +1,40 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { MachinePaths } from './machine-paths.ts';
+import { UnfinishedSetup } from './unfinished-setup.ts';
+
+let paths: MachinePaths;
+const options = { name: 'a', worker: true, token: 'first' };
+const setup = (command = 'init', given: object = options) => new UnfinishedSetup<string>(paths, command, given);
+
+beforeEach(() => {
+  paths = new MachinePaths(mkdtempSync(join(tmpdir(), 'setup-')));
+});
+afterEach(() => rmSync(paths.root, { recursive: true }));
+
+test('only the same command continues an interrupted setup, also with a new token', () => {
+  setup().record('plan');
+  expect(setup('init', { token: 'second', worker: true, name: 'a', san: undefined }).plan).toBe('plan');
+  expect(setup('join').plan).toBeUndefined();
+  expect(setup('init', { ...options, fromBackup: 'file' }).plan).toBeUndefined();
+});
+
+test('the record outlives a refused or failed later run, and goes with success', async () => {
+  setup().record('plan');
+  await expect(setup().run(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
+  expect(setup().plan).toBe('plan');
+  await setup().run(async () => undefined);
+  expect(setup().plan).toBeUndefined();
+});
+
+test('a first run that fails removes its record', async () => {
+  const first = setup();
+  const fail = async () => {
+    first.record('plan');
+    throw new Error('no');
+  };
+  await expect(first.run(fail)).rejects.toThrow('no');
+  expect(setup().plan).toBeUndefined();
+});

@@ -1,0 +1,58 @@
+/**
+ * `setup.json` records that `init` or `join` is under way. A power cut or a kill leaves it behind, and the same command
+ * then continues from the configuration on disk instead of refusing the host. Continuing never removes anything, since
+ * the master or the pods may have run for days in between.
+ */
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { removeDurablySync } from '../../lib/fs/durable-file.ts';
+import { readKept, writeKept } from '../../lib/fs/state-file.ts';
+import type { MachinePaths } from './machine-paths.ts';
+
+interface SetupRecord<Plan> {
+  readonly version: 1;
+  /** A digest of the command and its options. */
+  readonly request: string;
+  readonly plan: Plan;
+}
+
+/** `Plan` holds, as JSON, the decisions that the remaining steps need. */
+export class UnfinishedSetup<Plan> {
+  readonly #file: string;
+  readonly #request: string;
+  #isRecorded = false;
+
+  /** A token may have been replaced by a new one, and `foreground` changes nothing on disk, so neither is compared. */
+  constructor(paths: MachinePaths, command: string, options: object) {
+    this.#file = join(paths.configDir, 'setup.json');
+    const compared = Object.entries(options)
+      .filter(([name, value]) => value !== undefined && name !== 'token' && name !== 'foreground')
+      .sort(([a], [b]) => (a < b ? -1 : 1));
+    this.#request = createHash('sha256')
+      .update(JSON.stringify([command, compared]))
+      .digest('hex');
+  }
+
+  /** The plan of an interrupted run of this same command. */
+  get plan(): Plan | undefined {
+    const record = readKept(this.#file) as Partial<SetupRecord<Plan>> | null | undefined;
+    return record?.version === 1 && record.request === this.#request ? record.plan : undefined;
+  }
+
+  /** Call it before writing the configuration that makes this host a master or a worker. */
+  record(plan: Plan): void {
+    writeKept(this.#file, { version: 1, request: this.#request, plan } satisfies SetupRecord<Plan>);
+    this.#isRecorded = true;
+  }
+
+  /** A first run that fails has reported what is left, so its record goes. A continued run that fails keeps it. */
+  async run(action: () => Promise<void>): Promise<void> {
+    try {
+      await action();
+    } catch (error) {
+      if (this.#isRecorded) removeDurablySync(this.#file);
+      throw error;
+    }
+    removeDurablySync(this.#file);
+  }
+}

@@ -1,0 +1,24 @@
+/** Earlier versions did not sync keys and configuration, so a power cut soon after they were written left them empty. */
+import { statSync } from 'node:fs';
+
+/** Missing files are left to the code that reads them. @throws Error that names every empty file */
+export function refuseEmptyFiles(files: readonly (string | undefined)[]): void {
+  const empty = [...new Set(files)].filter((file) => file !== undefined && isEmptyFile(file));
+  if (empty.length === 0) return;
+  throw new Error(
+    `${empty.join(', ')} ${empty.length === 1 ? 'is' : 'are'} empty, as after a power cut soon after setup. ` +
+      'Restore from a copy: other masters and the file from "trimast backup keys" have the shared keys. ' +
+      'Without a copy, reset this host and join it again, or create the cluster again if it has no other master',
+  );
+}
+
+function isEmptyFile(path: string): boolean {
+  try {
+    const stats = statSync(path);
+    // A pipe has no size either.
+    return stats.isFile() && stats.size === 0;
+  } catch {
+    // The reader reports why the file is out of reach.
+    return false;
+  }
+}
