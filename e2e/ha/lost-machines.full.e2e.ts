@@ -19,7 +19,7 @@ const burn = async (...names: string[]) => {
 };
 
 beforeAll(async () => {
-  machines = await makeMachines(work);
+  machines = await makeMachines(work, [], { losesUnsyncedWrites: true });
   await installMasters(machines, '--recover-after', '3s');
   const items = ['ConfigMap', 'Secret'].map((kind) => ({ apiVersion: 'v1', kind, metadata: { name: 'kept' } }));
   await machines.get('m1').writeFile('/root/kept.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));

@@ -34,7 +34,6 @@ afterAll(async () => {
 });
 
 const trimast = (machine: Machine, ...args: string[]) => machine.must(...trimastCommand, ...args);
-const get = (path: string, ...what: string[]) => trimast(m1, 'get', ...what, '-o', `jsonpath={${path}}`);
 const workerLine = (output: string) => /trimast (join \S+ --token worker\.\S+)/.exec(output)![1]!.split(' ');
 
 async function boot(machine: Machine): Promise<void> {
@@ -50,7 +49,7 @@ async function cut(...chosen: Machine[]): Promise<void> {
 
 /** Cuts the power as soon as the shell condition holds, which must be before the command has succeeded. */
 async function cutWhen(machine: Machine, condition: string, args: readonly string[]): Promise<void> {
-  const script = `"$@" & until ${condition}; do kill -0 $! || exit; sleep 0.01; done; kill -STOP $!; echo cut >&3; wait`;
+  const script = `"$@" & until ${condition}; do kill -0 $! || exit; sleep 0.05; done; kill -STOP $!; echo cut >&3; wait`;
   const [program, ...rest] = machine.entering(['sh', '-c', script, 'sh', ...trimastCommand, ...args]);
   const child = spawn(program!, rest, { stdio: ['ignore', 'ignore', 'pipe', 'pipe'] });
   let errors = '';
@@ -68,12 +67,18 @@ async function cutWhen(machine: Machine, condition: string, args: readonly strin
 const emptyFiles = (machine: Machine) =>
   machine.must('find', '/etc/trimast', '/etc/systemd/system', '-type', 'f', '-size', '0');
 
+async function apply(kind: string, name: string, rest: object): Promise<void> {
+  await m1.writeFile('/root/object.json', JSON.stringify({ apiVersion: 'v1', kind, metadata: { name }, ...rest }));
+  await waitFor('the API', () => trimast(m1, 'apply', '-f', '/root/object.json').then(() => true), timeoutMs);
+}
+
 async function runPod(name: string, node: Machine): Promise<void> {
-  const container = { name, image: 'trimast.local/busybox', command: ['sleep', 'infinity'] };
-  const spec = { nodeName: node.name, terminationGracePeriodSeconds: 1, containers: [container] };
-  await m1.writeFile('/root/pod.json', JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec }));
-  await waitFor('the API', () => trimast(m1, 'apply', '-f', '/root/pod.json').then(() => true), timeoutMs);
-  await waitFor(`${name} to run`, async () => (await get('.status.phase', 'pod', name)) === 'Running', timeoutMs);
+  const command = ['sh', '-c', `touch /host/${name}; exec sleep infinity`];
+  const container = { name, image: 'trimast.local/busybox', command, volumeMounts: [{ name, mountPath: '/host' }] };
+  const volumes = [{ name, hostPath: { path: '/root' } }];
+  const spec = { nodeName: node.name, terminationGracePeriodSeconds: 1, containers: [container], volumes };
+  await apply('Pod', name, { spec });
+  await node.must('timeout', `${timeoutMs / 1000}`, 'sh', '-c', `until [ -e /root/${name} ]; do sleep 1; done`);
 }
 
 test('the disk loses a file that was not synced, and keeps one that was', async () => {
@@ -84,10 +89,11 @@ test('the disk loses a file that was not synced, and keeps one that was', async 
 
 test('keys, units and a Secret survive a cut right after init and join', async () => {
   const output = await trimast(m1, 'init');
-  await trimast(m1, 'create', 'secret', 'generic', 'kept', '--from-literal=word=kept');
+  await apply('Secret', 'kept', { stringData: { word: 'kept' } });
   await cut(m1);
   expect(await emptyFiles(m1)).toBe('');
-  await waitFor('the Secret', async () => atob(await get('.data.word', 'secret', 'kept')) === 'kept', timeoutMs);
+  const secret = await waitFor('the Secret', () => trimast(m1, 'get', 'secret', 'kept', '-o', 'json'), timeoutMs);
+  expect(atob(JSON.parse(secret).data.word)).toBe('kept');
   await trimast(m2, ...workerLine(output));
   await cut(m2);
   expect(await emptyFiles(m2)).toBe('');

@@ -20,7 +20,7 @@ beforeAll(async () => {
   await buildProgram();
   const root = join(folder, 'root');
   await makeWorkerRoot(root, ['systemd', 'systemd-sysv']);
-  const options = { names: ['m1'], root, init: '/sbin/init', hostFolders: [repository] };
+  const options = { names: ['m1'], root, init: '/sbin/init', hostFolders: [repository], losesUnsyncedWrites: true };
   machines = await MachineSet.create(join(folder, 'set'), options);
   machine = machines.get('m1');
   await waitFor('systemd', async () => (await machine.run('systemctl', 'is-active', 'basic.target')).code === 0);
@@ -65,6 +65,15 @@ spec:
   volumes: [{ name: host, hostPath: { path: /root/web, type: DirectoryOrCreate } }]
 `;
 
+/** Stands for the service that logs out of iSCSI targets, and records which of the pods' volumes are mounted then. */
+const iscsiUnit = `
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/true
+ExecStop=/bin/sh -c 'grep /agent/.*pods/ /proc/self/mounts >/root/mounted-at-logout; true'
+`;
+
 test('pods leave the endpoints and get their grace period when the machine shuts down, and outlive a restart of its services', async () => {
   await trimast('init', '--worker', '--node-label', 'tier=db', '--node-taint', 'dedicated=db:PreferNoSchedule');
   expect(await nodeOf()).toMatchObject({
@@ -77,6 +86,11 @@ test('pods leave the endpoints and get their grace period when the machine shuts
   await trimast('apply', '-f', '/root/pods.json');
   await waitFor('the store to start', async () => (await log()) === 'started\n', 120_000);
   await waitFor('the job to start', async () => (await statusOf('job'))?.phase === 'Running');
+  await machine.writeFile('/etc/systemd/system/open-iscsi.service', iscsiUnit);
+  // As an earlier version wrote the unit.
+  await machine.must('sed', '-i', '/^After=remote-fs/d', '/etc/systemd/system/trimast-agent.service');
+  await machine.must('systemctl', 'daemon-reload');
+  await machine.must('systemctl', 'start', 'open-iscsi');
   await machine.must('systemctl', 'restart', 'trimast-containerd', 'trimast-agent');
   expect(await log()).toBe('started\n');
   const starts = () => machine.must('journalctl', '-u', 'trimast-agent', '--grep', 'agent runs', '-o', 'cat');
@@ -97,6 +111,7 @@ test('pods leave the endpoints and get their grace period when the machine shuts
   await waitFor('the machine to be off', async () => !machine.isOn, 120_000);
   await machine.powerOff();
   await machine.powerOn();
+  expect(await machine.readFile('/root/mounted-at-logout')).toBe('');
   await waitFor('the store to start again', async () => (await log()).match(/started/g)?.length === 2, 120_000);
   expect(await log()).toBe(logAfterRestart);
   await waitFor('the job to fail', async () => (await statusOf('job'))?.phase === 'Failed');

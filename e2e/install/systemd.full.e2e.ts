@@ -28,6 +28,7 @@ beforeAll(async () => {
     root,
     init: '/sbin/init',
     hostFolders: [repository],
+    losesUnsyncedWrites: true,
   });
   machine = machines.get('m1');
   const isUp = async () => (await machine.run('systemctl', 'is-active', 'basic.target')).code === 0;

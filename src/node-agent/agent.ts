@@ -58,6 +58,7 @@ import { createDiskStorage } from './volumes/pod-storage.ts';
 import { Projections } from './volumes/projections/index.ts';
 import { detectSeLinux } from './volumes/selinux/host.ts';
 import { readVolumeSecret } from './volumes/volume-secret.ts';
+import { unmountVolumes } from './shutdown/unmount-volumes.ts';
 
 /** Of one pod: enough for every honest one, and few beside what the kernel has. */
 const DEFAULT_POD_PIDS = 4096;
@@ -352,12 +353,16 @@ async function startReal(
   });
   return {
     async stop() {
+      let isShutdown = false;
       // First: pods keep their volume leases, DNS and logs while they stop.
       await stopPodsOnHostShutdown({
         socket,
         podsRoot: paths.pods,
         nodeAddress: config.address,
-        onShutdown: () => networking.withdrawRoutes(),
+        onShutdown() {
+ isShutdown = true;
+ networking.withdrawRoutes();
+},
         withdraw: () => started.withdraw(),
         logger,
       });
@@ -369,6 +374,7 @@ async function startReal(
       images.stop();
       registry?.stop();
       await started.stop();
+      if (isShutdown) await unmountVolumes([paths.pods, paths.kubelet], logger);
       await projections.stop();
       await logReceiver?.close();
       await logs.stop();

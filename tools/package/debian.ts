@@ -34,6 +34,9 @@ export const recommends = [
   'wireguard-go',
 ];
 
+/** Without it, needrestart would restart all masters together after a parallel upgrade of the package. */
+const needrestartFile = '/etc/needrestart/conf.d/trimast.conf';
+
 /** `program`: made by `makeProgramFolder`. @throws Error without dpkg-deb, or when it fails */
 export async function makeDebianPackage(program: string, file: string, options: PackageOptions): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'trimast-deb-'));
@@ -42,6 +45,8 @@ export async function makeDebianPackage(program: string, file: string, options: 
     installProgram(program, root);
     cpSync(join(program, 'LICENSE'), join(root, 'usr/share/doc/trimast/copyright'));
     await writeCompletions(root);
+    cpSync(join(import.meta.dirname, 'debian/needrestart.conf'), join(root, needrestartFile));
+    writeFileSync(join(root, 'DEBIAN/conffiles'), `${needrestartFile}\n`);
     const size = (await must('du', ['-sk', '--exclude=DEBIAN', root])).split('\t')[0];
     const control = [
       'Package: trimast',

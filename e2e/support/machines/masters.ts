@@ -37,11 +37,16 @@ export async function buildProgram(): Promise<void> {
 }
 
 /** Empty ones; `spares` are machines without a master. */
-export async function makeMachines(folder: string, spares: readonly string[] = []): Promise<MachineSet> {
+export async function makeMachines(
+  folder: string,
+  spares: readonly string[] = [],
+  { losesUnsyncedWrites = false } = {},
+): Promise<MachineSet> {
   const root = join(folder, 'root');
   mkdirSync(root);
   await makeHostRoot(root, ['libatomic1', 'libstdc++6', 'iproute2']);
-  return MachineSet.create(join(folder, 'set'), { names: [...masters, ...spares], root, hostFolders: [repository] });
+  const options = { names: [...masters, ...spares], root, hostFolders: [repository], losesUnsyncedWrites };
+  return MachineSet.create(join(folder, 'set'), options);
 }
 
 /** `init` are further arguments of that command. */

@@ -12,6 +12,7 @@ import { tidyUpAfterStart } from '../after-start.ts';
 import { readAgentConfig } from '../config-file.ts';
 import { loadLateParts } from '../host/late-parts.ts';
 import { catchUp } from '../install/catch-up.ts';
+import { updateAgentUnit } from '../install/update-agent-unit.ts';
 import { watchConfig } from '../watch-config.ts';
 
 /** Whoever asked for a restart has the answer by then. */
@@ -23,6 +24,7 @@ export async function agent(options: { config: string }): Promise<void> {
   const logger = createLogger('agent');
   refuseEmptyFiles([options.config]);
   if (await catchUp(options.config, read(), logger)) logger.info('this node now gets images from other nodes');
+  await updateAgentUnit(options.config, logger);
   const config = read();
   refuseEmptyFiles([config.tls.caFile]);
   useTlsPolicy(config.tlsPolicy);

@@ -53,6 +53,8 @@ enable_unprivileged_ports = true
 enable_unprivileged_icmp = true
 # DRA drivers and device plugins pass devices through CDI. containerd 1.6 ignores this, and 2.0 has it on by default.
 enable_cdi = true
+# Otherwise a power cut soon after a pull leaves the image's files empty. Older versions ignore this.
+image_pull_with_sync_fs = true
 disable_hugetlb_controller = false
 enable_selinux = ${options.seLinux === true}
 

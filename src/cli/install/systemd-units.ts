@@ -23,6 +23,19 @@ interface UnitPlaces {
 
 const restart = ['Restart=always', 'RestartSec=2'];
 
+/**
+ * systemd stops units in the reverse of their start order, so these serve volumes until the agent has stopped the pods.
+ * The iSCSI units have different names on Debian and RHEL, and those that a host lacks are ignored.
+ */
+export const storageUnits = [
+  'remote-fs.target',
+  ...['open-iscsi', 'iscsi', 'iscsi-shutdown', 'iscsid', 'multipathd', 'blk-availability'].map(
+    (name) => `${name}.service`,
+  ),
+];
+const afterStorage = `After=${storageUnits.join(' ')}`;
+const header = '# Written by "trimast init" or "trimast join".';
+
 /** Has the launcher use the cache that root has prepared. */
 export const sharedCacheVariable = 'XDG_CACHE_HOME=/var/cache';
 
@@ -48,6 +61,7 @@ export function renderUnit(
   return section({
     Unit: [
       `Description=${description[service]}`,
+      ...(service === 'agent' ? [afterStorage] : []),
       `After=${['network-online.target', 'time-sync.target', ...after[service]].join(' ')}`,
       `Wants=${['network-online.target', ...(service === 'agent' ? [unitName('containerd')] : [])].join(' ')}`,
       'StartLimitIntervalSec=0',
@@ -139,7 +153,13 @@ export function withoutStateDirectory(unit: string, paths: MachinePaths): string
     .replace('[Unit]\n', `[Unit]\nRequiresMountsFor=${paths.stateDir}\n`);
 }
 
+/** Adds the order against {@link storageUnits} to an agent's unit that an earlier version has written. */
+export function withShutdownOrder(unit: string): string {
+  if (!unit.startsWith(header) || unit.includes(`\n${afterStorage}\n`)) return unit;
+  return unit.replace(/^After=/m, `${afterStorage}\nAfter=`);
+}
+
 function section(sections: Readonly<Record<string, readonly string[]>>): string {
   const parts = Object.entries(sections).map(([name, lines]) => `[${name}]\n${lines.join('\n')}\n`);
-  return `# Written by "trimast init" or "trimast join". Changes go into "systemctl edit".\n${parts.join('\n')}`;
+  return `${header} Changes go into "systemctl edit".\n${parts.join('\n')}`;
 }

@@ -84,24 +84,29 @@ export async function buildBaseImages(
   outDir: string,
   programs: { readonly catatonit?: string; readonly busybox?: string } = {},
 ): Promise<{ pause: string; busybox: string }> {
-  const catatonit = await readProgram(programs.catatonit ?? '/usr/bin/catatonit', 'catatonit');
+  const pause = await buildPauseImage(outDir, programs.catatonit);
   const busyboxPath = programs.busybox ?? '/bin/busybox';
   const busybox = await readProgram(busyboxPath, 'busybox-static');
   const { stdout } = await promisify(execFile)(busyboxPath, ['--list'], { timeout: 10_000 });
   const applets = stdout.split('\n').filter((name) => name !== '' && name !== 'busybox');
-  await makeDirectory(outDir, 0o777);
-  const pause = await writeArchive(join(outDir, 'pause.tar'), {
-    reference: PAUSE_IMAGE,
-    files: [{ kind: 'file', name: 'pause', data: catatonit, mode: 0o755 }],
-    entrypoint: ['/pause', '-P'],
-    user: '65535:65535',
-  });
   const busyboxArchive = await writeArchive(join(outDir, 'busybox.tar'), {
     reference: BUSYBOX_IMAGE,
     files: busyboxRoot(busybox, applets),
     command: ['sh'],
   });
   return { pause, busybox: busyboxArchive };
+}
+
+/** Writes `pause.tar` into `outDir`, and returns its path. */
+export async function buildPauseImage(outDir: string, program = '/usr/bin/catatonit'): Promise<string> {
+  const catatonit = await readProgram(program, 'catatonit');
+  await makeDirectory(outDir, 0o777);
+  return writeArchive(join(outDir, 'pause.tar'), {
+    reference: PAUSE_IMAGE,
+    files: [{ kind: 'file', name: 'pause', data: catatonit, mode: 0o755 }],
+    entrypoint: ['/pause', '-P'],
+    user: '65535:65535',
+  });
 }
 
 function busyboxRoot(busybox: Buffer, applets: readonly string[]): TarEntry[] {

@@ -1,6 +1,6 @@
 /**
  * Imports an image archive into containerd through its gRPC API: blobs into the content store under a lease (so that garbage collection
- * leaves them alone until an image refers to them), then the images. Importing the same archive twice changes nothing.
+ * leaves them alone until an image refers to them), then the images, which are unpacked. Importing the same archive twice changes nothing.
  */
 import { randomUUID } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
@@ -12,6 +12,7 @@ import type { GrpcClient } from '../../lib/grpc/service.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import { type Blob, type Descriptor, type ImageArchive, openImageArchive } from './image-archive.ts';
+import { unpackImage } from './unpack-image.ts';
 
 /** The lease ends by itself should we die meanwhile. */
 const LEASE_MS = 60 * 60_000;
@@ -44,11 +45,12 @@ export async function importImage(
         content.close();
         images.close();
       }
+      await waitUntilVisible(
+        containerdSocket,
+        wanted.map((image) => image.name),
+      );
+      for (const { name } of wanted) await unpackImage(containerdSocket, leaseId, archive, name);
     });
-    await waitUntilVisible(
-      containerdSocket,
-      wanted.map((image) => image.name),
-    );
     return wanted.map((image) => image.name);
   } finally {
     await archive.close();

@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -22,5 +22,16 @@ it('reserves the addresses of running pods again when the folder is gone, once',
   expect(listings).toBe(1);
   expect(await readdir(join(folder, 'trimast'))).toEqual(['10.0.0.7', 'fd00::7']);
   expect(await readFile(join(folder, 'trimast', '10.0.0.7'), 'utf8')).toBe('a\r\neth0');
+  await rm(folder, { recursive: true });
+});
+
+it('releases the reservations that a power cut left empty, and no others', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'address-reservations-'));
+  await mkdir(join(folder, 'trimast'));
+  for (const [name, text] of Object.entries({ '10.0.0.7': '', 'fd00::7': '', '10.0.0.8': 'a\r\neth0', lock: '' }))
+    await writeFile(join(folder, 'trimast', name), text);
+  const runtime = { list: async () => ({ sandboxes: [], containers: [] }), sandboxIps: async () => [] };
+  await new AddressReservations(folder, runtime, silentLogger).ensure();
+  expect(await readdir(join(folder, 'trimast'))).toEqual(['10.0.0.8', 'lock']);
   await rm(folder, { recursive: true });
 });

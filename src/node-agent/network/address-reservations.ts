@@ -2,7 +2,8 @@
  * The addresses that pods have, as the CNI plugin `host-local` keeps them: one file each, with the sandbox's id and its interface. When the folder is
  * gone, the plugin would give the addresses of running pods to others: then it is made again from what runs.
  */
-import { mkdir, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 import type { Runtime } from '../runtime/runtime.ts';
@@ -16,6 +17,7 @@ export class AddressReservations {
   readonly #runtime: Pick<Runtime, 'list' | 'sandboxIps'>;
   readonly #logger: Logger;
   #restoring: Promise<void> | undefined;
+  #released: Promise<void> | undefined;
 
   constructor(ipamDir: string, runtime: Pick<Runtime, 'list' | 'sandboxIps'>, logger: Logger) {
     this.#folder = join(ipamDir, NETWORK);
@@ -25,11 +27,29 @@ export class AddressReservations {
 
   /** To be awaited before a sandbox is made. @throws Error when the runtime does not answer or the disk takes nothing */
   async ensure(): Promise<void> {
+    this.#released ??= this.#releaseEmpty();
+    await this.#released;
     if (!this.#restoring && (await stat(this.#folder).catch(() => undefined))) return;
     this.#restoring ??= this.#restore().finally(() => {
       this.#restoring = undefined;
     });
     await this.#restoring;
+  }
+
+  /**
+   * A power cut leaves recent reservations empty. They name no sandbox, so the plugin would never release them. This
+   * runs once, before the agent's first sandbox, when the plugin is not writing any.
+   */
+  async #releaseEmpty(): Promise<void> {
+    try {
+      for (const name of await readdir(this.#folder)) {
+        const file = join(this.#folder, name);
+        if (isIP(name) && (await stat(file).catch(() => undefined))?.size === 0) await rm(file, { force: true });
+      }
+    } catch (err) {
+      if ((err as NodeJS.ErrnoException).code !== 'ENOENT')
+        this.#logger.warn({ err }, 'empty address reservations were not released');
+    }
   }
 
   async #restore(): Promise<void> {

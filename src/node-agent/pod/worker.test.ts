@@ -391,6 +391,22 @@ describe('PodWorker', () => {
     expect(events).toContain('FailedPostStartHook');
   });
 
+  it('records an event for a step that keeps failing', async () => {
+    start(testPod({ restartPolicy: 'Never' }));
+    await until(() => last()?.phase === 'Running');
+    let failures = 0;
+    runtime.stopSandbox = () => Promise.reject(new Error(`failure ${++failures}`));
+    runtime.exit('app', 0);
+    await until(() => failures === 1);
+    await settle();
+    expect(events).not.toContain('FailedSync');
+    await until(() => {
+      clock.advance(1_000);
+      return failures > 3;
+    });
+    expect(events).toContain('FailedSync');
+  });
+
   it('fails a pod that exceeds its deadline', async () => {
     start(testPod({ activeDeadlineSeconds: 60 }));
     await until(() => last()?.phase === 'Running');

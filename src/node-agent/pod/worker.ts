@@ -31,6 +31,8 @@ const MAX_SLEEP_MS = 3_600_000;
 /** For containers to end by themselves before the lease for their volumes is over. */
 const LEASE_GRACE_MS = 2_500;
 const RETRY_CPUS_MS = 5_000;
+/** A step that fails once or twice, as during a restart of containerd, is only logged. */
+const FAILURES_BEFORE_EVENT = 3;
 
 export class PodWorker {
   readonly #context: WorkerContext;
@@ -194,6 +196,8 @@ export class PodWorker {
         this.#failures++;
         const delayMs = retryDelayMs(this.#failures);
         this.#context.logger.warn({ err: error, pod: this.#pod.name, delayMs }, 'step failed');
+        if (this.#failures >= FAILURES_BEFORE_EVENT)
+          this.#pod.event('Warning', 'FailedSync', `Failed to sync the pod: ${(error as Error).message}`);
         await this.#sleepFor(delayMs);
       }
     }

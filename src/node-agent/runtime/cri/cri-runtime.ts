@@ -7,8 +7,11 @@ import {
   type PodSandboxFilterSchema,
   RuntimeService,
 } from '../../../gen/runtime/v1/api_pb.ts';
+import { syncFileSystem } from '../../../lib/fs/sync-tree.ts';
 import type { GrpcClient } from '../../../lib/grpc/service.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { PAUSE_IMAGE } from '../../images/build-image.ts';
+import { restoreSandboxImage } from '../../images/sandbox-image.ts';
 import { countRuntimeCall } from '../../stats/agent-metrics.ts';
 import { containerdClient, grpcCode } from '../containerd-client.ts';
 import {
@@ -28,6 +31,7 @@ import {
   runtimeLabels,
   type SandboxSpec,
 } from '../runtime.ts';
+import { removeEmptyCniResults } from './cni-results.ts';
 import { containerConfig, containerState, linuxResources, sandboxConfig, toContainer, toSandbox } from './convert.ts';
 import { OrphanShims } from './orphan-shims.ts';
 import { endTask, strayTaskOf } from './stray-tasks.ts';
@@ -54,6 +58,9 @@ class CriRuntime implements Runtime {
   readonly #runtime: GrpcClient<typeof RuntimeService>;
   readonly #images: GrpcClient<typeof ImageService>;
   readonly #orphanShims: OrphanShims;
+  #restoringImage: Promise<void> | undefined;
+  #imageSync = Promise.resolve();
+  #isSyncQueued = false;
 
   constructor(socket: string, logger: Logger) {
     this.#socket = socket;
@@ -127,6 +134,21 @@ class CriRuntime implements Runtime {
   }
 
   async runSandbox(spec: SandboxSpec): Promise<string> {
+    try {
+      return await this.#runSandbox(spec);
+    } catch (error) {
+      // containerd names the sandbox image when it has failed to pull it.
+      if (!(error as Error).message.includes(PAUSE_IMAGE)) throw error;
+      this.#logger.warn({ image: PAUSE_IMAGE }, 'the sandbox image is missing: importing it again');
+      this.#restoringImage ??= restoreSandboxImage(this.#socket).finally(() => {
+        this.#restoringImage = undefined;
+      });
+      await this.#restoringImage;
+      return this.#runSandbox(spec);
+    }
+  }
+
+  async #runSandbox(spec: SandboxSpec): Promise<string> {
     const answer = await this.#change('RunPodSandbox', RuntimeService.method.runPodSandbox, {
       config: sandboxConfig(spec),
       runtimeHandler: spec.runtimeHandler,
@@ -135,13 +157,14 @@ class CriRuntime implements Runtime {
   }
 
   async stopSandbox(id: string): Promise<void> {
-    await this.#gone(this.#change('StopPodSandbox', RuntimeService.method.stopPodSandbox, { podSandboxId: id }));
+    await this.#tearDown(id, () =>
+      this.#gone(this.#change('StopPodSandbox', RuntimeService.method.stopPodSandbox, { podSandboxId: id })),
+    );
   }
 
   async removeSandbox(id: string): Promise<void> {
-    await this.#remove(() =>
-      this.#change('RemovePodSandbox', RuntimeService.method.removePodSandbox, { podSandboxId: id }),
-    );
+    const remove = () => this.#change('RemovePodSandbox', RuntimeService.method.removePodSandbox, { podSandboxId: id });
+    await this.#tearDown(id, () => this.#remove(remove));
   }
 
   async createContainer(sandboxId: string, spec: ContainerSpec, sandbox: SandboxSpec): Promise<string> {
@@ -274,6 +297,7 @@ class CriRuntime implements Runtime {
       if (grpcCode(cause) === grpc.status.UNAVAILABLE) throw runtimeError('PullImage', cause);
       throw new RuntimeError('image-pull', details(cause), { cause });
     }
+    this.#syncImages();
   }
 
   watch(onEvent: (event: RuntimeEvent) => void, signal: AbortSignal): void {
@@ -316,6 +340,32 @@ class CriRuntime implements Runtime {
     } catch (error) {
       throw runtimeError(name, error);
     }
+  }
+
+  /** Repeats the call if the sandbox's cached CNI results were empty. */
+  async #tearDown(sandboxId: string, call: () => Promise<void>): Promise<void> {
+    try {
+      await call();
+    } catch (error) {
+      if (!(await removeEmptyCniResults(sandboxId))) throw error;
+      this.#logger.warn({ sandboxId }, 'removed CNI results that a power cut left empty');
+      await call();
+    }
+  }
+
+  /**
+   * For a containerd that does not sync what it unpacks. The pod does not wait, and one sync that has not started yet
+   * serves all pulls that end meanwhile.
+   */
+  #syncImages(): void {
+    if (this.#isSyncQueued) return;
+    this.#isSyncQueued = true;
+    this.#imageSync = this.#imageSync
+      .then(async () => {
+        this.#isSyncQueued = false;
+        await syncFileSystem((await this.imageFileSystem()).path);
+      })
+      .catch((err) => this.#logger.warn({ err }, 'pulled images were not synced to disk'));
   }
 
   /** Once more, if a task that CRI knows nothing of was in the way. */

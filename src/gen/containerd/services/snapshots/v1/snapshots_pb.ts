@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file containerd/services/snapshots/v1/snapshots.proto.
  */
 export const file_containerd_services_snapshots_v1_snapshots: GenFile = /*@__PURE__*/
-  fileDesc("CjBjb250YWluZXJkL3NlcnZpY2VzL3NuYXBzaG90cy92MS9zbmFwc2hvdHMucHJvdG8SIGNvbnRhaW5lcmQuc2VydmljZXMuc25hcHNob3RzLnYxIskBChNWaWV3U25hcHNob3RSZXF1ZXN0EhMKC3NuYXBzaG90dGVyGAEgASgJEgsKA2tleRgCIAEoCRIOCgZwYXJlbnQYAyABKAkSUQoGbGFiZWxzGAQgAygLMkEuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuVmlld1NuYXBzaG90UmVxdWVzdC5MYWJlbHNFbnRyeRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIk8KFFZpZXdTbmFwc2hvdFJlc3BvbnNlEjcKBm1vdW50cxgBIAMoCzInLmNvbnRhaW5lcmQuc2VydmljZXMuc25hcHNob3RzLnYxLk1vdW50IkYKBU1vdW50EgwKBHR5cGUYASABKAkSDgoGc291cmNlGAIgASgJEg4KBnRhcmdldBgDIAEoCRIPCgdvcHRpb25zGAQgAygJIjkKFVJlbW92ZVNuYXBzaG90UmVxdWVzdBITCgtzbmFwc2hvdHRlchgBIAEoCRILCgNrZXkYAiABKAky3QEKCVNuYXBzaG90cxJ1CgRWaWV3EjUuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuVmlld1NuYXBzaG90UmVxdWVzdBo2LmNvbnRhaW5lcmQuc2VydmljZXMuc25hcHNob3RzLnYxLlZpZXdTbmFwc2hvdFJlc3BvbnNlElkKBlJlbW92ZRI3LmNvbnRhaW5lcmQuc2VydmljZXMuc25hcHNob3RzLnYxLlJlbW92ZVNuYXBzaG90UmVxdWVzdBoWLmdvb2dsZS5wcm90b2J1Zi5FbXB0eWIGcHJvdG8z", [file_google_protobuf_empty]);
+  fileDesc("CjBjb250YWluZXJkL3NlcnZpY2VzL3NuYXBzaG90cy92MS9zbmFwc2hvdHMucHJvdG8SIGNvbnRhaW5lcmQuc2VydmljZXMuc25hcHNob3RzLnYxIskBChNWaWV3U25hcHNob3RSZXF1ZXN0EhMKC3NuYXBzaG90dGVyGAEgASgJEgsKA2tleRgCIAEoCRIOCgZwYXJlbnQYAyABKAkSUQoGbGFiZWxzGAQgAygLMkEuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuVmlld1NuYXBzaG90UmVxdWVzdC5MYWJlbHNFbnRyeRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIk8KFFZpZXdTbmFwc2hvdFJlc3BvbnNlEjcKBm1vdW50cxgBIAMoCzInLmNvbnRhaW5lcmQuc2VydmljZXMuc25hcHNob3RzLnYxLk1vdW50IkYKBU1vdW50EgwKBHR5cGUYASABKAkSDgoGc291cmNlGAIgASgJEg4KBnRhcmdldBgDIAEoCRIPCgdvcHRpb25zGAQgAygJIjkKFVJlbW92ZVNuYXBzaG90UmVxdWVzdBITCgtzbmFwc2hvdHRlchgBIAEoCRILCgNrZXkYAiABKAkiSgoWUHJlcGFyZVNuYXBzaG90UmVxdWVzdBITCgtzbmFwc2hvdHRlchgBIAEoCRILCgNrZXkYAiABKAkSDgoGcGFyZW50GAMgASgJIlIKF1ByZXBhcmVTbmFwc2hvdFJlc3BvbnNlEjcKBm1vdW50cxgBIAMoCzInLmNvbnRhaW5lcmQuc2VydmljZXMuc25hcHNob3RzLnYxLk1vdW50IkcKFUNvbW1pdFNuYXBzaG90UmVxdWVzdBITCgtzbmFwc2hvdHRlchgBIAEoCRIMCgRuYW1lGAIgASgJEgsKA2tleRgDIAEoCSI3ChNTdGF0U25hcHNob3RSZXF1ZXN0EhMKC3NuYXBzaG90dGVyGAEgASgJEgsKA2tleRgCIAEoCSIWChRTdGF0U25hcHNob3RSZXNwb25zZTKvBAoJU25hcHNob3RzEnUKBFZpZXcSNS5jb250YWluZXJkLnNlcnZpY2VzLnNuYXBzaG90cy52MS5WaWV3U25hcHNob3RSZXF1ZXN0GjYuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuVmlld1NuYXBzaG90UmVzcG9uc2USWQoGUmVtb3ZlEjcuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuUmVtb3ZlU25hcHNob3RSZXF1ZXN0GhYuZ29vZ2xlLnByb3RvYnVmLkVtcHR5En4KB1ByZXBhcmUSOC5jb250YWluZXJkLnNlcnZpY2VzLnNuYXBzaG90cy52MS5QcmVwYXJlU25hcHNob3RSZXF1ZXN0GjkuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuUHJlcGFyZVNuYXBzaG90UmVzcG9uc2USWQoGQ29tbWl0EjcuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuQ29tbWl0U25hcHNob3RSZXF1ZXN0GhYuZ29vZ2xlLnByb3RvYnVmLkVtcHR5EnUKBFN0YXQSNS5jb250YWluZXJkLnNlcnZpY2VzLnNuYXBzaG90cy52MS5TdGF0U25hcHNob3RSZXF1ZXN0GjYuY29udGFpbmVyZC5zZXJ2aWNlcy5zbmFwc2hvdHMudjEuU3RhdFNuYXBzaG90UmVzcG9uc2ViBnByb3RvMw", [file_google_protobuf_empty]);
 
 /**
  * @generated from message containerd.services.snapshots.v1.ViewSnapshotRequest
@@ -122,6 +122,112 @@ export const RemoveSnapshotRequestSchema: GenMessage<RemoveSnapshotRequest> = /*
   messageDesc(file_containerd_services_snapshots_v1_snapshots, 3);
 
 /**
+ * @generated from message containerd.services.snapshots.v1.PrepareSnapshotRequest
+ */
+export type PrepareSnapshotRequest = Message<"containerd.services.snapshots.v1.PrepareSnapshotRequest"> & {
+  /**
+   * @generated from field: string snapshotter = 1;
+   */
+  snapshotter: string;
+
+  /**
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * @generated from field: string parent = 3;
+   */
+  parent: string;
+};
+
+/**
+ * Describes the message containerd.services.snapshots.v1.PrepareSnapshotRequest.
+ * Use `create(PrepareSnapshotRequestSchema)` to create a new message.
+ */
+export const PrepareSnapshotRequestSchema: GenMessage<PrepareSnapshotRequest> = /*@__PURE__*/
+  messageDesc(file_containerd_services_snapshots_v1_snapshots, 4);
+
+/**
+ * @generated from message containerd.services.snapshots.v1.PrepareSnapshotResponse
+ */
+export type PrepareSnapshotResponse = Message<"containerd.services.snapshots.v1.PrepareSnapshotResponse"> & {
+  /**
+   * @generated from field: repeated containerd.services.snapshots.v1.Mount mounts = 1;
+   */
+  mounts: Mount[];
+};
+
+/**
+ * Describes the message containerd.services.snapshots.v1.PrepareSnapshotResponse.
+ * Use `create(PrepareSnapshotResponseSchema)` to create a new message.
+ */
+export const PrepareSnapshotResponseSchema: GenMessage<PrepareSnapshotResponse> = /*@__PURE__*/
+  messageDesc(file_containerd_services_snapshots_v1_snapshots, 5);
+
+/**
+ * @generated from message containerd.services.snapshots.v1.CommitSnapshotRequest
+ */
+export type CommitSnapshotRequest = Message<"containerd.services.snapshots.v1.CommitSnapshotRequest"> & {
+  /**
+   * @generated from field: string snapshotter = 1;
+   */
+  snapshotter: string;
+
+  /**
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string key = 3;
+   */
+  key: string;
+};
+
+/**
+ * Describes the message containerd.services.snapshots.v1.CommitSnapshotRequest.
+ * Use `create(CommitSnapshotRequestSchema)` to create a new message.
+ */
+export const CommitSnapshotRequestSchema: GenMessage<CommitSnapshotRequest> = /*@__PURE__*/
+  messageDesc(file_containerd_services_snapshots_v1_snapshots, 6);
+
+/**
+ * @generated from message containerd.services.snapshots.v1.StatSnapshotRequest
+ */
+export type StatSnapshotRequest = Message<"containerd.services.snapshots.v1.StatSnapshotRequest"> & {
+  /**
+   * @generated from field: string snapshotter = 1;
+   */
+  snapshotter: string;
+
+  /**
+   * @generated from field: string key = 2;
+   */
+  key: string;
+};
+
+/**
+ * Describes the message containerd.services.snapshots.v1.StatSnapshotRequest.
+ * Use `create(StatSnapshotRequestSchema)` to create a new message.
+ */
+export const StatSnapshotRequestSchema: GenMessage<StatSnapshotRequest> = /*@__PURE__*/
+  messageDesc(file_containerd_services_snapshots_v1_snapshots, 7);
+
+/**
+ * @generated from message containerd.services.snapshots.v1.StatSnapshotResponse
+ */
+export type StatSnapshotResponse = Message<"containerd.services.snapshots.v1.StatSnapshotResponse"> & {
+};
+
+/**
+ * Describes the message containerd.services.snapshots.v1.StatSnapshotResponse.
+ * Use `create(StatSnapshotResponseSchema)` to create a new message.
+ */
+export const StatSnapshotResponseSchema: GenMessage<StatSnapshotResponse> = /*@__PURE__*/
+  messageDesc(file_containerd_services_snapshots_v1_snapshots, 8);
+
+/**
  * @generated from service containerd.services.snapshots.v1.Snapshots
  */
 export const Snapshots: GenService<{
@@ -140,6 +246,30 @@ export const Snapshots: GenService<{
     methodKind: "unary";
     input: typeof RemoveSnapshotRequestSchema;
     output: typeof EmptySchema;
+  },
+  /**
+   * @generated from rpc containerd.services.snapshots.v1.Snapshots.Prepare
+   */
+  prepare: {
+    methodKind: "unary";
+    input: typeof PrepareSnapshotRequestSchema;
+    output: typeof PrepareSnapshotResponseSchema;
+  },
+  /**
+   * @generated from rpc containerd.services.snapshots.v1.Snapshots.Commit
+   */
+  commit: {
+    methodKind: "unary";
+    input: typeof CommitSnapshotRequestSchema;
+    output: typeof EmptySchema;
+  },
+  /**
+   * @generated from rpc containerd.services.snapshots.v1.Snapshots.Stat
+   */
+  stat: {
+    methodKind: "unary";
+    input: typeof StatSnapshotRequestSchema;
+    output: typeof StatSnapshotResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_containerd_services_snapshots_v1_snapshots, 0);

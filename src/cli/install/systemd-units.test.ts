@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { MachinePaths } from './machine-paths.ts';
+import { renderUnit, withShutdownOrder } from './systemd-units.ts';
+
+const unit = renderUnit('agent', new MachinePaths(), { trimast: '/usr/bin/trimast', containerd: '' });
+const earlier = unit.replace(/^After=remote-fs.*\n/m, '');
+const after = (text: string) => [...text.matchAll(/^After=(.*)$/gm)].flatMap(([, names]) => names!.split(' '));
+
+test('the agent stops before the services that its volumes need', () => {
+  const needed = ['remote-fs.target', 'open-iscsi.service', 'iscsid.service', 'multipathd.service'];
+  expect(after(unit)).toEqual(expect.arrayContaining(needed));
+});
+
+test('a unit of an earlier version gets that order once, and keeps its other lines', () => {
+  expect(after(earlier)).not.toContain('iscsid.service');
+  expect(withShutdownOrder(`${earlier}# edited\n`)).toBe(`${unit}# edited\n`);
+  expect(withShutdownOrder(unit)).toBe(unit);
+});
+
+test("a unit of the administrator's own is left alone", () => {
+  const own = earlier.replace(/^# Written.*\n/, '');
+  expect(withShutdownOrder(own)).toBe(own);
+});

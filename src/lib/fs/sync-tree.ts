@@ -1,0 +1,33 @@
+/** Syncs files that another program has written. */
+import { execFile } from 'node:child_process';
+import { opendir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { syncPath } from './durable-file.ts';
+
+/** Beyond this, one sync of the file system is faster, although it also waits for other programs' writes. */
+const maxSingleSyncs = 100;
+
+export async function syncTree(directory: string): Promise<void> {
+  try {
+    await syncEach(directory);
+  } catch (error) {
+    // A name that is not UTF-8 cannot be opened as a string.
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    await syncFileSystem(directory);
+  }
+}
+
+async function syncEach(directory: string): Promise<void> {
+  const paths = [directory];
+  for await (const entry of await opendir(directory, { recursive: true })) {
+    if (entry.isFile() || entry.isDirectory()) paths.push(join(entry.parentPath, entry.name));
+    if (paths.length > maxSingleSyncs) return syncFileSystem(directory);
+  }
+  await Promise.all(paths.map(syncPath));
+}
+
+/** Syncs the whole file system that holds `path`. */
+export async function syncFileSystem(path: string): Promise<void> {
+  await promisify(execFile)('sync', ['-f', path]);
+}

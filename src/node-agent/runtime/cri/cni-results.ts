@@ -1,0 +1,22 @@
+/**
+ * containerd caches each sandbox's CNI result in a file that it does not sync. After a power cut the file is empty, and
+ * older CNI libraries then fail every attempt to stop the sandbox. A missing file is no problem for them.
+ */
+import { readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+
+const resultsDirectory = '/var/lib/cni/results';
+
+/** The directory is shared with other runtimes, so only this sandbox's files go. Returns whether there were any. */
+export async function removeEmptyCniResults(sandboxId: string, directory = resultsDirectory): Promise<boolean> {
+  let found = false;
+  // The names are NETWORK-SANDBOX-INTERFACE.
+  for (const name of await readdir(directory).catch(() => [])) {
+    if (!name.includes(`-${sandboxId}-`)) continue;
+    const file = join(directory, name);
+    if ((await stat(file).catch(() => undefined))?.size !== 0) continue;
+    await rm(file, { force: true });
+    found = true;
+  }
+  return found;
+}

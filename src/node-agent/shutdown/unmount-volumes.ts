@@ -1,0 +1,44 @@
+/**
+ * Unmounts pods' volumes at a host's shutdown. Once the agent has exited, systemd logs out of iSCSI targets and stops
+ * the network, and a file system that is still mounted then loses its last writes.
+ */
+import { execFile } from 'node:child_process';
+import { realpath } from 'node:fs/promises';
+import { type MountPoint, readMounts } from '../../lib/fs/mountinfo.ts';
+import type { Logger } from '../../lib/logger.ts';
+
+/** Both rounds fit in what the pods' grace periods leave of `TimeoutStopSec`. */
+const roundTimeoutMs = 10_000;
+/** A mount is busy while one of another file system is below it. */
+const rounds = 2;
+
+/** Never rejects. `roots`: the directories below which pods' volumes are mounted or staged. */
+export async function unmountVolumes(roots: readonly string[], logger: Pick<Logger, 'warn'>): Promise<void> {
+  try {
+    const resolved = await Promise.all(roots.map((root) => realpath(root)));
+    const list = async () => mountsByDevice(await readMounts(), resolved);
+    // Each file system has its own process, so that a server that does not respond delays no other volume.
+    for (let round = 0; round < rounds; round++) await Promise.all((await list()).map(unmount));
+    const left = (await list()).flat();
+    if (left.length > 0) logger.warn({ mounts: left }, 'volumes are still mounted at the shutdown of the host');
+  } catch (err) {
+    logger.warn({ err }, 'volumes were not unmounted at the shutdown of the host');
+  }
+}
+
+/** The mount points below `roots`, the latest first. */
+function mountsByDevice(mounts: readonly MountPoint[], roots: readonly string[]): string[][] {
+  const below = mounts.filter(({ target }) => roots.some((root) => target.startsWith(`${root}/`))).reverse();
+  return [...Map.groupBy(below, ({ device }) => device).values()].map((group) => group.map(({ target }) => target));
+}
+
+/** Does not wait for a process that is stuck in the kernel. The caller reports what is left. */
+function unmount(targets: readonly string[]): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, roundTimeoutMs);
+    execFile('umount', ['--no-canonicalize', ...targets], () => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
+}
