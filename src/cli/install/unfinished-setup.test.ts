@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -37,4 +37,11 @@ test('a first run that fails removes its record', async () => {
   };
   await expect(first.run(fail)).rejects.toThrow('no');
   expect(setup().plan).toBeUndefined();
+});
+
+test('a record of format 1 is read', () => {
+  const request = '283a88d05d61ca35c80a5a4795adc79dec3162d71d41f675e9c3ac20f69acd81';
+  mkdirSync(paths.configDir, { recursive: true });
+  writeFileSync(join(paths.configDir, 'setup.json'), JSON.stringify({ version: 1, request, plan: 'plan' }));
+  expect(setup().plan).toBe('plan');
 });
