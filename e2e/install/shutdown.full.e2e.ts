@@ -117,3 +117,18 @@ test('pods leave the endpoints and get their grace period when the machine shuts
   await waitFor('the job to fail', async () => (await statusOf('job'))?.phase === 'Failed');
   await waitFor('the endpoint to return', async () => (await endpointsReady()) === 'true', 120_000);
 }, 480_000);
+
+test('the agent turns forwarding back on, and forwards to a resolver that the host gets later', async () => {
+  const forwarding = '/proc/sys/net/ipv4/ip_forward';
+  await machine.writeFile(forwarding, '0');
+  await waitFor('forwarding', async () => (await machine.readFile(forwarding)) === '1\n');
+
+  const listen = `require('dgram').createSocket('udp4', (query) => fs.appendFileSync('/root/queries', query)).bind(53, '127.0.0.77')`;
+  await machine.daemon('resolver', process.execPath, '-e', listen);
+  await machine.writeFile('/etc/resolv.conf', 'nameserver 127.0.0.77\n');
+  const [clusterDns] = JSON.parse(await machine.readFile('/etc/trimast/agent.json')).clusterDns;
+  await waitFor('the query to reach the new resolver', async () => {
+    await machine.run('timeout', '3', 'busybox', 'nslookup', 'outside.test', clusterDns);
+    return (await machine.readFile('/root/queries')).includes('outside');
+  });
+});

@@ -41,6 +41,7 @@ import { createHollowRuntime } from './runtime/hollow/hollow-runtime.ts';
 import { MasterList } from './session/master-list.ts';
 import { RevocationList } from './session/revocation-list.ts';
 import { stopPodsOnHostShutdown } from './shutdown/host-shutdown.ts';
+import { unmountVolumes } from './shutdown/unmount-volumes.ts';
 import { clientRenewalErrors, serverRenewalErrors } from './stats/agent-metrics.ts';
 import { RegistryForwarder } from './streaming/forward-registry.ts';
 import { type StreamingServer, startStreamingServer } from './streaming/index.ts';
@@ -58,7 +59,6 @@ import { createDiskStorage } from './volumes/pod-storage.ts';
 import { Projections } from './volumes/projections/index.ts';
 import { detectSeLinux } from './volumes/selinux/host.ts';
 import { readVolumeSecret } from './volumes/volume-secret.ts';
-import { unmountVolumes } from './shutdown/unmount-volumes.ts';
 
 /** Of one pod: enough for every honest one, and few beside what the kernel has. */
 const DEFAULT_POD_PIDS = 4096;
@@ -129,7 +129,9 @@ async function startReal(
     dataDir,
     clusterDns: config.clusterDns ?? [],
     clusterDomain,
-    nameservers: hostDns.current.servers,
+    get nameservers() {
+      return hostDns.current.servers;
+    },
     dns: config.dns,
     cniConfDir,
     ipamDir: paths.ipam,
@@ -360,9 +362,9 @@ async function startReal(
         podsRoot: paths.pods,
         nodeAddress: config.address,
         onShutdown() {
- isShutdown = true;
- networking.withdrawRoutes();
-},
+          isShutdown = true;
+          networking.withdrawRoutes();
+        },
         withdraw: () => started.withdraw(),
         logger,
       });

@@ -40,6 +40,7 @@ interface Outgoing {
 export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #routes: readonly Route[];
+  readonly #defaultRoute: Route;
   readonly #cache: AnswerCache;
   readonly #pending = new Map<string, Promise<UpstreamAnswer | undefined>>();
   readonly #abort = new AbortController();
@@ -50,7 +51,13 @@ export class Forwarder {
     this.#options = options;
     this.#cache = new AnswerCache(clock);
     const stubs = [...stubDomains].map(([domain, those]) => ({ suffix: labelsOf(domain), servers: [...those] }));
-    this.#routes = [...stubs, { suffix: [], servers: [...servers] }].sort((a, b) => b.suffix.length - a.suffix.length);
+    this.#defaultRoute = { suffix: [], servers: [...servers] };
+    this.#routes = [...stubs, this.#defaultRoute].sort((a, b) => b.suffix.length - a.suffix.length);
+  }
+
+  /** Replaces the servers for names outside the stub domains. */
+  setServers(servers: readonly Server[]): void {
+    this.#defaultRoute.servers.splice(0, Number.POSITIVE_INFINITY, ...servers);
   }
 
   close(): void {

@@ -3,6 +3,7 @@
  * the agent runs. Somebody who takes the addresses away gets them put back.
  */
 import { networkInterfaces } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 import { ClusterZone } from '../../dns/cluster-zone.ts';
 import type { Server } from '../../dns/forward/exchange.ts';
 import { Forwarder } from '../../dns/forward/forwarder.ts';
@@ -57,10 +58,14 @@ export class DnsService {
   #working: Promise<void> = Promise.resolve();
   #cancelNext: (() => void) | undefined;
   #stopped = false;
+  #servers: readonly Server[];
 
   constructor(options: DnsServiceOptions) {
     const { view, domain, addresses, servers, stubDomains, clock, logger, random } = options;
     this.#options = options;
+    this.#servers = servers;
+    if (servers.length === 0)
+      logger.warn('the host has no DNS server: pods resolve only cluster names until it has one');
     const index = new ServiceIndex(view);
     const zone = new ClusterZone({ domain, addresses, index });
     this.#forwarder = new Forwarder({ servers, stubDomains, clock, logger });
@@ -93,6 +98,14 @@ export class DnsService {
   /** Answers by their code. */
   responses(): Iterable<readonly [rcode: string, count: number]> {
     return this.#server.responses();
+  }
+
+  /** Takes the host's current resolvers. An unchanged list keeps the order that the forwarder has learned. */
+  setServers(servers: readonly Server[]): void {
+    if (isDeepStrictEqual(servers, this.#servers)) return;
+    this.#servers = servers;
+    this.#forwarder.setServers(servers);
+    this.#options.logger.info({ servers }, 'upstream DNS servers changed');
   }
 
   /** Puts back what is missing. */

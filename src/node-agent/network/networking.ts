@@ -37,6 +37,8 @@ import { Routers } from './routers.ts';
 /** Changes that come within this time are looked at together. */
 const settleMs = 50;
 const tableCheckMs = 2_000;
+/** The host's resolvers and its forwarding sysctls are polled. */
+const hostCheckMs = 5_000;
 /** A master on the same machine sees pods' own addresses. */
 const apiPort = 6443;
 
@@ -52,7 +54,7 @@ export interface NetworkingOptions {
   readonly dataDir: string;
   readonly clusterDns: readonly string[];
   readonly clusterDomain: string;
-  /** Of the node's resolv.conf. */
+  /** Of the node's resolv.conf. It is read again periodically, so it may be a getter. */
   readonly nameservers: readonly string[];
   readonly dns?: DnsSettings | undefined;
   readonly cniConfDir: string;
@@ -212,6 +214,16 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   if (!policies) await nftables.remove('inet', policyTableName);
   await feed.start();
   await dns?.start();
+  const checkHost = () => {
+    cancelHostCheck = clock.setTimer(hostCheckMs, checkHost);
+    try {
+      pods.checkForwarding();
+      dns?.setServers(dnsServers(options.dns ?? {}, options.nameservers, options.clusterDns).servers);
+    } catch (err) {
+      logger.warn({ err }, "the host's resolvers and forwarding were not checked");
+    }
+  };
+  let cancelHostCheck = clock.setTimer(hostCheckMs, checkHost);
   let cancelCheck: (() => void) | undefined;
   const stopMonitor = monitorIp(['link', 'address', 'route', 'rule'], options, (line) => {
     // Pods come and go all the time; what goes of them is theirs.
@@ -236,6 +248,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     withdrawRoutes: () => routers.leave(),
     async stop() {
       stopMonitor();
+      cancelHostCheck();
       cancelCheck?.();
       neighbours.stop();
       proxy?.stop();

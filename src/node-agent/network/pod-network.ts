@@ -5,7 +5,7 @@
  * The exception is a cluster that encrypts pod traffic, which another network would carry in clear.
  */
 
-import { type FSWatcher, watch } from 'node:fs';
+import { type FSWatcher, readFileSync, watch } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
@@ -98,6 +98,11 @@ export class PodNetwork {
     this.#later(settleMs);
   }
 
+  /** `sysctl --system` turns forwarding off on hardened hosts, which cuts pods off. */
+  checkForwarding(): void {
+    if (this.#plan && !this.#hasLeft && forwardingTurnedOff(this.#plan).length > 0) this.check();
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#cancelTimer?.();
@@ -167,6 +172,7 @@ export class PodNetwork {
     for (const problem of plan.problems) this.#first(`problem ${problem}`) && logger.warn({ problem }, 'pod network');
     void nftables.set(masquerade(plan.ranges, view.nodes.values()));
     const repaired = [...(await this.#tunnel(plan, links)), ...(await this.#routes(plan))];
+    if (!this.#first('forwarding')) repaired.push(...forwardingTurnedOff(plan));
     await this.#configureCni(plan);
     if (repaired.length === 0) return;
     logger.warn({ repaired }, 'pod network was changed by somebody else and has been put right');
@@ -310,4 +316,10 @@ function readLinks(): Promise<IpLink[]> {
 function toLink({ ifname, mtu, addr_info: addresses = [] }: IpLink): Link {
   const usable = ifname === tunnelName || ifname === 'lo' ? [] : addresses.filter(({ scope }) => scope === 'global');
   return { name: ifname, mtu, addresses: usable.map(({ local, prefixlen }) => `${local}/${prefixlen}`) };
+}
+
+/** The names of the forwarding sysctls that the plan needs and that are 0. */
+function forwardingTurnedOff({ ranges }: PodNetworkPlan): string[] {
+  const names = ['net.ipv4.ip_forward', ...(ranges.some(isIPv6Range) ? ['net.ipv6.conf.all.forwarding'] : [])];
+  return names.filter((name) => readFileSync(`/proc/sys/${name.replaceAll('.', '/')}`, 'utf8').trim() === '0');
 }
