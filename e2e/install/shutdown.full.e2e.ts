@@ -137,7 +137,8 @@ test("the agent's service starts without installing a package that is missing", 
   await machine.writeFile('/usr/local/bin/apt-get', '#!/bin/sh\ntouch /root/apt-get-ran; exit 1\n');
   await machine.must('sh', '-ec', 'chmod +x /usr/local/bin/apt-get; rm /var/lib/dpkg/info/busybox-static.list');
   await machine.must('systemctl', 'restart', 'trimast-agent');
-  const script = 'test -e /root/apt-get-ran || grep -q node /proc/$(systemctl show --value -p MainPID trimast-agent)/cmdline';
+  const script =
+    'test -e /root/apt-get-ran || grep -q node /proc/$(systemctl show --value -p MainPID trimast-agent)/cmdline';
   await waitFor('the launcher to finish', async () => (await machine.run('sh', '-c', script)).code === 0);
   expect((await machine.run('test', '-e', '/root/apt-get-ran')).code).toBe(1);
 });
