@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type CopyLimits, type CopySteps, copyWithinPause } from './bounded-copy.ts';
+import { MissedWritesError } from './changed-chunks.ts';
 import { PauseError } from './freeze.ts';
 
 const maxPauseMs = 5_000;
@@ -17,6 +18,7 @@ class FakeDisk {
   canTrack = true;
   /** Another process thaws the volume. */
   ignoresFreeze = false;
+  losesWrites = false;
   failingCall = -1;
   readonly durationsMs: Record<string, number> = {};
   #nowMs = 0;
@@ -53,9 +55,12 @@ class FakeDisk {
         take: () => {
           const ranges = [...this.#changed].map((offset) => ({ offset, length: 1 }));
           this.#changed.clear();
-          return ranges;
+          return this.losesWrites ? [] : ranges;
         },
-        requireComplete: () => this.#step('requireComplete'),
+        requireComplete: async () => {
+          await this.#step('requireComplete');
+          if (this.losesWrites) throw new MissedWritesError('writes were missed');
+        },
         stop: async () => {
           this.isTracking = false;
         },
@@ -149,4 +154,12 @@ test('a reflink that is too slow gives way to a copy only if that has room', asy
   await expect(disk.run({ canReflink: true })).rejects.toThrow(PauseError);
   expect(await disk.run({ canReflink: true, hasRoomForCopy: () => true })).toBe(false);
   expect(disk.copy).toEqual(disk.moment);
+});
+
+test('a trace that missed writes gives way to a whole copy, if that is fast enough', async () => {
+  const disk = Object.assign(new FakeDisk(), { losesWrites: true });
+  await disk.run();
+  expect(disk.copy).toEqual(disk.moment);
+  disk.durationsMs.copyAll = maxPauseMs;
+  await expect(disk.run()).rejects.toThrow(PauseError);
 });

@@ -8,7 +8,7 @@
  *
  * Ways 2 and 3 freeze only after a trial of the same work was fast enough. The effects come in as {@link CopySteps}.
  */
-import type { ByteRange } from './changed-chunks.ts';
+import { type ByteRange, MissedWritesError } from './changed-chunks.ts';
 import { PauseError } from './freeze.ts';
 import type { WriteTracker } from './write-tracker.ts';
 
@@ -65,7 +65,7 @@ export async function copyWithinPause(steps: CopySteps, limits: CopyLimits): Pro
 
 async function copyBlocks(steps: CopySteps, maxPauseMs: number, around: Around): Promise<void> {
   const tracker = await steps.track();
-  if (!tracker) return copyWhole(steps, maxPauseMs, around);
+  if (!tracker) return copyWhole(steps, maxPauseMs, around, 'this kernel cannot trace writes');
   try {
     await steps.copyAll();
     // Otherwise the freeze would compete for the disk with the writeback of the copy.
@@ -76,6 +76,9 @@ async function copyBlocks(steps: CopySteps, maxPauseMs: number, around: Around):
       await underFreeze(steps, maxPauseMs, async (signal) => {
         await steps.copyRanges(tracker.take(), signal);
         await tracker.requireComplete();
+      }).catch((error: unknown) => {
+        if (!(error instanceof MissedWritesError)) throw error;
+        return copyWhole(steps, maxPauseMs, (take) => take(), error.message);
       });
     });
   } finally {
@@ -96,7 +99,7 @@ async function catchUp(steps: CopySteps, tracker: WriteTracker, maxPauseMs: numb
   }
 }
 
-async function copyWhole(steps: CopySteps, maxPauseMs: number, around: Around): Promise<void> {
+async function copyWhole(steps: CopySteps, maxPauseMs: number, around: Around, why: string): Promise<void> {
   await steps.flush();
   const trialMs = Math.ceil(maxPauseMs * trialShare.whole);
   const [startMs, deadline] = [steps.nowMs(), AbortSignal.timeout(trialMs)];
@@ -104,7 +107,7 @@ async function copyWhole(steps: CopySteps, maxPauseMs: number, around: Around): 
     if (!deadline.aborted) throw error;
   });
   if (deadline.aborted || steps.nowMs() - startMs > trialMs)
-    throw new PauseError(`this kernel cannot trace writes, and a whole copy takes more than ${secondsText(trialMs)}`);
+    throw new PauseError(`${why}, and a whole copy takes more than ${secondsText(trialMs)}`);
   await around(async () => {
     await steps.flush();
     await underFreeze(steps, maxPauseMs, steps.copyAll);

@@ -12,6 +12,8 @@ const maxChunks = 16 * 1024 * 1024;
 /** `block_rq_complete: 7,3 WS () 2048 + 8 [0]`. Newer kernels print the I/O priority before the error code. */
 const eventPattern = /^(?:block_rq_complete: )?\d+,\d+ (\w+) \(.*?\) (\d+) \+ (\d+) /;
 
+export class MissedWritesError extends Error {}
+
 export class ChangedChunks {
   readonly #imageBytes: number;
   readonly #chunkBytes: number;
@@ -49,9 +51,9 @@ export class ChangedChunks {
     return ranges;
   }
 
-  /** `countedSectors`: what the device's own statistics say was written. @throws Error unless every write was seen */
+  /** `countedSectors`: what the device's own statistics say was written. @throws MissedWritesError unless every write was seen */
   requireComplete(countedSectors: number): void {
     if (this.#sectors < countedSectors) this.#gap ??= `${this.#sectors} of ${countedSectors} sectors were traced`;
-    if (this.#gap !== undefined) throw new Error(`the copy is invalid, because writes were missed: ${this.#gap}`);
+    if (this.#gap !== undefined) throw new MissedWritesError(`writes were missed: ${this.#gap}`);
   }
 }

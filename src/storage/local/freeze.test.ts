@@ -1,7 +1,7 @@
 /** Freezes of real file systems, and what becomes of them when their owners die. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -11,7 +11,7 @@ import { run } from './commands.ts';
 import { copySteps } from './copy-steps.ts';
 import { freezeGuardName, PauseError, whileFrozen } from './freeze.ts';
 import { type MountedVolume, mountedVolume } from './loop-devices.ts';
-import { canMount, isFrozen } from './testing/frozen.ts';
+import { canMount, isFrozen, mountDisk } from './testing/frozen.ts';
 import { TestDriver } from './testing/test-driver.ts';
 
 const longMs = 600_000;
@@ -115,6 +115,37 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     expect(await scripts('copy')).toEqual([]);
     expect(await isFrozen(volume.mountPoint)).toBe(false);
     expect(existsSync(building)).toBe(false);
+  });
+
+  test('that a power cut ends leaves a whole volume and no snapshot', async () => {
+    const disk = join(driver.folder, 'second');
+    const after = new TestDriver();
+    onTestFinished(() => after.remove());
+    await mountDisk(disk, 'ext4', 128);
+    await driver.unmount(id);
+    await driver.deleteVolume(id);
+    await driver.start({ disks: [disk] });
+    const volumeId = await driver.createVolume('second', 32n);
+    const place = await driver.mount(volumeId);
+    await writeFile(join(place, 'file'), 'acknowledged', { flush: true });
+    // What the disk holds while the volume is frozen and the snapshot is half made.
+    const cut = async () => {
+      await run('fsfreeze', ['--freeze', place]);
+      await run('cp', [`${disk}.image`, `${after.disk}.image`]);
+      await run('fsfreeze', ['--unfreeze', place]);
+      throw new Error('power cut');
+    };
+    await expect(driver.transfers.withSnapshot(volumeId, cut, async () => undefined)).rejects.toThrow('power cut');
+    await driver.unmount(volumeId);
+    mkdirSync(after.disk);
+    await run('mount', ['-o', 'loop', `${after.disk}.image`, after.disk]);
+    expect(readdirSync(join(after.disk, 'unfinished'))).toHaveLength(1);
+    await after.start();
+    const again = await after.mount(volumeId);
+    expect(readFileSync(join(again, 'file'), 'utf8')).toBe('acknowledged');
+    expect(await isFrozen(again)).toBe(false);
+    expect(existsSync(join(after.disk, 'unfinished'))).toBe(false);
+    expect(readdirSync(join(after.disk, 'snapshots'))).toEqual([]);
   });
 
   test.for([true, false])('gives a copy that equals the frozen image (tracked: %s)', async (isTracked, { skip }) => {

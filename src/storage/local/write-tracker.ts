@@ -22,7 +22,7 @@ const maxReadsPerDrain = 10_000;
 export interface WriteTracker {
   /** Returns what was written since the last call. */
   take(): ByteRange[];
-  /** Call it while the volume is frozen, after `take`. @throws Error unless every write was reported */
+  /** Call it while the volume is frozen, after `take`. @throws MissedWritesError unless every write was reported */
   requireComplete(): Promise<void>;
   stop(): Promise<void>;
 }
