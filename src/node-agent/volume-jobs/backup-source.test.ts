@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SourceOptions } from '../../backup/volumes/consistency.ts';
 import type { JobRequests } from '../../backup/volumes/jobs.ts';
 import { run } from '../../storage/local/commands.ts';
-import { canMount, mountDisk } from '../../storage/local/testing/frozen.ts';
+import { canMount, mountDisk } from '../../storage/local/testing/file-systems.ts';
 import { TestDriver } from '../../storage/local/testing/test-driver.ts';
 import { type BackupSource, withBackupSource } from './backup-source.ts';
 import type { HookRunner } from './hook-runner.ts';

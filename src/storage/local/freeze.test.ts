@@ -11,7 +11,7 @@ import { run } from './commands.ts';
 import { copySteps } from './copy-steps.ts';
 import { freezeGuardName, PauseError, whileFrozen } from './freeze.ts';
 import { type MountedVolume, mountedVolume } from './loop-devices.ts';
-import { canMount, isFrozen, mountDisk } from './testing/frozen.ts';
+import { canMount, isFrozen, mountDisk } from './testing/file-systems.ts';
 import { TestDriver } from './testing/test-driver.ts';
 
 const longMs = 600_000;
