@@ -73,7 +73,7 @@ function put(resource: string, ...objects: TypedObject[]): void {
 async function loaded(done: Promise<void>): Promise<void> {
   const limit = refusals.length + 5;
   while (await Promise.race([done.then(() => false), sleep(50, true)]))
-    assert.ok(refusals.length < limit, refusals.at(-1));
+    assert.ok(refusals.length < limit, refusals.at(-1) ?? '');
 }
 
 const serverPort = 8080;
