@@ -3,7 +3,7 @@ import type { ApiClient } from '../client/types.ts';
 import { ManualClock } from '../lib/clock.ts';
 import { silentLogger } from '../lib/logger.ts';
 import type { Store, StoreUsage, WriteOptions } from '../store/types.ts';
-import { compactionIntervalMs, historyCheckMs, startCompaction, targetBySize } from './compaction.ts';
+import { compactionIntervalMs, compactionLoop, historyCheckMs, startCompaction, targetBySize } from './compaction.ts';
 
 const mib = 1024 * 1024;
 const usage = (historyBytes: number, more: Partial<StoreUsage> = {}): StoreUsage => ({
@@ -46,7 +46,7 @@ function setUp() {
       for (let i = 0; i < 8; i++) await Promise.resolve();
     }
   };
-  return { calls, store, controller, pass };
+  return { calls, store, controller, clock, pass };
 }
 
 test('each interval compacts to the revision of one interval ago, fenced by term', async () => {
@@ -59,6 +59,21 @@ test('each interval compacts to the revision of one interval ago, fenced by term
     [100, 7],
     [200, 7],
   ]);
+});
+
+test('history is compacted by age although no leadership lasts an interval', async () => {
+  const { calls, store, controller, clock, pass } = setUp();
+  controller.abort();
+  const loops = [1, 2, 3].map(() => compactionLoop(store as unknown as Store, clock, silentLogger));
+  const leaderships = loops.map(() => new AbortController());
+  for (const [index, loop] of loops.entries()) loop.prepare?.(leaderships[index]!.signal);
+  for (const [index, loop] of loops.entries()) {
+    await loop.start({ client: {} as ApiClient, term: index + 1, signal: leaderships[index]!.signal });
+    store.revision += 100;
+    await pass(0.4 * compactionIntervalMs);
+    leaderships[index]!.abort();
+  }
+  expect(calls.map(([revision, options]) => [revision, options?.fenceTerm])).toEqual([[100, 3]]);
 });
 
 test('age is no reason where clients of etcd keep keys, or did; size is', async () => {

@@ -3,6 +3,8 @@
  * watch may go on from a revision for one to two intervals (etcd's and Kubernetes' default is 5 minutes). By memory: when history outgrows its
  * budget, its older part goes at once, down to half of the budget.
  *
+ * Followers keep the same schedule without compacting, so a new leader goes on with it instead of starting a new interval.
+ *
  * Clients of etcd's interface compact for themselves, as with etcd: where any of them keeps keys, age is no reason.
  *
  * What the current revision wrote stays, if space allows: a client that lists a store without writes watches from that revision, on any replica.
@@ -11,6 +13,7 @@ import type { LeaderContext } from '../client/types.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type KeyRange, prefixEnd, type Store, type StoreUsage } from '../store/types.ts';
+import type { LeaderLoop } from './leader-loops.ts';
 
 export const compactionIntervalMs = 5 * 60_000;
 /** How often the size of history is looked at. */
@@ -27,13 +30,75 @@ const clientRanges: readonly KeyRange[] = [
   { key: prefixEnd('/registry/'), end: '' },
 ];
 
+/** Which revision has become old enough. It outlives a leadership. */
+class AgeSchedule {
+  readonly #store: Store;
+  readonly #clock: Clock;
+  #candidate: number;
+  #intervalEndsMs: number;
+  #due = 0;
+  /** Stays true when their last key is gone: its history is theirs. */
+  #hasClients = false;
+
+  constructor(store: Store, clock: Clock) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#candidate = store.revision;
+    this.#intervalEndsMs = clock.monotonicMs() + compactionIntervalMs;
+  }
+
+  advance(): void {
+    this.#hasClients ||= hasClientKeys(this.#store);
+    if (this.#clock.monotonicMs() < this.#intervalEndsMs) return;
+    this.#due = Math.min(this.#candidate, this.#store.revision - 1);
+    this.#candidate = this.#store.revision;
+    this.#intervalEndsMs = this.#clock.monotonicMs() + compactionIntervalMs;
+  }
+
+  /** The revision to compact to, once per interval. */
+  take(): number | undefined {
+    const due = this.#due;
+    this.#due = 0;
+    return !this.#hasClients && due > this.#store.compactedRevision ? due : undefined;
+  }
+}
+
+export function compactionLoop(store: Store, clock: Clock, logger: Logger): LeaderLoop {
+  let ages: AgeSchedule | undefined;
+  let stopFollowing = () => {};
+  return {
+    name: 'compaction',
+    prepare(signal) {
+      ages ??= new AgeSchedule(store, clock);
+      const follow = () => {
+        ages?.advance();
+        stopFollowing = clock.setTimer(historyCheckMs, follow);
+      };
+      follow();
+      signal.addEventListener('abort', () => stopFollowing(), { once: true });
+    },
+    start(context) {
+      stopFollowing();
+      ages ??= new AgeSchedule(store, clock);
+      compactWhileLeading(context, ages, store, clock, logger);
+    },
+  };
+}
+
+/** For one leadership, with a schedule of its own. */
 export function startCompaction(context: LeaderContext, store: Store, clock: Clock, logger: Logger): void {
+  compactWhileLeading(context, new AgeSchedule(store, clock), store, clock, logger);
+}
+
+function compactWhileLeading(
+  context: LeaderContext,
+  ages: AgeSchedule,
+  store: Store,
+  clock: Clock,
+  logger: Logger,
+): void {
   const { term: fenceTerm, signal } = context;
-  let candidate = store.revision;
-  let intervalEndsMs = clock.monotonicMs() + compactionIntervalMs;
   let cancel = () => {};
-  // Also when their last key is gone: its history is theirs.
-  let hasClients = false;
   const compact = async (revision: number, why: string) => {
     try {
       await store.compact(revision, { fenceTerm, signal });
@@ -44,13 +109,9 @@ export function startCompaction(context: LeaderContext, store: Store, clock: Clo
     }
   };
   const tick = async () => {
-    hasClients ||= hasClientKeys(store);
-    if (clock.monotonicMs() >= intervalEndsMs) {
-      const target = Math.min(candidate, store.revision - 1);
-      candidate = store.revision;
-      intervalEndsMs = clock.monotonicMs() + compactionIntervalMs;
-      if (!hasClients && target > store.compactedRevision) await compact(target, 'age');
-    }
+    ages.advance();
+    const aged = ages.take();
+    if (aged !== undefined) await compact(aged, 'age');
     const target = targetBySize(store.revision, store.compactedRevision, store.usage());
     if (target !== undefined && !signal.aborted) await compact(target, 'size');
     if (!signal.aborted) schedule();

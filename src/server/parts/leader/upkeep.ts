@@ -13,7 +13,7 @@ import { startBackupLoop } from '../../backup-loop.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
 import { levels } from '../../cluster-version/levels.ts';
 import { keepRaisingLevel } from '../../cluster-version/raise-level.ts';
-import { startCompaction } from '../../compaction.ts';
+import { compactionLoop } from '../../compaction.ts';
 import type { BackupConfig } from '../../config.ts';
 import type { LeaderLoop } from '../../leader-loops.ts';
 import { sendEvents } from '../../log-events/events.ts';
@@ -89,7 +89,7 @@ export function upkeep(
         }),
     },
     encryption,
-    { name: 'compaction', start: (context) => startCompaction(context, store, systemClock, logger) },
+    compactionLoop(store, systemClock, logger),
     {
       name: 'leases',
       start: ({ term, signal }) =>
