@@ -117,3 +117,18 @@ describe('EventRecorder', () => {
     expect(client.all(resources.events)).toEqual([]);
   });
 });
+
+it('EventRecorder writes an event that repeats without end only once a minute, with its full count', async () => {
+  const clock = new ManualClock();
+  const client = new FakeApiClient();
+  const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });
+  const repeat = async (afterMs: number) => {
+    clock.advance(afterMs);
+    recorder.record(pod, 'Warning', 'FailedCreate', 'exceeded quota');
+    await client.idle(2);
+  };
+  for (let i = 0; i < 200; i++) await repeat(100);
+  expect(client.calls.length).toBeLessThan(30);
+  await repeat(60_000);
+  expect(client.all<Event>(resources.events).map(({ count }) => count)).toEqual([201]);
+});

@@ -19,6 +19,9 @@ import type { ApiClient } from './types.ts';
 /** Of one object and reason, within {@link similarMs}: what comes beyond it is told as one event. */
 const maxSimilar = 50;
 const similarMs = 10 * 60_000;
+/** An event that exists is updated this many times at once, and then once per interval. Each update has the full count. */
+const updateBurst = 25;
+const updateIntervalMs = 60_000;
 /** Distinct events that are remembered for aggregation; the half that was used least recently goes first. */
 const maxRemembered = 4_096;
 /** Events that are not written yet, of those that wait for a pause and of the others; more are dropped. */
@@ -70,6 +73,8 @@ interface Remembered {
   count: number;
   /** The last one, where several have become one. */
   message: string;
+  /** Monotonic. Each update moves it on by one interval; see {@link updateBurst}. */
+  updatesUntilMs: number;
   writing: boolean;
   dirty: boolean;
 }
@@ -114,6 +119,7 @@ export class EventRecorder {
     entry.message = text;
     entry.count++;
     entry.lastMs = this.#clock.nowMs();
+    if (entry.exists && !entry.dirty && !this.#mayUpdate(entry)) return;
     if (entry.writing) {
       entry.dirty = true;
       return;
@@ -131,6 +137,14 @@ export class EventRecorder {
     if (pace === 'prompt') void this.#write(entry);
     else if (this.#waiting.push(entry) >= maxWaiting) this.#release();
     else this.#lull.await();
+  }
+
+  #mayUpdate(entry: Remembered): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const untilMs = Math.max(entry.updatesUntilMs, nowMs) + updateIntervalMs;
+    if (untilMs > nowMs + updateBurst * updateIntervalMs) return false;
+    entry.updatesUntilMs = untilMs;
+    return true;
   }
 
   #paceOf({ type }: Remembered): keyof typeof maxPending {
@@ -164,6 +178,7 @@ export class EventRecorder {
       lastMs: nowMs,
       count: 0,
       message: '',
+      updatesUntilMs: 0,
       writing: false,
       dirty: false,
     };

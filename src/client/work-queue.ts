@@ -132,6 +132,8 @@ export class WorkQueue {
 /** What a reconciler may ask for: to be called again after a time even if nothing changes. */
 export interface ReconcileResult {
   readonly requeueAfterMs?: number | undefined;
+  /** No work was tried, so the backoff of earlier failures stays. */
+  readonly isPostponed?: boolean | undefined;
 }
 
 export type Reconcile = (key: string, signal: AbortSignal) => Promise<ReconcileResult | undefined>;
@@ -154,7 +156,7 @@ export async function runWorkers(
       const startedMs = performance.now();
       try {
         const result = await reconcile(key, signal);
-        queue.forget(key);
+        if (!result?.isPostponed) queue.forget(key);
         if (result?.requeueAfterMs !== undefined) queue.addAfter(key, result.requeueAfterMs);
       } catch (error) {
         if (!signal.aborted) {

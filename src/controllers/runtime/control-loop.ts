@@ -219,10 +219,11 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
       if (object.metadata?.deletionTimestamp) await abandon?.(key);
       return undefined;
     }
-    if (!this.#writers.every((writer) => writer.isVisible(key))) return { requeueAfterMs: invisibleRetryMs };
+    if (!this.#writers.every((writer) => writer.isVisible(key)))
+      return { requeueAfterMs: invisibleRetryMs, isPostponed: true };
     const rest = restMs(object);
     const leftMs = (this.#endedMs.get(key) ?? Number.NEGATIVE_INFINITY) + rest - clock.monotonicMs();
-    if (leftMs > 0) return { requeueAfterMs: leftMs };
+    if (leftMs > 0) return { requeueAfterMs: leftMs, isPostponed: true };
     try {
       const result = await this.#guard.run(object, () => reconcile(object));
       this.#failing.delete(key);
