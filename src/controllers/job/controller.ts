@@ -2,8 +2,10 @@
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
+import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { readExactly } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { selects } from '../shared/label-selector.ts';
 import { claim, controllerOf, isDeleting } from '../shared/owners.ts';
@@ -33,6 +35,10 @@ export function jobController(context: ControllerContext): Runnable {
   pods.informer.addIndexer('trackedFor', trackedFor);
   // Pods that lose their Job keep its finalizer: they wake the key that stands for no Job at all.
   loop.watches<Pod>(resources.pods, ({ object }) => (controllerOf(object) ? [] : trackedFor(object)));
+  // A Job that stops adopting may have been the reason to leave them their finalizer.
+  loop.watches<Job>(resources.jobs, ({ object, isGone }) =>
+    isGone || !adopts(object) ? [`${object.metadata?.namespace}/`] : [],
+  );
   void pods.informer.attach({
     add: (pod) => observePod(undefined, pod),
     update: (pod, old) => observePod(old, pod),
@@ -41,18 +47,37 @@ export function jobController(context: ControllerContext): Runnable {
   loop.objects.addHandler({ add: (job) => isForeign(job) && observeForeign(job.spec!.managedBy!) });
   const control = new PodControl(pods, loop.recorder);
 
-  const bury = async (key: string) => {
+  const bury = (key: string) => (key.endsWith('/') ? releaseOwnerless(key) : releaseOfGoneJobs(key));
+  const abandon = (key: string) => untrack(pods.informer.byIndex('trackedFor', key));
+  return loop.runs(workers, reconcile, { bury, abandon, restMs: ({ status }) => restMsFor(status?.active ?? 0) });
+
+  /** Pods without an owner keep their finalizer only if a Job is about to adopt them. */
+  async function releaseOwnerless(key: string): Promise<void> {
     const left = pods.informer.byIndex('trackedFor', key);
-    const jobs = loop.objects.byNamespace(key.slice(0, key.indexOf('/')));
-    // Those without an owner that a Job selects are adopted by it.
-    await untrack(left.filter((pod) => controllerOf(pod) || !jobs.some((job) => isSelected(job, pod))));
-  };
-  return loop.runs(workers, reconcile, { bury, abandon: bury, restMs: ({ status }) => restMsFor(status?.active ?? 0) });
+    const jobs = left.length > 0 ? loop.objects.byNamespace(key.slice(0, -1)).filter(adopts) : [];
+    await untrack(left.filter((pod) => isDeleting(pod) || !jobs.some((job) => isSelected(job, pod))));
+  }
+
+  /** Releases the pods of earlier Jobs of this name. The API server must confirm that such a Job is gone. */
+  async function releaseOfGoneJobs(key: string, present?: Job): Promise<void> {
+    const uidOf = (pod: Pod) => controllerOf(pod)!.uid;
+    const others = pods.informer.byIndex('trackedFor', key).filter((pod) => uidOf(pod) !== present?.metadata?.uid);
+    const [namespace, name = ''] = key.split('/');
+    for (const [uid, left] of Map.groupBy(others, uidOf))
+      if (!(await readExactly(context.client, resources.jobs, { namespace, name, uid }))) await untrack(left);
+  }
 
   async function reconcile(job: Job) {
-    const own = pods.of(job);
+    // At the same time, so that a Job goes on while the pods of an earlier one cannot be released.
+    const [pass, release] = await Promise.allSettled([advance(job), releaseOfGoneJobs(keyOf(job), job)]);
+    if (pass.status === 'rejected') throw pass.reason;
+    if (release.status === 'rejected') throw release.reason;
+    return pass.value;
+  }
+
+  async function advance(job: Job) {
     if (isEnded(job)) {
-      await untrack(own.filter(isTracked));
+      if (!isForeign(job)) await untrack(pods.of(job).filter(isTracked));
       return expire(job);
     }
     if (isForeign(job)) return undefined;
@@ -114,9 +139,13 @@ function isForeign({ spec }: Job): boolean {
   return Boolean(spec?.managedBy) && spec?.managedBy !== ourName;
 }
 
+function adopts(job: Job): boolean {
+  return !isEnded(job) && !isDeleting(job) && !isForeign(job);
+}
+
 /** The key of the Job that a pod still has to be counted for; without an owner, its namespace and no name. */
 function trackedFor(pod: Pod): string[] {
   const owner = controllerOf(pod);
-  if (!isTracked(pod) || (owner && owner.kind !== 'Job')) return [];
+  if (!isTracked(pod) || (owner && (owner.kind !== 'Job' || !owner.apiVersion.startsWith('batch/')))) return [];
   return [`${pod.metadata?.namespace}/${owner?.name ?? ''}`];
 }

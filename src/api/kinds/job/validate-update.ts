@@ -115,7 +115,9 @@ export function validateJobStatusUpdate(job: Job, old: Job): FieldError[] {
   for (const type of ['Failed', 'Complete', 'FailureTarget', 'SuccessCriteriaMet']) {
     wrong(is(type, before) && !is(type), `cannot disable the terminal ${type}=True condition`);
   }
-  for (const counter of ['failed', 'succeeded'] as const) {
+  // An elastic Job forgets the indexes that it is scaled below.
+  const isElastic = job.spec?.completionMode === 'Indexed' && job.spec.completions === job.spec.parallelism;
+  for (const counter of isElastic ? (['failed'] as const) : (['failed', 'succeeded'] as const)) {
     const shrinks = (status[counter] ?? 0) < (before[counter] ?? 0);
     wrong(shrinks, `cannot decrease the ${counter} counter`, `status.${counter}`);
   }
