@@ -155,7 +155,7 @@ const controllers: Record<string, (context: ControllerContext, env: Environment)
   statefulset: (its) => statefulSetController(its),
   job: (its) => jobController(its),
   cronjob: (its) => cronJobController(its),
-  disruption: (its) => disruptionController(its),
+  disruption: (its, { custom }) => disruptionController(its, custom),
   'horizontal-pod-autoscaler': (its, { options, contents, custom }) =>
     new HorizontalPodAutoscalerController(its, {
       metrics: options.metrics ?? noMetrics,

@@ -3,17 +3,26 @@ import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/ty
 import type { Pod, ReplicationController } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
-import { resources } from '../../api/types.ts';
+import { type GroupVersionResource, resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Reconcile, type Runnable } from '../runtime/control-loop.ts';
+import type { CustomResources } from '../shared/custom-resources.ts';
 import { indexByLabels } from '../shared/label-index.ts';
+import { controllerOf } from '../shared/owners.ts';
+import { shortest } from '../shared/time.ts';
 import { restMsFor } from '../workloads/burst.ts';
-import { expectedReplicas, type Scalable } from './expected-replicas.ts';
-import { planBudget } from './plan.ts';
+import { type Expected, expectedReplicas, type Owner, type Scalable } from './expected-replicas.ts';
+import { needsScale, planBudget } from './plan.ts';
+import { readOwners } from './read-owners.ts';
+import { staleTargetsController } from './stale-targets.ts';
 
 const workers = 4;
+/** How often a budget is recomputed whose pods have a controller that is not watched or could not be read. */
+const rereadMs = 30_000;
+const unmanagedPods =
+  'Some selected pods have no controller, so maxUnavailable and percentages cannot count them. Use a number as minAvailable.';
 
-export function disruptionController(context: ControllerContext): Runnable {
+export function disruptionController(context: ControllerContext, custom?: CustomResources): Runnable {
   const kind = {
     resource: resources.podDisruptionBudgets,
     kind: 'PodDisruptionBudget',
@@ -26,10 +35,17 @@ export function disruptionController(context: ControllerContext): Runnable {
       .filter((budget) => isSelected(budget, object) || (old !== undefined && isSelected(budget, old))),
   );
   const candidatesOf = indexByLabels(pods);
-  const replicaSets = loop.watches<ReplicaSet>(resources.replicaSets);
-  const deployments = loop.watches<Deployment>(resources.deployments);
-  const statefulSets = loop.watches<StatefulSet>(resources.statefulSets);
-  const replicationControllers = loop.watches<ReplicationController>(resources.replicationControllers);
+  // A new size does not always change a pod: a quota may refuse the new ones.
+  const watchSize = <T extends Owner>(resource: GroupVersionResource) =>
+    loop.watches<T>(resource, ({ object, old }) =>
+      old && old.spec?.replicas !== object.spec?.replicas
+        ? loop.objects.byNamespace(object.metadata?.namespace ?? '').filter(needsScale)
+        : [],
+    );
+  const replicaSets = watchSize<ReplicaSet>(resources.replicaSets);
+  const deployments = watchSize<Deployment>(resources.deployments);
+  const statefulSets = watchSize<StatefulSet>(resources.statefulSets);
+  const replicationControllers = watchSize<ReplicationController>(resources.replicationControllers);
   const scalable: Scalable = {
     replicaSets: (key) => replicaSets.get(key),
     deployments: (key) => deployments.get(key),
@@ -37,9 +53,24 @@ export function disruptionController(context: ControllerContext): Runnable {
     replicationControllers: (key) => replicationControllers.get(key),
   };
 
+  async function findExpected(budget: PodDisruptionBudget, selected: readonly Pod[]): Promise<[Expected, number?]> {
+    if (!needsScale(budget)) return [{ replicas: selected.length }];
+    if (selected.some((pod) => !controllerOf(pod)))
+      loop.recorder.record(budget, 'Warning', 'UnmanagedPods', unmanagedPods);
+    await custom?.synced;
+    try {
+      const namespace = budget.metadata?.namespace ?? '';
+      const owners = await readOwners(context.client, namespace, selected, scalable, custom?.list() ?? []);
+      const expected = expectedReplicas(selected, owners.scalable);
+      return owners.hasUnwatched ? [expected, rereadMs] : [expected];
+    } catch (error) {
+      return [{ problem: `cannot read the controller of a pod: ${(error as Error).message}` }, rereadMs];
+    }
+  }
+
   const reconcile: Reconcile<PodDisruptionBudget> = async (budget) => {
     const selected = candidatesOf(budget, budget.spec?.selector?.matchLabels).filter((pod) => isSelected(budget, pod));
-    const expected = expectedReplicas(selected, scalable);
+    const [expected, rereadAfterMs] = await findExpected(budget, selected);
     const plan = planBudget({ budget, pods: selected, expected, nowMs: loop.nowMs });
     for (const name of plan.notDeleted) {
       const pod = selected.find(({ metadata }) => metadata?.name === name)!;
@@ -47,9 +78,11 @@ export function disruptionController(context: ControllerContext): Runnable {
     }
     // With the version that was judged: an eviction that took from it meanwhile must not be forgotten.
     await loop.writeStatus(budget, plan.status);
-    return { requeueAfterMs: plan.recheckAfterMs };
+    return { requeueAfterMs: shortest([plan.recheckAfterMs, rereadAfterMs].filter((ms) => ms !== undefined)) };
   };
-  return loop.runs(workers, reconcile, { restMs: ({ status }) => restMsFor(status?.expectedPods ?? 0) });
+  const budgets = loop.runs(workers, reconcile, { restMs: ({ status }) => restMsFor(status?.expectedPods ?? 0) });
+  const staleTargets = staleTargetsController(context);
+  return { run: async () => void (await Promise.all([budgets.run(), staleTargets.run()])) };
 }
 
 function isSelected({ spec }: PodDisruptionBudget, { metadata }: Pod): boolean {

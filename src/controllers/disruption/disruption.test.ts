@@ -135,6 +135,37 @@ describe('disruptionController', () => {
   afterEach(() => h.stop());
   const budget = () => h.client.find<PodDisruptionBudget>(budgets, { namespace: 'default', name: 'web' });
 
+  it('allows no eviction for pods whose controller the cache does not show yet', async () => {
+    const [known, late] = [replicaSetOf('known', 2), replicaSetOf('late', 2)];
+    h.client.seed(resources.replicaSets, known);
+    await h.client.idle();
+    h.client.holdWatches(resources.replicaSets);
+    h.client.seed(resources.replicaSets, late);
+    for (const owner of [known, known, late, late]) h.client.seed(resources.pods, podOf({ owner, readySinceMs: 0 }));
+    await h.client.create(budgets, budgetOf({ maxUnavailable: 1 }));
+    await h.client.idle(60);
+    expect(budget()?.status).toMatchObject({ expectedPods: 4, disruptionsAllowed: 1 });
+  });
+
+  it('withdraws a DisruptionTarget condition that no deletion followed', async () => {
+    const mark = (pod: Pod, reason: string) => {
+      const condition = { type: 'DisruptionTarget', status: 'True', reason };
+      const conditions = [{ ...condition, lastTransitionTime: timestamp(clock.nowMs()) }];
+      h.client.seed(resources.pods, { ...pod, status: { ...pod.status, conditions } });
+    };
+    mark(ready('stale'), 'DeletionByTaintManager');
+    mark(ready('stopping'), 'TerminationByKubelet');
+    mark(podOf({ name: 'deleted', node: 'n', deleting: true }), 'EvictionByEvictionAPI');
+    mark(podOf({ name: 'failed', node: 'n', phase: 'Failed' }), 'DeletionByPodGC');
+    const statesAfter = async (ms: number) => {
+      clock.advance(ms);
+      await h.client.idle();
+      return h.client.all<Pod>(resources.pods).map(({ status }) => status?.conditions?.[0]?.status);
+    };
+    expect(await statesAfter(100_000)).toEqual(['True', 'True', 'True', 'True']);
+    expect(await statesAfter(21_000)).toEqual(['False', 'True', 'True', 'True']);
+  });
+
   it('follows pods and budgets, and says when an evicted pod stays', async () => {
     await h.client.create(budgets, budgetOf({ minAvailable: 1 }));
     await h.client.until(() => budget()?.status?.observedGeneration !== undefined);

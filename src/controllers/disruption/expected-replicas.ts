@@ -1,6 +1,7 @@
 /** How many pods those that control these pods want: what a budget in per cent, or of the unavailable, is measured by. */
 import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod, ReplicationController } from '../../api/generated/types/core-v1.ts';
+import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { controllerOf } from '../shared/owners.ts';
 
@@ -10,6 +11,8 @@ export interface Scalable {
   readonly deployments: (key: string) => Deployment | undefined;
   readonly statefulSets: (key: string) => StatefulSet | undefined;
   readonly replicationControllers: (key: string) => ReplicationController | undefined;
+  /** A controller of another kind, as its `/scale` showed it. Absent: no other kind has a scale. */
+  readonly others?: ((reference: OwnerReference) => Owner | undefined | 'unknown kind') | undefined;
 }
 
 export type Expected = { readonly replicas: number } | { readonly problem: string };
@@ -21,7 +24,7 @@ export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expe
     const reference = controllerOf(pod);
     if (!reference) continue;
     const key = `${pod.metadata?.namespace}/${reference.name}`;
-    const owner = find(`${groupOf(reference.apiVersion)}/${reference.kind}`, key, scalable);
+    const owner = find(reference, key, scalable);
     if (owner === 'unknown kind') {
       const { kind, name } = reference;
       return { problem: `${kind} "${name}", the controller of pod "${pod.metadata?.name}", has no scale` };
@@ -33,10 +36,12 @@ export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expe
   return { replicas: [...replicas.values()].reduce((sum, count) => sum + count, 0) };
 }
 
-type Owner = TypedObject & { readonly spec?: { readonly replicas?: number | undefined } | undefined };
+export type Owner = TypedObject & { readonly spec?: { readonly replicas?: number | undefined } | undefined };
 
-function find(kind: string, key: string, scalable: Scalable): Owner | undefined | 'unknown kind' {
-  switch (kind) {
+function find(reference: OwnerReference, key: string, scalable: Scalable): Owner | undefined | 'unknown kind' {
+  switch (`${groupOf(reference.apiVersion)}/${reference.kind}`) {
+    case 'apps/Deployment':
+      return scalable.deployments(key);
     case 'apps/ReplicaSet':
       return scalable.replicaSets(key);
     case 'apps/StatefulSet':
@@ -44,7 +49,7 @@ function find(kind: string, key: string, scalable: Scalable): Owner | undefined 
     case '/ReplicationController':
       return scalable.replicationControllers(key);
     default:
-      return 'unknown kind';
+      return scalable.others ? scalable.others(reference) : 'unknown kind';
   }
 }
 
@@ -56,7 +61,7 @@ function deploymentOf(owner: Owner, scalable: Scalable): Owner | undefined {
   return deployment?.metadata?.uid === reference.uid ? deployment : undefined;
 }
 
-function groupOf(apiVersion: string): string {
+export function groupOf(apiVersion: string): string {
   const slash = apiVersion.indexOf('/');
   return slash < 0 ? '' : apiVersion.slice(0, slash);
 }

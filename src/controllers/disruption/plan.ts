@@ -50,6 +50,11 @@ export function planBudget(view: BudgetView): BudgetPlan {
   return { status, recheckAfterMs, notDeleted };
 }
 
+/** Whether the budget depends on how many pods their controllers want. */
+export function needsScale({ spec }: PodDisruptionBudget): boolean {
+  return spec?.maxUnavailable !== undefined || typeof spec?.minAvailable === 'string';
+}
+
 function wantedOf({ budget, pods, expected }: BudgetView): Wanted | { readonly problem: string } {
   const { minAvailable, maxUnavailable } = budget.spec ?? {};
   if (typeof minAvailable === 'number' && maxUnavailable === undefined)

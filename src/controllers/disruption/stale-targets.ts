@@ -1,0 +1,43 @@
+/**
+ * Withdraws the DisruptionTarget condition of a pod that was not deleted after all, for example because the leader changed
+ * in between. A Job's failure policy would otherwise excuse a later failure of the pod.
+ */
+import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
+import { resources } from '../../api/types.ts';
+import type { ControllerContext } from '../runtime/context.ts';
+import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { isActive, podCondition } from '../shared/pods.ts';
+import { timestamp } from '../shared/time.ts';
+import { deletionTimeoutMs } from './plan.ts';
+
+const workers = 2;
+
+export function staleTargetsController(context: ControllerContext): Runnable {
+  const loop = new ControlLoop<Pod>(context, { resource: resources.pods, kind: 'Pod', component: 'controllermanager' });
+  return loop.runs(
+    workers,
+    async (pod) => {
+      const target = pendingTarget(pod);
+      if (!target) return undefined;
+      const requeueAfterMs = (Date.parse(target.lastTransitionTime ?? '') || 0) + deletionTimeoutMs - loop.nowMs;
+      if (requeueAfterMs > 0) return { requeueAfterMs };
+      const { resourceVersion, generation: observedGeneration } = pod.metadata!;
+      const withdrawn = {
+        type: target.type,
+        status: 'False',
+        observedGeneration,
+        lastTransitionTime: timestamp(loop.nowMs),
+      };
+      const conditions = pod.status!.conditions!.map((condition) => (condition === target ? withdrawn : condition));
+      await loop.patch(pod, { metadata: { resourceVersion }, status: { conditions } }, 'status');
+      return undefined;
+    },
+    { concerns: (pod) => pendingTarget(pod) !== undefined },
+  );
+}
+
+/** A node stops its pods without deleting them, and may take any time for that. */
+function pendingTarget(pod: Pod): PodCondition | undefined {
+  const target = podCondition(pod, 'DisruptionTarget');
+  return target?.status === 'True' && target.reason !== 'TerminationByKubelet' && isActive(pod) ? target : undefined;
+}
