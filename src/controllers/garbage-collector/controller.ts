@@ -16,7 +16,7 @@ import type { LoopGuard } from '../../client/object-guard.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 import type { ControllerContext } from '../runtime/context.ts';
-import { awaitCaches, type Identity, readExactly } from '../runtime/evidence.ts';
+import { awaitCaches, type Identity, reach, readExactly } from '../runtime/evidence.ts';
 import { type CustomResources, customResourceDefinitions } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
 import { isDeleting } from '../shared/owners.ts';
@@ -28,16 +28,22 @@ import { type GarbageAction, hasCollectorFinalizer, isWaiting, type OwnerState, 
 const workers = 32;
 /** Owners known to be absent, by full identity: such an object never comes back. The oldest is forgotten first. */
 const maxAbsentOwners = 5_000;
-/** How often an owner is checked whose dependents are in no working cache. */
+/** How often an object is checked whose owner or dependents are not in a cache. */
 const uncachedRetryMs = 5_000;
+/** How often a dependent is checked whose owner is missing from a broken cache. */
+const brokenCacheRetryMs = 60_000;
 
 export class GarbageCollector {
   readonly #context: ControllerContext;
   readonly #graph: ObjectGraph;
   /** Of uids. */
   readonly #queue: WorkQueue;
+  /** Uids of owners with one of our finalizers. They may wait for a cache, which must not hold up other collection. */
+  readonly #finalizing: WorkQueue;
   readonly #guards = new WeakMap<DeletableResource, LoopGuard>();
   readonly #absent = new Set<string>();
+  /** Uids of objects with an owner of a kind that is not served. A new definition may bring that kind. */
+  readonly #ofUnknownKinds = new Set<string>();
   readonly #recorder: EventRecorder;
   readonly #custom: CustomResources | undefined;
 
@@ -47,16 +53,21 @@ export class GarbageCollector {
     this.#recorder = context.recorderFor('garbage-collector-controller');
     this.#graph = new ObjectGraph(context, resources);
     this.#queue = new WorkQueue({ clock: context.clock });
+    this.#finalizing = new WorkQueue({ clock: context.clock });
   }
 
   async run(): Promise<void> {
-    const { signal, logger } = this.#context;
+    const { signal, logger, informers } = this.#context;
     // Before the caches are filled, every owner would have to be read from the API server.
     await this.#graph.settled();
     for (const [resource, informer] of this.#graph.informers) this.#follow(resource, informer);
-    await this.#custom?.synced;
+    if (this.#custom) await informers.of(customResourceDefinitions).reach(0);
     this.#custom?.addHandler({
-      add: (resource) => this.#follow(resource, this.#graph.add(resource, true)),
+      add: (resource) => {
+        this.#follow(resource, this.#graph.add(resource, true));
+        for (const uid of this.#ofUnknownKinds) this.#queue.add(uid);
+        this.#ofUnknownKinds.clear();
+      },
       remove: (resource, deleted) => {
         // A definition goes after its objects: nobody can be asked for them any more.
         const known = this.#graph.remove(resource);
@@ -65,7 +76,12 @@ export class GarbageCollector {
         for (const object of known) this.#deleted(object);
       },
     });
-    await runWorkers(this.#queue, workers, (uid) => this.reconcile(uid), signal, logger);
+    const finalize = (uid: string) => this.#guarded(uid, (node) => this.#finalize(node));
+    await Promise.all([
+      runWorkers(this.#finalizing, workers, finalize, signal, logger),
+      // Last, so that the depth metric of this controller is that of this queue.
+      runWorkers(this.#queue, workers, (uid) => this.reconcile(uid), signal, logger),
+    ]);
   }
 
   #follow(resource: DeletableResource, informer: Informer<TypedObject>): void {
@@ -96,6 +112,7 @@ export class GarbageCollector {
   }
 
   #deleted(object: TypedObject): void {
+    this.#ofUnknownKinds.delete(object.metadata!.uid!);
     for (const { object: dependent } of this.#graph.dependents(object.metadata!.uid!))
       this.#queue.add(dependent.metadata!.uid!);
     this.#visitOwners(object);
@@ -109,7 +126,14 @@ export class GarbageCollector {
     }
   }
 
-  async reconcile(uid: string): Promise<ReconcileResult | undefined> {
+  reconcile(uid: string): Promise<ReconcileResult | undefined> {
+    return this.#guarded(uid, (node) => this.#collect(uid, node));
+  }
+
+  async #guarded(
+    uid: string,
+    work: (node: GraphNode) => Promise<ReconcileResult | undefined>,
+  ): Promise<ReconcileResult | undefined> {
     const node = this.#graph.find(uid);
     if (!node) return undefined;
     const { resource, object } = node;
@@ -117,12 +141,15 @@ export class GarbageCollector {
       this.#guards.get(resource) ??
       this.#context.informers.guardFor('garbage-collector', resource, (key) => this.#queue.add(key));
     this.#guards.set(resource, guard);
-    return guard.skips(object, uid) ? undefined : guard.run(object, () => this.#collect(uid, node));
+    return guard.skips(object, uid) ? undefined : guard.run(object, () => work(node));
   }
 
-  async #collect(uid: string, node: GraphNode): Promise<ReconcileResult | undefined> {
+  async #collect(uid: string, node: GraphNode): Promise<undefined> {
     const { object } = node;
-    if (isDeleting(object)) return hasCollectorFinalizer(object) ? this.#finalize(node) : undefined;
+    if (isDeleting(object)) {
+      if (hasCollectorFinalizer(object)) this.#finalizing.add(uid);
+      return undefined;
+    }
     const owners = await Promise.all(
       (object.metadata?.ownerReferences ?? []).map(async (reference) => ({
         reference,
@@ -139,6 +166,7 @@ export class GarbageCollector {
   async #finalize(node: GraphNode): Promise<ReconcileResult | undefined> {
     const { client, informers } = this.#context;
     const { object } = node;
+    if (!hasCollectorFinalizer(object)) return undefined;
     // The graph has a cache for a custom resource as soon as its definition is in this one.
     if (this.#custom)
       await awaitCaches([informers.of(customResourceDefinitions)], object).catch((error: Error) =>
@@ -168,7 +196,10 @@ export class GarbageCollector {
     const isAbsent = (scope: string | undefined) =>
       this.#absent.has(absenceKey({ group: groupOf(apiVersion), kind }, { namespace: scope, name, uid }));
     if (isAbsent(namespace) || isAbsent(undefined)) return 'absent';
-    if (!resource) return 'unknown';
+    if (!resource) {
+      this.#ofUnknownKinds.add(dependent.metadata!.uid!);
+      return 'unknown';
+    }
     if (resource.namespaced && namespace === undefined) {
       const message = `A cluster-scoped object cannot be owned by the namespaced ${kind} "${name}", and is not collected`;
       this.#recorder.record(dependent, 'Warning', 'OwnerRefInvalidNamespace', message);
@@ -177,7 +208,22 @@ export class GarbageCollector {
     const identity = { namespace: resource.namespaced ? namespace : undefined, name, uid };
     const owner = this.#graph.owner(reference, namespace) ?? (await this.#fetch(resource, apiVersion, identity));
     if (typeof owner === 'string') return owner;
+    if (!this.#graph.owner(reference, namespace)) void this.#revisitOnceCached(resource, owner, reference, dependent);
     return isWaiting(owner) ? 'waiting' : 'solid';
+  }
+
+  /** A cache that lists after the owner's deletion never reports it, so the dependent would stay for good. */
+  async #revisitOnceCached(
+    resource: DeletableResource,
+    owner: TypedObject,
+    reference: OwnerReference,
+    { metadata }: TypedObject,
+  ): Promise<void> {
+    const informer = this.#graph.informers.get(resource);
+    const state = informer && (await reach(informer, owner));
+    if (this.#graph.owner(reference, metadata?.namespace)) return;
+    const delayMs = state === 'failing' ? brokenCacheRetryMs : uncachedRetryMs;
+    this.#queue.addAfter(metadata!.uid!, delayMs);
   }
 
   async #fetch(

@@ -1,91 +1,10 @@
-/** The collector against the real API server, with caches that are late or broken and references that mislead. */
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
-import type { Event } from '../../api/generated/types/core-v1.ts';
-import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
-import { createKindRegistry } from '../../api/registry.ts';
+/** The collector with caches that are late or broken, and references that mislead. */
+import { describe, expect, it } from 'vitest';
 import { ApiError } from '../../api/status.ts';
-import { type GroupVersionResource, type KubernetesObject, resources } from '../../api/types.ts';
-import { createTestApi, namespace } from '../../apiserver/testing/test-api.ts';
-import { InformerSet } from '../../client/informer-set.ts';
-import type { ApiClient, ListOptions } from '../../client/types.ts';
-import { customResourceDefinitionController } from '../custom-resource-definitions/controller.ts';
-import { gone } from '../runtime/gone.ts';
-import { builtInResources } from '../shared/built-in-resources.ts';
-import { CustomResources, customResourceDefinitions } from '../shared/custom-resources.ts';
-import { contextFor } from '../testing/harness.ts';
-import { GarbageCollector } from './controller.ts';
+import { type KubernetesObject, resources } from '../../api/types.ts';
+import { keyAt, poll, referenceTo, setUp, things } from './testing.ts';
 
-const things = { group: 'example.com', version: 'v1', resource: 'things' };
 const { configMaps, secrets } = resources;
-const poll = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 20_000 });
-
-/** Runs before each list of the collector, and before each event that it gets. */
-type Gate = (resource: GroupVersionResource, options: ListOptions) => Promise<void> | undefined;
-
-async function setUp(hasBookmarksOnDemand: boolean) {
-  const { client } = await createTestApi();
-  await client.create(resources.namespaces, namespace('other'));
-  const faults: { gate?: Gate | undefined } = {};
-  const overrides: Partial<ApiClient> = {
-    async list(resource, options = {}) {
-      await faults.gate?.(resource, options);
-      return client.list(resource, options);
-    },
-    async *watch(resource, options) {
-      for await (const event of client.watch<never>(resource, options)) {
-        await faults.gate?.(resource, options);
-        yield event;
-      }
-    },
-  };
-  const gated = new Proxy(client, {
-    get: (target, verb: keyof ApiClient) => overrides[verb] ?? target[verb]?.bind(target),
-  });
-  const direct = contextFor(client);
-  onTestFinished(direct.stop);
-  void customResourceDefinitionController(direct.context).run();
-  await client.create(customResourceDefinitions, definitionOf(specOf({})) as never);
-  await poll(() => client.list(things).catch(() => undefined)).toBeDefined();
-
-  const create = (resource: GroupVersionResource, path: string, ...ownerReferences: OwnerReference[]) =>
-    client.create<KubernetesObject>(resource, {
-      ...(resource === things && { apiVersion: 'example.com/v1', kind: 'Thing' }),
-      metadata: { ...keyAt(path), ownerReferences },
-    });
-  const read = (resource: GroupVersionResource, path: string) =>
-    gone(client.get<KubernetesObject>(resource, keyAt(path)));
-  let markers = 0;
-  return {
-    client,
-    faults,
-    create,
-    read,
-    start(): void {
-      const informers = new InformerSet({ ...direct.context, client: gated, hasBookmarksOnDemand });
-      const context = { ...direct.context, client: gated, informers };
-      const watched = builtInResources(createKindRegistry().definitions);
-      void new GarbageCollector(context, watched, new CustomResources(context)).run();
-    },
-    /** Waits until the collector has collected a new piece of garbage. */
-    async collectsGarbage(): Promise<void> {
-      const name = `marker-${markers++}`;
-      await create(configMaps, `default/${name}`, { apiVersion: 'v1', kind: 'ConfigMap', name: 'none', uid: name });
-      await poll(() => read(configMaps, `default/${name}`)).toBeUndefined();
-    },
-    warnings: async () =>
-      (await client.list<Event>(resources.events)).items.map(({ reason, message }) => `${reason}: ${message}`).join(),
-  };
-}
-
-function keyAt(path: string): { namespace: string | undefined; name: string } {
-  const [name = '', namespace] = path.split('/').reverse();
-  return { namespace, name };
-}
-
-function referenceTo({ apiVersion, kind, metadata }: KubernetesObject): OwnerReference {
-  return { apiVersion: apiVersion!, kind: kind!, name: metadata!.name!, uid: metadata!.uid!, blockOwnerDeletion: true };
-}
 
 describe('a reference with the UID of a live owner', () => {
   it.each([
@@ -185,4 +104,17 @@ it('lists nothing to finish a deletion in a master whose caches work', async () 
   await t.client.delete(configMaps, keyAt('default/owner'), { propagationPolicy: 'Foreground' });
   await poll(() => t.read(configMaps, 'default/owner')).toBeUndefined();
   expect(listed).toEqual([]);
+});
+
+it('collects garbage while more deletions wait for a hanging cache than it has workers', async () => {
+  const t = await setUp(true);
+  const late = Promise.withResolvers<void>();
+  t.faults.gate = ({ resource }) => (resource === 'things' ? late.promise : undefined);
+  for (let index = 0; index < 40; index++) await t.create(secrets, `default/owner-${index}`);
+  t.start();
+  await t.client.deleteCollection(secrets, { namespace: 'default', propagationPolicy: 'Foreground' });
+  await t.collectsGarbage();
+  await t.collectsGarbage();
+  late.resolve();
+  await poll(async () => (await t.client.list(secrets)).items).toEqual([]);
 });

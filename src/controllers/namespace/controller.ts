@@ -8,6 +8,7 @@ import { resources, type TypedObject } from '../../api/types.ts';
 import type { ReconcileResult } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { awaitCaches } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { type CustomResources, customResourceDefinitions } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
@@ -41,7 +42,7 @@ export function namespaceController(context: ControllerContext, options: Namespa
   /** Uids of those that were let go, by name, until the cache shows it. */
   const finalized = new Map<string, string>();
   // What a namespace holds must be known before one is called empty.
-  loop.watches(customResourceDefinitions);
+  const definitions = loop.watches(customResourceDefinitions);
   for (const resource of options.watched)
     context.informers.of<TypedObject>(resource).addHandler({
       delete: ({ metadata }) => {
@@ -57,9 +58,10 @@ export function namespaceController(context: ControllerContext, options: Namespa
     const { name = '', uid = '' } = namespace.metadata!;
     if (finalized.get(name) === uid) return undefined;
     const failures: string[] = [];
+    await awaitCaches([definitions], namespace).catch((error: Error) => failures.push(error.message));
     // Pods go first: what they use stays until they are gone (Kubernetes, "Ordered namespace deletion").
     const pods = await findIn(name, options.contents.filter(isPods));
-    const found = pods.length > 0 ? pods : await findIn(name, contents());
+    const found = pods.length > 0 ? pods : await findIn(name, contents(), failures);
     await Promise.all(
       found.map(({ resource }) =>
         client
@@ -68,7 +70,7 @@ export function namespaceController(context: ControllerContext, options: Namespa
       ),
     );
     const left = found.map(({ resource }) => resource);
-    const remaining = left.length > 0 ? await findIn(name, left) : [];
+    const remaining = left.length > 0 ? await findIn(name, left, failures) : [];
     const goesOn = pods.length > 0 && remaining.length === 0;
     if (goesOn && failures.length === 0) return reconcile(namespace);
     const plan = planNamespace({ namespace, remaining, failures, nowMs: loop.nowMs });
@@ -85,9 +87,15 @@ export function namespaceController(context: ControllerContext, options: Namespa
     return [...options.contents, ...custom.filter(({ namespaced }) => namespaced)];
   }
 
-  async function findIn(namespace: string, some: readonly DeletableResource[]): Promise<Found[]> {
-    const found = await Promise.all(some.map((resource) => count(namespace, resource)));
-    return found.filter((one) => one.count > 0);
+  /** With `failures`, a resource that cannot be listed is noted there and does not hold up the others. */
+  async function findIn(namespace: string, some: readonly DeletableResource[], failures?: string[]): Promise<Found[]> {
+    const results = await Promise.allSettled(some.map((resource) => count(namespace, resource)));
+    return results.flatMap((result, index) => {
+      if (result.status === 'fulfilled') return result.value.count > 0 ? [result.value] : [];
+      if (!failures) throw result.reason;
+      failures.push(`${qualifiedResource(some[index]!)}: ${(result.reason as Error).message}`);
+      return [];
+    });
   }
 
   async function count(namespace: string, resource: DeletableResource): Promise<Found> {

@@ -90,3 +90,16 @@ it('lets a namespace go once, also while the cache does not show it yet', async 
   await h.client.idle(100);
   expect(finalizations()).toBe(1);
 });
+
+it('deletes the other resources while one cannot be listed, and names that one', async () => {
+  await h.client.create(resources.configMaps, configMap('a'));
+  h.client.intercept = ({ verb, resource }) => {
+    if (verb === 'list' && resource.resource === 'events') throw new ApiError('InternalError', 'webhook is down');
+  };
+  await h.client.delete(resources.namespaces, { name: 'team' });
+  await h.client.idle(60);
+  expect(condition('NamespaceDeletionContentFailure')).toContain('events: webhook is down');
+  expect(h.client.all(resources.configMaps)).toEqual([]);
+  h.client.intercept = undefined;
+  await h.client.until(() => found() === undefined);
+});

@@ -7,6 +7,7 @@ import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { isDeleting } from '../shared/owners.ts';
@@ -50,7 +51,10 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     async (pod) => {
       const isOrphan = await hasLostNode(pod);
       if (isOrphan && !isFinished(pod)) await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
-      if (isOrphan || isLeftBehind(pod)) await remove(pod);
+      if (!isOrphan && !(await isSurelyLeftBehind(pod))) return undefined;
+      // A finalizer keeps the pod, and its owner may be waiting for a final phase that no node will report.
+      if (!isOrphan && !isFinished(pod) && pod.metadata?.finalizers?.length) await markFailed(pod);
+      await remove(pod);
       return undefined;
     },
     { concerns },
@@ -67,6 +71,18 @@ export function podGcController(context: ControllerContext, options: PodGcOption
   async function hasLostNode({ spec }: Pod): Promise<boolean> {
     const name = spec?.nodeName;
     return name !== undefined && !nodes.get(name) && (await gone(client.get(resources.nodes, { name }))) === undefined;
+  }
+
+  /** Removing a pod that still runs would let a second one take its name and volumes. */
+  async function isSurelyLeftBehind(pod: Pod): Promise<boolean> {
+    const node = nodes.get(pod.spec?.nodeName ?? '');
+    return isLeftBehind(pod) && (!node || (await confirm(client, resources.nodes, node, isOutOfService)));
+  }
+
+  async function markFailed({ metadata }: Pod): Promise<void> {
+    const { namespace, name = '', uid } = metadata!;
+    const patch = { metadata: { uid }, status: { phase: 'Failed' } };
+    await gone(client.patch(resources.pods, { namespace, name }, 'merge', patch, 'status'));
   }
 
   async function remove(pod: Pod): Promise<void> {

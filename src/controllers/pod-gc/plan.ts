@@ -3,11 +3,14 @@ import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
 
-/** Terminated pods beyond the limit, oldest first. */
+/** Terminated pods beyond the limit: evicted ones first, then the oldest. */
 export function surplusTerminated(pods: readonly Pod[], limit: number): Pod[] {
   const terminated = pods.filter((pod) => isFinished(pod) && !isDeleting(pod));
   const createdMs = (pod: Pod) => Date.parse(pod.metadata?.creationTimestamp ?? '') || 0;
-  return terminated.sort((a, b) => createdMs(a) - createdMs(b)).slice(0, Math.max(0, terminated.length - limit));
+  const rank = ({ status }: Pod) => (status?.reason === 'Evicted' ? 0 : 1);
+  return terminated
+    .sort((a, b) => rank(a) - rank(b) || createdMs(a) - createdMs(b))
+    .slice(0, Math.max(0, terminated.length - limit));
 }
 
 /**

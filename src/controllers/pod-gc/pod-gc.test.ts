@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Node } from '../../api/generated/types/core-v1.ts';
+import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { ManualClock } from '../../lib/clock.ts';
 import { type Harness, harness } from '../testing/harness.ts';
@@ -74,4 +74,38 @@ it('keeps only the newest terminated pods over the limit', async () => {
   clock.advance(30_000);
   await h.client.until(() => names().length === 3);
   expect(names()).toEqual(['t2', 't3', 'running']);
+});
+
+const outOfService = [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }];
+
+it('forces no pod away from a node that is back in service, although the cache shows the taint', async () => {
+  h.client.seed(resources.nodes, { ...nodeOf('n1', 'Unknown'), spec: { taints: outOfService } });
+  await h.client.idle();
+  h.client.holdWatches(resources.nodes);
+  h.client.seed(resources.nodes, nodeOf('n1'));
+  h.client.seed(resources.pods, podOf({ name: 'a', node: 'n1', deleting: true }));
+  await h.client.idle();
+  expect(names()).toEqual(['a']);
+});
+
+it.each([
+  ['on a node that is out of service', 'n1'],
+  ['without a node', ''],
+])('marks a deleted pod %s as Failed for the owner of its finalizer', async (_, node) => {
+  h.client.seed(resources.nodes, { ...nodeOf('n1', 'Unknown'), spec: { taints: outOfService } });
+  const pod = podOf({ name: 'a', node, deleting: true });
+  h.client.seed(resources.pods, { ...pod, metadata: { ...pod.metadata, finalizers: ['example.com/count'] } });
+  await h.client.idle(40);
+  expect(h.client.all<Pod>(resources.pods).map(({ status }) => status?.phase)).toEqual(['Failed']);
+});
+
+it('removes evicted pods before older ones that ended by themselves', async () => {
+  h.client.seed(resources.nodes, nodeOf('n1'));
+  for (const name of ['a', 'b']) h.client.seed(resources.pods, podOf({ name, node: 'n1', phase: 'Succeeded' }));
+  const evicted = podOf({ name: 'evicted', node: 'n1', createdMs: 9_000 });
+  h.client.seed(resources.pods, { ...evicted, status: { phase: 'Failed', reason: 'Evicted' } });
+  await h.client.idle();
+  clock.advance(30_000);
+  await h.client.until(() => names().length === 2);
+  expect(names()).toEqual(['a', 'b']);
 });

@@ -43,7 +43,7 @@ function belongsToPod({ metadata }: PersistentVolumeClaim, ordinal: number, set:
   return (metadata?.ownerReferences ?? []).some((owner) => owner.kind === 'Pod' && owner.name === name);
 }
 
-/** Whose end is the claim's end, by the retention policy. What somebody else controls stays as it is. */
+/** Whose end is the claim's end, by the retention policy. A claim that somebody else controls is left to them. */
 function ownersOf(
   set: StatefulSet,
   claim: PersistentVolumeClaim | undefined,
@@ -55,7 +55,7 @@ function ownersOf(
   const isOurs = ({ kind, uid, name }: OwnerReference) =>
     uid === set.metadata?.uid || (kind === 'Pod' && name.startsWith(`${set.metadata?.name}-`));
   const others = present.filter((owner) => !isOurs(owner));
-  if (others.some(({ controller }) => controller)) return present;
+  if (others.some(({ controller }) => controller)) return others;
   if (whenScaled === 'Delete' && isSurplus && pod) return [...others, controllerReference(pod, 'v1', 'Pod')];
   return whenDeleted === 'Delete' ? [...others, controllerReference(set, 'apps/v1', 'StatefulSet')] : others;
 }

@@ -1,4 +1,5 @@
 /** Keeps the pods of each StatefulSet: numbered, with a name, a host and volumes that outlive them. */
+import { isDeepStrictEqual } from 'node:util';
 import type { StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -30,8 +31,11 @@ export function statefulSetController(context: ControllerContext): Runnable {
   const pods = loop.owns<Pod>(resources.pods, isMember);
   const claims = loop.watches<PersistentVolumeClaim>(
     resources.persistentVolumeClaims,
-    ({ object: { metadata }, isGone }) =>
-      isGone ? loop.objects.byNamespace(metadata!.namespace!).filter((set) => mayClaim(set, metadata!.name!)) : [],
+    // A pass over a stale claim may have left it with an owner that takes it along.
+    ({ object: { metadata }, old, isGone }) =>
+      isGone || (old && !isDeepStrictEqual(old.metadata?.ownerReferences, metadata?.ownerReferences))
+        ? loop.objects.byNamespace(metadata!.namespace!).filter((set) => mayClaim(set, metadata!.name!))
+        : [],
   );
   const control = new PodControl(pods, loop.recorder);
   const history = new RevisionHistory(loop);

@@ -8,6 +8,7 @@ import { type GroupVersionResource, resources, type TypedObject } from '../../ap
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { awaitCaches } from '../runtime/evidence.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { attributesClassesOf, claimsOf, isClaimUsed, isVolumeUsed } from './plan.ts';
 
@@ -52,9 +53,10 @@ export function storageProtectionController(context: ControllerContext): Runnabl
     return informer;
   });
   const account = 'volumeattributesclass-protection-controller';
-  const classesGo = released(classLoop, 'kubernetes.io/vac-protection', account, ({ metadata }) =>
-    Promise.resolve(users.every((informer) => informer.byIndex('attributesClass', metadata!.name!).length === 0)),
-  );
+  const classesGo = released(classLoop, 'kubernetes.io/vac-protection', account, async (attributesClass) => {
+    await awaitCaches(users, attributesClass);
+    return users.every((informer) => informer.countByIndex('attributesClass', keyOf(attributesClass)) === 0);
+  });
 
   const all = [claimsGo, volumesGo, classesGo];
   return { run: async () => void (await Promise.all(all.map((one) => one.run()))) };
