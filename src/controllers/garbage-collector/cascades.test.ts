@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
 import { resources } from '../../api/types.ts';
 import { customResourceDefinitions } from '../shared/custom-resources.ts';
-import { keyAt, poll, referenceTo, setUp, things } from './testing.ts';
+import { keyAt, poll, referenceTo, setUp, things } from '../testing/collector.ts';
 
 const { configMaps, secrets, nodes } = resources;
 const foreground = { propagationPolicy: 'Foreground' } as const;

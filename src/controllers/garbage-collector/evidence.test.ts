@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ApiError } from '../../api/status.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';
-import { keyAt, poll, referenceTo, setUp, things } from './testing.ts';
+import { keyAt, poll, referenceTo, setUp, things } from '../testing/collector.ts';
 
 const { configMaps, secrets } = resources;
 

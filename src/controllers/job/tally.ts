@@ -44,7 +44,7 @@ export function tallyPods({ spec, status }: Job, pods: readonly Pod[]): Tally {
         .below(job.completions ?? 0)
         .with([...succeeded].map((pod) => indexOf(pod, job)!))
     : new IndexSet();
-  let failedIndexes = readIndexes(status?.failedIndexes);
+  let failedIndexes = readIndexes(status?.failedIndexes).below(job.completions ?? 0);
   const held = new Map<number, Pod>();
   if (job.backoffLimitPerIndex !== undefined) {
     const exhausted: number[] = [];

@@ -8,12 +8,12 @@ import { type GroupVersionResource, type KubernetesObject, resources } from '../
 import { createTestApi, namespace } from '../../apiserver/testing/test-api.ts';
 import { InformerSet } from '../../client/informer-set.ts';
 import { customResourceDefinitionController } from '../custom-resource-definitions/controller.ts';
+import { GarbageCollector } from '../garbage-collector/controller.ts';
 import { gone } from '../runtime/gone.ts';
 import { builtInResources } from '../shared/built-in-resources.ts';
 import { CustomResources, customResourceDefinitions } from '../shared/custom-resources.ts';
-import { type Faults, gatedClient } from '../testing/gated-client.ts';
-import { contextFor } from '../testing/harness.ts';
-import { GarbageCollector } from './controller.ts';
+import { type Faults, gatedClient } from './gated-client.ts';
+import { contextFor } from './harness.ts';
 
 export const things = { group: 'example.com', version: 'v1', resource: 'things' };
 const { configMaps } = resources;
