@@ -13,8 +13,6 @@ import { cutoffMs, digestOf, expiredEvents } from './plan.ts';
 
 const ttlMs = 60 * 60 * 1000;
 const sweepIntervalMs = 60_000;
-/** Short, so that Events expire even if no leadership lasts a whole interval. */
-const firstSweepMs = 15_000;
 /** Pods that come and go have half a dozen each; a master takes half a KiB of memory for one. */
 const maxEvents = 50_000;
 /** Events read, and at most deleted, at a time. */
@@ -26,8 +24,8 @@ export function eventTtlController({ client, clock, logger, signal }: Controller
   return { run };
 
   async function run(): Promise<void> {
-    for (let pauseMs = firstSweepMs; !signal.aborted; pauseMs = sweepIntervalMs) {
-      await delay(clock, pauseMs, signal);
+    while (!signal.aborted) {
+      await delay(clock, sweepIntervalMs, signal);
       if (signal.aborted) return;
       await sweep().catch((error: unknown) => {
         if (!signal.aborted) logger.warn({ error: String(error) }, 'events not swept, will try again');
