@@ -179,7 +179,7 @@ export function nodeLifecycleController(
     const taints = gate.inForce(node, clock.monotonicMs(), nowMs);
     const { rewrite, evict, requeueAfterMs } = planPods({ ...observed, node: { ...node, spec: { taints } } });
     const isAwaited = evictsPods(node) && isAnyPodAwaited(observed);
-    const timers = gate.toSave(node, isAwaited);
+    const timers = gate.toSave(node, { isAwaited, isCounting: requeueAfterMs !== undefined });
     reportPace(node, isAwaited ? gate.paceOf(node) : 'normal');
     // The cache may still show a taint that was removed, or a node that is back.
     const isConfirmed =

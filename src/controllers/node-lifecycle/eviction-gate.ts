@@ -19,6 +19,8 @@ interface Tainted {
   readonly timers: TaintTimers;
   /** Some of its pods would be evicted sooner or later. */
   isAwaited: boolean;
+  /** Some of its pods have time left on a running timer. */
+  isCounting: boolean;
   /** What decided its timers at the last round. */
   verdict: string;
 }
@@ -42,7 +44,14 @@ export class EvictionGate {
     if (!node || (!evictsPods(node) && node.metadata?.annotations?.[timersAnnotation] === undefined))
       this.#tainted.delete(name);
     else if (known) known.node = node;
-    else this.#tainted.set(name, { node, timers: new TaintTimers(node), isAwaited: false, verdict: '' });
+    else
+      this.#tainted.set(name, {
+        node,
+        timers: new TaintTimers(node),
+        isAwaited: false,
+        isCounting: false,
+        verdict: '',
+      });
   }
 
   /**
@@ -53,11 +62,11 @@ export class EvictionGate {
     this.#isConfirmed = isConfirmed;
     const due: string[] = [];
     for (const [name, tainted] of this.#tainted) {
-      const { node, timers, isAwaited } = tainted;
+      const { node, timers, isCounting } = tainted;
       this.#admit(tainted, nowMs);
       this.#advance(tainted, nowMs);
       const verdict = [this.paceOf(node), timers.isAdmitted, isConfirmed, this.#isEveryNodeLost()].join();
-      if (verdict !== tainted.verdict || timers.toSave(node, isAwaited) !== undefined) due.push(name);
+      if (verdict !== tainted.verdict || timers.toSave(node, isCounting) !== undefined) due.push(name);
       tainted.verdict = verdict;
     }
     return due;
@@ -72,10 +81,10 @@ export class EvictionGate {
   }
 
   /** Records whether pods wait for their eviction, and returns what {@link TaintTimers.toSave} does. */
-  toSave(node: Node, isAwaited: boolean): string | null | undefined {
+  toSave(node: Node, pods: Pick<Tainted, 'isAwaited' | 'isCounting'>): string | null | undefined {
     const tainted = this.#tainted.get(keyOf(node));
-    if (tainted) tainted.isAwaited = isAwaited;
-    return tainted?.timers.toSave(node, isAwaited);
+    if (tainted) Object.assign(tainted, pods);
+    return tainted?.timers.toSave(node, pods.isCounting);
   }
 
   paceOf(node: Node): EvictionPace {

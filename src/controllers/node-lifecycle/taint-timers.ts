@@ -72,9 +72,9 @@ export class TaintTimers {
 
   /**
    * The annotation that the node should get: null removes it, and undefined leaves it. Progress is saved only while
-   * `isAwaited`, so that a node without waiting pods causes no writes.
+   * `isCounting`, so that a node causes no writes unless a pod has time left.
    */
-  toSave(node: Node, isAwaited: boolean): string | null | undefined {
+  toSave(node: Node, isCounting: boolean): string | null | undefined {
     const saved = parse(node);
     const elapsedMs = (id: string) => this.#timers.get(id)?.elapsedMs ?? 0;
     const isOutdated = [...saved.elapsedMs].some(([id, savedMs]) => elapsedMs(id) < savedMs);
@@ -82,7 +82,7 @@ export class TaintTimers {
       const savedMs = saved.elapsedMs.get(id) ?? 0;
       return elapsedMs(id) - savedMs >= Math.max(minUnsavedMs, unsavedShare * savedMs);
     });
-    if (!isOutdated && !(isAwaited && isBehind) && saved.isAdmitted === this.isAdmitted) return undefined;
+    if (!isOutdated && !(isCounting && isBehind) && saved.isAdmitted === this.isAdmitted) return undefined;
     const seconds = [...this.#timers.keys()]
       .map((id) => [id, Math.floor(elapsedMs(id) / 1000)] as const)
       .filter(([, count]) => count > 0);
