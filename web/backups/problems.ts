@@ -7,13 +7,23 @@ import { formatDuration } from '../text/duration.ts';
 /** Has the name of its PersistentVolumeClaim. */
 export interface VolumeBackup {
   readonly metadata: Metadata;
-  readonly status?: { readonly problem?: string; readonly lastSuccessAt?: string; readonly staleAt?: string };
+  readonly status?: {
+    readonly problem?: string;
+    readonly verifyProblem?: string;
+    readonly lastSuccessAt?: string;
+    readonly staleAt?: string;
+  };
 }
 
 export interface VolumeBackupPolicy {
   readonly metadata: Metadata;
   readonly spec?: { readonly suspend?: boolean };
-  readonly status?: { readonly problem?: string };
+  readonly status?: {
+    readonly problem?: string;
+    readonly damage?: string;
+    readonly cluster?: string;
+    readonly owner?: string;
+  };
 }
 
 export const backupKind = 'volumebackups.backup.trimast.io';
@@ -44,13 +54,18 @@ export function adviseOnBackups({ configured, lastAt, nextAt, problem }: Backups
 }
 
 export function adviseOnVolume({ status = {} }: VolumeBackup, nowMs: number): Advice {
-  const { problem, lastSuccessAt, staleAt } = status;
+  const { problem, verifyProblem, lastSuccessAt, staleAt } = status;
   const last = lastSuccess(lastSuccessAt, nowMs);
   if (problem) return { tone: 'bad', text: `Backup failed: ${problem}`, todo: last };
+  if (verifyProblem) return { tone: 'bad', text: `Trial restore failed: ${verifyProblem}`, todo: last };
   if (staleAt && Date.parse(staleAt) < nowMs) return { tone: 'bad', text: 'Backup is stale', todo: last };
   return { tone: lastSuccessAt ? 'good' : 'busy', text: last };
 }
 
 export function policyProblem({ spec, status }: VolumeBackupPolicy): string | undefined {
-  return spec?.suspend || !status?.problem ? undefined : `Backup repository failed: ${status.problem}`;
+  if (spec?.suspend || !status) return undefined;
+  if (status.problem) return `Backup repository failed: ${status.problem}`;
+  if (status.owner !== undefined && status.owner !== status.cluster)
+    return 'Backup repository belongs to another cluster, so no backups are taken. See “trimast status”.';
+  return status.damage ? `Backup repository is damaged: ${status.damage}` : undefined;
 }

@@ -1,7 +1,7 @@
 /** The CustomResourceDefinitions of the kinds in `types.ts`. */
 import type { CustomResourceDefinition, JSONSchemaProps } from '../generated/types/apiextensions-v1.ts';
 import { record, rules, text } from '../volume-snapshots/schema.ts';
-import { backupGroup, backupResources, policyName } from './types.ts';
+import { backupGroup, backupResources, policyName, restoreSecretPrefix } from './types.ts';
 
 const time = (description: string) => text(description, { format: 'date-time' });
 const count = (description: string, minimum = 0): JSONSchemaProps => ({
@@ -16,6 +16,21 @@ const name = (description: string) =>
 const problem = text('Why the last attempt failed. It stays until the next success.');
 const failures = count('Failed attempts in a row.');
 const finishedAt = time('When the last attempt ended.');
+
+const place = {
+  to: text('s3://BUCKET/PREFIX, or a directory that all nodes share. The repository is "volumes" below it.', {
+    pattern: '^(s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/.*)?|/.+)$',
+    maxLength: 1000,
+  }),
+  s3: record(
+    'The S3 server.',
+    {
+      endpoint: text('https://HOST[:PORT]', { pattern: '^https?://[^/@]+$', maxLength: 300 }),
+      region: text('Its region.', { maxLength: 100 }),
+    },
+    { required: ['endpoint'] },
+  ),
+};
 
 interface Kind {
   readonly kind: string;
@@ -37,18 +52,7 @@ const policy: Kind = {
   spec: record(
     'The credentials are in the Secret kube-system/volume-backup.',
     {
-      to: text('s3://BUCKET/PREFIX, or a directory that all nodes share. The repository is "volumes" below it.', {
-        pattern: '^(s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/.*)?|/.+)$',
-        maxLength: 1000,
-      }),
-      s3: record(
-        'The S3 server.',
-        {
-          endpoint: text('https://HOST[:PORT]', { pattern: '^https?://[^/@]+$', maxLength: 300 }),
-          region: text('Its region.', { maxLength: 100 }),
-        },
-        { required: ['endpoint'] },
-      ),
+      ...place,
       schedule: text('An interval such as 6h, or a cron schedule in UTC.', { minLength: 1, maxLength: 200 }),
       keep: record(
         'Backups that stay of each claim. A backup stays if any rule keeps it.',
@@ -62,6 +66,11 @@ const policy: Kind = {
       ),
       suspend: { type: 'boolean', description: 'Stops backups and their expiry. Restores still work.' },
       requestedAt: time('Any change of the spec has the repository checked, and created if it is missing.'),
+      takeOver: record(
+        'Has a cluster take the repository over from its owner.',
+        { cluster: text('Its identity, from status.cluster.'), requestedAt: time('Each value is tried once.') },
+        { required: ['cluster', 'requestedAt'] },
+      ),
     },
     { required: ['to', 'schedule', 'keep'] },
   ),
@@ -73,6 +82,21 @@ const policy: Kind = {
     failures,
     finishedAt,
     prunedAt: time('When unused data was last removed.'),
+    cluster: text('The identity of this cluster.'),
+    openedBy: text('The identity that this cluster had when it last opened the repository.'),
+    owner: text('The identity of the only cluster that may write to the repository. Empty: it has none.'),
+    observedTakeOver: time('The request to take over that was last tried.'),
+    to: text('The place that was last opened.'),
+    repository: text('The repository that was last opened.'),
+    firstRepository: text('The repository of the backups whose status names none.'),
+    appliedKeep: text('The retention that was last applied.'),
+    checkedGeneration: count('The generation at the last check of the data.'),
+    checks: count('Checks without an error. Each reads another part of the data.'),
+    checkedAt: time('When the last of them ended.'),
+    damage: text('What a check has found. It stays until a check of all data finds no error.'),
+    damageSeenAt: time('When a check last found it.'),
+    outdatedNode: text('The node whose agent was too old for the last maintenance.'),
+    outdatedAnswers: count('How often an agent was too old. It selects the next node.'),
   },
   columns: [
     ['To', '.spec.to'],
@@ -87,7 +111,10 @@ const backup: Kind = {
   plural: backupResources.backups.resource,
   scope: 'Namespaced',
   description: 'The state of the backups of the claim with the same name. The cluster creates it.',
-  spec: record('Requests.', { requestedAt: time('A new value asks for a backup now.') }),
+  spec: record('Requests.', {
+    requestedAt: time('A new value asks for a backup now.'),
+    verifyRequestedAt: time('A new value asks for a trial restore now.'),
+  }),
   status: {
     phase: text('Of the last attempt: Running, Succeeded or Failed.'),
     observedRequest: time('The request that the last attempt serves.'),
@@ -100,6 +127,12 @@ const backup: Kind = {
     lastSuccessAt: time('When the last successful backup began.'),
     snapshot: text('Its ID in the restic repository.'),
     bytes: count('The size of its files.'),
+    consistency: text('How it was read: snapshot, unused or live.'),
+    repository: text('The repository that has it.'),
+    observedVerifyRequest: time('The request that the last trial restore served.'),
+    verifiedAt: time('When a trial restore last succeeded.'),
+    verifySummary: text('What that trial restore did.'),
+    verifyProblem: text('Why the last trial restore failed. It stays until one succeeds.'),
     staleAt: time('Without another success, the backup is stale from then on.'),
   },
   columns: [
@@ -126,6 +159,17 @@ const transfer: Kind = {
         {
           snapshot: text('Its ID in the restic repository.', { pattern: '^[0-9a-f]{8,64}$' }),
           bytes: count('The least capacity of the new volume.', 1),
+          from: record(
+            "Another repository than the policy's. It is only read.",
+            {
+              ...place,
+              secret: text('The Secret in kube-system with its password and credentials.', {
+                pattern: `^${restoreSecretPrefix}[a-z0-9]{1,40}$`,
+              }),
+            },
+            { required: ['to', 'secret'] },
+          ),
+          allowDamaged: { type: 'boolean', description: 'Keeps the volume even if some data cannot be read.' },
         },
         { required: ['snapshot', 'bytes'] },
       ),

@@ -19,6 +19,10 @@ export const repositorySecret = { namespace: 'kube-system', name: 'volume-backup
 export const skipAnnotation = `${backupGroup}/skip`;
 /** Names the transfer that works on a claim. The scheduler holds the claim's pods back meanwhile. */
 export const transferAnnotation = `${backupGroup}/transfer`;
+/** A restore that allows damage lists the files that it could not read here, at the top of the volume. */
+export const damageListName = 'TRIMAST-DAMAGED-FILES.txt';
+/** Begins the names of the Secrets that restores from other repositories may use. */
+export const restoreSecretPrefix = 'volume-restore-';
 
 /** How many backups of each claim stay. A backup stays if any rule keeps it. */
 export interface Retention {
@@ -38,6 +42,8 @@ export interface VolumeBackupPolicy extends TypedObject {
     readonly suspend?: boolean | undefined;
     /** Any change of the spec has the repository checked, and created if it is missing. */
     readonly requestedAt?: string | undefined;
+    /** Has the cluster with this identity take the repository over. Each `requestedAt` is tried once. */
+    readonly takeOver?: { readonly cluster: string; readonly requestedAt: string } | undefined;
   };
   readonly status?: PolicyStatus | undefined;
 }
@@ -52,12 +58,36 @@ export interface PolicyStatus {
   readonly failures?: number | undefined;
   readonly finishedAt?: string | undefined;
   readonly prunedAt?: string | undefined;
+  /** Identities of clusters: this one, the one that last opened the repository, and its owner (empty: none). */
+  readonly cluster?: string | undefined;
+  readonly openedBy?: string | undefined;
+  readonly owner?: string | undefined;
+  readonly observedTakeOver?: string | undefined;
+  /** The place and the repository that were last opened. */
+  readonly to?: string | undefined;
+  readonly repository?: string | undefined;
+  /** Where the backups are whose status names no repository. */
+  readonly firstRepository?: string | undefined;
+  /** The retention that was last applied. */
+  readonly appliedKeep?: string | undefined;
+  /** The generation at the last check, the number of checks without an error, and when the last of those ended. */
+  readonly checkedGeneration?: number | undefined;
+  readonly checks?: number | undefined;
+  readonly checkedAt?: string | undefined;
+  /** Stays until a check of all data finds no error. */
+  readonly damage?: string | undefined;
+  readonly damageSeenAt?: string | undefined;
+  /** The agent of the last maintenance was too old for it, and how often that has happened. */
+  readonly outdatedNode?: string | undefined;
+  readonly outdatedAnswers?: number | undefined;
 }
 
 /** The state of the backups of the claim with the same name. The backups themselves are listed in the repository. */
 export interface VolumeBackup extends TypedObject {
-  /** A new value asks for a backup now. */
-  readonly spec?: { readonly requestedAt?: string | undefined } | undefined;
+  /** A new value asks for a backup, or for a trial restore, now. */
+  readonly spec?:
+    | { readonly requestedAt?: string | undefined; readonly verifyRequestedAt?: string | undefined }
+    | undefined;
   readonly status?: BackupStatus | undefined;
 }
 
@@ -72,10 +102,17 @@ export interface BackupStatus {
   /** Stays from a failure until the next success. */
   readonly problem?: string | undefined;
   readonly failures?: number | undefined;
-  /** Of the latest success, as are the next two fields. */
+  /** Of the latest success, as are the next four fields. */
   readonly lastSuccessAt?: string | undefined;
   readonly snapshot?: string | undefined;
   readonly bytes?: number | undefined;
+  readonly consistency?: string | undefined;
+  readonly repository?: string | undefined;
+  /** Of trial restores: the request that the last one served, the last success, and a failure since then. */
+  readonly observedVerifyRequest?: string | undefined;
+  readonly verifiedAt?: string | undefined;
+  readonly verifySummary?: string | undefined;
+  readonly verifyProblem?: string | undefined;
   /** Without another success, the backup is stale from then on. */
   readonly staleAt?: string | undefined;
 }
@@ -86,10 +123,18 @@ export interface VolumeTransfer extends TypedObject {
     readonly namespace: string;
     readonly claim: string;
     readonly node: string;
-    /** `bytes` is the least capacity of the new volume. */
-    readonly restore?: { readonly snapshot: string; readonly bytes: number } | undefined;
+    readonly restore?: RestoreSpec | undefined;
   };
   readonly status?: TransferStatus | undefined;
+}
+
+export interface RestoreSpec {
+  readonly snapshot: string;
+  /** The least capacity of the new volume. */
+  readonly bytes: number;
+  /** Another repository than the policy's. `secret` names the Secret in kube-system that has its credentials. */
+  readonly from?: (Pick<VolumeBackupPolicy['spec'], 'to' | 's3'> & { readonly secret: string }) | undefined;
+  readonly allowDamaged?: boolean | undefined;
 }
 
 export const finalPhases = ['Succeeded', 'Skipped', 'Failed'] as const;

@@ -14,7 +14,7 @@ import { delay } from '../../client/backoff.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import { planBackups } from './backup-plan.ts';
-import { runBackup, runMaintenance, statusPatcher } from './backup-runs.ts';
+import { runBackup, runMaintenance, runVerification, statusPatcher } from './backup-runs.ts';
 import { orMissing, type VolumeBackupContext } from './context.ts';
 import { canHoldVolumes } from './local-volume.ts';
 
@@ -26,7 +26,7 @@ const retryMs = 5_000;
 const writesAtOnce = 100;
 
 export async function runBackupController(context: VolumeBackupContext): Promise<void> {
-  const { client, informers, signal, clock, logger } = context;
+  const { client, informers, signal, clock, logger, cluster } = context;
   const own = {
     policies: informers.of<VolumeBackupPolicy>(backupResources.policies),
     backups: informers.of<VolumeBackup>(backupResources.backups),
@@ -79,21 +79,27 @@ export async function runBackupController(context: VolumeBackupContext): Promise
     const policy = own.policies.get(policyName);
     const nowMs = clock.nowMs();
     const plan = planBackups({
-      ...{ policy, running, isMaintaining, nowMs, backups: own.backups.list() },
+      ...{ policy, running, isMaintaining, nowMs, cluster, backups: own.backups.list() },
       ...{ claims: policy ? claims.list() : [], nodes: policy ? nodes.list() : [] },
       volume: (name) => volumes.get(name),
       isRestoring: transfers.list().some((transfer) => transfer.spec.restore && !isFinal(transfer)),
     });
     for (const start of plan.start) {
       running.set(keyOf(start.claim), start.volume.node);
-      inBackground(runBackup(context, start, patchStatus), () => running.delete(keyOf(start.claim)));
+      inBackground(runBackup(context, start, patchStatus, policy), () => running.delete(keyOf(start.claim)));
+    }
+    for (const start of plan.verify ?? []) {
+      running.set(keyOf(start.claim), start.volume.node);
+      inBackground(runVerification(context, start, patchStatus), () => running.delete(keyOf(start.claim)));
     }
     if (policy && plan.maintain) {
       isMaintaining = true;
-      inBackground(runMaintenance(context, policy, plan.maintain, patchStatus), () => {
+      inBackground(runMaintenance(context, policy, plan.maintain, patchStatus, own.backups.list()), () => {
         isMaintaining = false;
       });
     }
+    // A restored cluster shows that it only reads even before it has a node.
+    if (policy && policy.status?.cluster !== cluster) await patchStatus('policies', policy, { cluster });
     // A write that changes nothing wakes nobody.
     if (policy && plan.problem !== undefined)
       await patchStatus('policies', policy, { problem: plan.problem, observedGeneration: policy.metadata?.generation });

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import type { BackupStatus, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import type { BackupStatus, PolicyStatus, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { type BackupWorld, planBackups } from './backup-plan.ts';
 import { healthOf } from './health.ts';
+import { maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts';
 import { claim, hoursAgo, node, nowMs, volume } from './testing/objects.ts';
 
 const ready = { observedGeneration: 1, readyGeneration: 1, finishedAt: hoursAgo(1), prunedAt: hoursAgo(1) };
@@ -81,4 +82,59 @@ test('maintenance follows backups and runs alone; only a changed policy may crea
 
 test.each(['sometimes', '0 0 31 2 *'])('the schedule "%s" is reported', (schedule) => {
   expect(plan([], { policy: { ...policy, spec: { ...policy.spec, schedule } } }).problem).toContain(schedule);
+});
+
+const withStatus = (status: PolicyStatus, spec: Partial<VolumeBackupPolicy['spec']> = {}) => ({
+  policy: { ...policy, spec: { ...policy.spec, ...spec }, status: { ...ready, ...status } },
+});
+
+test('a check and a prune are due daily and after a change of settings, also while every backup fails', () => {
+  const failing = [backup('c', { phase: 'Failed', failures: 9, finishedAt: hoursAgo(2), volumeId: 'id-c' })];
+  // Only a node that has a volume gets the credentials.
+  const thorough = { node: 'n2', mayCreate: false, expire: true, prune: true, check: true };
+  expect(plan(failing).maintain).toBeUndefined();
+  expect(plan(failing, withStatus({ prunedAt: hoursAgo(25) })).maintain).toEqual(thorough);
+  expect(plan(failing, withStatus({ checkedGeneration: 0 })).maintain).toEqual(thorough);
+  const full = backup('c', { ...failing[0]!.status, finishedAt: hoursAgo(0.5), problem: 'no space left on device' });
+  expect(plan([full]).maintain).toEqual({ ...thorough, check: undefined });
+});
+
+test('a failing claim expires nothing until the retention is changed, and a damaged repository nothing at all', () => {
+  const backups = [backup('a', { problem: 'full' }), backup('b', { verifyProblem: 'damaged' }), succeeded('c', 1)];
+  const maintenance = { node: 'n1', mayCreate: false, expire: true, prune: true };
+  const order = (status: PolicyStatus) => maintenanceOrder(withStatus(status).policy, maintenance, backups, 'c#1');
+  expect(order({ appliedKeep: '7,0,0,0' }).spared).toEqual(['uid-a', 'uid-b']);
+  expect(order({ appliedKeep: '9,0,0,0' }).spared).toEqual(['uid-b']);
+  expect(order({ damage: 'pack 1' })).toMatchObject({ keep: undefined, prune: false });
+});
+
+test('a new repository has no backups, and makes every claim due', () => {
+  const backups = [succeeded('a', 2)];
+  const first = { to: '/backups', repository: 'one', firstRepository: 'one' };
+  const backedUp = (world: ReturnType<typeof withStatus>) => healthOf({ ...world, backups }, nowMs)?.backedUp;
+  expect([backedUp(withStatus(first)), started(backups, withStatus(first))]).toEqual([1, []]);
+  expect(backedUp(withStatus(first, { to: '/new' }))).toBe(0);
+  const moved = withStatus({ ...first, repository: 'two' });
+  expect([backedUp(moved), started(backups, moved)]).toEqual([0, ['a']]);
+});
+
+test('a restored cluster takes no backups and says why, also beside an outdated agent', () => {
+  const cluster = 'c#9/0a0b0c0d';
+  const restored = withStatus({ cluster, owner: 'c#1', openedBy: 'c#1' }).policy;
+  expect(healthOf({ policy: restored, backups: [] }, nowMs)?.problems).toEqual([expect.stringContaining('take-over')]);
+  const afterOutdatedAgent = (identity: string) => {
+    const { maintain } = plan([backup('a')], { cluster: identity });
+    const order = maintenanceOrder(policy, maintain!, [], identity);
+    const status = statusAfterMaintenance(policy, 'n1', order, {}, hoursAgo(0));
+    const next = { ...policy, status: JSON.parse(JSON.stringify(status, (_, value) => value ?? undefined)) };
+    return started([backup('a')], { policy: next, cluster: identity });
+  };
+  expect([afterOutdatedAgent('c#1'), afterOutdatedAgent(cluster)]).toEqual([['a'], []]);
+});
+
+test('a trial restore waits for its node, and needs no ownership', () => {
+  const asked = { ...succeeded('a', 2), spec: { verifyRequestedAt: hoursAgo(0) } };
+  const reader = { ...withStatus({ owner: 'other#1', openedBy: 'c#1', finishedAt: hoursAgo(0) }), cluster: 'c#1' };
+  expect(plan([asked], reader).verify).toHaveLength(1);
+  expect(plan([asked], { ...reader, running: new Map([['shop/b', 'n1']]) }).verify).toEqual([]);
 });

@@ -1,21 +1,20 @@
-/** Which backups begin now, and when the repository is maintained. Pure. */
+/** Which backups and trial restores begin now, and when the repository is maintained. Pure. */
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { skipAnnotation, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
-import { backoffMs } from '../../client/backoff.ts';
 import { keyOf } from '../../client/object-cache.ts';
-import { isFromFuture } from '../../lib/clock.ts';
 import { nextDueMs, parseSchedule, type Schedule } from '../schedule.ts';
-import { canHoldVolumes, type LocalVolume, localVolumeOf } from './local-volume.ts';
+import { leastRetryMs } from './consistency.ts';
+import { type LocalVolume, localVolumeOf } from './local-volume.ts';
+import { type Maintenance, maintenanceDue, planMaintenance } from './maintenance-plan.ts';
+import { isInRepository, mayWrite } from './ownership.ts';
+import { hourMs, pastMs, retryMs } from './times.ts';
 
-const hourMs = 3_600_000;
+export type { Maintenance };
+
 /** A claim that lives for minutes is not worth a backup, and one that was just created has nothing in it. */
 const firstBackupMs = hourMs;
 /** A backup is stale when the following one is due too, or when it is this late. */
 const maxLateMs = 12 * hourMs;
-/** Each attempt pauses the volume's writers, so retries back off. */
-const firstRetryMs = 60_000;
-const lastRetryMs = hourMs;
-const pruneEveryMs = 24 * hourMs;
 
 export interface BackupWorld {
   readonly policy: VolumeBackupPolicy | undefined;
@@ -28,6 +27,8 @@ export interface BackupWorld {
   readonly isMaintaining: boolean;
   readonly isRestoring: boolean;
   readonly nowMs: number;
+  /** This cluster's identity: see `ownership.ts`. */
+  readonly cluster?: string | undefined;
 }
 
 export interface Start {
@@ -36,19 +37,13 @@ export interface Start {
   readonly volume: LocalVolume;
 }
 
-export interface Maintenance {
-  readonly node: string;
-  readonly mayCreate: boolean;
-  readonly expire: boolean;
-  readonly prune: boolean;
-}
-
 export interface BackupPlan {
   /** Claims that need a VolumeBackup, and VolumeBackups that are not needed. */
   readonly create: PersistentVolumeClaim[];
   readonly remove: VolumeBackup[];
   readonly staleAt: { readonly backup: VolumeBackup; readonly at: string }[];
   readonly start: Start[];
+  verify?: Start[];
   maintain?: Maintenance;
   /** What keeps the policy from working. */
   problem?: string;
@@ -64,18 +59,25 @@ export function planBackups(world: BackupWorld): BackupPlan {
 
   const unmatched = new Map(backups.map((backup) => [keyOf(backup), backup]));
   const due: Start[] = [];
+  const trials: Start[] = [];
+  const holders = new Set<string>();
   for (const claim of world.claims.filter(isProtected)) {
     const volume = localVolumeOf(claim, world.volume(claim.spec?.volumeName ?? ''));
     const backup = unmatched.get(keyOf(claim));
+    if (volume) holders.add(volume.node);
     if (!backup && volume) plan.create.push(claim);
     if (!backup || backup.metadata?.ownerReferences?.[0]?.uid !== claim.metadata?.uid) continue;
     unmatched.delete(keyOf(claim));
     if (running.has(keyOf(claim))) continue;
-    const scheduledMs = scheduledAtMs(schedule, claim, backup, nowMs);
+    const scheduledMs = scheduledAtMs(schedule, claim, backup, policy, nowMs);
     const at = new Date(Math.min(after(schedule, scheduledMs), scheduledMs + maxLateMs)).toISOString();
     if (at !== backup.status?.staleAt) plan.staleAt.push({ backup, at });
     // A claim that has lost its volume keeps its VolumeBackup, which goes stale.
     if (!volume) continue;
+    const { verifyRequestedAt } = backup.spec ?? {};
+    if (verifyRequestedAt !== undefined && verifyRequestedAt !== backup.status?.observedVerifyRequest)
+      trials.push({ claim, backup, volume });
+    if (!mayWrite(policy, world.cluster)) continue;
     const dueMs = dueAtMs(schedule, scheduledMs, backup, volume, nowMs);
     if (dueMs <= nowMs) due.push({ claim, backup, volume });
     else plan.wakeAtMs = Math.min(plan.wakeAtMs, dueMs);
@@ -83,20 +85,19 @@ export function planBackups(world: BackupWorld): BackupPlan {
   plan.remove.push(...unmatched.values());
   if (world.isMaintaining) return plan;
 
-  const { isFirst, atMs } = maintenanceDue(policy, world);
+  const { isFirst, atMs } = maintenanceDue(policy, world, holders);
   if (atMs > nowMs) plan.wakeAtMs = Math.min(plan.wakeAtMs, atMs);
   // Maintenance locks the repository, so it never runs beside backups.
   if (atMs <= nowMs && (isFirst || due.length === 0)) {
     if (running.size > 0) return plan;
-    const maintain = maintenance(policy, world);
+    const maintain = planMaintenance(policy, world, holders);
     return maintain ? { ...plan, maintain } : { ...plan, problem: 'no ready node has local storage' };
   }
   if (!isReady(policy)) return plan;
   const busy = new Set(running.values());
-  for (const start of due.sort((a, b) => rankOf(a.backup) - rankOf(b.backup))) {
-    if (!busy.has(start.volume.node)) plan.start.push(start);
-    busy.add(start.volume.node);
-  }
+  const takeNode = ({ volume }: Start) => !busy.has(volume.node) && busy.add(volume.node);
+  plan.start.push(...due.sort((a, b) => rankOf(a.backup) - rankOf(b.backup)).filter(takeNode));
+  if (trials.length > 0) plan.verify = trials.filter(takeNode);
   return plan;
 }
 
@@ -113,13 +114,6 @@ export function readSchedule(text: string): Schedule | string {
 
 const after = (schedule: Schedule, ms: number) => (Number.isFinite(ms) ? nextDueMs(schedule, ms, 0) : ms);
 const isReady = ({ metadata, status }: VolumeBackupPolicy) => status?.readyGeneration === metadata?.generation;
-const retryMs = (failures = 1) => backoffMs(failures - 1, firstRetryMs, lastRetryMs);
-
-/** Zero for a time that is missing, or that was recorded under a clock that ran ahead. */
-function pastMs(time: string | undefined, nowMs: number): number {
-  const ms = Date.parse(time ?? '') || 0;
-  return isFromFuture(ms, nowMs) ? 0 : ms;
-}
 
 /** Ephemeral claims end with their pod. */
 export function isProtected({ metadata }: PersistentVolumeClaim): boolean {
@@ -127,9 +121,16 @@ export function isProtected({ metadata }: PersistentVolumeClaim): boolean {
   return !isEphemeral && metadata?.annotations?.[skipAnnotation] !== 'true';
 }
 
-function scheduledAtMs(schedule: Schedule, claim: PersistentVolumeClaim, backup: VolumeBackup, nowMs: number): number {
+function scheduledAtMs(
+  schedule: Schedule,
+  claim: PersistentVolumeClaim,
+  backup: VolumeBackup,
+  policy: VolumeBackupPolicy,
+  nowMs: number,
+): number {
   const lastMs = pastMs(backup.status?.lastSuccessAt, nowMs);
-  if (lastMs > 0) return after(schedule, lastMs);
+  // A new repository makes the claim due at once.
+  if (lastMs > 0) return isInRepository(backup, policy) ? after(schedule, lastMs) : lastMs;
   const createdMs = pastMs(claim.metadata?.creationTimestamp, nowMs);
   const firstMs = Math.min(after(schedule, createdMs), createdMs + firstBackupMs);
   return Math.max(firstMs, pastMs(backup.metadata?.creationTimestamp, nowMs));
@@ -142,35 +143,13 @@ function dueAtMs(schedule: Schedule, scheduledMs: number, backup: VolumeBackup, 
   if (status?.phase !== 'Failed') return scheduledMs;
   if (status.volumeId !== volume.volumeId) return 0;
   const failedMs = pastMs(status.finishedAt, nowMs);
-  return Math.min(failedMs + retryMs(status.failures), after(schedule, failedMs));
+  return Math.min(
+    failedMs + Math.max(retryMs(status.failures), leastRetryMs(status.problem)),
+    after(schedule, failedMs),
+  );
 }
 
 /** What an earlier leader began comes first, then whatever was tried longest ago. */
 function rankOf({ status }: VolumeBackup): number {
   return status?.phase === 'Running' ? -1 : Date.parse(status?.startedAt ?? '') || 0;
-}
-
-/** `isFirst`: it goes before backups that are due. */
-function maintenanceDue(policy: VolumeBackupPolicy, { backups, isRestoring, nowMs }: BackupWorld) {
-  const { metadata, status = {} } = policy;
-  if (status.node !== undefined || status.observedGeneration !== metadata?.generation)
-    return { isFirst: true, atMs: 0 };
-  const lastMs = pastMs(status.finishedAt, nowMs);
-  if (status.problem !== undefined)
-    return { isFirst: true, atMs: status.failures ? lastMs + retryMs(status.failures) : 0 };
-  const hasNews = backups.some(
-    (backup) => backup.status?.phase === 'Succeeded' && pastMs(backup.status.finishedAt, nowMs) > lastMs,
-  );
-  return { isFirst: nowMs - lastMs > pruneEveryMs, atMs: hasNews && !isRestoring ? 0 : Number.POSITIVE_INFINITY };
-}
-
-function maintenance(policy: VolumeBackupPolicy, { nodes, isRestoring, nowMs }: BackupWorld): Maintenance | undefined {
-  const { status = {} } = policy;
-  const names = nodes.filter(canHoldVolumes).map(({ metadata }) => metadata!.name!);
-  // After a failure, the next node tries.
-  const node = names.find((name) => name === status.node) ?? names.sort()[(status.failures ?? 0) % names.length];
-  if (node === undefined) return undefined;
-  const expire = isReady(policy) && !isRestoring;
-  const prune = expire && nowMs - pastMs(status.prunedAt, nowMs) > pruneEveryMs;
-  return { node, mayCreate: !isReady(policy), expire, prune };
 }

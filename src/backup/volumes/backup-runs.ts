@@ -1,15 +1,19 @@
-/** One backup or one maintenance of the repository, from the leader's side: start the job, follow it, record its end. */
-import type { Pod } from '../../api/generated/types/core-v1.ts';
+/** One backup, trial restore or maintenance, from the leader's side: start the job, follow it, record its end. */
+import type { PersistentVolume, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
-import { backupResources, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
 import { delay } from '../../client/backoff.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { Maintenance, Start } from './backup-plan.ts';
+import { claimObjectsOf } from './claim-objects.ts';
+import { sourceOptionsOf } from './consistency.ts';
 import { nowText, type VolumeBackupContext } from './context.ts';
-import { hooksOf } from './hooks.ts';
+import { hooksOf, withoutHookOutput } from './hooks.ts';
 import type { JobRequests, JobResults, JobType } from './jobs.ts';
 import { podsUsing } from './local-volume.ts';
+import { maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts';
+import { isInRepository } from './ownership.ts';
 import { readRepository } from './repository.ts';
 
 /** Long enough for an agent to restart. */
@@ -31,7 +35,12 @@ export function statusPatcher(
   };
 }
 
-export async function runBackup(context: VolumeBackupContext, start: Start, patchStatus: PatchStatus): Promise<void> {
+export async function runBackup(
+  context: VolumeBackupContext,
+  start: Start,
+  patchStatus: PatchStatus,
+  policy?: VolumeBackupPolicy,
+): Promise<void> {
   const { claim, backup, volume } = start;
   const { client, logger, signal } = context;
   const { namespace = '', name = '', uid = '' } = claim.metadata!;
@@ -47,42 +56,77 @@ export async function runBackup(context: VolumeBackupContext, start: Start, patc
     const accessMode = claim.spec?.accessModes?.[0] ?? 'ReadWriteOnce';
     const facts = { namespace, name, uid, node, accessMode, storageClass: claimClass(claim) };
     const repository = await readRepository(client);
-    return { type: 'backup' as const, repository, volumeId, claim: facts, hooks: hooksOf(here) };
+    const volumes = context.informers.of<PersistentVolume>(resources.persistentVolumes);
+    const record = {
+      cluster: context.cluster,
+      objects: claimObjectsOf(claim, volumes.get(claim.spec?.volumeName ?? '')),
+      rereadAll: Boolean(policy?.status?.damage ?? backup.status?.verifyProblem),
+    };
+    return {
+      ...record,
+      type: 'backup' as const,
+      repository,
+      volumeId,
+      claim: facts,
+      hooks: hooksOf(here),
+      source: sourceOptionsOf(claim),
+    };
   };
   const id = `backup-${uid}-${Date.parse(startedAt)}`;
   const outcome = await follow(context, node, id, job, (progress) => patch({ progress })).then(
-    (result) => ({ phase: 'Succeeded', ...result, lastSuccessAt: startedAt, problem: null, failures: null }),
+    (result) => ({
+      ...{ phase: 'Succeeded', consistency: null, ...result, lastSuccessAt: startedAt, problem: null, failures: null },
+      repository: policy?.status?.repository,
+      // The trial restores were of another repository.
+      ...(policy && !isInRepository(backup, policy) && { verifiedAt: null, verifyProblem: null }),
+    }),
     ({ message }: Error) => ({ phase: 'Failed', problem: message, failures: (backup.status?.failures ?? 0) + 1 }),
   );
   if (signal.aborted) return;
-  if (outcome.problem !== null) logger.warn({ claim: keyOf(claim), reason: outcome.problem }, 'volume backup failed');
+  if (outcome.problem !== null)
+    logger.warn({ claim: keyOf(claim), reason: withoutHookOutput(outcome.problem) }, 'volume backup failed');
   await patch({ ...outcome, progress: null, finishedAt: nowText(context) });
+}
+
+export async function runVerification(
+  context: VolumeBackupContext,
+  start: Start,
+  patchStatus: PatchStatus,
+): Promise<void> {
+  const { claim, backup, volume } = start;
+  const claimUid = claim.metadata!.uid!;
+  const request = backup.spec!.verifyRequestedAt!;
+  const job = async () => ({ type: 'verify' as const, repository: await readRepository(context.client), claimUid });
+  const outcome = await follow(context, volume.node, `verify-${claimUid}-${Date.parse(request)}`, job).then(
+    ({ summary }) => ({ verifiedAt: nowText(context), verifySummary: summary, verifyProblem: null }),
+    ({ message }: Error) => ({ verifyProblem: message }),
+  );
+  if (context.signal.aborted) return;
+  await patchStatus('backups', backup, { ...outcome, observedVerifyRequest: request });
 }
 
 export async function runMaintenance(
   context: VolumeBackupContext,
   policy: VolumeBackupPolicy,
-  { node, mayCreate, expire, prune }: Maintenance,
+  maintenance: Maintenance,
   patchStatus: PatchStatus,
+  backups: readonly VolumeBackup[] = [],
 ): Promise<void> {
-  const { generation } = policy.metadata!;
+  const { cluster = '' } = context;
+  const { node, mayCreate } = maintenance;
   await patchStatus('policies', policy, { node });
-  const keep = expire ? policy.spec.keep : undefined;
+  const order = maintenanceOrder(policy, maintenance, backups, cluster);
   const job = async () => {
     const repository = await readRepository(context.client);
-    return { type: 'maintain' as const, repository, mayCreate, keep, prune };
+    // An agent that knows no records would expire good backups, so it only gets to open the repository.
+    return { type: 'maintain' as const, repository, mayCreate, keep: undefined, prune: false, order };
   };
-  const outcome = await follow(context, node, `maintain-${generation}`, job).then(
-    () => {
-      const prunedAt = prune ? nowText(context) : (policy.status?.prunedAt ?? nowText(context));
-      return { readyGeneration: generation, prunedAt, problem: null, failures: null };
-    },
-    ({ message }: Error) => ({ problem: message, failures: (policy.status?.failures ?? 0) + 1 }),
+  const report = await follow(context, node, `maintain-${policy.metadata!.generation}`, job).catch(
+    ({ message }: Error) => ({ problem: message }),
   );
   if (context.signal.aborted) return;
-  if (outcome.problem !== null) context.logger.warn({ reason: outcome.problem }, 'volume backup repository failed');
-  const end = { observedGeneration: generation, node: null, finishedAt: nowText(context) };
-  await patchStatus('policies', policy, { ...outcome, ...end });
+  if (report.problem) context.logger.warn({ reason: report.problem }, 'volume backup repository failed');
+  await patchStatus('policies', policy, statusAfterMaintenance(policy, node, order, report, nowText(context)));
 }
 
 /** @throws Error when the job fails, or its node stays unreachable */

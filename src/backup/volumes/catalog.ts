@@ -1,12 +1,24 @@
 /**
- * The repository is the only list of backups. A backup is a restic snapshot whose host is `NAMESPACE/CLAIM` and whose
- * tags describe the claim. It holds the directory `/volume`, or the file `/device` of a block volume.
+ * The repository is the only list of backups. It holds these kinds of restic snapshots, told apart by their tags:
+ *
+ * - Data. The host is `NAMESPACE/CLAIM`, and the tags describe the claim. It holds the directory `/volume`, or the
+ *   file `/device` of a block volume. restic also saves data that it could read only in part, so data with an
+ *   `attempt` tag is a backup only if it has a completion record. Data without that tag is an unverified backup, made
+ *   by a version that wrote no records.
+ * - A completion record (`trimast-record`), which names the attempt and its tree, and holds the claim's objects.
+ * - A failure record (`trimast-failure`), which proves that the data of an attempt is incomplete.
+ * - An owner record (`trimast-owner`). The one with the highest term names the cluster that may write.
+ *
+ * Versions without records ignore all records. They group data by the `uid` tag and keep the newest of each group, so
+ * each attempt has a `uid` tag of its own: their agents can restore the data, but neither count nor expire it.
  */
+import type { Consistency } from './consistency.ts';
 import { type ResticOptions, runRestic, shortTimeoutMs } from './restic.ts';
 
 export const volumeEntry = 'volume';
 export const deviceEntry = 'device';
 const ownTag = 'trimast';
+export const recordTags = { completion: 'trimast-record', failure: 'trimast-failure', owner: 'trimast-owner' } as const;
 
 /** Enough to create the claim again. */
 export interface ClaimFacts {
@@ -21,9 +33,37 @@ export interface ClaimFacts {
   readonly isBlock: boolean;
 }
 
+export interface CompletionRecord {
+  /** The ID of the record's own snapshot. */
+  readonly id: string;
+  /** The writer's identity, with its ID and epoch: see `ownership.ts`. Empty if its leader did not say. */
+  readonly cluster: string;
+  /** Higher than that of every backup that was complete when this one began. Clocks order nothing. */
+  readonly counter: number;
+  readonly dataBytes: number;
+  /** How many inodes the file system had, used or not. Zero for a block volume. */
+  readonly inodes: number;
+  readonly consistency: Consistency;
+}
+
 export interface StoredVolume extends ClaimFacts {
   readonly id: string;
   readonly takenMs: number;
+  /** Absent: the backup is unverified, and may be incomplete. */
+  readonly record?: CompletionRecord | undefined;
+}
+
+export interface Catalog {
+  /** Newest first. All backups with a record come before the unverified ones. */
+  readonly backups: StoredVolume[];
+  /** Data with a failure record, newest first. */
+  readonly failed: (StoredVolume & { readonly failureId: string })[];
+  /** Data without any record: its attempt is running or was interrupted, or its record is lost. */
+  readonly unrecorded: (StoredVolume & { readonly attempt: string; readonly tree: string })[];
+  /** Completion and failure records whose data is not listed. */
+  readonly orphans: { readonly id: string; readonly dataId: string }[];
+  readonly owner: { readonly cluster: string; readonly term: number } | undefined;
+  readonly lastCounter: number;
 }
 
 /** Arguments of `restic backup`. */
@@ -37,26 +77,92 @@ export function labelArguments(claim: ClaimFacts): string[] {
   ];
 }
 
-interface ResticSnapshot {
+/** Arguments of `restic backup` for the data of one attempt. */
+export function attemptArguments(claim: ClaimFacts, attempt: string): string[] {
+  return [...labelArguments({ ...claim, uid: `${claim.uid}.${attempt}` }), `--tag=attempt=${attempt}`];
+}
+
+/** An element of `restic snapshots --json`. */
+export interface ResticSnapshot {
   readonly id: string;
   readonly time: string;
+  readonly tree?: string;
   readonly hostname?: string;
   readonly tags?: readonly string[];
 }
 
-/** From the output of `restic snapshots --json`, newest first. Snapshots that others made are left out. Pure. */
+function tagOf({ tags = [] }: ResticSnapshot, key: string): string {
+  return tags.find((one) => one.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
+}
+
+const numberOf = (snapshot: ResticSnapshot, key: string) => Number(tagOf(snapshot, key)) || 0;
+
+function dataOf(snapshot: ResticSnapshot): StoredVolume | undefined {
+  const { id, time, hostname = '', tags = [] } = snapshot;
+  const tag = (key: string) => tagOf(snapshot, key);
+  const [namespace, name] = hostname.split('/');
+  const [uid, bytes, takenMs] = [tag('uid').split('.')[0], Number(tag('bytes')), Date.parse(time)];
+  if (!tags.includes(ownTag) || !namespace || !name || !uid || !(bytes > 0) || Number.isNaN(takenMs)) return undefined;
+  const claim = { namespace, name, uid, storageClass: tag('class'), accessMode: tag('access'), node: tag('node') };
+  return { id, takenMs, ...claim, bytes, isBlock: tag('mode') === 'Block' };
+}
+
+function recordOf(snapshot: ResticSnapshot): CompletionRecord {
+  return {
+    id: snapshot.id,
+    cluster: tagOf(snapshot, 'cluster'),
+    counter: numberOf(snapshot, 'counter'),
+    dataBytes: numberOf(snapshot, 'dataBytes'),
+    inodes: numberOf(snapshot, 'inodes'),
+    consistency: tagOf(snapshot, 'consistency') as Consistency,
+  };
+}
+
+const newestFirst = (a: StoredVolume, b: StoredVolume) =>
+  (b.record?.counter ?? -1) - (a.record?.counter ?? -1) || b.takenMs - a.takenMs;
+
+/** Snapshots that others made are left out. Pure. */
+export function catalogOf(snapshots: readonly ResticSnapshot[]): Catalog {
+  const tagged = (tag: string) => snapshots.filter(({ tags }) => tags?.includes(tag));
+  const byAttempt = (tag: string) => new Map(tagged(tag).map((one) => [tagOf(one, 'attempt'), one]));
+  const [completions, failures] = [byAttempt(recordTags.completion), byAttempt(recordTags.failure)];
+  const [owner] = tagged(recordTags.owner)
+    .sort((a, b) => numberOf(b, 'term') - numberOf(a, 'term') || (a.id < b.id ? -1 : 1))
+    .map((one) => ({ cluster: tagOf(one, 'cluster'), term: numberOf(one, 'term') }));
+  const lastCounter = [...completions.values()].reduce((last, one) => Math.max(last, numberOf(one, 'counter')), 0);
+  const catalog: Catalog = { backups: [], failed: [], unrecorded: [], orphans: [], owner, lastCounter };
+  const attempts = new Set<string>();
+  for (const snapshot of snapshots) {
+    const data = dataOf(snapshot);
+    if (!data) continue;
+    const { tree = '' } = snapshot;
+    const attempt = tagOf(snapshot, 'attempt');
+    const [completion, failure] = [completions.get(attempt), failures.get(attempt)];
+    attempts.add(attempt);
+    if (attempt === '') catalog.backups.push(data);
+    // `restic copy` changes IDs and keeps trees. `restic rewrite` and `repair` keep tags and drop files.
+    else if (completion && tagOf(completion, 'tree') === tree)
+      catalog.backups.push({ ...data, record: recordOf(completion) });
+    else if (failure) catalog.failed.push({ ...data, failureId: failure.id });
+    else catalog.unrecorded.push({ ...data, attempt, tree });
+  }
+  for (const [attempt, record] of [...completions, ...failures])
+    if (!attempts.has(attempt)) catalog.orphans.push({ id: record.id, dataId: tagOf(record, 'data') });
+  for (const list of [catalog.backups, catalog.failed, catalog.unrecorded]) list.sort(newestFirst);
+  return catalog;
+}
+
+/** The backups in the output of `restic snapshots --json`, newest first. Pure. */
 export function parseCatalog(json: string): StoredVolume[] {
-  const stored = ((JSON.parse(json) ?? []) as ResticSnapshot[]).flatMap(({ id, time, hostname = '', tags = [] }) => {
-    const tag = (key: string) => tags.find((one) => one.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
-    const [namespace, name] = hostname.split('/');
-    const [uid, bytes, takenMs] = [tag('uid'), Number(tag('bytes')), Date.parse(time)];
-    if (!tags.includes(ownTag) || !namespace || !name || !uid || !(bytes > 0) || Number.isNaN(takenMs)) return [];
-    const claim = { namespace, name, uid, storageClass: tag('class'), accessMode: tag('access'), node: tag('node') };
-    return [{ id, takenMs, ...claim, bytes, isBlock: tag('mode') === 'Block' }];
-  });
-  return stored.sort((a, b) => b.takenMs - a.takenMs);
+  return catalogOf(JSON.parse(json) ?? []).backups;
+}
+
+/** Writes nothing, not even a lock. */
+export async function readSnapshots(options: ResticOptions): Promise<ResticSnapshot[]> {
+  const json = await runRestic(['snapshots', '--json', '--no-lock'], { ...options, timeoutMs: shortTimeoutMs });
+  return JSON.parse(json) ?? [];
 }
 
 export async function readCatalog(options: ResticOptions): Promise<StoredVolume[]> {
-  return parseCatalog(await runRestic(['snapshots', '--json', '--no-lock'], { ...options, timeoutMs: shortTimeoutMs }));
+  return catalogOf(await readSnapshots(options)).backups;
 }

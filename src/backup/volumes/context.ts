@@ -14,6 +14,8 @@ export interface VolumeBackupContext {
   readonly call: CallJob;
   /** Where other agents reach the node's agent. */
   readonly endpointOf: (node: Node) => JobRequests['pull']['source'];
+  /** This cluster's identity: see `ownership.ts`. */
+  readonly cluster?: string | undefined;
   readonly signal: AbortSignal;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -2,6 +2,7 @@
 import { isStale, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
+import { isInRepository, ownershipProblem } from './ownership.ts';
 
 export interface BackupObjects {
   readonly policy: VolumeBackupPolicy | undefined;
@@ -15,20 +16,41 @@ export interface VolumeBackupHealth {
   /** Claims that have at least one backup. */
   readonly backedUp: number;
   readonly problems: readonly string[];
+  /** When a part of the repository's data was last read without an error. */
+  readonly checkedAt?: string | undefined;
+  /** When the trial restore of any claim last succeeded. */
+  readonly verifiedAt?: string | undefined;
 }
 
 /** Undefined: volume backups are off. Pure. */
 export function healthOf({ policy, backups }: BackupObjects, nowMs: number): VolumeBackupHealth | undefined {
   if (!policy || policy.spec.suspend) return undefined;
   const problems = backups.flatMap((backup) => {
-    const { problem, lastSuccessAt = 'never' } = backup.status ?? {};
-    const stale = isStale(backup, nowMs) ? [`is stale (last success: ${lastSuccessAt})`] : [];
-    const faults = [...stale, ...(problem === undefined ? [] : [`failed: ${problem}`])];
+    const { problem, verifyProblem, lastSuccessAt = 'never' } = backup.status ?? {};
+    const faults = [
+      ...(isStale(backup, nowMs) ? [`is stale (last success: ${lastSuccessAt})`] : []),
+      ...(problem === undefined ? [] : [`failed: ${problem}`]),
+      ...(verifyProblem === undefined ? [] : [`failed its trial restore: ${verifyProblem}`]),
+    ];
     return faults.length === 0 ? [] : [`backup of claim ${keyOf(backup)} ${faults.join(' and ')}`];
   });
-  if (policy.status?.problem) problems.unshift(`volume backup repository: ${policy.status.problem}`);
-  const backedUp = backups.filter(({ status }) => status?.lastSuccessAt).length;
-  return { to: policy.spec.to, schedule: policy.spec.schedule, claims: backups.length, backedUp, problems };
+  problems.unshift(...repositoryProblems(policy).map((problem) => `volume backup repository: ${problem}`));
+  const here = backups.filter((backup) => isInRepository(backup, policy));
+  const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
+  return {
+    ...{ to: policy.spec.to, schedule: policy.spec.schedule, claims: backups.length, backedUp: here.length, problems },
+    ...{ checkedAt: policy.status?.checkedAt, verifiedAt: verifiedAt.at(-1) },
+  };
+}
+
+function repositoryProblems(policy: VolumeBackupPolicy): string[] {
+  const { problem, damage, outdatedNode } = policy.status ?? {};
+  return [
+    problem,
+    ownershipProblem(policy),
+    damage && `its data is damaged, so nothing expires. See "Repair" in the manual's page on volume backups: ${damage}`,
+    outdatedNode && `nothing is checked or expired until the agent of node "${outdatedNode}" is upgraded`,
+  ].filter((text): text is string => Boolean(text));
 }
 
 export function addBackupMetrics(metrics: MetricsRegistry, read: () => BackupObjects, nowMs: () => number): void {
@@ -37,16 +59,18 @@ export function addBackupMetrics(metrics: MetricsRegistry, read: () => BackupObj
     metrics.sampled({ name: `trimast_volume_backup_${name}`, help, type: 'gauge', labels }, () =>
       read().backups.map((backup) => [[backup.metadata!.namespace!, backup.metadata!.name!], value(backup)] as const),
     );
-  perClaim('failed', 'Whether the last backup of the claim failed.', ({ status }) => (status?.problem ? 1 : 0));
+  perClaim('failed', 'Whether the last backup or trial restore of the claim failed.', ({ status }) =>
+    status?.problem || status?.verifyProblem ? 1 : 0,
+  );
   perClaim('stale', 'Whether the backup of the claim is overdue.', (backup) => (isStale(backup, nowMs()) ? 1 : 0));
   perClaim(
     'last_success_timestamp_seconds',
     'When the last successful backup of the claim began; 0 if there is none.',
     ({ status }) => (Date.parse(status?.lastSuccessAt ?? '') || 0) / 1000,
   );
-  const help = 'Whether the repository could not be opened or maintained.';
+  const help = 'Whether the repository could not be opened or maintained, is damaged, or has another owner.';
   metrics.sampled({ name: 'trimast_volume_backup_repository_failed', help, type: 'gauge' }, () => {
     const { policy } = read();
-    return policy && !policy.spec.suspend ? [[[], policy.status?.problem ? 1 : 0]] : [];
+    return policy && !policy.spec.suspend ? [[[], repositoryProblems(policy).length > 0 ? 1 : 0]] : [];
   });
 }

@@ -5,8 +5,10 @@
  */
 import type { Retention } from '../../api/volume-backups/types.ts';
 import type { ClaimFacts } from './catalog.ts';
-import type { SourceOptions } from './consistency.ts';
+import type { ClaimObjects } from './claim-objects.ts';
+import type { Consistency, SourceOptions } from './consistency.ts';
 import type { Hook } from './hooks.ts';
+import type { MaintenanceOrder, MaintenanceReport } from './maintenance-plan.ts';
 import type { Repository } from './repository.ts';
 
 export interface NewVolume {
@@ -28,6 +30,11 @@ export interface JobRequests {
     readonly volumeId: string;
     readonly claim: Omit<ClaimFacts, 'bytes' | 'isBlock'>;
     readonly hooks: readonly Hook[];
+    /** The cluster's identity. A leader that knows no records sends none of these three fields. */
+    readonly cluster?: string | undefined;
+    readonly objects?: ClaimObjects | undefined;
+    /** Reads unchanged files too, so that data which a repair has dropped is uploaded again. */
+    readonly rereadAll?: boolean | undefined;
     readonly source?: SourceOptions | undefined;
   };
   restore: NewVolume & {
@@ -35,17 +42,20 @@ export interface JobRequests {
     readonly snapshot: string;
     readonly bytes: number;
     readonly isBlock: boolean;
+    readonly allowDamaged?: boolean | undefined;
   };
+  verify: { readonly repository: Repository; readonly claimUid: string };
   pull: NewVolume & {
     readonly source: { readonly nodeName: string; readonly host: string; readonly port: number };
     readonly sourceId: string;
   };
-  /** Without `keep` nothing is removed. */
+  /** Without `order` nothing is removed. Only agents that know no records read `keep` and `prune`. */
   maintain: {
     readonly repository: Repository;
     readonly mayCreate: boolean;
     readonly keep: Retention | undefined;
     readonly prune: boolean;
+    readonly order?: MaintenanceOrder | undefined;
   };
 }
 
@@ -54,10 +64,11 @@ export interface JobResults {
   seal: { readonly isInUse: boolean };
   unseal: object;
   remove: object;
-  backup: { readonly snapshot: string; readonly bytes: number };
+  backup: { readonly snapshot: string; readonly bytes: number; readonly consistency?: Consistency };
+  verify: { readonly summary: string };
   restore: object;
   pull: object;
-  maintain: object;
+  maintain: MaintenanceReport;
 }
 
 export type JobType = keyof JobRequests;

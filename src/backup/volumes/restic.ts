@@ -1,8 +1,10 @@
 /** Runs restic 0.14 or later. Credentials go through its environment, and are removed from what it prints. */
 import { spawn } from 'node:child_process';
-import { mkdir, rename, writeFile } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { replaceFile } from '../../lib/fs/durable-file.ts';
 import { type Repository, secretKeys } from './repository.ts';
 
 /** Enough for a list of about 100,000 snapshots. */
@@ -25,6 +27,10 @@ export interface ResticOptions {
   readonly within?: readonly string[] | undefined;
   /** Gets the standard output, which is then not returned. */
   readonly onLine?: ((line: string) => void) | undefined;
+  /** Gets every line of the standard error, without credentials. A thrown error has only the last ones. */
+  readonly onError?: ((text: string) => void) | undefined;
+  /** The standard input. */
+  readonly input?: string | undefined;
 }
 
 /** Returns the standard output. @throws Error with restic's last words */
@@ -38,7 +44,7 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   const [program, ...rest] = [...within, ...interruptedWithParent, 'restic', ...trust, ...args];
   const child = spawn(program!, rest, {
     cwd: folder,
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: 'pipe',
     // Its own process group, so that a signal reaches restic through `within`.
     detached: true,
     env: {
@@ -49,6 +55,8 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
       RESTIC_PROGRESS_FPS: '0.5',
     },
   });
+  // If restic ends without reading its input, its exit status says why.
+  child.stdin.on('error', () => undefined).end(options.input);
   let killing: NodeJS.Timeout | undefined;
   const stop = () => {
     signalGroup(child.pid, 'SIGINT');
@@ -66,6 +74,7 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   let errors: string[] = [];
   createInterface(child.stderr).on('line', (line) => {
     const text = errorText(line, repository);
+    if (text !== undefined) options.onError?.(text);
     if (text !== undefined && !errors.includes(text)) errors = [...errors, text].slice(-maxErrorLines);
   });
   const code = await new Promise<number | null>((resolve, reject) => {
@@ -89,10 +98,22 @@ export async function runLocking(args: readonly string[], options: ResticOptions
   try {
     return await runRestic(args, options);
   } catch (error) {
-    if (!/already locked/.test((error as Error).message)) throw error;
+    if (!isLocked(error)) throw error;
     await runRestic(['unlock'], { ...options, within: [], timeoutMs: shortTimeoutMs });
-    return runRestic(args, options);
+    return runRestic(args, options).catch((cause: Error) => {
+      throw isLocked(cause) ? new Error(`${cause.message}. ${lockAdvice}`, { cause }) : cause;
+    });
   }
+}
+
+const isLocked = (error: unknown) => /already locked/.test((error as Error).message);
+const lockAdvice =
+  'The lock of a machine that died is removed after 30 minutes. If no restic is running anywhere, ' +
+  '"restic unlock --remove-all" removes it now';
+
+/** Whether an error's text says that a disk or a bucket is full. */
+export function saysFull(text: string): boolean {
+  return /no space left|quota|storage ?full|minimum free|insufficient storage/i.test(text);
 }
 
 /** The minor version of restic 0.x; higher than any of those for 1.0 and later. */
@@ -111,13 +132,10 @@ function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {
   }
 }
 
-let written = 0;
-
 async function writeCa(folder: string, pem: string): Promise<string> {
-  const file = join(folder, 'ca.crt');
-  const temporary = `${file}.${written++}`;
-  await writeFile(temporary, pem);
-  await rename(temporary, file);
+  // Jobs share the directory, and a restore may read from a server with another CA.
+  const file = join(folder, `ca-${createHash('sha256').update(pem).digest('hex').slice(0, 16)}.crt`);
+  await replaceFile(file, pem);
   return file;
 }
 

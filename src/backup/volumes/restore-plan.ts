@@ -24,6 +24,8 @@ export interface PlannedRestore {
   /** Where the claim's present volume is. */
   readonly from: string | undefined;
   readonly node: string;
+  /** The newest backups of other claims that had this name, if the request did not choose between them. */
+  readonly rivals?: readonly StoredVolume[] | undefined;
 }
 
 export interface RestorePlan {
@@ -52,7 +54,9 @@ export function planRestores(
     const all = (series.get(key) ?? []).filter(({ id }) => id.startsWith(snapshot));
     // Nobody has named these claims, and a name may have passed to another tenant.
     const backup = namespace === undefined ? all.find(({ uid }) => uid === claims.get(key)?.metadata?.uid) : all[0];
-    if (backup) return [{ backup, key: request.as ?? key }];
+    const isOpen = namespace !== undefined && snapshot === '';
+    const newestOfEach = [...Map.groupBy(isOpen ? all : [], ({ uid }) => uid).values()].map(([newest]) => newest!);
+    if (backup) return [{ backup, key: request.as ?? key, rivals: newestOfEach.slice(1) }];
     if (named.length > 0) throw new Error(`the repository has no backup ${snapshot && `${snapshot} `}of claim ${key}`);
     const why = all.length > 0 ? 'its backups are of a deleted claim; name it to restore them' : 'it has no backup';
     notes.push(`${key} is left out: ${why}`);
@@ -65,8 +69,9 @@ export function planRestores(
   const restores = [...Map.groupBy(chosen, homeOf)].flatMap(([home, group]) => {
     const isBack = canHoldVolumes(cluster.nodes.find(({ metadata }) => metadata?.name === home));
     const node = request.node ?? (isBack ? home : choose(group.length));
-    return group.map(({ backup, key }) => ({
+    return group.map(({ backup, key, rivals }) => ({
       backup,
+      rivals,
       key,
       node,
       claim: claims.get(key),
@@ -74,4 +79,11 @@ export function planRestores(
     }));
   });
   return { restores, notes };
+}
+
+/** A claim that was created again after a loss is soon backed up with next to nothing in it. */
+export function looksEmptied({ backup, rivals = [] }: Pick<PlannedRestore, 'backup' | 'rivals'>): boolean {
+  const { dataBytes } = backup.record ?? {};
+  if (dataBytes === undefined) return false;
+  return rivals.some(({ record }) => (record ? dataBytes < record.dataBytes / 2 : dataBytes === 0));
 }

@@ -16,7 +16,7 @@ import { volumeAnnotations } from '../../api/volume-binding/facts.ts';
 import { orMissing, type VolumeBackupContext } from './context.ts';
 import type { JobRequests, JobResults, JobType } from './jobs.ts';
 import { canHoldVolumes, hasController, localVolumeOf } from './local-volume.ts';
-import { readRepository } from './repository.ts';
+import { restoreSource } from './restore-source.ts';
 import { capacityOf, obstacleOf, replacementOf, type TransferFacts } from './transfer-plan.ts';
 
 const maxCopyAttempts = 3;
@@ -78,7 +78,7 @@ const copy: Step = async (context, facts) => {
     ? context.call(spec.node, volumeId, {
         type: 'restore',
         ...{ ...volume, bytes, snapshot: spec.restore.snapshot, isBlock: facts.claim!.spec?.volumeMode === 'Block' },
-        repository: await readRepository(context.client),
+        ...(await restoreSource(context.client, spec.restore)),
       })
     : context.call(spec.node, volumeId, {
         type: 'pull',

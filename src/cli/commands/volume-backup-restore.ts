@@ -1,9 +1,12 @@
 /** `trimast volume backup restore`. */
 import { randomUUID } from 'node:crypto';
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
-import { formatQuantity, parseQuantity, unitValue } from '../../api/meta/quantity.ts';
+import { parseQuantity, unitValue } from '../../api/meta/quantity.ts';
 import { resources } from '../../api/types.ts';
+import { damageListName, type RestoreSpec, type VolumeTransfer } from '../../api/volume-backups/types.ts';
 import { makingFinalizer } from '../../api/volume-binding/facts.ts';
+import { readCatalog } from '../../backup/volumes/catalog.ts';
+import type { ClaimObjects } from '../../backup/volumes/claim-objects.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { type PlannedRestore, planRestores } from '../../backup/volumes/restore-plan.ts';
 import type { HttpClient } from '../../client/http-client.ts';
@@ -12,16 +15,20 @@ import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { renderTable } from '../render-table.ts';
+import { confirmChoices } from '../volume-backups/confirm-choices.ts';
 import { printLine, runTransfers } from '../volume-backups/follow.ts';
-import { asCliError, readBackups, readClusterVolumes } from '../volume-backups/read-cluster.ts';
+import { asCliError, readClusterVolumes, withRestic } from '../volume-backups/read-cluster.ts';
+import { claimToCreate, readObjects, restoreVolumeSettings } from '../volume-backups/saved-objects.ts';
+import { chooseSource, type SourceOptions, withSourceSecret } from '../volume-backups/source.ts';
 
-interface RestoreOptions extends ApiOptions {
+interface RestoreOptions extends ApiOptions, SourceOptions {
   readonly all?: boolean;
   readonly allNamespaces?: boolean;
   readonly snapshot?: string;
   readonly as?: string;
   readonly size?: string;
   readonly node?: string;
+  readonly allowDamaged?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -38,7 +45,8 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     throw new CliError('--size: expected a quantity such as 20Gi', { exitCode: 2 });
   const leastBytes = unitValue(parseQuantity(size ?? '0'));
   await withSession(options, async ({ client, namespace }) => {
-    const stored = await readBackups(client);
+    const source = await chooseSource(client, options);
+    const stored = await withRestic(source.repository, readCatalog);
     const cluster = await readClusterVolumes(client);
     // After a restore of the state, dead nodes are still Ready for a while.
     const answers = await Promise.all(cluster.nodes.map(({ metadata }) => isReachable(client, metadata!.name!)));
@@ -48,8 +56,14 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
       throw new CliError(`node "${node}" does not exist or does not answer`);
     const as = options.as === undefined || options.as.includes('/') ? options.as : `${namespace}/${options.as}`;
     const request = { namespace: options.allNamespaces ? undefined : namespace, claims, snapshot, as, node };
-    const { restores, notes } = planRestores(request, stored, { ...cluster, nodes });
+    const { restores: planned, notes } = planRestores(request, stored, { ...cluster, nodes });
     for (const note of notes) printLine(note);
+    const restores = await confirmChoices(planned, stored, options.dryRun === true);
+    const unclear = planned.filter((one) => !restores.includes(one)).map(({ key }) => key);
+    const leftOut = new CliError(
+      `${unclear.join(', ')}: not restored. Name the claim, and its backup with --snapshot ID`,
+    );
+    if (unclear.length > 0 && (claims.length > 0 || restores.length === 0)) throw leftOut;
     if (restores.length === 0) throw new CliError('nothing to restore: see "trimast volume backup list -A"');
     const rows = restores.map((one) => [one.key, one.backup.id.slice(0, 8), takenAt(one), one.node]);
     process.stdout.write(renderTable([['CLAIM', 'BACKUP', 'TAKEN', 'NODE'], ...rows]));
@@ -60,14 +74,27 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     if (lost.length > 0 && !options.yes && !(await confirmRecovery(question)))
       throw new CliError('nothing was changed');
     for (const name of lost) await orMissing(client.delete(resources.nodes, { name }));
-    const specs = [];
+    const objects = await readObjects(source.repository, restores);
+    const specs: (VolumeTransfer['spec'] & { readonly restore: RestoreSpec })[] = [];
     for (const restore of restores) {
       const bytes = Math.max(restore.backup.bytes, leastBytes);
-      const { metadata } = await prepareClaim(client, restore, bytes);
+      const { metadata } = await prepareClaim(client, restore, bytes, objects.get(restore.key));
       const into = { namespace: metadata!.namespace!, claim: metadata!.name!, node: restore.node };
-      specs.push({ ...into, restore: { snapshot: restore.backup.id, bytes } });
+      specs.push({ ...into, restore: { snapshot: restore.backup.id, bytes, allowDamaged: options.allowDamaged } });
     }
-    const skipped = await runTransfers(client, specs);
+    const skipped = await withSourceSecret(client, source, (from, started) =>
+      runTransfers(
+        client,
+        specs.map((spec) => ({ ...spec, restore: { ...spec.restore, from } })),
+        started,
+      ),
+    );
+    for (const [key, saved] of objects) if (!skipped.includes(key)) await restoreVolumeSettings(client, key, saved);
+    if (options.allowDamaged)
+      printLine(
+        `Files that could not be read are incomplete. If a volume has any, /${damageListName} in it lists them.`,
+      );
+    if (unclear.length > 0) throw leftOut;
     if (claims.length > 0 && skipped.length > 0)
       throw new CliError(`${skipped.join(', ')}: data is never overwritten. Use --as NAME, or delete the claim first`);
   }).catch(asCliError);
@@ -88,24 +115,17 @@ async function prepareClaim(
   client: HttpClient,
   { key, claim, backup }: PlannedRestore,
   bytes: number,
+  saved: ClaimObjects | undefined,
 ): Promise<PersistentVolumeClaim> {
   const volumeName = `pvc-${randomUUID()}`;
   if (claim?.spec?.volumeName) return claim;
   if (claim?.metadata?.finalizers?.includes(makingFinalizer))
     throw new CliError(`an empty volume is being created for claim ${key}: use --as NAME, or delete the claim first`);
   if (claim) return client.update(resources.persistentVolumeClaims, { ...claim, spec: { ...claim.spec, volumeName } });
-  const { namespace = '', name } = parseKey(key);
+  const { namespace = '' } = parseKey(key);
   if (!(await orMissing(client.get(resources.namespaces, { name: namespace })))) {
     await client.create(resources.namespaces, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
     printLine(`namespace/${namespace} created`);
   }
-  const storage = formatQuantity({ nanos: BigInt(bytes) * 1_000_000_000n, format: 'binarySI' });
-  return client.create<PersistentVolumeClaim>(resources.persistentVolumeClaims, {
-    ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { namespace, name } },
-    spec: {
-      ...{ volumeName, accessModes: [backup.accessMode], storageClassName: backup.storageClass },
-      volumeMode: backup.isBlock ? 'Block' : 'Filesystem',
-      resources: { requests: { storage } },
-    },
-  });
+  return client.create(resources.persistentVolumeClaims, claimToCreate({ key, backup }, volumeName, bytes, saved));
 }

@@ -1,4 +1,4 @@
-/** `trimast volume backup create|list`. */
+/** `trimast volume backup create|list|verify|take-over`. */
 import {
   backupResources,
   policyName,
@@ -6,14 +6,19 @@ import {
   type VolumeBackupPolicy,
 } from '../../api/volume-backups/types.ts';
 import { isProtected } from '../../backup/volumes/backup-plan.ts';
+import { readCatalog } from '../../backup/volumes/catalog.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
+import { describeCluster, isInRepository, ownershipProblem } from '../../backup/volumes/ownership.ts';
 import { localVolumes } from '../../backup/volumes/placement.ts';
+import type { HttpClient } from '../../client/http-client.ts';
 import { keyOf, parseKey } from '../../client/object-cache.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
+import { confirmRecovery } from '../recovery/confirm.ts';
 import { renderTable } from '../render-table.ts';
 import { changePrinter, printLine, watchUntil } from '../volume-backups/follow.ts';
-import { readBackups, readClusterVolumes } from '../volume-backups/read-cluster.ts';
+import { readClusterVolumes, withRestic } from '../volume-backups/read-cluster.ts';
+import { chooseSource, type SourceOptions } from '../volume-backups/source.ts';
 import { sizeText } from '../volumes/rows.ts';
 
 interface Selection extends ApiOptions {
@@ -25,13 +30,41 @@ function selector(names: readonly string[], { allNamespaces }: Selection, own: s
     (allNamespaces === true || namespace === own) && (names.length === 0 || names.includes(name));
 }
 
+async function activePolicy(client: HttpClient): Promise<VolumeBackupPolicy> {
+  const policy = await orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, { name: policyName }));
+  if (!policy || policy.spec.suspend) throw new CliError('volume backups are off: run "trimast volume backup enable"');
+  return policy;
+}
+
+function requireReady({ metadata, status }: VolumeBackupPolicy): void {
+  if (status?.problem && status.readyGeneration !== metadata?.generation)
+    throw new CliError(`the repository cannot be used: ${status.problem}`);
+}
+
+function requireWritable(policy: VolumeBackupPolicy): void {
+  requireReady(policy);
+  const { problem, owner, cluster } = policy.status ?? {};
+  const refusal = ownershipProblem(policy);
+  if (refusal) throw new CliError(refusal);
+  if (problem && owner !== cluster) throw new CliError(`the repository cannot be used: ${problem}`);
+}
+
+/** Ends a wait for backups that will not begin, because the cluster has lost the repository meanwhile. */
+async function whileWritable(client: HttpClient, wait: (stop: AbortSignal) => Promise<void>): Promise<void> {
+  const end = new AbortController();
+  const check = (policies: readonly VolumeBackupPolicy[]) => {
+    policies.forEach(requireWritable);
+    return false;
+  };
+  await Promise.race([wait(end.signal), watchUntil(client, backupResources.policies, check, end.signal)]).finally(() =>
+    end.abort(),
+  );
+}
+
 export async function volumeBackupCreate(names: readonly string[], options: Selection): Promise<void> {
   await withSession(options, async ({ client, namespace }) => {
-    const policy = await orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, { name: policyName }));
-    if (!policy || policy.spec.suspend)
-      throw new CliError('volume backups are off: run "trimast volume backup enable"');
-    if (policy.status?.problem && policy.status.readyGeneration !== policy.metadata?.generation)
-      throw new CliError(`the repository cannot be used: ${policy.status.problem}`);
+    const policy = await activePolicy(client);
+    requireWritable(policy);
     const cluster = await readClusterVolumes(client);
     const [local, isSelected] = [localVolumes(cluster), selector(names, options, namespace)];
     const claims = cluster.claims.filter(
@@ -49,7 +82,7 @@ export async function volumeBackupCreate(names: readonly string[], options: Sele
       await client.patch(backupResources.backups, parseKey(key), 'merge', { spec: { requestedAt } });
     const print = changePrinter();
     const failed: string[] = [];
-    await watchUntil<VolumeBackup>(client, backupResources.backups, (backups) => {
+    const isDone = (backups: readonly VolumeBackup[]) => {
       const byKey = new Map(backups.map((backup) => [keyOf(backup), backup]));
       for (const key of open) {
         const { spec, status } = byKey.get(key) ?? {
@@ -65,27 +98,99 @@ export async function volumeBackupCreate(names: readonly string[], options: Sele
         }
       }
       return open.size === 0;
-    });
+    };
+    await whileWritable(client, (stop) => watchUntil(client, backupResources.backups, isDone, stop));
     if (failed.length > 0) throw new CliError(`backup failed for ${failed.join('\n')}`);
   });
 }
 
 export async function volumeBackupList(
   names: readonly string[],
-  options: Selection & { output?: string },
+  options: Selection & SourceOptions & { output?: string },
 ): Promise<void> {
   if (options.output !== undefined && options.output !== 'json')
     throw new CliError(`--output ${options.output}: expected json`, { exitCode: 2 });
   await withSession(options, async ({ client, namespace }) => {
-    const backups = (await readBackups(client))
+    const backups = (await withRestic((await chooseSource(client, options)).repository, readCatalog))
       .filter(selector(names, options, namespace))
       .reverse()
-      .map(({ takenMs, ...backup }) => ({ ...backup, takenAt: new Date(takenMs).toISOString() }));
+      .map(({ takenMs, ...backup }) => ({
+        ...backup,
+        isVerified: backup.record !== undefined,
+        takenAt: new Date(takenMs).toISOString(),
+      }));
     if (options.output) return printLine(JSON.stringify(backups, undefined, 2));
     if (backups.length === 0) return printLine('No backups found.');
     const rows = backups.map((one) => [
       ...[one.id.slice(0, 8), one.namespace, one.name, one.takenAt, sizeText(one.bytes), one.uid.slice(0, 8)],
+      ...(one.record ? [sizeText(one.record.dataBytes), one.record.consistency] : ['-', 'unverified']),
     ]);
-    process.stdout.write(renderTable([['ID', 'NAMESPACE', 'CLAIM', 'TAKEN', 'CAPACITY', 'CLAIM UID'], ...rows]));
+    process.stdout.write(
+      renderTable([['ID', 'NAMESPACE', 'CLAIM', 'TAKEN', 'CAPACITY', 'CLAIM UID', 'DATA', 'CONSISTENCY'], ...rows]),
+    );
+  });
+}
+
+export async function volumeBackupVerify(names: readonly string[], options: Selection): Promise<void> {
+  await withSession(options, async ({ client, namespace }) => {
+    const policy = await activePolicy(client);
+    requireReady(policy);
+    const [local, isSelected] = [localVolumes(await readClusterVolumes(client)), selector(names, options, namespace)];
+    const { items } = await client.list<VolumeBackup>(backupResources.backups);
+    const chosen = items.filter(
+      (one) => isSelected(one.metadata!) && local.has(keyOf(one)) && isInRepository(one, policy),
+    );
+    const unknown = names.find((name) => !chosen.some(({ metadata }) => metadata?.name === name));
+    if (unknown !== undefined) throw new CliError(`"${unknown}" is not a claim with a local volume and a backup`);
+    if (chosen.length === 0) throw new CliError('nothing to verify: no claim with a local volume has a backup');
+    const open = new Set(chosen.map(keyOf));
+    const verifyRequestedAt = new Date().toISOString();
+    for (const key of open) {
+      await client.patch(backupResources.backups, parseKey(key), 'merge', { spec: { verifyRequestedAt } });
+      printLine(`${key}: waiting for a trial restore`);
+    }
+    const failed: string[] = [];
+    await watchUntil<VolumeBackup>(client, backupResources.backups, (backups) => {
+      const byKey = new Map(backups.map((backup) => [keyOf(backup), backup]));
+      for (const key of open) {
+        const { spec, status } = byKey.get(key) ?? {};
+        if (status?.observedVerifyRequest !== spec?.verifyRequestedAt) continue;
+        open.delete(key);
+        // Masters that do not know the request drop it.
+        if (spec?.verifyRequestedAt === undefined)
+          failed.push(`${key}: the request is gone. Are all masters upgraded?`);
+        else if (status?.verifyProblem) failed.push(`${key}: ${status.verifyProblem}`);
+        else printLine(`${key}: ${status?.verifySummary}`);
+      }
+      return open.size === 0;
+    });
+    if (failed.length > 0) throw new CliError(`the trial restore failed for ${failed.join('\n')}`);
+  });
+}
+
+export async function volumeBackupTakeOver(options: ApiOptions & { readonly yes?: boolean }): Promise<void> {
+  await withSession(options, async ({ client }) => {
+    const { spec, status: { cluster, owner } = {} } = await activePolicy(client);
+    if (cluster === undefined)
+      throw new CliError('the leader knows no owners of repositories yet: upgrade the masters');
+    const other = owner && owner !== cluster ? describeCluster(owner) : 'Any other cluster';
+    printLine(
+      `${other} will stop backing up to ${spec.to}, and this cluster's backups will replace its backups of the same claims.`,
+    );
+    if (!options.yes && !(await confirmRecovery('Take the repository over?')))
+      throw new CliError('nothing was changed');
+    const takeOver = { cluster, requestedAt: new Date().toISOString() };
+    const { metadata } = await client.patch(backupResources.policies, { name: policyName }, 'merge', {
+      spec: { takeOver },
+    });
+    await watchUntil<VolumeBackupPolicy>(client, backupResources.policies, ([policy]) => {
+      if (!policy || policy.spec.suspend) throw new CliError('volume backups were turned off');
+      const { observedGeneration = 0, readyGeneration = 0, problem, outdatedNode, owner: now } = policy.status ?? {};
+      if (observedGeneration < metadata!.generation!) return false;
+      if (readyGeneration >= metadata!.generation! && now === cluster && !outdatedNode) return true;
+      const why = problem ?? (outdatedNode ? `upgrade the agent of node "${outdatedNode}"` : 'try again');
+      throw new CliError(`the repository was not taken over: ${why}`);
+    });
+    printLine('This cluster owns the repository, and backs up to it.');
   });
 }

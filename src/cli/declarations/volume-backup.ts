@@ -5,12 +5,19 @@ import { anywhereCommand, wholeNumber } from './shared.ts';
 export function addVolumeBackupCommands(volume: Command): void {
   const backup = volume
     .command('backup')
-    .description('backups of local volumes with restic: enable, create, list, restore');
+    .description('backups of local volumes with restic: enable, create, list, verify, restore');
   const setUp = () => import('../commands/volume-backup-setup.ts');
   const load = () => import('../commands/volume-backup.ts');
   const inNamespace = (parent: Command, nameAndArgs: string, description: string) =>
     anywhereCommand(parent, nameAndArgs, description).option('-n, --namespace <name>', 'namespace');
   const everywhere = ['-A, --all-namespaces', 'of every namespace'] as const;
+  const reading = (nameAndArgs: string, description: string) =>
+    inNamespace(backup, nameAndArgs, description)
+      .option('--from <place>', 'only read the repository below this bucket or directory, as "enable --to" names it')
+      .option('--password-file <file>', "with --from: its password (default: that of this cluster's repository)")
+      .option('--s3-endpoint <url>', 'with --from: S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+      .option('--s3-region <name>', 'with --from (default: $AWS_REGION, else us-east-1)')
+      .option('--s3-credentials <file>', 'with --from: as for "enable" (default: environment)');
   anywhereCommand(backup, 'enable', 'back up all local volumes on a schedule, or change the settings')
     .option(
       '--to <place>',
@@ -37,19 +44,28 @@ export function addVolumeBackupCommands(volume: Command): void {
     .action(async (claims: string[], _, command: Command) =>
       (await load()).volumeBackupCreate(claims, command.optsWithGlobals()),
     );
-  inNamespace(backup, 'list [claims...]', 'list the backups in the repository')
+  reading('list [claims...]', 'list the backups in the repository')
     .option(...everywhere)
     .option('-o, --output <format>', 'json')
     .action(async (claims: string[], _, command: Command) =>
       (await load()).volumeBackupList(claims, command.optsWithGlobals()),
     );
-  inNamespace(backup, 'restore [claims...]', 'restore claims that are deleted or have lost their data')
+  inNamespace(backup, 'verify [claims...]', "restore each claim's newest backup into a temporary volume, as a test")
+    .option(...everywhere)
+    .action(async (claims: string[], _, command: Command) =>
+      (await load()).volumeBackupVerify(claims, command.optsWithGlobals()),
+    );
+  anywhereCommand(backup, 'take-over', 'make this cluster the only one that writes to the repository')
+    .option('--yes', 'confirm that the former owner is to stop its backups')
+    .action(async (_, command: Command) => (await load()).volumeBackupTakeOver(command.optsWithGlobals()));
+  reading('restore [claims...]', 'restore claims that are deleted or have lost their data')
     .option('--all', 'all claims of the namespace, including deleted ones')
     .option('-A, --all-namespaces', 'all claims that exist in the cluster')
     .option('--snapshot <id>', 'of one claim: this backup (default: the newest)')
     .option('--as <[namespace/]name>', 'of one claim: restore into this claim')
     .option('--size <quantity>', 'of one claim: a larger capacity')
     .option('--node <name>', 'default: the old node, else the one with the fewest volumes')
+    .option('--allow-damaged', 'keep the volume even if some files of the backup cannot be read')
     .option('--dry-run', 'only print the plan')
     .option('--yes', 'confirm that nodes that do not answer are gone for good')
     .action(async (claims: string[], _, command: Command) =>

@@ -10,6 +10,7 @@ import {
   openTarget,
   type S3Access,
 } from '../../backup/index.ts';
+import { markRestored } from '../../server/offline/restore-id.ts';
 import { type OfflineState, stateOfBackup } from '../../server/offline/state-folder.ts';
 import type { Progress } from '../progress.ts';
 import { isBucket } from './backup-schedule.ts';
@@ -43,6 +44,7 @@ export async function findBackup(
   progress: Pick<Progress, 'done' | 'line'>,
 ): Promise<FoundBackup> {
   const found = await read();
+  markRestored(found.state);
   const { clusterId: id, revision, takenAt } = found.manifest;
   progress.done(`read ${basename(found.file)}: cluster ${id}, revision ${revision}, taken ${takenAt}`);
   return found;

@@ -57,10 +57,14 @@ export function changePrinter(): (subject: string, text: string) => void {
  * Starts the transfers, or joins the same ones of an interrupted command. Returns the claims that were skipped.
  * @throws CliError if one fails
  */
-export async function runTransfers(client: HttpClient, specs: readonly VolumeTransfer['spec'][]): Promise<string[]> {
+export async function runTransfers(
+  client: HttpClient,
+  specs: readonly VolumeTransfer['spec'][],
+  onStarted?: () => Promise<void>,
+): Promise<string[]> {
   const { items } = await client.list<VolumeTransfer>(backupResources.transfers);
   const identity = ({ namespace, claim, node, restore }: VolumeTransfer['spec']) =>
-    [namespace, claim, node, restore?.snapshot].join();
+    [namespace, claim, node, restore?.snapshot, restore?.allowDamaged].join();
   const open = new Map<string | undefined, string>();
   for (const spec of specs) {
     const generateName = `${spec.restore ? 'restore' : 'move'}-${spec.claim.slice(0, 40).replaceAll('.', '-')}-`;
@@ -73,6 +77,7 @@ export async function runTransfers(client: HttpClient, specs: readonly VolumeTra
     open.set(metadata?.uid, claim);
     printLine(`${claim}: started; "kubectl delete volumetransfer ${metadata?.name}" cancels`);
   }
+  await onStarted?.();
   const print = changePrinter();
   const failed: string[] = [];
   const skipped: string[] = [];

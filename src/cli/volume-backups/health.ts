@@ -26,10 +26,11 @@ export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeB
 
 export function renderBackupHealth(health: VolumeBackupHealth | undefined): string {
   if (!health) return '';
-  const { to, schedule, claims, backedUp, problems } = health;
+  const { to, schedule, claims, backedUp, problems, checkedAt = 'never', verifiedAt = 'never' } = health;
   const more = problems.length - maxPrintedProblems;
   return [
-    `\nvolume backups: ${backedUp} of ${claims} claims have a backup in ${to} (schedule: ${schedule})`,
+    `\nvolume backups: ${backedUp} of ${claims} claims have a backup in ${to} (schedule: ${schedule})` +
+      `, last good check: ${checkedAt}, last good trial restore: ${verifiedAt}`,
     ...problems.slice(0, maxPrintedProblems),
     ...(more > 0 ? [`and ${more} more: see "kubectl get volumebackups -A"`] : []),
     '',

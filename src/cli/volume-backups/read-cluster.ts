@@ -6,7 +6,8 @@ import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../a
 import { resources } from '../../api/types.ts';
 import { readCatalog, type StoredVolume } from '../../backup/volumes/catalog.ts';
 import type { ClusterVolumes } from '../../backup/volumes/placement.ts';
-import { readRepository } from '../../backup/volumes/repository.ts';
+import { type Repository, readRepository } from '../../backup/volumes/repository.ts';
+import type { ResticOptions } from '../../backup/volumes/restic.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { CliError } from '../cli-error.ts';
 
@@ -22,10 +23,13 @@ export async function readClusterVolumes(client: HttpClient): Promise<ClusterVol
 
 /** Runs restic on this machine. */
 export async function readBackups(client: HttpClient): Promise<StoredVolume[]> {
-  const repository = await readRepository(client).catch(asCliError);
+  return withRestic(await readRepository(client).catch(asCliError), readCatalog);
+}
+
+export async function withRestic<T>(repository: Repository, read: (options: ResticOptions) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'trimast-restic-'));
   try {
-    return await readCatalog({ repository, folder });
+    return await read({ repository, folder });
   } catch (error) {
     throw new CliError(`cannot read ${repository.url} from this machine: ${(error as Error).message}`);
   } finally {

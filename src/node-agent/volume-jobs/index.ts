@@ -14,7 +14,7 @@ import { ContainerdExecutor } from '../streaming/exec.ts';
 import { HookRunner } from './hook-runner.ts';
 import { type JobControl, JobTable } from './job-table.ts';
 import { pullImage, serveImage } from './move-image.ts';
-import { backUp, maintain, restore } from './restic-jobs.ts';
+import { backUp, maintain, restore, verify } from './restic-jobs.ts';
 
 const maxRequestBytes = 2 * 1024 * 1024;
 const maxCopiesAtOnce = 2;
@@ -106,6 +106,8 @@ export class VolumeJobs {
         return this.#backups.run(() => maintain(job, context), control.signal);
       case 'restore':
         return this.#copies.run(() => restore(job, context), control.signal);
+      case 'verify':
+        return this.#copies.run(() => verify(job, context), control.signal);
       case 'pull':
         return this.#copies.run(() => pullImage(job, disks, certificates, control), control.signal);
       default:

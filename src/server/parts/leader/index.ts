@@ -1,6 +1,8 @@
 /** What runs on this master while it leads, and handing leadership over when it ends. */
+
 import type { Socket } from 'node:net';
 import { identities } from '../../../apiserver/types.ts';
+import { identityOf } from '../../../backup/volumes/ownership.ts';
 import { countedClient } from '../../../client/counted-client.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
@@ -9,6 +11,7 @@ import { LeadershipHistory } from '../../leadership-history.ts';
 import { isEverywhere, listeningAt } from '../../listening.ts';
 import { splitAddress } from '../../load-config.ts';
 import { nodeBalancerSettings } from '../../node-balancer-settings.ts';
+import { restoreIdKey } from '../../offline/restore-id.ts';
 import { restartingLoop } from '../../settings/restarting-loop.ts';
 import { holdVirtualAddress } from '../../virtual-address.ts';
 import { type Api, controllerUser, systemUser } from '../api.ts';
@@ -50,6 +53,11 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
     const id = leaders.read().reigns.findLast(({ leaderId }) => leaderId !== context.self.id)?.leaderId;
     return members.directory.others().find((member) => member.id === id)?.apiAddress;
   };
+  const backupIdentity = () => {
+    const restoreId = consensus.store.get(restoreIdKey)?.value;
+    const { clusterId, epoch = 1 } = context.config;
+    return identityOf(clusterId, epoch, restoreId && Buffer.from(restoreId).toString());
+  };
   const leading = runLeaderLoops({
     proposer: raft,
     // They call this very process.
@@ -64,7 +72,9 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
         create: (config) => virtualAddress({ ...context, config }, https, previousLeader()),
       }),
       bootstrap(context, members),
-      ...workloads(context, api, https, grpc, certificates, containment.guard).map(containment.whenReady),
+      ...workloads(context, api, https, grpc, certificates, containment.guard, backupIdentity).map(
+        containment.whenReady,
+      ),
       ...upkeep(context, consensus, encryption, members, api, https, snapshotSource),
       care.loop,
     ],

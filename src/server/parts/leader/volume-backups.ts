@@ -1,5 +1,6 @@
 /** The leader's loop for backups, restores and moves of local volumes. */
 import { json } from 'node:stream/consumers';
+import { canonicalJson } from '../../../api/canonical-json.ts';
 import type { CustomResourceDefinition } from '../../../api/generated/types/apiextensions-v1.ts';
 import { isReason } from '../../../api/status.ts';
 import { volumeBackupDefinitions } from '../../../api/volume-backups/definitions.ts';
@@ -35,6 +36,7 @@ export function volumeBackups(
   api: Agents,
   informersOf: (context: LeaderContext) => InformerSet,
   logger: Logger,
+  identity?: () => string,
 ): LeaderLoop {
   let leading: InformerSet | undefined;
   const read = () => ({
@@ -54,7 +56,7 @@ export function volumeBackups(
         leading = undefined;
       });
       const context: VolumeBackupContext = {
-        ...{ informers, signal, clock, logger, call: jobCaller(api, signal) },
+        ...{ informers, signal, clock, logger, cluster: identity?.(), call: jobCaller(api, signal) },
         client: leader.clientOf?.('volume-backup-controller') ?? leader.client,
         endpointOf: (node) => nodeEndpoint(node, node.metadata!.name!),
       };
@@ -64,12 +66,14 @@ export function volumeBackups(
   };
 }
 
-/** In a new or upgraded cluster, the bootstrap loop is still creating the definitions. */
+/** In a new or upgraded cluster, the bootstrap loop is still writing the definitions. An old one drops new fields. */
 function untilServed(informer: Informer<CustomResourceDefinition>): Promise<void> {
-  const isServed = ({ metadata }: CustomResourceDefinition) =>
-    informer
-      .get(metadata!.name!)
-      ?.status?.conditions?.some((one) => one.type === 'Established' && one.status === 'True');
+  const schemaOf = ({ spec }: CustomResourceDefinition) => canonicalJson(spec.versions[0]?.schema);
+  const isServed = (wanted: CustomResourceDefinition) => {
+    const found = informer.get(wanted.metadata!.name!);
+    const isEstablished = found?.status?.conditions?.some((one) => one.type === 'Established' && one.status === 'True');
+    return found !== undefined && isEstablished && schemaOf(found) === schemaOf(wanted);
+  };
   return new Promise((resolve) => {
     const look = () => void (volumeBackupDefinitions.every(isServed) && resolve());
     informer.addHandler({ add: look, update: look });

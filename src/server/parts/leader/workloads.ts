@@ -33,6 +33,7 @@ export function workloads(
   { dispatcher }: GrpcPort,
   certificates: Certificates,
   guard?: ObjectGuard,
+  backupIdentity?: () => string,
 ): readonly LeaderLoop[] {
   const reader = countedClient(client, 'localhost');
   // The most numerous by far: every master has them for its agents.
@@ -148,7 +149,7 @@ export function workloads(
     // Single controllers may be off, too; they see to that themselves.
     controllers,
     addons(config.apiServer, informersOf, logger.child({ part: 'addons' })),
-    volumeBackups({ agents, findNode }, informersOf, logger.child({ part: 'volume-backups' })),
+    volumeBackups({ agents, findNode }, informersOf, logger.child({ part: 'volume-backups' }), backupIdentity),
     ...(isOn('controllers') ? [clouds] : []),
   ];
 }

@@ -1,0 +1,25 @@
+/** What a completion record keeps of a claim and its PersistentVolume, so that their manifests still apply. Pure. */
+import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import type { TypedObject } from '../../api/types.ts';
+import { transferAnnotation } from '../../api/volume-backups/types.ts';
+
+export interface ClaimObjects {
+  readonly claim: PersistentVolumeClaim;
+  readonly volume?: PersistentVolume | undefined;
+}
+
+/** The cluster sets these while it binds and provisions. They would describe the lost volume. */
+const ofBinding = /^(pv\.kubernetes\.io|volume(\.beta)?\.kubernetes\.io|volume\.trimast\.io)\//;
+
+function metadataOf({ metadata }: TypedObject) {
+  const { namespace, name, labels, annotations = {} } = metadata ?? {};
+  const own = Object.entries(annotations).filter(([key]) => !ofBinding.test(key) && key !== transferAnnotation);
+  return { namespace, name, labels, annotations: Object.fromEntries(own) };
+}
+
+export function claimObjectsOf(claim: PersistentVolumeClaim, volume: PersistentVolume | undefined): ClaimObjects {
+  return {
+    claim: { metadata: metadataOf(claim), spec: claim.spec },
+    volume: volume && { metadata: metadataOf(volume), spec: volume.spec },
+  };
+}

@@ -1,0 +1,191 @@
+/** When the repository is maintained, what the node is told, and what its report changes in the status. Pure. */
+import type { Node } from '../../api/generated/types/core-v1.ts';
+import type { PolicyStatus, Retention, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import { canHoldVolumes } from './local-volume.ts';
+import { isRestored, mayWrite, type OwnershipRequest, saysNotOwner } from './ownership.ts';
+import { saysFull } from './restic.ts';
+import type { ExpiryRules } from './retention.ts';
+import { hourMs, pastMs, retryMs } from './times.ts';
+
+const checkEveryMs = 24 * hourMs;
+/** Keeps a job below the agent's limit for a request. */
+const maxClaimsInOrder = 10_000;
+const masterLabel = 'node-role.kubernetes.io/control-plane';
+
+export interface Maintenance {
+  readonly node: string;
+  readonly mayCreate: boolean;
+  readonly expire: boolean;
+  readonly prune: boolean;
+  /** Reads a part of the data. */
+  readonly check?: true | undefined;
+}
+
+export interface MaintenanceOrder extends OwnershipRequest, ExpiryRules {
+  readonly prune: boolean;
+  /** The number of earlier checks, which selects the part to read, or `all`. Absent: no check. */
+  readonly check?: number | 'all' | undefined;
+}
+
+/** An agent that knows no records reports nothing. */
+export interface MaintenanceReport {
+  /** restic's ID of the repository. */
+  readonly repositoryId?: string | undefined;
+  /** Empty: it has none. */
+  readonly owner?: string | undefined;
+  /** The result of the check, if one ran. Empty: it found no error. */
+  readonly damage?: string | undefined;
+  readonly isPruned?: boolean | undefined;
+  readonly problem?: string | undefined;
+}
+
+interface World {
+  readonly backups: readonly VolumeBackup[];
+  readonly nodes: readonly Node[];
+  readonly isRestoring: boolean;
+  readonly nowMs: number;
+  readonly cluster?: string | undefined;
+}
+
+const isReady = ({ metadata, status }: VolumeBackupPolicy) => status?.readyGeneration === metadata?.generation;
+const keepText = ({ last, daily = 0, weekly = 0, monthly = 0 }: Retention) => [last, daily, weekly, monthly].join();
+
+/** A check and a prune are due daily, and after a change of the settings. */
+function checkAtMs({ metadata, status = {} }: VolumeBackupPolicy, nowMs: number): number {
+  if ((status.checkedGeneration ?? metadata?.generation) !== metadata?.generation) return 0;
+  return pastMs(status.damage ? status.damageSeenAt : status.prunedAt, nowMs) + checkEveryMs;
+}
+
+function endedSince({ status }: VolumeBackupPolicy, { backups, nowMs }: World): VolumeBackup[] {
+  const lastMs = pastMs(status?.finishedAt, nowMs);
+  return backups.filter((one) => one.status?.phase !== 'Running' && pastMs(one.status?.finishedAt, nowMs) > lastMs);
+}
+
+/** `holders` are the nodes with volumes to back up. `isFirst`: it goes before backups that are due. */
+export function maintenanceDue(policy: VolumeBackupPolicy, world: World, holders: ReadonlySet<string>) {
+  const { metadata, status = {} } = policy;
+  const { isRestoring, nowMs, cluster } = world;
+  const first = (atMs: number) => ({ isFirst: true, atMs });
+  if (status.node !== undefined || status.observedGeneration !== metadata?.generation) return first(0);
+  const lastMs = pastMs(status.finishedAt, nowMs);
+  if (status.problem !== undefined) return first(status.failures ? lastMs + retryMs(status.failures) : 0);
+  if (status.openedBy !== cluster) return first(0);
+  // A job carries the repository's credentials, which a node without volumes need not see every day.
+  if (isRestoring || holders.size === 0) return first(Number.POSITIVE_INFINITY);
+  const canCheck = mayWrite(policy, cluster) && status.outdatedNode === undefined;
+  const atMs = canCheck ? checkAtMs(policy, nowMs) : lastMs + hourMs;
+  if (atMs <= nowMs) return first(atMs);
+  const ended = endedSince(policy, world);
+  // Until then, the other backups would fail for the same reason.
+  const isFirst = ended.some(({ status: { problem = '' } = {} }) => saysFull(problem) || saysNotOwner(problem));
+  return { isFirst, atMs: ended.length > 0 ? 0 : atMs };
+}
+
+/** Undefined: no node can do it. */
+export function planMaintenance(
+  policy: VolumeBackupPolicy,
+  world: World,
+  holders: ReadonlySet<string>,
+): Maintenance | undefined {
+  const node = chooseNode(policy.status ?? {}, world.nodes, holders);
+  if (node === undefined) return undefined;
+  const expire = isReady(policy) && !world.isRestoring;
+  const isCheckDue = expire && checkAtMs(policy, world.nowMs) <= world.nowMs;
+  // A backup that ran out of room leaves data that no snapshot uses.
+  const isFull = endedSince(policy, world).some(({ status }) => saysFull(status?.problem ?? ''));
+  const prune = isCheckDue || (expire && isFull);
+  return { node, mayCreate: !isReady(policy), expire, prune, check: isCheckDue || undefined };
+}
+
+function chooseNode(status: PolicyStatus, nodes: readonly Node[], holders: ReadonlySet<string>): string | undefined {
+  const ready = nodes.filter(canHoldVolumes).map(({ metadata }) => metadata!);
+  if (ready.some(({ name }) => name === status.node)) return status.node;
+  const [withVolumes, masters] = [
+    ready.filter(({ name }) => holders.has(name!)),
+    ready.filter(({ labels }) => labels?.[masterLabel] !== undefined),
+  ];
+  const names = ([withVolumes, masters].find(({ length }) => length > 0) ?? ready).map(({ name }) => name!).sort();
+  // After a failure or an outdated agent, the next node tries.
+  return names[((status.failures ?? 0) + (status.outdatedAnswers ?? 0)) % names.length];
+}
+
+export function maintenanceOrder(
+  policy: VolumeBackupPolicy,
+  { expire, prune, check }: Maintenance,
+  backups: readonly VolumeBackup[],
+  cluster: string,
+): MaintenanceOrder {
+  const { spec, status = {} } = policy;
+  const uidOf = ({ metadata }: VolumeBackup) => metadata?.ownerReferences?.[0]?.uid ?? '';
+  // Lowering the retention is how an administrator makes room when backups fail in a full repository.
+  const isNewKeep = (status.appliedKeep ?? keepText(spec.keep)) !== keepText(spec.keep);
+  const spared = backups.filter(({ status: of }) => of?.verifyProblem || (of?.problem && !isNewKeep)).map(uidOf);
+  // Of a damaged repository, only an old backup may be whole.
+  const mayRemove = expire && (check === true || !status.damage);
+  const mayExpire = mayRemove && spared.length <= maxClaimsInOrder;
+  return {
+    cluster,
+    takeOver: spec.takeOver?.cluster === cluster && spec.takeOver.requestedAt !== status.observedTakeOver,
+    wasWriting: isReady(policy) && status.openedBy === undefined,
+    claims: backups.slice(0, maxClaimsInOrder).map(uidOf),
+    keep: mayExpire ? spec.keep : undefined,
+    spared: mayExpire ? spared : [],
+    prune: prune && mayRemove,
+    check: check && (status.damage ? 'all' : (status.checks ?? 0)),
+  };
+}
+
+type StatusPatch = { readonly [K in keyof PolicyStatus]?: PolicyStatus[K] | null };
+
+/** A merge patch: null removes a field. */
+export function statusAfterMaintenance(
+  policy: VolumeBackupPolicy,
+  node: string,
+  order: MaintenanceOrder,
+  report: MaintenanceReport,
+  now: string,
+): StatusPatch {
+  const { metadata, spec, status = {} } = policy;
+  const { problem, damage, isPruned } = report;
+  const end = {
+    ...{ observedGeneration: metadata?.generation, node: null, finishedAt: now },
+    ...{ problem: problem ?? null, failures: problem ? (status.failures ?? 0) + 1 : null },
+    // A request is tried once. Otherwise it could later seize a repository that it was not meant for.
+    observedTakeOver: spec.takeOver?.requestedAt,
+  };
+  if (problem && report.owner === undefined) return end;
+  const opened = openedStatus(policy, node, order, report);
+  const isOther = status.repository !== undefined && status.repository !== opened.repository;
+  const isExpired = order.keep !== undefined && report.owner === order.cluster && !problem && !damage;
+  return {
+    ...{ ...end, ...opened, readyGeneration: metadata?.generation },
+    appliedKeep: isExpired || status.appliedKeep === undefined ? keepText(spec.keep) : undefined,
+    checkedGeneration:
+      damage !== undefined || status.checkedGeneration === undefined ? metadata?.generation : undefined,
+    // It times the daily check, which a prune for room must not put off.
+    prunedAt: (isPruned && damage === '') || status.prunedAt === undefined ? now : undefined,
+    ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null }),
+    ...(damage === '' && { damage: null, damageSeenAt: null, checkedAt: now, checks: (status.checks ?? 0) + 1 }),
+    ...(damage && { damage, damageSeenAt: now }),
+  };
+}
+
+/** Which repository was opened, and whose it is. */
+function openedStatus(
+  { spec, status = {} }: VolumeBackupPolicy,
+  node: string,
+  { cluster }: MaintenanceOrder,
+  { owner, repositoryId }: MaintenanceReport,
+): StatusPatch {
+  const isSamePlace = status.to === spec.to;
+  const unnamed = (isSamePlace && status.repository) || spec.to;
+  const repository = repositoryId === undefined ? unnamed : `${repositoryId.slice(0, 16)}@${spec.to}`;
+  const opened = { openedBy: cluster, to: spec.to, repository, firstRepository: status.firstRepository ?? repository };
+  if (owner !== undefined) return { ...opened, owner, outdatedNode: null };
+  // An outdated agent cannot read the owner. Backups go on during an upgrade, but a restored cluster begins none.
+  const assumed = isRestored(cluster) ? '' : cluster;
+  return {
+    ...{ ...opened, owner: isSamePlace && status.openedBy === cluster ? status.owner : assumed },
+    ...{ outdatedNode: node, outdatedAnswers: (status.outdatedAnswers ?? 0) + 1 },
+  };
+}

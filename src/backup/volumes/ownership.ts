@@ -1,0 +1,87 @@
+/**
+ * A repository has one owner, and every other cluster only reads it. Pure.
+ *
+ * A cluster's identity is `ID#EPOCH`, followed by `/RESTORE` if its state comes from a state backup. Each restore of
+ * a state backup draws a new RESTORE, because the original cluster may still run. A recovery from a lost quorum
+ * changes only the epoch, and keeps the repository.
+ */
+import type { VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import type { Catalog } from './catalog.ts';
+
+/** The result can be a restic tag, which must not contain a comma. */
+export function identityOf(clusterId: string, epoch: number, restoreId?: string): string {
+  return `${encodeURIComponent(clusterId)}#${epoch}${restoreId === undefined ? '' : `/${restoreId}`}`;
+}
+
+function parse(identity: string) {
+  const [id = '', epoch, restoreId] = identity.split(/[#/]/);
+  return { id, epoch: Number(epoch), restoreId };
+}
+
+export const isRestored = (identity: string): boolean => parse(identity).restoreId !== undefined;
+
+export function describeCluster(identity: string): string {
+  const { id, epoch, restoreId } = parse(identity);
+  return `cluster ${id} (epoch ${epoch}${restoreId === undefined ? '' : `, restore ${restoreId}`})`;
+}
+
+export interface OwnershipRequest {
+  readonly cluster: string;
+  /** An administrator has told this cluster to take the repository over. */
+  readonly takeOver: boolean;
+  /** The cluster wrote to this repository under a version that recorded no owner. */
+  readonly wasWriting: boolean;
+  /** The UIDs of some of its claims. */
+  readonly claims: readonly string[];
+}
+
+/** Whether the cluster writes an owner record. `isNew`: it has just created the repository. */
+export function becomesOwner({ owner, backups }: Catalog, request: OwnershipRequest, isNew: boolean): boolean {
+  if (owner?.cluster === request.cluster) return false;
+  if (request.takeOver) return true;
+  if (owner) {
+    const [before, now] = [parse(owner.cluster), parse(request.cluster)];
+    return before.id === now.id && before.restoreId === now.restoreId && before.epoch < now.epoch;
+  }
+  // A restored cluster has the settings and the claims of the original, so they prove nothing.
+  if (isRestored(request.cluster)) return isNew;
+  const claims = new Set(request.claims);
+  return request.wasWriting || backups.length === 0 || backups.some(({ uid }) => claims.has(uid));
+}
+
+/** @throws Error if another cluster owns the repository. A leader that knows no owners gives no `cluster`. */
+export function requireOwner({ owner }: Catalog, cluster: string | undefined): void {
+  if (owner && cluster !== undefined && owner.cluster !== cluster) throw new Error(readsOnly(owner.cluster));
+}
+
+export function mayWrite({ status }: VolumeBackupPolicy, cluster: string | undefined): boolean {
+  return status?.owner === cluster;
+}
+
+/** Why the cluster takes no backups, and what to do. */
+export function ownershipProblem({ status = {} }: VolumeBackupPolicy): string | undefined {
+  const { cluster, owner, openedBy } = status;
+  if (cluster === undefined || owner === cluster) return undefined;
+  // The first maintenance settles it, or reports its own problem.
+  if (openedBy !== cluster && !isRestored(cluster)) return undefined;
+  return readsOnly(owner);
+}
+
+const notOwner = 'this cluster only reads the repository';
+
+export const saysNotOwner = (problem: string): boolean => problem.includes(notOwner);
+
+function readsOnly(owner: string | undefined): string {
+  return (
+    `${notOwner} and takes no backups, because it belongs to ` +
+    `${owner ? describeCluster(owner) : 'another cluster'}. If this cluster replaces that one, run ` +
+    '"trimast volume backup take-over". Otherwise run "trimast volume backup enable --to ANOTHER-PLACE"'
+  );
+}
+
+/** Whether the claim's last backup is in the repository that the policy names. */
+export function isInRepository({ status }: VolumeBackup, policy: VolumeBackupPolicy): boolean {
+  const { to = policy.spec.to, repository, firstRepository } = policy.status ?? {};
+  if (status?.lastSuccessAt === undefined || to !== policy.spec.to) return false;
+  return (status.repository ?? firstRepository) === repository;
+}

@@ -1,0 +1,48 @@
+/** Writes the records that `catalog.ts` describes. Each is a restic snapshot of one small file, so it is atomic. */
+import { type Catalog, type CompletionRecord, recordTags } from './catalog.ts';
+import type { ClaimObjects } from './claim-objects.ts';
+import { type ResticOptions, runLocking, runRestic, shortTimeoutMs } from './restic.ts';
+
+/** It has no slash, so it is no claim's host. */
+const recordHost = 'trimast-records';
+const recordFile = 'record.json';
+/** restic loads the repository's whole index first. */
+const writeTimeoutMs = 10 * shortTimeoutMs;
+
+type Data = Pick<Catalog['unrecorded'][number], 'id' | 'attempt' | 'tree'>;
+
+const tagsOf = (kind: string, values: Readonly<Record<string, string | number>>) => [
+  kind,
+  ...Object.entries(values).map(([key, value]) => `${key}=${value}`),
+];
+
+export function completionTags({ id, attempt, tree }: Data, record: Omit<CompletionRecord, 'id'>): string[] {
+  return tagsOf(recordTags.completion, { attempt, data: id, tree, ...record });
+}
+
+export function failureTags(attempt: string, dataId: string): string[] {
+  return tagsOf(recordTags.failure, { attempt, data: dataId });
+}
+
+export function ownerTags({ owner }: Catalog, cluster: string): string[] {
+  return tagsOf(recordTags.owner, { cluster, term: (owner?.term ?? 0) + 1 });
+}
+
+export async function writeRecord(
+  tags: readonly string[],
+  options: ResticOptions,
+  content: object = {},
+): Promise<void> {
+  const labels = [`--host=${recordHost}`, ...tags.map((tag) => `--tag=${tag}`)];
+  const args = ['backup', '--quiet', '--force', '--stdin', `--stdin-filename=${recordFile}`, ...labels];
+  // The tags make the content unique. Otherwise all records would share one blob, and its damage.
+  await runLocking(args, { ...options, input: JSON.stringify({ ...content, tags }), timeoutMs: writeTimeoutMs });
+}
+
+export async function readClaimObjects(
+  { id }: CompletionRecord,
+  options: ResticOptions,
+): Promise<ClaimObjects | undefined> {
+  const json = await runRestic(['dump', '--no-lock', id, `/${recordFile}`], { ...options, timeoutMs: shortTimeoutMs });
+  return JSON.parse(json).objects;
+}

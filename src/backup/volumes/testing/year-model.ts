@@ -1,0 +1,169 @@
+/**
+ * Clusters that share one repository, which is a list of snapshots in memory. Every decision is made by the real
+ * plans. The model itself knows which data is whole and who wrote it.
+ */
+import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
+import type { BackupStatus, Retention, VolumeBackup, VolumeBackupPolicy } from '../../../api/volume-backups/types.ts';
+import { planBackups, type Start } from '../backup-plan.ts';
+import { attemptArguments, catalogOf, labelArguments, type ResticSnapshot } from '../catalog.ts';
+import { type Maintenance, maintenanceOrder, statusAfterMaintenance } from '../maintenance-plan.ts';
+import { becomesOwner, requireOwner } from '../ownership.ts';
+import { completionTags, failureTags, ownerTags } from '../records.ts';
+import { expiredBackups, planExpiry } from '../retention.ts';
+import { claim, node, stored, volume } from './objects.ts';
+
+/** `partial` data has a failure record and `interrupted` data has none. The last two come from an outdated agent. */
+export type Outcome = 'complete' | 'failed' | 'partial' | 'interrupted' | 'unverified' | 'unverified partial';
+
+export interface Truth {
+  readonly id: string;
+  readonly uid: string;
+  readonly name: string;
+  readonly outcome: Outcome;
+  readonly writer: string;
+}
+
+export class ModelRepository {
+  snapshots: ResticSnapshot[] = [];
+  /** All data that was ever written, oldest first. */
+  readonly truths: Truth[] = [];
+  #written = 0;
+
+  add(nowMs: number, tags: readonly string[], hostname = 'records'): string {
+    const id = (++this.#written).toString(16).padStart(8, '0');
+    this.snapshots.push({ id, time: new Date(nowMs).toISOString(), tree: `tree-${id}`, hostname, tags });
+    return id;
+  }
+
+  forget(ids: readonly string[]): void {
+    this.snapshots = this.snapshots.filter(({ id }) => !ids.includes(id));
+  }
+
+  /** What an agent that knows no records expires: it counts all data with the tag `trimast` by its whole `uid` tag. */
+  expiredByOutdatedAgent(keep: Retention, nowMs: number): string[] {
+    const seen = this.snapshots
+      .filter(({ tags }) => tags!.includes('trimast'))
+      .map(({ id, time, tags }) =>
+        stored('any', 0, { id, takenMs: Date.parse(time), uid: tags!.find((tag) => tag.startsWith('uid='))! }),
+      );
+    return expiredBackups(
+      seen.sort((a, b) => b.takenMs - a.takenMs),
+      keep,
+      nowMs,
+    ).map(({ id }) => id);
+  }
+}
+
+/** As a merge patch does it. */
+function merged<T extends object>(old: T | undefined, patch: object): T {
+  const given = Object.entries(patch).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(
+    Object.entries({ ...old, ...Object.fromEntries(given) }).filter(([, v]) => v !== null),
+  ) as T;
+}
+
+export class ModelCluster {
+  identity: string;
+  policy: VolumeBackupPolicy = {
+    metadata: { generation: 1 },
+    spec: { to: '/backups', schedule: '12h', keep: { last: 3, monthly: 2 } },
+  };
+  /** By the claim's name. */
+  readonly backups = new Map<string, VolumeBackup>();
+  readonly #repository: ModelRepository;
+
+  constructor(identity: string, repository: ModelRepository, restoredFrom?: ModelCluster) {
+    this.identity = identity;
+    this.#repository = repository;
+    if (!restoredFrom) return;
+    this.policy = restoredFrom.policy;
+    this.backups = new Map(restoredFrom.backups);
+  }
+
+  createClaim(name: string, uid: string): void {
+    const ownerReferences = [{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', name, uid }];
+    this.backups.set(name, { metadata: { namespace: 'shop', name, ownerReferences } });
+  }
+
+  claims(): PersistentVolumeClaim[] {
+    return [...this.backups].map(([name, { metadata }]) => {
+      const made = claim(name);
+      return { ...made, metadata: { ...made.metadata, uid: metadata!.ownerReferences![0]!.uid } };
+    });
+  }
+
+  change(spec: Partial<VolumeBackupPolicy['spec']>): void {
+    const generation = this.policy.metadata!.generation! + 1;
+    this.policy = { ...this.policy, metadata: { generation }, spec: { ...this.policy.spec, ...spec } };
+  }
+
+  /** Does the next thing that the plan asks for. False: nothing is due. */
+  step(nowMs: number, outcomeOf: (name: string) => Outcome): boolean {
+    const claims = this.claims();
+    const volumeOf = (volumeName: string) => {
+      const { name, uid } = claims.find(({ spec }) => spec?.volumeName === volumeName)!.metadata!;
+      const made = volume(name!, 'n1');
+      return { ...made, spec: { ...made.spec, claimRef: { namespace: 'shop', name, uid } } };
+    };
+    const plan = planBackups({
+      ...{ policy: this.policy, claims, volume: volumeOf, backups: [...this.backups.values()], nodes: [node('n1')] },
+      ...{ running: new Map(), isMaintaining: false, isRestoring: false, nowMs, cluster: this.identity },
+    });
+    if (plan.maintain) this.#maintain(plan.maintain, nowMs);
+    for (const start of plan.start) this.#backUp(start, outcomeOf(start.claim.metadata!.name!), nowMs);
+    return plan.maintain !== undefined || plan.start.length > 0;
+  }
+
+  #maintain(maintenance: Maintenance, nowMs: number): void {
+    const repository = this.#repository;
+    const order = maintenanceOrder(this.policy, maintenance, [...this.backups.values()], this.identity);
+    const before = catalogOf(repository.snapshots);
+    if (becomesOwner(before, order, false)) repository.add(nowMs, ownerTags(before, order.cluster));
+    const catalog = catalogOf(repository.snapshots);
+    const owner = catalog.owner?.cluster ?? '';
+    const isOwner = owner === this.identity;
+    const { data, records } = planExpiry(catalog, order);
+    if (isOwner && order.keep) repository.forget([...data, ...records]);
+    const done = isOwner && { isPruned: order.prune, damage: order.check === undefined ? undefined : '' };
+    const report = { repositoryId: 'r', owner, ...done };
+    const patch = statusAfterMaintenance(this.policy, 'n1', order, report, new Date(nowMs).toISOString());
+    this.policy = { ...this.policy, status: merged(this.policy.status, patch) };
+  }
+
+  #backUp({ claim: { metadata }, backup, volume: { volumeId } }: Start, wanted: Outcome, nowMs: number): void {
+    const { name = '', uid = '' } = metadata!;
+    const now = new Date(nowMs).toISOString();
+    const outcome = this.#upload(name, uid, wanted, nowMs);
+    const result =
+      outcome === 'complete' || outcome === 'unverified'
+        ? { phase: 'Succeeded', lastSuccessAt: now, problem: null, failures: null }
+        : { phase: 'Failed', problem: outcome, failures: (backup.status?.failures ?? 0) + 1 };
+    const status = merged<BackupStatus>(backup.status, { ...result, volumeId, startedAt: now, finishedAt: now });
+    this.backups.set(name, { ...backup, status });
+  }
+
+  #upload(name: string, uid: string, outcome: Outcome, nowMs: number): Outcome {
+    const repository = this.#repository;
+    const before = catalogOf(repository.snapshots);
+    try {
+      requireOwner(before, this.identity);
+    } catch {
+      return 'failed';
+    }
+    if (outcome === 'failed') return outcome;
+    const [facts, attempt] = [stored(name, 0, { uid }), `attempt${repository.truths.length}`];
+    const [host, ...tags] = (
+      outcome.startsWith('unverified') ? labelArguments(facts) : attemptArguments(facts, attempt)
+    ).map((argument) => argument.replace(/^--\w+=/, ''));
+    const id = repository.add(nowMs, tags, host);
+    repository.truths.push({ id, uid, name, outcome, writer: this.identity });
+    const record = { cluster: this.identity, counter: before.lastCounter + 1, dataBytes: 1, inodes: 1 };
+    if (outcome === 'partial') repository.add(nowMs, failureTags(attempt, id));
+    if (outcome === 'complete')
+      repository.add(
+        nowMs,
+        completionTags({ id, attempt, tree: `tree-${id}` }, { ...record, consistency: 'snapshot' }),
+      );
+    return outcome;
+  }
+}

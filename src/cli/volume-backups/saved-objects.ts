@@ -1,0 +1,64 @@
+/** Gives a deleted claim back what its completion record has kept, so that Helm and its manifest accept it. */
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import { formatQuantity, unitValue } from '../../api/meta/quantity.ts';
+import { resources } from '../../api/types.ts';
+import { claimSize } from '../../api/volume-binding/facts.ts';
+import type { ClaimObjects } from '../../backup/volumes/claim-objects.ts';
+import { readClaimObjects } from '../../backup/volumes/records.ts';
+import type { Repository } from '../../backup/volumes/repository.ts';
+import type { PlannedRestore } from '../../backup/volumes/restore-plan.ts';
+import type { HttpClient } from '../../client/http-client.ts';
+import { parseKey } from '../../client/object-cache.ts';
+import { printLine } from './follow.ts';
+import { withRestic } from './read-cluster.ts';
+
+/** By claim. A copy under another name gets none: its labels would make it a part of the original's release. */
+export function readObjects(repository: Repository, restores: readonly PlannedRestore[]) {
+  return withRestic(repository, async (options) => {
+    const found = new Map<string, ClaimObjects>();
+    for (const { key, claim, backup } of restores) {
+      if (claim || !backup.record || key !== `${backup.namespace}/${backup.name}`) continue;
+      const objects = await readClaimObjects(backup.record, options).catch(({ message }: Error) => {
+        printLine(`Warning: ${key}: its labels and annotations cannot be read, and are not restored: ${message}`);
+      });
+      if (objects) found.set(key, objects);
+    }
+    return found;
+  });
+}
+
+/** `bytes` is the capacity of the new volume. Pure. */
+export function claimToCreate(
+  { key, backup }: Pick<PlannedRestore, 'key' | 'backup'>,
+  volumeName: string,
+  bytes: number,
+  saved: ClaimObjects | undefined,
+): PersistentVolumeClaim {
+  const { metadata, spec } = saved?.claim ?? {};
+  const capacity = formatQuantity({ nanos: BigInt(bytes) * 1_000_000_000n, format: 'binarySI' });
+  // The capacity is the request rounded up, and a manifest with the smaller request would be refused as shrinking.
+  const keepsRequest = saved !== undefined && bytes <= Math.max(backup.bytes, unitValue(claimSize(saved.claim)));
+  return {
+    ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
+    metadata: { ...parseKey(key), labels: metadata?.labels, annotations: metadata?.annotations },
+    spec: {
+      ...{ volumeName, accessModes: spec?.accessModes ?? [backup.accessMode], storageClassName: backup.storageClass },
+      volumeMode: backup.isBlock ? 'Block' : 'Filesystem',
+      resources: (keepsRequest && spec?.resources) || { requests: { storage: capacity } },
+      // They are immutable, so the manifest must find them. A claim that names its volume is not provisioned from them.
+      ...{ selector: spec?.selector, dataSource: spec?.dataSource, dataSourceRef: spec?.dataSourceRef },
+    },
+  };
+}
+
+/** A saved policy of Delete is not applied: the class of this cluster may want its volumes retained. */
+export async function restoreVolumeSettings(client: HttpClient, key: string, { volume }: ClaimObjects): Promise<void> {
+  if (!volume) return;
+  const { spec } = await client.get<PersistentVolumeClaim>(resources.persistentVolumeClaims, parseKey(key));
+  const { labels, annotations } = volume.metadata ?? {};
+  const isRetained = volume.spec?.persistentVolumeReclaimPolicy === 'Retain';
+  await client.patch(resources.persistentVolumes, { name: spec!.volumeName! }, 'merge', {
+    metadata: { labels, annotations },
+    spec: isRetained ? { persistentVolumeReclaimPolicy: 'Retain' } : {},
+  });
+}

@@ -1,0 +1,96 @@
+/** Backs up one volume: opens the repository, uploads the data, and only then writes the completion record. */
+import { randomBytes } from 'node:crypto';
+import { attemptArguments, catalogOf, deviceEntry, readSnapshots, volumeEntry } from '../../backup/volumes/catalog.ts';
+import type { JobRequests, JobResults } from '../../backup/volumes/jobs.ts';
+import { requireOwner } from '../../backup/volumes/ownership.ts';
+import { completionTags, failureTags, writeRecord } from '../../backup/volumes/records.ts';
+import { runLocking, shortTimeoutMs } from '../../backup/volumes/restic.ts';
+import { type BackupSource, withBackupSource } from './backup-source.ts';
+import { mibText } from './job-table.ts';
+import { type RepositoryContext, type ResticJobContext, requireDirectory, resticOptions } from './restic-context.ts';
+
+/** restic 0.14 prints the number of the error, and later versions its text. */
+const vanished = /(no such file or directory|"Err":2\})$/;
+const someUnread = /at least one source file could not be read/;
+
+/** What `read` has read is a valid backup only if the returned promise resolves. */
+export type WithSource = <T>(read: (source: BackupSource) => Promise<T>) => Promise<T>;
+
+export function backUp(job: JobRequests['backup'], context: ResticJobContext): Promise<JobResults['backup']> {
+  return backUpFrom((read) => withBackupSource(job, context, read), job, context);
+}
+
+export async function backUpFrom(
+  withSource: WithSource,
+  job: JobRequests['backup'],
+  context: RepositoryContext,
+): Promise<JobResults['backup']> {
+  const options = resticOptions(job.repository, context);
+  // Whatever is wrong with the repository shows before the volume's writers are paused.
+  context.report('opening the repository');
+  await requireDirectory(job.repository.url);
+  const before = catalogOf(await readSnapshots(options));
+  requireOwner(before, job.cluster);
+  await runLocking(['cat', 'config'], { ...options, timeoutMs: shortTimeoutMs });
+
+  const attempt = randomBytes(8).toString('hex');
+  const seen = { snapshot: '', dataBytes: 0, hasUnreadFiles: false };
+  const onLine = (line: string) => {
+    const message = parseMessage(line);
+    if (message.message_type === 'status') context.report(`read ${mibText(message.bytes_done ?? 0)}`);
+    if (message.snapshot_id)
+      Object.assign(seen, { snapshot: message.snapshot_id, dataBytes: message.total_bytes_processed ?? 0 });
+  };
+  const onError = (text: string) => {
+    seen.hasUnreadFiles ||= !vanished.test(text) && !someUnread.test(text);
+  };
+  const { consistency, inodes } = await withSource(async (source) => {
+    const { isBlock, capacityBytes } = source.record;
+    const labels = attemptArguments({ ...job.claim, isBlock, bytes: capacityBytes }, attempt);
+    // restic reuses the parent's unchanged files, and by itself would take any snapshot for it, a torn one too.
+    const parent = before.backups.find(
+      ({ uid, record }) =>
+        uid === job.claim.uid && record && (record.consistency !== 'live' || source.consistency === 'live'),
+    );
+    const flags = ['--json', '--cleanup-cache', parent && !job.rereadAll ? `--parent=${parent.id}` : '--force'];
+    const args = ['backup', ...flags, ...labels, isBlock ? deviceEntry : volumeEntry];
+    const { within, signal } = source;
+    context.report('uploading');
+    await runLocking(args, { ...options, within, signal, onLine, onError }).catch((error: Error) => {
+      // Pods delete files while a live backup runs. Any other file that was not read makes it incomplete.
+      if (source.consistency !== 'live' || seen.hasUnreadFiles || !someUnread.test(error.message)) throw error;
+    });
+    return source;
+  }).catch(async (error: unknown) => {
+    // If this record cannot be written, the data is still no backup. It only stays for longer.
+    if (seen.snapshot) await writeRecord(failureTags(attempt, seen.snapshot), options).catch(() => undefined);
+    throw error;
+  });
+
+  context.report('writing the completion record');
+  const after = catalogOf(await readSnapshots(options));
+  // Another cluster may have taken over during the upload.
+  requireOwner(after, job.cluster);
+  const data = after.unrecorded.find((one) => one.attempt === attempt);
+  if (!data) throw new Error('restic ended without saving a snapshot');
+  const { dataBytes } = seen;
+  const record = { cluster: job.cluster ?? '', counter: before.lastCounter + 1, dataBytes, inodes, consistency };
+  await writeRecord(completionTags(data, record), options, { objects: job.objects });
+  return { snapshot: data.id.slice(0, 8), bytes: dataBytes, consistency };
+}
+
+interface ResticMessage {
+  readonly message_type?: string;
+  readonly bytes_done?: number;
+  readonly snapshot_id?: string;
+  readonly total_bytes_processed?: number;
+}
+
+function parseMessage(line: string): ResticMessage {
+  try {
+    return JSON.parse(line.slice(line.indexOf('{'))) ?? {};
+  } catch {
+    // Some notices are plain text despite --json.
+    return {};
+  }
+}

@@ -1,0 +1,130 @@
+/** Opens the repository and settles its owner. The owner then checks the data, expires backups and prunes. */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { catalogOf, readSnapshots } from '../../backup/volumes/catalog.ts';
+import type { JobRequests, JobResults } from '../../backup/volumes/jobs.ts';
+import type { MaintenanceOrder } from '../../backup/volumes/maintenance-plan.ts';
+import { becomesOwner, requireOwner } from '../../backup/volumes/ownership.ts';
+import { ownerTags, writeRecord } from '../../backup/volumes/records.ts';
+import { type ResticOptions, runLocking, runRestic, saysFull, shortTimeoutMs } from '../../backup/volumes/restic.ts';
+import { planExpiry } from '../../backup/volumes/retention.ts';
+import { replaceFile } from '../../lib/fs/durable-file.ts';
+import { type RepositoryContext, requireDirectory, resticOptions } from './restic-context.ts';
+
+const maxIdsPerCommand = 1_000;
+/** A check reads about this many packs, which is 1 GiB, or more if a round would take more than `maxParts` checks. */
+const packsPerCheck = 64;
+const maxParts = 14;
+const maxDamageLength = 1_000;
+/** restic must write a lock and an index before it can free anything. In a directory, this file keeps room for them. */
+const reserve = { name: 'trimast-reserve', bytes: 4 * 2 ** 20 };
+
+export async function maintain(
+  job: JobRequests['maintain'],
+  context: RepositoryContext,
+): Promise<JobResults['maintain']> {
+  const { repository, mayCreate, order } = job;
+  const options = resticOptions(repository, context);
+  const short = { ...options, timeoutMs: shortTimeoutMs };
+  await requireDirectory(mayCreate ? dirname(repository.url) : repository.url);
+  const isNew = mayCreate && (await create(short));
+  // This also proves the password.
+  let catalog = catalogOf(await readSnapshots(options));
+  // A leader that knows no owners cannot show that the backups are its own, so nothing is removed.
+  if (!order) return {};
+  if (becomesOwner(catalog, order, isNew)) {
+    await withReserve(options, () => writeRecord(ownerTags(catalog, order.cluster), options));
+    catalog = catalogOf(await readSnapshots(options));
+  }
+  const repositoryId: string = JSON.parse(await runRestic(['cat', 'config', '--no-lock'], short)).id;
+  const opened = { repositoryId, owner: catalog.owner?.cluster ?? '' };
+  if (opened.owner !== order.cluster) return opened;
+  let damage: string | undefined;
+  try {
+    const { check } = order;
+    if (check !== undefined) damage = await withReserve(options, () => findDamage(check, options));
+    if (damage) return { ...opened, damage };
+    if (order.keep) await withReserve(options, () => expire(order, options));
+    if (order.prune) await prune(options);
+    await keepReserve(options);
+    return { ...opened, damage, isPruned: order.prune };
+  } catch (error) {
+    return { ...opened, damage, problem: (error as Error).message };
+  }
+}
+
+/** False: it exists already. */
+function create(options: ResticOptions): Promise<boolean> {
+  return runRestic(['init'], options).then(
+    () => true,
+    (error: Error) =>
+      /config file already exists|already initialized/.test(error.message) ? false : Promise.reject(error),
+  );
+}
+
+async function list(kind: 'packs' | 'snapshots', options: ResticOptions): Promise<string[]> {
+  return (await runRestic(['list', kind, '--no-lock'], options)).split('\n').filter(Boolean);
+}
+
+/** Empty: the structure, and the part of the data that was read, have no error. */
+async function findDamage(turn: number | 'all', options: ResticOptions): Promise<string> {
+  const parts = Math.min(maxParts, Math.ceil((await list('packs', options)).length / packsPerCheck));
+  const data = turn === 'all' || parts <= 1 ? '--read-data' : `--read-data-subset=${(turn % parts) + 1}/${parts}`;
+  let findings = '';
+  const onError = (text: string) => {
+    if (findings.length < maxDamageLength && !findings.includes(text)) findings += `${findings && '; '}${text}`;
+  };
+  return runLocking(['check', '--quiet', data], { ...options, onError }).then(
+    () => '',
+    (error: Error) => {
+      if (!/contains errors|LoadIndex returned errors/.test(error.message)) throw error;
+      return findings.slice(0, maxDamageLength);
+    },
+  );
+}
+
+async function expire(order: MaintenanceOrder, options: ResticOptions): Promise<void> {
+  // The check may have taken hours.
+  const catalog = catalogOf(await readSnapshots(options));
+  requireOwner(catalog, order.cluster);
+  const { data, records } = planExpiry(catalog, order);
+  // restic leaves a snapshot out of its listing if it cannot read it. The names of the files prove that one is gone.
+  const names = catalog.orphans.length > 0 ? await list('snapshots', options) : [];
+  const orphans = catalog.orphans.filter(({ dataId }) => !names.some((name) => name.startsWith(dataId)));
+  for (const ids of [data, [...records, ...orphans.map(({ id }) => id)]])
+    for (let from = 0; from < ids.length; from += maxIdsPerCommand)
+      await runLocking(['forget', '--quiet', ...ids.slice(from, from + maxIdsPerCommand)], options);
+}
+
+async function prune(options: ResticOptions): Promise<void> {
+  await runLocking(['prune', '--quiet'], options).catch((error: Error) => {
+    if (!saysFull(error.message)) throw error;
+    // Without repacking, it deletes whole packs and writes only the index.
+    return withReserve(options, () => runLocking(['prune', '--quiet', '--max-repack-size=0'], options));
+  });
+}
+
+function reservePath({ repository }: ResticOptions): string | undefined {
+  return repository.url.startsWith('/') ? join(repository.url, reserve.name) : undefined;
+}
+
+/** If the repository is full, gives up the reserve and tries again. */
+async function withReserve<T>(options: ResticOptions, run: () => Promise<T>): Promise<T> {
+  return run().catch(async (error: Error) => {
+    const path = reservePath(options);
+    if (path === undefined || !saysFull(error.message) || !existsSync(path)) throw error;
+    await rm(path, { force: true });
+    return run();
+  });
+}
+
+async function keepReserve(options: ResticOptions): Promise<void> {
+  const path = reservePath(options);
+  if (path === undefined || existsSync(path)) return;
+  // Random bytes take their room on a file system that compresses, too.
+  await replaceFile(path, randomBytes(reserve.bytes)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOSPC' && error.code !== 'EDQUOT') throw error;
+  });
+}

@@ -1,0 +1,32 @@
+/** What the jobs that run restic have in common. */
+import { stat } from 'node:fs/promises';
+import type { Repository } from '../../backup/volumes/repository.ts';
+import type { ResticOptions } from '../../backup/volumes/restic.ts';
+import type { Transfers } from '../../storage/local/transfers.ts';
+import type { HookRunner } from './hook-runner.ts';
+import type { JobControl } from './job-table.ts';
+
+/** A job that hangs must not block the node's other backups for good. */
+const longTimeoutMs = 48 * 3_600_000;
+
+export interface RepositoryContext extends JobControl {
+  /** For restic's cache and the mount point. */
+  readonly folder: string;
+}
+
+export interface ResticJobContext extends RepositoryContext {
+  readonly disks: Transfers;
+  readonly hooks: HookRunner;
+}
+
+export function resticOptions(repository: Repository, { folder, signal }: RepositoryContext): ResticOptions {
+  return { repository, folder, signal, timeoutMs: longTimeoutMs };
+}
+
+/** A share that is not mounted must not be replaced by a directory on the node's own disk. */
+export async function requireDirectory(url: string): Promise<void> {
+  if (!url.startsWith('/')) return;
+  await stat(url).catch((cause: NodeJS.ErrnoException) => {
+    throw new Error(`cannot use ${url} (${cause.code}): every node must have the same directory mounted`, { cause });
+  });
+}

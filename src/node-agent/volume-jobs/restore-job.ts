@@ -1,0 +1,134 @@
+/** Restores a backup into a new volume, for good or as a trial. It takes no lock and writes nothing to the repository. */
+import { randomUUID } from 'node:crypto';
+import { dirname, join } from 'node:path';
+import { damageListName } from '../../api/volume-backups/types.ts';
+import { deviceEntry, readCatalog, type StoredVolume, volumeEntry } from '../../backup/volumes/catalog.ts';
+import type { JobRequests, JobResults } from '../../backup/volumes/jobs.ts';
+import { type ResticOptions, resticMinor, runRestic } from '../../backup/volumes/restic.ts';
+import { renameDurably } from '../../lib/fs/durable-file.ts';
+import { run } from '../../storage/local/commands.ts';
+import { formatImage } from '../../storage/local/file-system.ts';
+import { allocateImage, growImage, makeImage, writtenBytes } from '../../storage/local/images.ts';
+import type { VolumeRecord } from '../../storage/local/records.ts';
+import { mibText } from './job-table.ts';
+import { withImage } from './private-mount.ts';
+import { type RepositoryContext, type ResticJobContext, requireDirectory, resticOptions } from './restic-context.ts';
+
+const progressEveryMs = 4_000;
+const firstMinorWithSparse = 15;
+/** An unverified backup does not say how many inodes its volume had. It gets this many for each of its files. */
+const inodesPerFile = 1.25;
+
+/** Succeeds if restic got to its end and only could not read some data. The list of those files is left in the volume. */
+const toleratingDamage = [
+  'sh',
+  '-c',
+  `errors=$("$@" 2>&1) && exit 0
+  printf '%s\\n' "$errors" >&2
+  printf '%s\\n' "$errors" | grep -q 'There were [0-9]* errors' || exit 1
+  printf '%s\\n' "$errors" | grep -qi 'no space left' && exit 1
+  # The restored files may include a link of that name.
+  rm -f ${volumeEntry}/${damageListName} || exit 1
+  printf '%s\\n' "$errors" | grep 'ignoring error for' | sort -u >${volumeEntry}/${damageListName}`,
+  'sh',
+];
+
+type Target = Pick<JobRequests['restore'], 'repository' | 'bytes' | 'allowDamaged'>;
+
+function volumeRecord(job: Omit<JobRequests['restore'], 'repository' | 'snapshot'>): VolumeRecord {
+  const { volumeId: id, name, bytes, isBlock } = job;
+  const claim = { namespace: job.namespace, name: job.claim };
+  return { id, name, claim, capacityBytes: bytes, isBlock, fileSystemBytes: isBlock ? 0 : bytes, sharedBytes: 0 };
+}
+
+async function readBackups(options: ResticOptions, { report }: RepositoryContext): Promise<StoredVolume[]> {
+  await requireDirectory(options.repository.url);
+  report('opening the repository');
+  return readCatalog(options);
+}
+
+export async function restore(job: JobRequests['restore'], context: ResticJobContext): Promise<object> {
+  await context.disks.add(volumeRecord(job), async (image) => {
+    const backups = await readBackups(resticOptions(job.repository, context), context);
+    const stored = backups.find((one) => one.id.startsWith(job.snapshot));
+    if (!stored) throw new Error(`the repository has no volume backup ${job.snapshot}`);
+    if (stored.isBlock !== job.isBlock) throw new Error('the backup and the claim differ in volumeMode');
+    if (job.isBlock && stored.bytes > job.bytes) throw new Error(`the backup needs ${stored.bytes} bytes`);
+    await restoreImage(stored, job, image, context);
+  });
+  return {};
+}
+
+/** Restores the claim's newest backup into a volume that never appears. Without room for one, it reads all the data. */
+export async function verify(job: JobRequests['verify'], context: ResticJobContext): Promise<JobResults['verify']> {
+  const options = resticOptions(job.repository, context);
+  const stored = (await readBackups(options, context)).find(({ uid }) => uid === job.claimUid);
+  if (!stored) throw new Error('the repository has no backup of this claim');
+  const { id, namespace, name, bytes, isBlock, record } = stored;
+  const backup = `${record ? '' : 'unverified '}backup ${id.slice(0, 8)}`;
+  if ((await context.disks.roomBytes()) < bytes) {
+    const within = ['sh', '-c', 'exec "$@" >/dev/null', 'sh'];
+    await runRestic(['dump', '--no-lock', id, '/'], { ...options, within });
+    return { summary: `read all data of ${backup}; the node has no room to restore it` };
+  }
+  const discard = new Error('the volume is temporary');
+  const trial = volumeRecord({ volumeId: randomUUID(), name: 'trial', namespace, claim: name, bytes, isBlock });
+  await context.disks
+    .add(trial, async (image) => {
+      await restoreImage(stored, { repository: job.repository, bytes }, image, context);
+      throw discard;
+    })
+    .catch((error: unknown) => (error === discard ? undefined : Promise.reject(error)));
+  return { summary: `restored ${backup} into a temporary volume` };
+}
+
+/** Creates the image, and syncs it. */
+export async function restoreImage(stored: StoredVolume, target: Target, image: string, context: RepositoryContext) {
+  const faults = { isFull: false, isDamaged: false };
+  const onError = (text: string) => {
+    faults.isFull ||= /no space left/i.test(text);
+    faults.isDamaged ||= /There were \d+ errors/.test(text);
+  };
+  const options = { ...resticOptions(target.repository, context), onError };
+  const isSparse = (await resticMinor(options)) >= firstMinorWithSparse;
+  // Without a lock, neither a dead cluster's locks nor read-only credentials are in the way.
+  const args = ['restore', stored.id, '--no-lock', '--verify', '--quiet', ...(isSparse ? ['--sparse'] : [])];
+  const written = stored.isBlock ? join(dirname(image), deviceEntry) : image;
+  const tell = async () => context.report(`restored ${mibText(await writtenBytes(written))}`);
+  const telling = setInterval(() => void tell(), progressEveryMs);
+  try {
+    if (stored.isBlock) {
+      await runRestic([...args, `--target=${dirname(image)}`], options).catch((error: unknown) => {
+        if (!target.allowDamaged || !faults.isDamaged || faults.isFull) throw error;
+      });
+      await renameDurably(written, image);
+      await growImage(image, target.bytes);
+    } else {
+      await makeImage(image, target.bytes);
+      // A volume that was expanded has more inodes than a new one of its size.
+      await formatImage(image, await inodesFor(stored, options));
+      await allocateImage(image);
+      const within = [...withImage('writeFiles', image), ...(target.allowDamaged ? toleratingDamage : [])];
+      await runRestic([...args, '--target=.'], { ...options, within });
+    }
+  } catch (cause) {
+    const holes = isSparse ? '' : ' (restic 0.14 fills the holes of sparse files)';
+    if (faults.isFull)
+      throw new Error(`the files do not fit into ${mibText(target.bytes)}${holes}: restore with a larger --size`, {
+        cause,
+      });
+    if (!faults.isDamaged) throw cause;
+    const advice = 'an older backup may be whole, and "restore --allow-damaged" restores the files that can be read';
+    throw new Error(`some data of the backup cannot be read; ${advice}: ${(cause as Error).message}`, { cause });
+  } finally {
+    clearInterval(telling);
+  }
+  await run('sync', [image]);
+}
+
+async function inodesFor({ id, record }: StoredVolume, options: ResticOptions): Promise<number> {
+  if (record) return record.inodes;
+  // A damaged directory fails the count. The restore then reports it.
+  const json = await runRestic(['stats', '--json', '--no-lock', id], options).catch(() => '{}');
+  return Math.ceil((JSON.parse(json.slice(json.indexOf('{'))).total_file_count ?? 0) * inodesPerFile);
+}
