@@ -87,7 +87,7 @@ test('the disk loses a file that was not synced, and keeps one that was', async 
   expect((await m1.run('cat', '/root/kept', '/root/lost')).stdout).toBe('kept\n');
 });
 
-test('keys, units and a Secret survive a cut right after init and join', async () => {
+test('keys, units and a Secret survive a cut right after init and join, and pods start', async () => {
   const output = await trimast(m1, 'init');
   await apply('Secret', 'kept', { stringData: { word: 'kept' } });
   await cut(m1);

@@ -34,6 +34,9 @@ export async function buildProgram(): Promise<void> {
   const program = join(repository, 'src/cli/host/member-program.ts');
   const build = `import(${JSON.stringify(program)}).then((it) => it.memberProgram())`;
   await promisify(execFile)(process.execPath, ['-e', build]);
+  // Otherwise a master would try to build the dashboard at each start.
+  const pages = JSON.stringify(join(repository, 'src/cli/dashboard/ensure-pages.ts'));
+  await promisify(execFile)(process.execPath, ['-e', `import(${pages}).then((it) => it.ensurePages())`]);
 }
 
 /** Empty ones; `spares` are machines without a master. */
