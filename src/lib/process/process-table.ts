@@ -8,7 +8,8 @@ export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
   readonly session: number;
-  readonly command: readonly string[];
+  /** The first 15 bytes of the program's name. */
+  readonly name: string;
 }
 
 /** Leaves out zombies. */
@@ -16,9 +17,14 @@ export async function listProcesses(): Promise<ProcessEntry[]> {
   const entries: ProcessEntry[] = [];
   for (const pid of (await readdir('/proc').catch(() => [])).map(Number).filter(Number.isInteger)) {
     const status = await readStatus(pid);
-    if (status) entries.push({ pid, ...status, command: (await readProcessFile(pid, 'cmdline')).split('\0') });
+    if (status) entries.push({ pid, ...status });
   }
   return entries;
+}
+
+/** Can wait for as long as the process hangs, for example on a frozen file system. */
+export async function readCommand(pid: number): Promise<string[]> {
+  return (await readProcessFile(pid, 'cmdline')).split('\0');
 }
 
 /** Empty if the process has ended. */
@@ -47,9 +53,10 @@ export async function endProcesses(pids: readonly number[], withinMs: number): P
   return true;
 }
 
-async function readStatus(pid: number): Promise<Pick<ProcessEntry, 'parent' | 'session'> | undefined> {
+async function readStatus(pid: number): Promise<Omit<ProcessEntry, 'pid'> | undefined> {
   const text = await readProcessFile(pid, 'stat');
   // The program's name comes before these fields, in parentheses, and may contain any character.
   const [state, parent, , session] = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return text === '' || state === 'Z' ? undefined : { parent: Number(parent), session: Number(session) };
+  const name = text.slice(text.indexOf('(') + 1, text.lastIndexOf(')'));
+  return text === '' || state === 'Z' ? undefined : { name, parent: Number(parent), session: Number(session) };
 }

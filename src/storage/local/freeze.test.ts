@@ -9,8 +9,9 @@ import { endProcesses, listProcesses, signalProcess } from '../../lib/process/pr
 import { copyWithinPause } from './bounded-copy.ts';
 import { run } from './commands.ts';
 import { copySteps } from './copy-steps.ts';
-import { freezeGuardName, PauseError, whileFrozen } from './freeze.ts';
+import { PauseError, whileFrozen } from './freeze.ts';
 import { type MountedVolume, mountedVolume } from './loop-devices.ts';
+import { findCopiers } from './old-copiers.ts';
 import { canMount, isFrozen, mountDisk } from './testing/file-systems.ts';
 import { TestDriver } from './testing/test-driver.ts';
 
@@ -31,11 +32,10 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
 
   /** A write waits for the thaw. */
   const thawed = () => writeFile(join(volume.mountPoint, 'file'), 'written');
-  const scripts = async (name: string) =>
-    (await listProcesses()).filter(({ command }) => command[3] === name && command[4] === volume.image);
+  const scripts = async () => (await findCopiers()).filter(({ volumeId }) => volumeId === id);
   const killGuard = async () =>
     endProcesses(
-      (await scripts(freezeGuardName)).map(({ pid }) => pid),
+      (await scripts()).map(({ pid }) => pid),
       longMs,
     );
   const restarted = async () => {
@@ -98,7 +98,7 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
   test('is ended by the next agent, together with its guard', async () => {
     await frozenByAgent(longMs);
     await restarted();
-    expect(await scripts(freezeGuardName)).toEqual([]);
+    expect(await scripts()).toEqual([]);
     expect(await isFrozen(volume.mountPoint)).toBe(false);
   });
 
@@ -111,8 +111,10 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     const old = spawn('sh', ['-c', script, 'copy', volume.image, join(building, 'image'), volume.mountPoint, '']);
     onTestFinished(() => void old.kill('SIGKILL'));
     await once(old.stdout, 'data');
+    const ended = once(old, 'exit');
     await restarted();
-    expect(await scripts('copy')).toEqual([]);
+    expect(await ended).toEqual([null, 'SIGKILL']);
+    expect(await scripts()).toEqual([]);
     expect(await isFrozen(volume.mountPoint)).toBe(false);
     expect(existsSync(building)).toBe(false);
   });

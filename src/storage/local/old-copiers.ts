@@ -5,30 +5,41 @@
  */
 import { readlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { endProcesses, listProcesses, signalProcess } from '../../lib/process/process-table.ts';
+import { endProcesses, listProcesses, readCommand, signalProcess } from '../../lib/process/process-table.ts';
 import { freezeGuardName } from './freeze.ts';
 
 const endWithinMs = 30_000;
 
+export interface Copier {
+  readonly pid: number;
+  readonly volumeId: string;
+}
+
+/** Looks only at the shells of this PID namespace: a pod can give its processes any command line. */
+export async function findCopiers(): Promise<Copier[]> {
+  const namespaceOf = (pid: number | 'self') => readlink(`/proc/${pid}/ns/pid`).catch(() => undefined);
+  const own = await namespaceOf('self');
+  const copiers: Copier[] = [];
+  for (const { pid, name: program } of await listProcesses()) {
+    if (program !== 'sh' || (await namespaceOf(pid)) !== own) continue;
+    const [, flag, , name, image = ''] = await readCommand(pid);
+    if (flag === '-c' && (name === 'copy' || name === freezeGuardName))
+      copiers.push({ pid, volumeId: basename(dirname(image)) });
+  }
+  return copiers;
+}
+
 /** Resolves to the IDs of the volumes whose scripts were ended. Those may still be frozen. */
 export async function endOldCopiers(isOwnVolume: (id: string) => boolean): Promise<string[]> {
-  const namespaceOf = (pid: number | 'self') => readlink(`/proc/${pid}/ns/pid`).catch(() => undefined);
-  const ids: string[] = [];
-  for (const { pid, command } of await listProcesses()) {
-    const [program, flag, , name, image = ''] = command;
-    const id = basename(dirname(image));
-    if (program !== 'sh' || flag !== '-c' || (name !== 'copy' && name !== freezeGuardName) || !isOwnVolume(id))
-      continue;
-    // A pod can give its processes any command line.
-    if ((await namespaceOf(pid)) !== (await namespaceOf('self'))) continue;
+  const copiers = (await findCopiers()).filter(({ volumeId }) => isOwnVolume(volumeId));
+  for (const { pid } of copiers) {
     // A stopped script starts no further child.
     signalProcess(pid, 'SIGSTOP');
     const children = (await listProcesses()).filter(({ parent }) => parent === pid);
+    for (const child of children) signalProcess(child.pid, 'SIGKILL');
     // A copy can take long to die on a busy disk, and is harmless. An `fsfreeze` must end before the volume is thawed.
-    const isHarmless = ({ command }: (typeof children)[number]) => ['cp', 'sync'].includes(basename(command[0] ?? ''));
-    for (const child of children.filter(isHarmless)) signalProcess(child.pid, 'SIGKILL');
-    await endProcesses([pid, ...children.filter((child) => !isHarmless(child)).map((child) => child.pid)], endWithinMs);
-    ids.push(id);
+    const awaited = children.filter(({ name }) => name !== 'cp' && name !== 'sync').map((child) => child.pid);
+    await endProcesses([pid, ...awaited], endWithinMs);
   }
-  return ids;
+  return copiers.map(({ volumeId }) => volumeId);
 }
