@@ -20,7 +20,7 @@ export interface NewVolume {
 }
 
 export interface JobRequests {
-  inspect: { readonly volumeId: string };
+  inspect: { readonly volumeId: string; readonly checksSnapshot?: boolean };
   seal: { readonly volumeId: string; readonly reader: string };
   unseal: { readonly volumeId: string };
   /** First aborts the job with the volume's ID, which is creating it. */
@@ -60,7 +60,8 @@ export interface JobRequests {
 }
 
 export interface JobResults {
-  inspect: { readonly exists: boolean; readonly roomBytes: number };
+  /** `snapshotShortage`: why a snapshot of the volume would not fit once it is full. */
+  inspect: { readonly exists: boolean; readonly roomBytes: number; readonly snapshotShortage?: string | undefined };
   seal: { readonly isInUse: boolean };
   unseal: object;
   remove: object;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
+import { withoutHookOutput } from '../../backup/volumes/hooks.ts';
 import type { Job } from '../../backup/volumes/jobs.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -52,7 +53,9 @@ export class VolumeJobs {
     this.#hooks = new HookRunner({ exec }, pods, join(this.#folder, 'post-hooks.json'));
     this.#backups
       .run(() => this.#hooks.finishInterrupted())
-      .catch(({ message }: Error) => logger.error({ reason: message }, 'hook of an interrupted volume backup failed'));
+      .catch(({ message }: Error) =>
+        logger.error({ reason: withoutHookOutput(message) }, 'hook of an interrupted volume backup failed'),
+      );
   }
 
   /** @throws ApiError */
@@ -89,8 +92,11 @@ export class VolumeJobs {
       if (await disks.has(job.volumeId)) return {};
     }
     switch (job.type) {
-      case 'inspect':
-        return { exists: await disks.has(job.volumeId), roomBytes: await disks.roomBytes() };
+      case 'inspect': {
+        const exists = await disks.has(job.volumeId);
+        const snapshotShortage = exists && job.checksSnapshot ? await disks.snapshotShortage(job.volumeId) : undefined;
+        return { exists, roomBytes: await disks.roomBytes(), snapshotShortage };
+      }
       case 'seal':
         return { isInUse: await disks.seal(job.volumeId, job.reader) };
       case 'unseal':

@@ -15,6 +15,7 @@ import { runBackupController } from '../../../backup/volumes/backup-controller.t
 import type { VolumeBackupContext } from '../../../backup/volumes/context.ts';
 import { addBackupMetrics } from '../../../backup/volumes/health.ts';
 import type { CallJob } from '../../../backup/volumes/jobs.ts';
+import { runRoomWarnings } from '../../../backup/volumes/room-warnings.ts';
 import { runTransferController } from '../../../backup/volumes/transfer-controller.ts';
 import type { Informer } from '../../../client/informer.ts';
 import type { InformerSet } from '../../../client/informer-set.ts';
@@ -60,7 +61,7 @@ export function volumeBackups(
         client: leader.clientOf?.('volume-backup-controller') ?? leader.client,
         endpointOf: (node) => nodeEndpoint(node, node.metadata!.name!),
       };
-      for (const run of [runBackupController, runTransferController])
+      for (const run of [runBackupController, runTransferController, runRoomWarnings])
         run(context).catch((error: unknown) => logger.error({ err: error }, 'controller ended: this is a bug'));
     },
   };
