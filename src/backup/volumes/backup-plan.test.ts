@@ -138,3 +138,10 @@ test('a trial restore waits for its node, and needs no ownership', () => {
   expect(plan([asked], reader).verify).toHaveLength(1);
   expect(plan([asked], { ...reader, running: new Map([['shop/b', 'n1']]) }).verify).toEqual([]);
 });
+
+test('a maintenance that only opens the repository leaves the check and the new retention due', () => {
+  const before = { appliedKeep: '9,0,0,0', checkedGeneration: 0, prunedAt: hoursAgo(30) };
+  const changed = withStatus(before).policy;
+  const order = maintenanceOrder(changed, { node: 'n1', mayCreate: true, expire: false, prune: false }, [], 'c#1');
+  expect(statusAfterMaintenance(changed, 'n1', order, { owner: 'c#1' }, hoursAgo(0))).toMatchObject(before);
+});

@@ -137,7 +137,7 @@ export function maintenanceOrder(
 
 type StatusPatch = { readonly [K in keyof PolicyStatus]?: PolicyStatus[K] | null };
 
-/** A merge patch: null removes a field. */
+/** A merge patch: null and undefined remove a field. */
 export function statusAfterMaintenance(
   policy: VolumeBackupPolicy,
   node: string,
@@ -159,11 +159,10 @@ export function statusAfterMaintenance(
   const isExpired = order.keep !== undefined && report.owner === order.cluster && !problem && !damage;
   return {
     ...{ ...end, ...opened, readyGeneration: metadata?.generation },
-    appliedKeep: isExpired || status.appliedKeep === undefined ? keepText(spec.keep) : undefined,
-    checkedGeneration:
-      damage !== undefined || status.checkedGeneration === undefined ? metadata?.generation : undefined,
+    appliedKeep: (!isExpired && status.appliedKeep) || keepText(spec.keep),
+    checkedGeneration: (damage === undefined ? status.checkedGeneration : undefined) ?? metadata?.generation,
     // It times the daily check, which a prune for room must not put off.
-    prunedAt: (isPruned && damage === '') || status.prunedAt === undefined ? now : undefined,
+    prunedAt: isPruned && damage === '' ? now : (status.prunedAt ?? now),
     ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null }),
     ...(damage === '' && { damage: null, damageSeenAt: null, checkedAt: now, checks: (status.checks ?? 0) + 1 }),
     ...(damage && { damage, damageSeenAt: now }),

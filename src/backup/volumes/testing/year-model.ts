@@ -54,12 +54,10 @@ export class ModelRepository {
   }
 }
 
-/** As a merge patch does it. */
+/** As the leader's merge patch does it. It is not serialized, so undefined removes a field as null does. */
 function merged<T extends object>(old: T | undefined, patch: object): T {
-  const given = Object.entries(patch).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(
-    Object.entries({ ...old, ...Object.fromEntries(given) }).filter(([, v]) => v !== null),
-  ) as T;
+  const fields = Object.entries({ ...old, ...patch });
+  return Object.fromEntries(fields.filter(([, value]) => value !== null && value !== undefined)) as T;
 }
 
 export class ModelCluster {
