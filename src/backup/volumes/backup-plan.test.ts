@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { BackupStatus, PolicyStatus, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { type BackupWorld, planBackups } from './backup-plan.ts';
+import { pauseProblem } from './consistency.ts';
 import { healthOf } from './health.ts';
 import { maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts';
 import { claim, hoursAgo, node, nowMs, volume } from './testing/objects.ts';
@@ -54,6 +55,12 @@ test('a failure is retried with a back-off, and at once for a new volume or on r
   expect(plan([backup('a', failed)]).wakeAtMs).toBe(nowMs + 4 * 60_000);
   expect(started([backup('a', { ...failed, volumeId: 'other' })])).toEqual(['a']);
   expect(started([{ ...backup('a', failed), spec: { requestedAt: hoursAgo(0) } }])).toEqual(['a']);
+});
+
+test('a backup that needs too long a pause is retried only after hours', () => {
+  const failed = { phase: 'Failed', failures: 1, finishedAt: hoursAgo(0), volumeId: 'id-a' } as const;
+  const problem = `on node "n1": ${pauseProblem}: the copy did not end`;
+  expect(plan([backup('a', { ...failed, problem })]).wakeAtMs).toBe(Date.parse(hoursAgo(-6)));
 });
 
 test("a claim that names another claim's volume is not backed up", () => {
