@@ -42,6 +42,8 @@ export class Disruption {
   readonly #nodes = new Map<string, Counted>();
   readonly #zones = new Map<string, Counts>();
   #ready = 0;
+  /** Without the excluded ones. */
+  #readyInZones = 0;
   #unknown = 0;
 
   /** `node` is undefined when it was deleted. */
@@ -63,7 +65,7 @@ export class Disruption {
   }
 
   paceIn(zone: string): EvictionPace {
-    if (this.#ready === 0) return 'paused';
+    if ((this.#zones.size > 0 ? this.#readyInZones : this.#ready) === 0) return 'paused';
     const { total, unhealthy } = this.#zones.get(zone) ?? { total: 0, unhealthy: 0 };
     // A zone that is lost as a whole, while nodes elsewhere are Ready, has really failed.
     if (unhealthy === total || unhealthy < minUnhealthyNodes || unhealthy / total < minUnhealthyShare) return 'normal';
@@ -76,7 +78,8 @@ export class Disruption {
     if (zone === undefined) return;
     const counts = this.#zones.get(zone) ?? { total: 0, unhealthy: 0 };
     counts.total += step;
-    if (readiness !== 'True') counts.unhealthy += step;
+    if (readiness === 'True') this.#readyInZones += step;
+    else counts.unhealthy += step;
     if (counts.total > 0) this.#zones.set(zone, counts);
     else this.#zones.delete(zone);
   }

@@ -183,6 +183,37 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual(lost);
   });
 
+  it('keep their pods if the only Ready node does not count', async () => {
+    lose(...addNodes(2, 5));
+    addNodes(1, 5, 'master', { 'node.kubernetes.io/exclude-disruption': '' });
+    lead();
+    await pass(40);
+    expect(evicted()).toEqual([]);
+  });
+
+  it('keep their pods while two zones are lost, and lose them in the second when the first is back', async () => {
+    const zones = ['a', 'b'].flatMap((zone) => addNodes(1, 5, zone, { 'topology.kubernetes.io/zone': zone }));
+    lose(...zones);
+    lead();
+    await pass(40);
+    expect(evicted()).toEqual([]);
+    report('a0', 'True');
+    await pass(9);
+    expect(evicted()).toEqual(['b0']);
+  });
+
+  it('get a new toleration when they turn from unreachable to not ready', async () => {
+    addNodes(2, 30);
+    lose('n1');
+    lead();
+    await pass(35);
+    report('n1', 'False');
+    await pass(27);
+    expect(evicted()).toEqual([]);
+    await pass(6);
+    expect(evicted()).toEqual(['n1']);
+  });
+
   it('lose their pods one node at a time when most of a large cluster is unhealthy', async () => {
     for (const name of addNodes(60, 5).slice(20)) report(name, 'False');
     lead();
@@ -250,6 +281,36 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual(['n0']);
     await pass(5);
     expect(evicted()).toEqual(['n0', 'late']);
+  });
+
+  it('evicts each pod by the first of several taints that it tolerates no longer', async () => {
+    const other = { key: 'other', effect: 'NoExecute' };
+    addPod('partly', 'n0', { key: 'repair', operator: 'Exists' });
+    addPod('briefly', 'n0', { key: 'repair', operator: 'Exists' }, { ...forSeconds(5), key: 'other' });
+    await pass(3);
+    setTaints('n0', repair, other);
+    await pass(2);
+    expect(evicted()).toEqual(['partly']);
+    await pass(6);
+    expect(evicted()).toEqual(['partly', 'briefly']);
+  });
+
+  it('does not evict a later pod of the same name in place of the one that was due', async () => {
+    await pass(25);
+    client.holdWatches(resources.pods);
+    const key = { namespace: 'default', name: 'n0' };
+    client.change<Pod>(resources.pods, key, (pod) => {
+      pod.metadata!.uid = 'successor';
+    });
+    await pass(15);
+    expect(evicted()).toEqual([]);
+  });
+
+  it('evicts nothing after the node was deleted', async () => {
+    await pass(25);
+    client.remove(resources.nodes, { name: 'n0' });
+    await pass(15);
+    expect(evicted()).toEqual([]);
   });
 
   it('never evicts a pod whose first matching toleration has no limit', async () => {
