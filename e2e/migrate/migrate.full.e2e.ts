@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -270,7 +270,10 @@ test(
     await target.kubectl('apply -f -', list(definition('gadgets', 'Gadget')));
     await target.kubectl('wait --for=condition=Established crd/gadgets.example.test');
     await sql(target, 'delete from orders where n > 10');
-    expect(await target.must(...migrate, '--yes')).toContain('Those writes do not reach the target');
+    const output = await target.must(...migrate, '--yes');
+    expect(output).toContain('Those writes do not reach the target');
+    expect(output).not.toContain('is complete');
+    expect(output).not.toContain('differ from their earlier copies');
     expect(await get(target, 'gadget old')).toMatchObject({ spec: { size: 1 } });
     expect(await get(target, 'widget blue')).toMatchObject({ spec: { size: 4 } });
     expect(await isSuspended()).toBe(false);
@@ -292,6 +295,82 @@ test(
     expect(code).toBe(0);
     await target.kubectl('-n shop wait --for=condition=Ready pod/live --timeout=120s');
     expect(await items(source, 'pods -l migrate.trimast.io/helper')).toEqual([]);
+  },
+  stepMs,
+);
+
+/** A claim of the source in a namespace of its own, on a directory with one file. @returns the directory */
+async function addClaim(namespace: string, storageClassName: string): Promise<string> {
+  const path = join(folder, namespace);
+  mkdirSync(path);
+  writeFileSync(join(path, 'file'), 'first');
+  const spec = { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '32Mi' } } };
+  const metadata = { namespace, name: 'data' };
+  const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec: { ...spec, volumeName: namespace } };
+  await source.kubectl(`create namespace ${namespace}`);
+  await source.kubectl('create -f -', list(staticVolume(namespace, storageClassName, path), claim));
+  await source.kubectl(`-n ${namespace} wait --for=jsonpath={.status.phase}=Bound pvc/data --timeout=120s`);
+  return path;
+}
+
+function staticVolume(name: string, storageClassName: string, path: string): object {
+  const spec = { storageClassName, accessModes: ['ReadWriteOnce'], capacity: { storage: '32Mi' }, hostPath: { path } };
+  return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec };
+}
+
+test(
+  "a target volume that is the source's directory is refused, by its path or by its files",
+  async () => {
+    const path = await addClaim('nas', 'nas');
+    const command = [...migrate, '--yes', '-n', 'nas'];
+    const provisioner = 'kubernetes.io/no-provisioner';
+    const nas = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'nas' }, provisioner };
+    await target.kubectl('create -f -', list(nas, staticVolume('nas', 'nas', path)));
+    expect((await target.trimast(...command, '--dry-run')).stdout).toMatch(/same storage.*\n?.*nas/);
+
+    await target.kubectl('delete pv nas');
+    symlinkSync(path, join(folder, 'alias'));
+    await target.kubectl('create -f -', list(staticVolume('nas', 'nas', join(folder, 'alias'))));
+    const { code, stderr } = await target.trimast(...command, '--check-volumes');
+    expect(stderr).toContain('volume nas/data: its volume in the target is the same storage');
+    expect(code).toBe(1);
+    expect(readdirSync(path)).toEqual(['file']);
+  },
+  stepMs,
+);
+
+test(
+  'after a rehearsal, the real run brings the new data, and asks before it deletes writes of the target',
+  async () => {
+    const path = await addClaim('rehearsal', 'local-path');
+    const command = [...migrate, '--yes', '-n', 'rehearsal'];
+    const inTarget = async (script: string) => {
+      const mounts = { volumeMounts: [{ name: 'data', mountPath: '/data' }] };
+      const spec = {
+        restartPolicy: 'Never',
+        containers: [{ name: 'tools', image: toolsImage, imagePullPolicy: 'Never', command: ['bash', '-ec', script], ...mounts }],
+        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }],
+      };
+      const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'look-' }, spec };
+      const name = (await target.kubectl('-n rehearsal create -o name -f -', list(pod))).trim();
+      await target.kubectl(`-n rehearsal wait --for=jsonpath={.status.phase}=Succeeded ${name} --timeout=120s`);
+      return target.kubectl(`-n rehearsal logs ${name}`);
+    };
+    await source.kubectl('-n rehearsal create configmap settings --from-literal=a=1');
+    await target.must(...command, '--copy-live');
+    writeFileSync(join(path, 'file'), 'second');
+    await source.kubectl('-n rehearsal patch configmap settings -p {"data":{"a":"2"}}');
+    const output = await target.must(...command);
+    expect(output).toMatch(/differ from their earlier copies.*\n +configmaps\/rehearsal\/settings\n/);
+    expect(output).toContain('The migration is complete');
+    expect(await inTarget('cat /data/*; echo ours >/data/added')).toContain('second');
+
+    writeFileSync(join(path, 'file'), 'third');
+    const { code, stderr } = await target.trimast(...command);
+    expect(stderr).toContain('--overwrite-volume rehearsal/data');
+    expect(code).toBe(1);
+    await target.must(...command, '--overwrite-volume', 'rehearsal/data');
+    expect((await inTarget('shopt -s dotglob; cat /data/*')).trim()).toBe('third');
   },
   stepMs,
 );

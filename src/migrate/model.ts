@@ -11,8 +11,11 @@ export const marks = {
   unfinished: 'migrate.trimast.io/unfinished',
   /** Annotation of a CronJob that is suspended only because it still runs in the source. */
   held: 'migrate.trimast.io/held',
-  /** Annotation of a claim: `copying HELPER`, `copied SOURCE-STAMP TARGET-STAMP` or `done`. */
+  /** Annotation of every copied object: a digest of its original at that time. */
+  digest: 'migrate.trimast.io/digest',
+  /** Annotations of a claim, described in `volumes/claim-mark.ts`. */
   data: 'migrate.trimast.io/data',
+  copy: 'migrate.trimast.io/copy',
   /** Label of a helper pod: the ID of the target cluster. */
   helper: 'migrate.trimast.io/helper',
 } as const;
@@ -101,6 +104,10 @@ export interface MigrationOptions {
   readonly storageClasses: ReadonlyMap<string, string>;
   readonly nodes: ReadonlyMap<string, string>;
   readonly copyLive: boolean;
+  /** `NAMESPACE/NAME` of claims whose earlier copy may be replaced although it has changed in the target. */
+  readonly overwrite?: readonly string[];
+  /** Only examine the volumes, for which their writers need not stop. */
+  readonly checkVolumes?: boolean;
 }
 
 /** A failure whose message tells the user what to do. */

@@ -8,6 +8,7 @@ import type { HttpClient } from '../client/http-client.ts';
 import { resourcePath } from '../client/paths.ts';
 import { annotationOf, cronJobType, type Item, jobType, labelOf, MigrationError, marks } from './model.ts';
 import { dropClusterIps, dropNodePorts } from './plan/addresses.ts';
+import { digestOf } from './plan/changes.ts';
 import { isOurs } from './plan/context.ts';
 import type { Copy, Plan } from './plan/plan.ts';
 import { isJobFinished, specOf } from './plan/workloads.ts';
@@ -69,8 +70,10 @@ export class ObjectWriter {
     });
   }
 
-  async #create({ id, item, object: planned }: Copy): Promise<KubernetesObject> {
-    const object = structuredClone(planned);
+  async #create(copy: Copy): Promise<KubernetesObject> {
+    const { id, item } = copy;
+    const object = structuredClone(copy.object);
+    object.metadata!.annotations = { ...object.metadata!.annotations, [marks.digest]: digestOf(copy) };
     object.metadata!.ownerReferences = this.#ownersOf(item);
     const post = async (): Promise<KubernetesObject> => {
       const response = await this.#client.transport.send({

@@ -20,11 +20,13 @@ const maxFailures = 64;
 const progressEveryObjects = 500;
 const backendTimeoutMs = 3 * 60_000;
 
-export interface RunOptions extends Pick<MigrationOptions, 'namespaces' | 'copyLive'> {
+export interface RunOptions extends Pick<MigrationOptions, 'namespaces' | 'copyLive' | 'checkVolumes'> {
   readonly helperImage: string;
   readonly signal: AbortSignal;
   readonly tell: (text: string) => void;
   readonly warn: (text: string) => void;
+  /** Receives the IDs of the claims whose copy lacks writes of the source. */
+  readonly onStale?: (claims: readonly string[]) => void;
 }
 
 /** @returns IDs of the webhooks and aggregated APIs that wait for their servers */
@@ -34,7 +36,8 @@ export async function runMigration(
   target: HttpClient,
   options: RunOptions,
 ): Promise<string[]> {
-  const { tell, warn, signal, copyLive, namespaces } = options;
+  const { tell, warn, signal, namespaces, checkVolumes } = options;
+  const copyLive = options.copyLive || checkVolumes === true;
   const settings = { image: options.helperImage, targetId: plan.target.id, signal, tell };
   const sourceHelpers = new HelperPods(source, { ...settings, side: 'source' });
   const targetHelpers = new HelperPods(target, { ...settings, side: 'target' });
@@ -46,13 +49,22 @@ export async function runMigration(
   await sourceHelpers.removeLeftovers(podsOf(plan.source));
 
   const writer = new ObjectWriter(target, plan, warn);
-  const copier = new VolumeCopier({ source, target, sourceHelpers, targetHelpers, writer, copyLive, tell, warn });
+  const helpers = { sourceHelpers, targetHelpers };
+  const copier = new VolumeCopier({ source, target, ...helpers, writer, copyLive, tell, warn, clusters: plan });
+  const groups = [...plan.volumes, ...(plan.rechecks ?? [])];
   const withData = new Set(plan.volumes.flatMap(({ volumes }) => volumes.map(({ claim }) => claim.id)));
   const postponed: string[] = [];
   for (const stage of stages) {
     let copies = plan.copies.filter((copy) => copy.stage === stage && !withData.has(copy.id));
-    if (stage === 'volumes') for (const group of plan.volumes) await copier.copyGroup(group);
-    if (stage === 'custom resources') await copier.release(plan.volumes);
+    if (stage === 'volumes') {
+      await copier.check(groups);
+      if (checkVolumes) return [];
+      for (const group of groups) await copier.copyGroup(group);
+    }
+    if (stage === 'custom resources') {
+      await copier.release(groups);
+      options.onStale?.([...(plan.stale ?? []), ...copier.stale]);
+    }
     if (stage === 'webhooks') {
       postponed.push(...(await findUnserved(copies, target, options)));
       copies = copies.filter(({ id }) => !postponed.includes(id));

@@ -5,7 +5,7 @@ import { readClusters } from '../../migrate/inventory.ts';
 import { MigrationError, type MigrationOptions } from '../../migrate/model.ts';
 import { type Plan, planMigration } from '../../migrate/plan/plan.ts';
 import { renderReport, summarize } from '../../migrate/plan/report.ts';
-import { runMigration } from '../../migrate/run.ts';
+import { type RunOptions, runMigration } from '../../migrate/run.ts';
 import { loadRecord, saveRecord } from '../../migrate/stored-record.ts';
 import { withTrial } from '../../migrate/trial.ts';
 import { CliError, describeError } from '../cli-error.ts';
@@ -25,6 +25,8 @@ export interface MigrateOptions extends ClusterOptions {
   readonly storageClass?: [string, string][];
   readonly node?: [string, string][];
   readonly copyLive?: boolean;
+  readonly checkVolumes?: boolean;
+  readonly overwriteVolume?: string[];
   readonly helperImage: string;
   readonly yes?: boolean;
 }
@@ -63,6 +65,8 @@ async function planAndRun(source: HttpClient, target: HttpClient, options: Migra
     storageClasses: new Map(options.storageClass),
     nodes: new Map(options.node),
     copyLive: options.copyLive ?? false,
+    checkVolumes: options.checkVolumes ?? false,
+    overwrite: options.overwriteVolume ?? [],
   };
   const clusters = await readClusters(source, target);
   if (clusters.source.id === clusters.target.id)
@@ -82,22 +86,32 @@ async function planAndRun(source: HttpClient, target: HttpClient, options: Migra
     throw new CliError(`nothing was copied: see "Must be resolved first". ${replicas}`);
   }
   if (options.dryRun) return;
-  if (!options.yes && !(await confirm(plan, options.helperImage))) throw new CliError('nothing was copied');
+  if (!options.yes && !(await confirm(plan, options))) throw new CliError('nothing was copied');
 
-  const postponed = await run(plan, source, target, { ...selection, helperImage: options.helperImage });
+  const stale: string[] = [];
+  const onStale = (claims: readonly string[]) => stale.push(...claims);
+  const postponed = await run(plan, source, target, { ...selection, helperImage: options.helperImage, onStale });
+  if (options.checkVolumes) return void print('No volume was refused. No data was copied, and no workload started.\n');
   const left = plan.findings.filter(({ level }) => level === 'left').flatMap(({ subjects }) => subjects);
   const shortfalls = [
     ...(left.length > 0 ? [`${left.length} of the objects stayed behind: see "Will stay behind"`] : []),
     ...postponed.map((id) => `${id} is not copied, because its Service has no ready pod: migrate again once it has`),
   ];
   if (shortfalls.length > 0) throw new CliError(`the migration is incomplete:\n  ${shortfalls.join('\n  ')}`);
-  print('The migration is complete. Check the pods with "trimast get pods -A".\n');
+  if (stale.length === 0) print('The migration is complete. Check the pods with "trimast get pods -A".\n');
+  else
+    print(
+      `The objects are copied, but the target LACKS the source's latest writes to these claims:\n  ${stale.join('\n  ')}\nTo finish the move, stop their pods in both clusters and migrate again.\n`,
+    );
 }
 
-function confirm({ volumes }: Plan, image: string): Promise<boolean> {
-  const count = volumes.flatMap((group) => group.volumes).length;
+function confirm({ volumes, rechecks = [] }: Plan, options: MigrateOptions): Promise<boolean> {
+  const image = options.helperImage;
+  const count = [...volumes, ...rechecks].flatMap((group) => group.volumes).length;
+  if (count === 0 && options.checkVolumes) return confirmRecovery('Create the namespaces and definitions?');
   if (count === 0) return confirmRecovery('Copy these objects, and start their workloads in the target?');
   print(`Each volume is read by a helper pod in the SOURCE, which runs ${image} as root and mounts it read-only.\n`);
+  if (options.checkVolumes) return confirmRecovery(`Start these helper pods (${count}), and create the claims?`);
   return confirmRecovery(`Start these helper pods (${count}), copy, and start the workloads in the target?`);
 }
 
@@ -106,7 +120,7 @@ async function run(
   plan: Plan,
   source: HttpClient,
   target: HttpClient,
-  options: MigrationOptions & { helperImage: string },
+  options: MigrationOptions & Pick<RunOptions, 'helperImage' | 'onStale'>,
 ): Promise<string[]> {
   const progress = new Progress();
   const interrupt = new AbortController();

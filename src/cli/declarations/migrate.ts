@@ -20,6 +20,12 @@ export function addMigrateCommand(program: Command): void {
     .option('--storage-class <old=new>', "put a class's claims into another class (repeatable)", pair)
     .option('--node <old=new>', "replace a node's name in selectors and affinities (repeatable)", pair)
     .option('--copy-live', 'copy volumes even while pods write to them')
+    .option('--check-volumes', 'only create the claims and examine their volumes, while the source keeps running')
+    .option(
+      '--overwrite-volume <namespace/name>',
+      "replace an earlier copy of this claim, deleting the target's changes (repeatable)",
+      collect,
+    )
     .option(
       '--helper-image <image>',
       'image with bash and GNU tar, findutils and coreutils',

@@ -15,11 +15,14 @@ export interface Finding {
 /** Collects findings, so that each text is reported once with all that it applies to. */
 export class Findings {
   readonly #byText = new Map<string, Finding>();
+  readonly #known = new Set<string>();
 
   add(level: Level, text: string, subject?: string): void {
     const finding = this.#byText.get(text) ?? { level, text, subjects: [] };
     this.#byText.set(text, finding);
-    if (subject !== undefined && finding.subjects.at(-1) !== subject) finding.subjects.push(subject);
+    const key = `${text}\n${subject}`;
+    if (subject !== undefined && !this.#known.has(key)) finding.subjects.push(subject);
+    this.#known.add(key);
   }
 
   all(): Finding[] {

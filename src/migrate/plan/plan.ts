@@ -4,6 +4,7 @@ import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import { claimType, classType, crdType, type Inventory, type Item, type MigrationOptions } from '../model.ts';
 import { addressFitter } from './addresses.ts';
+import { checkChanges } from './changes.ts';
 import { backendsOf, checkCopies, checkReleases, withoutOrphanedWebhooks } from './checks.ts';
 import { isOurs, type PlanContext } from './context.ts';
 import { type Finding, Findings } from './findings.ts';
@@ -11,7 +12,7 @@ import { type SourceRecord, updateRecord } from './record.ts';
 import { isHistory, selectItems } from './select.ts';
 import { planStorage } from './storage.ts';
 import { isCustom, type Transformed, transform } from './transform.ts';
-import { planVolumes, type VolumeGroup } from './volumes.ts';
+import { planRechecks, planVolumes, type VolumeGroup } from './volumes.ts';
 import { workloadTypes } from './workloads.ts';
 
 /** In order. Nothing that can start a pod, which includes an operator's objects, comes before the volume data. */
@@ -48,6 +49,10 @@ export interface Plan {
   readonly copies: readonly Copy[];
   /** Those whose data is not there yet. */
   readonly volumes: readonly VolumeGroup[];
+  /** Those that an earlier run has finished, and whose source may have changed since. */
+  readonly rechecks?: readonly VolumeGroup[];
+  /** IDs of finished claims that the source still writes to. */
+  readonly stale?: readonly string[];
   readonly findings: readonly Finding[];
 }
 
@@ -83,8 +88,10 @@ export function planMigration(
     return [{ ...transformed, id: item.id, item, stage, present: isOurs(present, source) ? present : undefined }];
   });
   checkCopies(copies, context);
+  checkChanges(copies, context);
   const volumes = planVolumes(copies, storage, context);
-  return { source, target, record: context.record, copies, volumes, findings: findings.all() };
+  const finished = planRechecks(copies, storage, context);
+  return { source, target, record: context.record, copies, volumes, ...finished, findings: findings.all() };
 }
 
 /** The target makes this account itself in each namespace that the migration creates. */

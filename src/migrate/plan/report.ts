@@ -11,19 +11,20 @@ const headings: Readonly<Record<Level, string>> = {
   warning: 'Good to know',
 };
 
-export function summarize({ copies, volumes, findings }: Plan) {
+export function summarize({ copies, volumes, rechecks = [], findings }: Plan) {
   const missing = copies.filter(({ present }) => !present);
   return {
     objects: missing.map(({ id }) => id),
     copiedEarlier: copies.length - missing.length,
     helmReleases: [...new Set(missing.flatMap(({ item }) => storedRelease(item) ?? []))],
     volumes: volumes.flatMap((group) => group.volumes.map(({ claim }) => ({ claim: claim.id, node: group.nodes[0] }))),
+    volumesToCompare: rechecks.flatMap((group) => group.volumes.map(({ claim }) => claim.id)),
     findings,
   };
 }
 
 export function renderReport(plan: Plan): string {
-  const { objects, copiedEarlier, helmReleases, volumes, findings } = summarize(plan);
+  const { objects, copiedEarlier, helmReleases, volumes, volumesToCompare, findings } = summarize(plan);
   const lines = [
     `Objects to copy: ${objects.length}${copiedEarlier > 0 ? ` (${copiedEarlier} were copied earlier)` : ''}`,
   ];
@@ -33,6 +34,8 @@ export function renderReport(plan: Plan): string {
   if (volumes.length > 0) lines.push('', 'Volumes to copy:');
   for (const { claim, node } of volumes)
     lines.push(`  ${claim.replace(/^\w+\//, '')}${node ? `, to ${node} if it has room` : ''}`);
+  if (volumesToCompare.length > 0) lines.push('', 'Volumes to copy again if they have changed in the source:');
+  for (const claim of volumesToCompare) lines.push(`  ${claim.replace(/^\w+\//, '')}`);
   for (const level of ['warning', 'left', 'blocker'] as const) {
     const ofLevel = findings.filter((finding) => finding.level === level);
     if (ofLevel.length > 0) lines.push('', `${headings[level]}:`);

@@ -4,6 +4,7 @@ import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import { annotationOf, claimType, classType, type Item, idOf, itemOf, marks } from '../model.ts';
 import { isOurs, type PlanContext } from './context.ts';
+import { checkNewVolume } from './locations.ts';
 import { renameClass } from './transform.ts';
 import { specOf } from './workloads.ts';
 
@@ -75,13 +76,14 @@ export function planStorage(selected: readonly Item[], context: PlanContext): St
     } else if (spec.volumeMode === 'Block') {
       block('Raw block volumes cannot be copied. Pass --exclude for them, and move their data yourself');
     } else if (present && annotationOf(present, marks.data) === undefined) {
-      if ((present as PersistentVolumeClaim).status?.phase === 'Bound')
+      if ((present as PersistentVolumeClaim).status?.phase === 'Bound') {
+        copied.add(item.id);
         findings.add(
           'warning',
           'Claims were copied empty, and now have different volumes in the two clusters',
           item.id,
         );
-      else
+      } else
         block(
           'Claims were copied before they had a volume. Delete them in the target to copy their data, or --exclude them',
         );
@@ -98,6 +100,8 @@ export function planStorage(selected: readonly Item[], context: PlanContext): St
       if (className === '' && !options.storageClasses.has('')) spec.storageClassName = localClass;
       else if (isOnNode(volume)) aliases.add(className);
       fitToClass(item.id, claim, aliases, context);
+      const volumeName = !present && checkNewVolume(item, renameClass(spec.storageClassName ?? '', context), context);
+      if (volumeName) spec.volumeName = volumeName;
     }
   }
   for (const name of options.storageClasses.keys()) aliases.delete(name);

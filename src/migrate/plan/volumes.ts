@@ -1,7 +1,8 @@
 /** Groups the claims that must share a node, chooses that node, and refuses copies that would be wrong. */
 import type { Node, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
-import { annotationOf, claimType, type Item, idOf, labelOf, marks } from '../model.ts';
+import { claimType, type Item, idOf, labelOf } from '../model.ts';
+import { markOf } from '../volumes/claim-mark.ts';
 import type { PlanContext } from './context.ts';
 import type { Copy } from './plan.ts';
 import { isHistory } from './select.ts';
@@ -13,6 +14,8 @@ export interface VolumeCopy {
   readonly claim: Copy;
   /** Absent: the scheduler follows the volume's node affinity. */
   readonly sourceNode: string | undefined;
+  /** Whether `--overwrite-volume` names it. */
+  readonly overwrite?: boolean;
 }
 
 /** Claims that some pod mounts together. One helper pod mounts them all in the target, so they get one node. */
@@ -28,20 +31,26 @@ interface ClaimUse {
   readonly spec?: PodSpec | undefined;
 }
 
+const isDone = ({ present }: Copy) => present !== undefined && markOf(present).state === 'done';
+const isOverwritten = ({ item }: Copy, { options }: PlanContext) =>
+  options.overwrite?.includes(`${item.namespace}/${item.name}`) ?? false;
+
+/** The claims that have not been handed to their workloads yet. */
 export function planVolumes(copies: readonly Copy[], storage: StoragePlan, context: PlanContext): VolumeGroup[] {
   const { target, findings } = context;
-  const isDone = (id: string) => annotationOf(target.get(id)?.object, marks.data) === 'done';
-  const pending = new Map(
-    copies.filter(({ id }) => storage.copied.has(id) && !isDone(id)).map((copy) => [copy.id, copy]),
-  );
-  checkWriters(pending, storage, context);
+  const withData = copies.filter(({ id }) => storage.copied.has(id));
+  const pending = new Map(withData.filter((copy) => !isDone(copy)).map((copy) => [copy.id, copy]));
+  const overwritten = withData.filter((copy) => copy.present && isOverwritten(copy, context));
+  for (const name of context.options.overwrite ?? [])
+    if (!overwritten.some(({ id }) => id === `${claimType}/${name}`))
+      findings.add('blocker', '--overwrite-volume: no earlier run has copied such a claim. Write NAMESPACE/NAME', name);
+  for (const { id } of overwritten)
+    findings.add('warning', "The target's files in these claims are DELETED if they differ from the source's", id);
+  checkWriters(new Set([...pending.keys(), ...overwritten.map(({ id }) => id)]), storage, context);
   const nodes = target.objects<Node>('nodes');
   const chosen = new Map<string, string>();
   return groupUses([...pending.keys()], claimUses(copies, context)).map(({ claims, specs }) => {
-    const volumes = claims.map((id) => ({
-      claim: pending.get(id)!,
-      sourceNode: sourceNodeOf(pending.get(id)!, context),
-    }));
+    const volumes = claims.map((id) => volumeCopyOf(pending.get(id)!, context));
     const namespace = volumes[0]!.claim.item.namespace!;
     const needs = specs.length > 0 ? specs : [{ containers: [] }];
     const eligible = nodes
@@ -59,7 +68,35 @@ export function planVolumes(copies: readonly Copy[], storage: StoragePlan, conte
   });
 }
 
-function checkWriters(pending: ReadonlyMap<string, Copy>, storage: StoragePlan, context: PlanContext): void {
+/**
+ * Claims that were handed over by an earlier run. Those that the source still writes to are `stale`. The others are
+ * `rechecks`: the copier compares them with the source.
+ */
+export function planRechecks(
+  copies: readonly Copy[],
+  storage: StoragePlan,
+  context: PlanContext,
+): { rechecks: VolumeGroup[]; stale: string[] } {
+  const writers = findWriters(context.source);
+  const done = copies.filter((copy) => storage.copied.has(copy.id) && isDone(copy));
+  const isStale = (copy: Copy) => writers.has(copy.id) && !isOverwritten(copy, context);
+  const settled = new Map(done.filter((copy) => !isStale(copy)).map((copy) => [copy.id, copy]));
+  // Their volumes exist, so the scheduler finds their node.
+  const nodes = context.target.ofType('nodes').map(({ name }) => name);
+  const rechecks = groupUses([...settled.keys()], claimUses(copies, context)).map(({ claims }) => {
+    const volumes = claims.map((id) => volumeCopyOf(settled.get(id)!, context));
+    const namespace = volumes[0]!.claim.item.namespace!;
+    checkPodSecurity(namespace, context);
+    return { namespace, volumes, nodes };
+  });
+  return { rechecks, stale: done.filter(isStale).map(({ id }) => id) };
+}
+
+function volumeCopyOf(claim: Copy, context: PlanContext): VolumeCopy {
+  return { claim, sourceNode: sourceNodeOf(claim, context), overwrite: isOverwritten(claim, context) };
+}
+
+function checkWriters(pending: ReadonlySet<string>, storage: StoragePlan, context: PlanContext): void {
   const { source, target, options, findings } = context;
   const advised = new Set<string>();
   for (const [id, writers] of findWriters(source)) {
@@ -69,7 +106,7 @@ function checkWriters(pending: ReadonlyMap<string, Copy>, storage: StoragePlan, 
       if (storage.copied.has(id)) findings.add('warning', text, id);
     } else if (options.copyLive) {
       findings.add('warning', 'Volumes are taken while they are in use. A database may be damaged in the target', id);
-    } else {
+    } else if (!options.checkVolumes) {
       const text = 'Volumes are in use. Stop their writers in the source and migrate again, or pass --copy-live';
       for (const advice of writers.map((writer) => howToStop(writer, source))) {
         if (!advised.has(advice)) findings.add('blocker', text, advice);

@@ -1,25 +1,32 @@
 /**
- * Copies volumes from a helper pod in the source to one in the target, through this process. A claim's annotation moves
- * from `copying` through `copied` to `done`. Only a claim that is `copying` is ever cleared, and each move requires the
- * value before it, so of two runs at once only the later one can finish.
+ * Copies volumes from a helper pod in the source to one in the target, through this process, in three steps.
+ *
+ * 1. `check` looks at both sides of every volume, and refuses the run before any file is written.
+ * 2. `copyGroup` looks again, copies, and compares the copy with the source as it was before.
+ * 3. `release` makes sure that no source has changed since, and hands the claims to their workloads.
+ *
+ * Files of the target are deleted only if `decide` has proof that this migration wrote them, or the user's consent.
  */
-import type { PersistentVolumeClaim, Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
-import { claimNames } from '../../api/meta/pod-claims.ts';
+import type { PersistentVolumeClaim, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { parseQuantity, unitValue } from '../../api/meta/quantity.ts';
-import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
-import { annotationOf, type Item, labelOf, MigrationError, marks } from '../model.ts';
+import { MigrationError, marks } from '../model.ts';
 import type { ObjectWriter } from '../object-writer.ts';
-import type { Copy } from '../plan/plan.ts';
+import { volumeConflict } from '../plan/locations.ts';
+import type { Plan } from '../plan/plan.ts';
 import type { VolumeCopy, VolumeGroup } from '../plan/volumes.ts';
-import { writesTo } from '../plan/writers.ts';
-import { retrying } from '../retry.ts';
 import { readArchive } from './archive.ts';
-import type { Helper, HelperPods } from './helper-pods.ts';
+import { isSame, type Snapshot, unreadable } from './claim-mark.ts';
+import { Claims, nameOf } from './claims.ts';
+import type { HelperPods } from './helper-pods.ts';
+import { MountedVolume } from './mounted-volume.ts';
+import { withProgress } from './progress.ts';
 import { scripts } from './scripts.ts';
 import { enlargedMib, formatBytes, type Usage } from './size.ts';
+import { decide, explain } from './verdict.ts';
 
-const progressIntervalMs = 5_000;
+const sameStorage = 'its volume in the target is the same storage as';
+const giveAnother = 'Delete the claim in the target, and give it a volume of its own, for example with --storage-class';
 
 export interface CopierParts {
   readonly source: Pick<ApiClient, 'list'>;
@@ -30,44 +37,120 @@ export interface CopierParts {
   readonly copyLive: boolean;
   readonly tell: (text: string) => void;
   readonly warn: (text: string) => void;
+  /** Lets the copier compare the PersistentVolume that a claim has got with those of both clusters. */
+  readonly clusters?: Pick<Plan, 'source' | 'target'>;
 }
 
-interface Reading {
-  readonly claim: Copy;
-  readonly helper: Helper;
+interface Reading extends VolumeCopy {
+  readonly from: MountedVolume;
   readonly usage: Usage;
 }
 
-const nameOf = ({ namespace, name }: Item) => `${namespace}/${name}`;
+interface Pair extends Reading {
+  readonly to: MountedVolume;
+}
+
+interface Examined {
+  readonly verdict: 'keep' | 'resume' | 'copy';
+  readonly source: Snapshot;
+  readonly target: Snapshot;
+}
+
+/** A reason not to touch a volume. */
+class Refused extends MigrationError {}
 
 export class VolumeCopier {
+  /** IDs of the claims whose source has changed since it was read. Only `copyLive` tolerates that. */
+  readonly stale: string[] = [];
   readonly #parts: CopierParts;
-  /** By ID, the annotation of each claim as this run knows it. */
-  readonly #states = new Map<string, string>();
+  readonly #claims: Claims;
+  /** By ID, the latest snapshots of this run. */
+  readonly #sources = new Map<string, Snapshot>();
+  readonly #targets = new Map<string, Snapshot>();
+  /** Groups that an earlier run has finished, and whose source is unchanged. */
+  readonly #current = new Set<VolumeGroup>();
 
   constructor(parts: CopierParts) {
     this.#parts = parts;
+    this.#claims = new Claims(parts.source, parts.target);
   }
 
-  copyGroup({ namespace, volumes, nodes }: VolumeGroup): Promise<void> {
-    return this.#reading(volumes, [], async (readings) => {
-      for (const reading of readings) await this.#createClaim(reading);
-      const names = readings.map(({ claim }) => claim.item.name);
-      await this.#parts.targetHelpers.with(namespace, names, placeOn(nodes), async (to) => {
-        for (const reading of readings)
-          await this.#copy(reading, to).catch((cause) => {
-            throw new MigrationError(`volume ${nameOf(reading.claim.item)} was not copied`, { cause });
-          });
+  /** Creates the claims and writes nothing to them. @throws MigrationError with every volume that is refused */
+  async check(groups: readonly VolumeGroup[]): Promise<void> {
+    const refusals = new Map<VolumeCopy['claim'], string>();
+    /** By identity, the directories that no target may be. */
+    const taken = new Map<string, string>();
+    const roots = new Map<VolumeCopy['claim'], string>();
+    for (const group of groups)
+      await this.#reading(group.volumes, [], async (readings) => {
+        for (const { claim, from } of readings)
+          for (const identity of await from.emptyDirectories())
+            taken.set(identity, `${nameOf(claim.item)} of the source`);
+        for (const reading of readings) await this.#createClaim(reading);
+        if (await this.#isCurrent(readings)) return void this.#current.add(group);
+        for (const { claim } of readings) {
+          // Without a record, only a look at the files can tell whether the volume is current.
+          const user = this.#claims.markOf(claim.item).record && (await this.#claims.userOf(claim.item));
+          if (user) refusals.set(claim, inUse(user.metadata!.name!, nameOf(claim.item)));
+        }
+        if (readings.some(({ claim }) => refusals.has(claim))) return;
+        await this.#writing(group, readings, async (pair) => {
+          try {
+            await this.#examine(pair);
+            roots.set(pair.claim, await pair.to.identity());
+          } catch (error) {
+            if (!(error instanceof Refused)) throw error;
+            refusals.set(pair.claim, error.message);
+          }
+        });
       });
+    for (const [claim, identity] of roots) {
+      const other = taken.get(identity);
+      if (other) refusals.set(claim, (await this.#notOurs(claim, `${sameStorage} ${other}. ${giveAnother}`)).message);
+      else taken.set(identity, `${nameOf(claim.item)} of the target`);
+    }
+    const lines = [...refusals].map(([{ item }, reason]) => `  volume ${nameOf(item)}: ${reason}`);
+    if (lines.length > 0) throw new MigrationError(`no volume was copied:\n${lines.join('\n')}`);
+  }
+
+  async copyGroup(group: VolumeGroup): Promise<void> {
+    if (this.#current.has(group)) return;
+    await this.#reading(group.volumes, [], async (readings) => {
+      for (const reading of readings) await this.#createClaim(reading);
+      await this.#writing(group, readings, (pair) =>
+        this.#copy(pair).catch((cause) => {
+          throw new MigrationError(`volume ${nameOf(pair.claim.item)} was not copied`, { cause });
+        }),
+      );
     });
   }
 
-  /** Hands the claims over to their workloads. No later run touches their data. */
+  /** Hands the claims over to their workloads. */
   async release(groups: readonly VolumeGroup[]): Promise<void> {
-    const claims = groups.flatMap(({ volumes }) => volumes.map(({ claim }) => claim.item));
+    const volumes = groups.flatMap((group) => group.volumes);
     // The first volume may have been copied hours ago.
-    for (const claim of claims) await this.#refuseWriters(claim);
-    for (const claim of claims) await this.#mark(claim, 'done');
+    for (const volume of volumes) {
+      const { id, item } = volume.claim;
+      const stamp = await this.#inSource(volume, (from) => from.stamp());
+      if (stamp !== '' && stamp === this.#claims.markOf(item).record?.source.stamp) continue;
+      if (!this.#parts.copyLive)
+        throw new MigrationError(
+          `volume ${nameOf(item)} has changed in the source since it was copied. Stop what writes to it, and migrate again`,
+        );
+      this.stale.push(id);
+    }
+    if (!this.#parts.copyLive) for (const { claim } of volumes) await this.#claims.refuseWriters(claim.item);
+    for (const { claim } of volumes)
+      await this.#claims.mark(claim.item, 'done', this.#claims.markOf(claim.item).record);
+  }
+
+  async #inSource<T>({ claim, sourceNode }: VolumeCopy, work: (from: MountedVolume) => Promise<T>): Promise<T> {
+    const { sourceHelpers, copyLive } = this.#parts;
+    const { namespace = '', name } = claim.item;
+    if (!copyLive) await this.#claims.refuseWriters(claim.item);
+    return sourceHelpers.with(namespace, [name], { nodeName: sourceNode }, (helper) =>
+      work(new MountedVolume(helper, name, copyLive)),
+    );
   }
 
   /** Runs `work` while each volume has a helper in the source. One each, since they may be on different nodes. */
@@ -78,24 +161,35 @@ export class VolumeCopier {
   ): Promise<void> {
     const [next, ...later] = rest;
     if (!next) return work(open);
-    const { claim, sourceNode } = next;
-    const { namespace = '', name } = claim.item;
-    await this.#refuseWriters(claim.item);
-    this.#parts.tell(`volume ${nameOf(claim.item)}: starting helper pods`);
-    await this.#parts.sourceHelpers.with(namespace, [name], { nodeName: sourceNode }, async (helper) => {
-      const measured = await helper.text(scripts.measure, name);
-      const [bytes, files] = /^\d+\n\d+$/.test(measured) ? measured.split('\n').map(Number) : [];
-      if (bytes === undefined || !files)
-        throw new MigrationError(`cannot measure volume ${nameOf(claim.item)}: "${measured}"`);
-      await this.#reading(later, [...open, { claim, helper, usage: { bytes, files } }], work);
-    });
+    this.#tell(next, 'starting helper pods');
+    await this.#inSource(next, async (from) =>
+      this.#reading(later, [...open, { ...next, from, usage: await from.usage() }], work),
+    );
+  }
+
+  async #writing(group: VolumeGroup, readings: readonly Reading[], work: (pair: Pair) => Promise<void>): Promise<void> {
+    const users = await Promise.all(readings.map(({ claim }) => this.#claims.userOf(claim.item)));
+    // A volume that is attached to a pod's node can be mounted only there.
+    const node = users.find((pod) => pod?.spec?.nodeName)?.spec?.nodeName;
+    const names = readings.map(({ claim }) => claim.item.name);
+    await this.#parts.targetHelpers.with(
+      group.namespace,
+      names,
+      placeOn(node ? [node] : group.nodes),
+      async (helper) => {
+        for (const [index, reading] of readings.entries())
+          await work({ ...reading, to: new MountedVolume(helper, names[index]!, users[index] !== undefined) });
+      },
+    );
   }
 
   async #createClaim({ claim, usage }: Reading): Promise<void> {
+    if (this.#claims.knows(claim.item)) return;
+    if (claim.present) return this.#claims.remember(claim.item, await this.#parts.writer.write(claim));
     const object = structuredClone(claim.object);
     const requests = (object as PersistentVolumeClaim).spec!.resources!.requests!;
     const sizeMib = enlargedMib(unitValue(parseQuantity(String(requests.storage))), usage);
-    if (sizeMib && !claim.present) {
+    if (sizeMib) {
       const reason = `its ${formatBytes(usage.bytes)} in ${usage.files} files need more than ${requests.storage}`;
       this.#parts.warn(
         `claim ${nameOf(claim.item)} gets ${sizeMib}Mi, because ${reason}. Raise the size in its chart or manifest too`,
@@ -103,37 +197,82 @@ export class VolumeCopier {
       requests.storage = `${sizeMib}Mi`;
     }
     object.metadata!.annotations![marks.data] = 'copying';
-    const state = annotationOf(await this.#parts.writer.write({ ...claim, object }), marks.data);
-    if (!state || state === 'done')
+    this.#claims.remember(claim.item, await this.#parts.writer.write({ ...claim, object }));
+    if (this.#claims.markOf(claim.item).state === 'done')
       throw new MigrationError(`somebody else has created ${claim.id} in the target: migrate again`);
-    this.#states.set(claim.id, state);
   }
 
-  async #copy({ claim: { item }, helper: from, usage }: Reading, to: Helper): Promise<void> {
-    const { copyLive, warn } = this.#parts;
-    const tell = (text: string) => this.#parts.tell(`volume ${nameOf(item)}: ${text}`);
-    const stamp = await from.text(scripts.stamp, item.name);
-    const [state, sourceStamp, targetStamp] = this.#states.get(item.id)!.split(' ');
-    if (state === 'copied') {
-      if (stamp === sourceStamp) return tell('copied earlier, and unchanged');
-      if ((await to.text(scripts.stamp, item.name)) !== targetStamp)
-        throw new MigrationError(
-          'it has changed in both clusters. Delete the claim in the target to copy it again, or --exclude it',
-        );
-      tell('has changed in the source since it was copied');
+  /** The volumes of one pod are judged together, so that it never gets old data in one and new data in another. */
+  async #isCurrent(readings: readonly Reading[]): Promise<boolean> {
+    for (const { claim, from, overwrite } of readings) {
+      const { state, record } = this.#claims.markOf(claim.item);
+      if (state !== 'done' || !record || overwrite) return false;
+      if (!isSame(record.source, await snapshotOf(from, claim.id, this.#sources))) return false;
     }
-    await this.#refuseUsers(item);
-    await this.#mark(item, `copying ${to.name}`);
-    await to.text(scripts.clear, item.name);
-    tell(`copying ${formatBytes(usage.bytes)} in ${usage.files} files`);
-    await to.text(scripts.unpack, item.name, withProgress(readArchive(from, item.name), usage.bytes, tell));
-    tell('verifying');
-    const [theirs, ours] = await Promise.all([
-      // Files of a live volume may vanish while they are read.
-      from.text(scripts.checksums, item.name).catch((error) => (copyLive ? '' : Promise.reject(error))),
-      to.text(scripts.checksums, item.name),
+    for (const reading of readings) this.#tell(reading, 'unchanged in the source, so the target keeps its files');
+    return true;
+  }
+
+  /** @throws Refused */
+  async #examine(pair: Pair): Promise<Examined> {
+    const { claim, from, to, overwrite = false } = pair;
+    const { id, item } = claim;
+    const mark = this.#claims.markOf(item);
+    const { clusters } = this.#parts;
+    const conflict = clusters && volumeConflict(item, await this.#claims.volumeOf(item), clusters);
+    if (conflict) throw await this.#notOurs(claim, `${conflict}. ${giveAnother}`);
+    if ((await from.contains(await to.identity())) || (await to.contains(await from.identity())))
+      throw await this.#notOurs(claim, `${sameStorage} in the source. ${giveAnother}`);
+
+    const isWritten = mark.state === 'copied' || mark.state === 'done';
+    const [source, target, isSourceEmpty, isTargetEmpty, authorship] = await Promise.all([
+      isWritten ? snapshotOf(from, id, this.#sources) : unreadable,
+      isWritten ? snapshotOf(to, id, this.#targets) : to.stamp().then((stamp) => ({ ...unreadable, stamp })),
+      from.isEmpty(),
+      to.isEmpty(),
+      mark.state === 'copying' && to.run(scripts.authorship),
     ]);
-    const isEqual = /^\w{32}\n\w{32}$/.test(ours) && theirs === ours;
+    const verdict = decide({
+      mark,
+      source: { ...source, isEmpty: isSourceEmpty },
+      target: { ...target, isEmpty: isTargetEmpty },
+      isAccounted: authorship === 'ours',
+      overwrite,
+    });
+    if (verdict === 'occupied') throw await this.#notOurs(claim, explain(verdict, nameOf(item)));
+    if (verdict !== 'keep' && verdict !== 'resume' && verdict !== 'copy')
+      throw new Refused(explain(verdict, nameOf(item)));
+    const user = verdict !== 'keep' && (await this.#claims.userOf(item));
+    if (user) throw new Refused(inUse(user.metadata!.name!, nameOf(item)));
+    return { verdict, source, target };
+  }
+
+  /** The user's next step is to delete the claim, which must not delete somebody else's files. */
+  async #notOurs({ item }: VolumeCopy['claim'], reason: string): Promise<Refused> {
+    await this.#claims.retainVolume(item);
+    return new Refused(reason);
+  }
+
+  async #copy(pair: Pair): Promise<void> {
+    const { claim, from, to, usage } = pair;
+    const { id, item } = claim;
+    const { copyLive, warn } = this.#parts;
+    const tell = (text: string) => this.#tell(pair, text);
+    const examined = await this.#examine(pair);
+    const { state } = this.#claims.markOf(item);
+    if (examined.verdict === 'keep') {
+      await this.#finish(pair, examined.source, examined.target, state === 'done');
+      return tell('copied earlier, and unchanged');
+    }
+    if (state === 'copied' || state === 'done') tell('has changed in the source since it was copied');
+    const before = await snapshotOf(from, id, this.#sources);
+    await this.#clear(pair, examined);
+    tell(`copying ${formatBytes(usage.bytes)} in ${usage.files} files`);
+    await to.run(scripts.unpack, withProgress(readArchive(from.helper, item.name), usage.bytes, tell));
+    tell('verifying');
+    const copy = await to.snapshot();
+    const [theirs, ours] = [before.checksums, copy.checksums];
+    const isEqual = ours !== '' && theirs === ours;
     if (!isEqual && !copyLive) {
       const what = theirs.split('\n')[0] === ours.split('\n')[0] ? 'contents' : 'names, owners, modes or times';
       throw new MigrationError(
@@ -141,41 +280,47 @@ export class VolumeCopier {
       );
     }
     if (!isEqual) warn(`volume ${nameOf(item)} changed while it was copied, so the copy is NOT verified`);
-    await this.#mark(item, `copied ${stamp} ${await to.text(scripts.stamp, item.name)}`);
+    await this.#finish(pair, isEqual ? before : unreadable, copy, false);
     tell(isEqual ? 'verified' : 'copied');
+    if (state === 'done') warn(`volume ${nameOf(item)} was copied again. Start its pods in the target yourself`);
   }
 
-  async #refuseWriters(claim: Item): Promise<void> {
-    if (this.#parts.copyLive) return;
-    const writer = (await podsBeside(claim, this.#parts.source)).find((pod) => writesTo(pod, claim.name));
-    if (writer)
-      throw new MigrationError(
-        `pod ${writer.metadata?.name} has started on volume ${nameOf(claim)} in the source. Stop it and migrate again`,
+  async #clear({ claim, from, to }: Pair, { verdict, target }: Examined): Promise<void> {
+    if (verdict === 'copy') await to.run(scripts.startJournal);
+    // Some file systems give a directory another inode number on each machine. The journal shows through those too.
+    const isShared = await from.hasJournal();
+    if (isShared || (await to.stamp()) !== target.stamp) {
+      if (verdict === 'copy') await to.run(scripts.removeJournal);
+      if (!isShared) throw new MigrationError('something writes to it in the target. Stop that and migrate again');
+      throw await this.#notOurs(
+        claim,
+        `${sameStorage} in the source, or the source is an unfinished copy. ${giveAnother}`,
       );
+    }
+    await this.#claims.mark(claim.item, `copying ${to.helper.name}`, undefined);
+    await to.run(scripts.clearOwn);
   }
 
-  async #refuseUsers(claim: Item): Promise<void> {
-    const pods = await podsBeside(claim, this.#parts.target);
-    const user = pods.find((pod) => !labelOf(pod, marks.helper) && claimNames(pod).includes(claim.name));
-    if (user)
-      throw new MigrationError(`pod ${user.metadata?.name} uses it in the target. Remove that pod and migrate again`);
+  /** The journal goes only once the record has replaced it as the proof. */
+  async #finish({ claim, to }: Pair, source: Snapshot, target: Snapshot, isDone: boolean): Promise<void> {
+    const state = isDone ? 'done' : `copied ${source.stamp || 'unverified'} ${target.stamp}`;
+    await this.#claims.mark(claim.item, state, { source, target });
+    await to.run(scripts.removeJournal);
   }
 
-  async #mark(claim: Item, state: string): Promise<void> {
-    const { target } = this.#parts;
-    await retrying(async () => {
-      const present = await target.get(resources.persistentVolumeClaims, claim);
-      if (![state, this.#states.get(claim.id)].includes(annotationOf(present, marks.data)))
-        throw new MigrationError(`another run of this command has taken over volume ${nameOf(claim)}`);
-      const metadata = { resourceVersion: present.metadata?.resourceVersion, annotations: { [marks.data]: state } };
-      await target.patch(resources.persistentVolumeClaims, claim, 'merge', { metadata });
-    });
-    this.#states.set(claim.id, state);
+  #tell({ claim }: VolumeCopy, text: string): void {
+    this.#parts.tell(`volume ${nameOf(claim.item)}: ${text}`);
   }
 }
 
-async function podsBeside({ namespace }: Item, client: Pick<ApiClient, 'list'>): Promise<Pod[]> {
-  return (await retrying(() => client.list<Pod>(resources.pods, { namespace }))).items;
+async function snapshotOf(volume: MountedVolume, id: string, latest: Map<string, Snapshot>): Promise<Snapshot> {
+  const snapshot = await volume.snapshot(latest.get(id));
+  latest.set(id, snapshot);
+  return snapshot;
+}
+
+function inUse(pod: string, claim: string): string {
+  return `the target may lack the source's current data, and pod ${pod} uses it in the target. To copy it, stop that pod's workload and migrate again. To keep the target's files, pass --exclude persistentvolumeclaims/${claim}`;
 }
 
 function placeOn(nodes: readonly string[]): Partial<PodSpec> {
@@ -185,21 +330,4 @@ function placeOn(nodes: readonly string[]): Partial<PodSpec> {
     preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: terms[0]! }],
   };
   return { affinity: { nodeAffinity } };
-}
-
-async function* withProgress(
-  chunks: AsyncIterable<Buffer>,
-  totalBytes: number,
-  tell: (text: string) => void,
-): AsyncIterable<Buffer> {
-  let bytes = 0;
-  let toldMs = performance.now();
-  for await (const chunk of chunks) {
-    bytes += chunk.length;
-    if (performance.now() - toldMs >= progressIntervalMs) {
-      toldMs = performance.now();
-      tell(`${formatBytes(bytes)} of about ${formatBytes(totalBytes)}`);
-    }
-    yield chunk;
-  }
 }

@@ -1,25 +1,70 @@
-/** What helper pods run in a volume's directory. They need bash, GNU tar, find, xargs and coreutils. */
+/**
+ * What helper pods run in a volume's directory. They need bash, GNU tar, find, xargs and coreutils.
+ *
+ * While a target volume is filled, its root holds a journal: one line for each name that the migration is about to
+ * delete or write, with a slash after a directory, and a last line `./` if no file is half written. After a kill, the
+ * journal tells the migration's files from anybody else's.
+ */
 
 const tar = `tar --numeric-owner --acls --xattrs --xattrs-include='user.*' --xattrs-include=security.capability`;
 const sorted = 'sort -z -S 64M';
 const digest = 'sha256sum | cut -c1-32';
+const journalName = '.trimast-migrate-journal';
+const journal = `./${journalName}`;
+/** A new file system has an empty `lost+found`. */
+const isData = `! -path ${journal} ! \\( -path ./lost+found -type d -empty \\)`;
+const names = `find . -mindepth 1 ${isData} \\( -type d -printf '%p/\\n' -o -print \\)`;
+const distinctLines = 'sort -u -S 64M | wc -l';
+const identity = `-printf '%i:%C@\\n'`;
+/** Files of a live volume vanish during a search. One that cannot be read fails the checksums later. */
+const search = (expression: string) => `{ find . ${expression} || true; }`;
+const maxEmptyDirectories = 100_000;
+
+const accounted = `is_accounted() {
+  [ -f ${journal} ] || return 1
+  listed=$(cat ${journal} | ${distinctLines}) && all=$({ cat ${journal} && ${names}; } | ${distinctLines}) || return 1
+  [ "$listed" = "$all" ] || return 1
+  last=./; while IFS= read -r line; do last=\${line:-$last}; done <${journal}
+  find . -type f -newer ${journal} -cnewer ${journal} -print0 |
+    while IFS= read -rd '' name; do [[ \${name%$'\\n'} == *"$last" ]] || exit 1; done
+}`;
+const clear = `find . -mindepth 1 ${isData} -delete`;
 
 export const scripts = {
   /** Allocated bytes, then the number of files. */
   measure: 'du -s -B1 . | cut -f1; find . -printf . | wc -c',
   /** Changes with any change of a file, without reading it. Not comparable between volumes. */
-  stamp: `find . -mindepth 1 -printf '%C@ %s %p\\0' | ${sorted} | ${digest}`,
+  stamp: `find . -mindepth 1 ! -path ${journal} -printf '%C@ %s %p\\0' | ${sorted} | ${digest}`,
+  /** `empty` or `filled`. */
+  emptiness: `first=$(find . -mindepth 1 ${isData} -printf filled -quit); echo "\${first:-empty}"`,
+  /** The root's inode number and change time, which are the same through every mount of that directory. */
+  identity: `find . -maxdepth 0 ${identity}`,
+  /** The identities of empty directories, which is what a new volume inside this one looks like. */
+  emptyDirectories: `n=0; ${search(`-type d -empty ${identity}`)} | while read -r line; do ((n++ >= ${maxEmptyDirectories})) || echo "$line"; done`,
   /** Exit code 1 says that a file changed while it was read, which the verification finds too. */
   pack: `${tar} --format=posix --sparse --blocking-factor=128 --warning=no-file-ignored -cf - . || [ $? = 1 ]`,
-  clear: 'find . -mindepth 1 -delete',
-  /** `cat` reads the archive's padding, so that the sender is not cut off. */
-  unpack: `${tar} --same-owner --same-permissions --delay-directory-restore --warning=no-timestamp -xf - && cat >/dev/null && sync -f .`,
+  /** `ours` if the journal lists every file, and none but the last was written after the journal. */
+  authorship: `${accounted}; if is_accounted; then echo ours; else echo unknown; fi`,
+  /** Lists all present files as the migration's own. The caller must have proof of that, or the user's consent. */
+  startJournal: `{ ${names}; echo ./; } >${journal}; sync ${journal}`,
+  /** `found` if the volume has a journal anywhere. */
+  findJournal: search(`-name ${journalName} -printf found -quit`),
+  removeJournal: `if [ -e ${journal} ]; then time=$(find . -maxdepth 0 -printf %T@); find ${journal} -delete; touch -m -d "@$time" .; sync -f .; fi`,
+  clear,
+  clearOwn: `${accounted}; is_accounted || { echo 'it has files that this migration did not write' >&2; exit 1; }; ${clear}`,
+  /** tar lists each name before it creates the file. `cat` reads the archive's padding, so the sender is not cut off. */
+  unpack: `${tar} --same-owner --same-permissions --delay-directory-restore --warning=no-timestamp -v --quoting-style=literal --index-file=${journal} -xf - && echo ./ >>${journal} && cat >/dev/null && sync -f .`,
   /** A digest of names, types, modes, owners, times and link targets, then one of contents. tar skips sockets. */
   checksums: [
-    `find . ! -type s -printf '%y %m %U %G %Ts %l %p\\0' | ${sorted} | ${digest}`,
-    `find . -type f -print0 | ${sorted} | xargs -0r sha256sum | ${digest}`,
+    `find . ! -type s ${isData} -printf '%y %m %U %G %Ts %l %p\\0' | ${sorted} | ${digest}`,
+    `find . -type f ${isData} -print0 | ${sorted} | xargs -0r sha256sum | ${digest}`,
   ].join('; '),
 } as const;
+
+/** Prints the identities of the directories with this inode number. */
+export function findDirectory(inode: bigint): string {
+  return search(`-type d -inum ${inode} ${identity}`);
+}
 
 export function commandFor(script: string, directory: string): string[] {
   return ['bash', '-c', `set -eo pipefail; export LC_ALL=C; cd "$0"; ${script}`, directory];

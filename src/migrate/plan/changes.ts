@@ -1,0 +1,66 @@
+/** Earlier copies are never updated. This finds those whose original has changed or gone since. */
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { KubernetesObject } from '../../api/types.ts';
+import { annotationOf, classType, marks } from '../model.ts';
+import { isOurs, type PlanContext } from './context.ts';
+import type { Copy } from './plan.ts';
+import { isHistory } from './select.ts';
+
+/** What each cluster fills in for itself, and what users change to stop the source. */
+const volatileSpec = ['suspend', 'clusterIP', 'clusterIPs', 'volumeName', 'claimRef'];
+/** Types whose deletion takes no other data with it. */
+const disposable = /^(configmaps|secrets|services|deployments\.apps|daemonsets\.apps|ingresses\.networking\.k8s\.io)$/;
+
+function contentOf({ apiVersion, metadata, status, spec, ...rest }: KubernetesObject): object {
+  const own = (map: object = {}) =>
+    Object.fromEntries(Object.entries(map).filter(([key]) => !/^(migrate|addons)\.trimast\.io\//.test(key)));
+  const stable = Object.fromEntries(Object.entries(spec ?? {}).filter(([key]) => !volatileSpec.includes(key)));
+  return { ...rest, spec: stable, labels: own(metadata?.labels), annotations: own(metadata?.annotations) };
+}
+
+/** The original's UID salts the digest, so that it reveals nothing about a Secret. */
+export function digestOf({ item, object }: Pick<Copy, 'item' | 'object'>): string {
+  const { replicas } = (object.spec ?? {}) as { replicas?: number };
+  const content = contentOf({ ...item.object, spec: { ...(item.object.spec as object), replicas } });
+  const sortKeys = (_: string, value: unknown) =>
+    isMap(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
+  const json = JSON.stringify([item.object.metadata?.uid, content], sortKeys);
+  return createHash('sha256').update(json).digest('hex').slice(0, 32);
+}
+
+function isMap(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** The target may have added defaults. */
+function isPartOf(part: unknown, whole: unknown): boolean {
+  if (Array.isArray(part))
+    return Array.isArray(whole) && part.length === whole.length && part.every((one, i) => isPartOf(one, whole[i]));
+  if (!isMap(part)) return part === undefined || part === whole;
+  return Object.entries(part).every(([key, value]) => isPartOf(value, isMap(whole) ? whole[key] : undefined));
+}
+
+function hasChanged(copy: Copy, present: KubernetesObject): boolean {
+  const [planned, actual] = [contentOf(copy.object), contentOf(present)];
+  const digest = annotationOf(present, marks.digest);
+  if (digest === undefined) return !isPartOf(planned, actual);
+  return digest !== digestOf(copy) && !isDeepStrictEqual(planned, actual);
+}
+
+export function checkChanges(copies: readonly Copy[], { source, target, options, findings }: PlanContext): void {
+  const text = 'These differ from their earlier copies. Delete a copy to have it made again';
+  for (const copy of copies) {
+    const { id, item, present } = copy;
+    if (!present || isHistory(item, source) || !hasChanged(copy, present)) continue;
+    if (disposable.test(item.type)) findings.add('warning', text, id);
+    else findings.add('warning', 'These differ from their earlier copies. Make the same change in the target', id);
+  }
+  for (const { id, type, namespace, object } of target.items) {
+    const isSelected = !namespace || options.namespaces.length === 0 || options.namespaces.includes(namespace);
+    // Some objects inherit their owner's annotations, and a class can be the migration's own invention.
+    const isCopy = isOurs(object, source) && !object.metadata?.ownerReferences?.length && type !== classType;
+    if (isSelected && isCopy && !source.get(id) && !source.unreadable.has(type))
+      findings.add('warning', 'These were copied earlier, and the source no longer has them', id);
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Finds from the objects alone that a claim would get storage that is not its own, so that a dry run can say so. Two
+ * names can still lead to one directory, which only the copier can see. Pure.
+ */
+import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
+import { classType, type Inventory, type Item } from '../model.ts';
+import type { PlanContext } from './context.ts';
+
+type Clusters = Pick<PlanContext, 'source' | 'target'>;
+
+interface Location {
+  /** A file server, a CSI driver, or `node` for a node's own directory. */
+  readonly host: string;
+  readonly path: string;
+}
+
+const volumesOf = (cluster: Inventory) => cluster.objects<PersistentVolume>('persistentvolumes');
+const at = (host: string, ...parts: string[]): Location => ({ host, path: posix.join('/', ...parts, '/') });
+
+function overlaps(a: Location | undefined, b: Location | undefined): boolean {
+  return a !== undefined && a.host === b?.host && (a.path.startsWith(b.path) || b.path.startsWith(a.path));
+}
+
+/** The NFS and SMB drivers use the same keys in a class and in a volume, in any case. */
+function shareOf(attributes: Record<string, string> = {}): Location | undefined {
+  const lowered = Object.fromEntries(Object.entries(attributes).map(([key, value]) => [key.toLowerCase(), value]));
+  const { server, share, source, subdir = '' } = lowered;
+  if (server && share) return at(`nfs ${server}`, share, subdir);
+  return source?.startsWith('//') ? at('smb', source, subdir) : undefined;
+}
+
+function locationOf({ spec }: PersistentVolume): Location | undefined {
+  const path = (spec?.hostPath ?? spec?.local)?.path;
+  if (path) return at('node', path);
+  if (spec?.nfs?.server) return at(`nfs ${spec.nfs.server}`, spec.nfs.path);
+  // Handles are not compared between clusters: two installations of one driver can hand out the same one.
+  return shareOf(spec?.csi?.volumeAttributes);
+}
+
+function isFor({ spec }: PersistentVolume, { namespace, name }: Item): boolean {
+  return spec?.claimRef?.namespace === namespace && spec?.claimRef?.name === name;
+}
+
+function shareMachine({ source, target }: Clusters): boolean {
+  const machines = (cluster: Inventory) =>
+    cluster.objects<Node>('nodes').flatMap(({ status }) => {
+      const { machineID, bootID } = status?.nodeInfo ?? {};
+      return machineID && bootID ? [`${machineID} ${bootID}`] : [];
+    });
+  const ofSource = new Set(machines(source));
+  return machines(target).some((machine) => ofSource.has(machine));
+}
+
+const inSource = (location: Location | undefined, source: Inventory) =>
+  volumesOf(source).find((other) => overlaps(location, locationOf(other)));
+
+/** Why the claim must not be copied to this volume of the target. */
+export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: Clusters): string | undefined {
+  const { source, target } = clusters;
+  const name = volume.metadata?.name;
+  const location = locationOf(volume);
+  const isOnNode = location?.host === 'node';
+  const twin = inSource(location, source);
+  if (twin && (!isOnNode || shareMachine(clusters)))
+    return `PersistentVolume ${name} is the same storage as ${twin.metadata?.name} of the source`;
+  const namesake = source.get(`persistentvolumes/${name}`)?.object as PersistentVolume | undefined;
+  const owner = namesake?.spec?.claimRef;
+  if (owner && !isFor(namesake, claim))
+    return `PersistentVolume ${name} belongs to the claim ${owner.namespace}/${owner.name} in the source`;
+  const neighbor = volumesOf(target).find(
+    (other) =>
+      other.metadata?.name !== name &&
+      other.status?.phase === 'Bound' &&
+      overlaps(location, locationOf(other)) &&
+      (!isOnNode || isDeepStrictEqual(volume.spec?.nodeAffinity, other.spec?.nodeAffinity)),
+  );
+  return neighbor && `PersistentVolume ${name} is the same storage as ${neighbor.metadata?.name} of the target`;
+}
+
+/**
+ * Checks all that a new claim could be bound to.
+ * @returns the name of the target's volume that has the name of the claim's volume in the source, if it is free
+ */
+export function checkNewVolume(claim: Item, className: string, context: PlanContext): string | undefined {
+  const { source, target, findings } = context;
+  const block = (reason: string) =>
+    findings.add(
+      'blocker',
+      'Claims would get storage that is in use. Give each an empty volume with --storage-class or a claimRef, or --exclude it and create it yourself',
+      `${claim.id}: ${reason}`,
+    );
+  const free = volumesOf(target).filter(
+    (volume) =>
+      (volume.spec?.storageClassName ?? '') === className &&
+      (volume.spec?.claimRef ? isFor(volume, claim) && !volume.spec.claimRef.uid : true),
+  );
+  const { volumeName } = (claim.object as PersistentVolumeClaim).spec!;
+  const reserved = free.find((volume) => isFor(volume, claim));
+  const chosen = reserved ?? free.find(({ metadata }) => metadata?.name === volumeName);
+  for (const volume of chosen ? [chosen] : free) {
+    const conflict = volumeConflict(claim, volume, context);
+    const text =
+      'Claims may get a path that the source uses too. Pass --check-volumes to see if it is the same storage';
+    if (conflict) block(conflict);
+    else if (inSource(locationOf(volume), source)) findings.add('warning', text, claim.id);
+  }
+  const storageClass = target.get(`${classType}/${className}`)?.object as StorageClass | undefined;
+  const twin = chosen ? undefined : inSource(provisionedAt(storageClass, claim), source);
+  if (twin) block(`class ${className} leads to the same storage as ${twin.metadata?.name} of the source`);
+  return reserved ? undefined : chosen?.metadata?.name;
+}
+
+/** Without `subDir`, the directory is named after the new volume. */
+function provisionedAt(storageClass: StorageClass | undefined, { namespace = '', name }: Item): Location | undefined {
+  const entries = Object.entries(storageClass?.parameters ?? {}).map(([key, value]) => [
+    key.toLowerCase(),
+    value.replace(/\$\{pvc\.metadata\.namespace\}/g, namespace).replace(/\$\{pvc\.metadata\.name\}/g, name),
+  ]);
+  return shareOf({ subdir: 'NEW VOLUME', ...Object.fromEntries(entries) });
+}

@@ -1,0 +1,51 @@
+/**
+ * How far a claim of the target is, as kept in its annotations.
+ *
+ *   migrate.trimast.io/data   `copying`: created, and not written yet. `copying HELPER`: being written.
+ *                             `copied SOURCE-STAMP TARGET-STAMP`: verified. `done`: handed to its workloads.
+ *   migrate.trimast.io/copy   A `CopyRecord` in JSON, with `copied` and `done`. Release 21eb6bf does not write it.
+ */
+import type { TypedObject } from '../../api/types.ts';
+import { annotationOf, marks } from '../model.ts';
+
+/** The output of the scripts `stamp` and `checksums`. Both are empty if the files changed while they were read. */
+export interface Snapshot {
+  readonly stamp: string;
+  readonly checksums: string;
+}
+
+/** The source before a copy, and the target after it. */
+export interface CopyRecord {
+  readonly source: Snapshot;
+  readonly target: Snapshot;
+}
+
+export interface ClaimMark {
+  readonly state: 'new' | 'copying' | 'copied' | 'done';
+  readonly record?: CopyRecord | undefined;
+  /** Of the state `copied`. */
+  readonly targetStamp?: string | undefined;
+}
+
+export const unreadable: Snapshot = { stamp: '', checksums: '' };
+
+export function isSame(a: Snapshot | undefined, b: Snapshot): boolean {
+  return b.checksums !== '' && a?.checksums === b.checksums && a.stamp === b.stamp;
+}
+
+/** A claim without the annotation was copied before it had a volume. Its workloads may have used it since. */
+export function markOf(claim: TypedObject | undefined): ClaimMark {
+  const [state, second, targetStamp] = (annotationOf(claim, marks.data) ?? 'done').split(' ');
+  if (state === 'copying') return { state: second ? 'copying' : 'new' };
+  return { state: state === 'copied' ? 'copied' : 'done', record: recordOf(claim), targetStamp };
+}
+
+/** A damaged record proves nothing, just as a missing one. */
+function recordOf(claim: TypedObject | undefined): CopyRecord | undefined {
+  try {
+    const record = JSON.parse(annotationOf(claim, marks.copy) ?? '') as CopyRecord;
+    return [record.source, record.target].every(({ stamp }) => typeof stamp === 'string') ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}

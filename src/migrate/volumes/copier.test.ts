@@ -1,0 +1,259 @@
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test, vi } from 'vitest';
+import { contentsOf, Directories, shell } from '../testing/directories.ts';
+import { scripts } from './scripts.ts';
+
+vi.setConfig({ testTimeout: 240_000 });
+const overwrite = { overwrite: ['shop/data'] };
+const withChangeTimes = '%y %m %T@ %C@';
+
+function filled(names?: string[]) {
+  const world = new Directories(names);
+  for (const directory of Object.values(world.source))
+    shell(
+      directory,
+      `mkdir d; echo one >d/file; echo x >$'new\\nline'; ln -s /x link; head -c 300000 /dev/zero >large`,
+    );
+  return { world, from: world.source.data!, to: world.target.data! };
+}
+
+const describeError = ({ message, cause }: Error): string =>
+  `${message}${cause ? `: ${describeError(cause as Error)}` : ''}`;
+const failureOf = (run: Promise<unknown>) => run.then(() => 'no failure', describeError);
+
+/** The run fails with `reason`, and changes no file on either side. */
+async function expectRefusal(world: Directories, reason: RegExp, scene = {}): Promise<void> {
+  const before = contentsOf(world.root, withChangeTimes);
+  expect(await failureOf(world.migrate(scene))).toMatch(reason);
+  expect(contentsOf(world.root, withChangeTimes)).toBe(before);
+}
+
+async function expectCopy(world: Directories, scene = {}): Promise<void> {
+  expect(await world.migrate(scene)).toEqual([]);
+  expect(contentsOf(world.target.data!)).toBe(contentsOf(world.source.data!));
+  expect(world.stateOf()).toBe('done');
+}
+
+/** Changes files once, at the first step that starts with `step`. */
+function at(world: Directories, step: string, directory: string, script: string): void {
+  world.onStep = (current) => {
+    if (!current.startsWith(step)) return;
+    world.onStep = () => undefined;
+    shell(directory, script);
+  };
+}
+
+describe('a target volume is refused before anything is written', () => {
+  test('if it has files, even with --overwrite-volume, and no other volume is copied', async () => {
+    const { world, to } = filled(['a-first', 'data']);
+    shell(to, 'echo theirs >.hidden');
+    await expectRefusal(world, /shop\/data.*is not empty/);
+    await expectRefusal(world, /is not empty/, overwrite);
+    expect(world.volumePatches[0]).toEqual({ spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+  });
+
+  test.each([
+    ["the source's directory", 'source-data', 'source-data'],
+    ["the source's empty directory", 'empty', 'empty'],
+    ['inside the source', 'source-data', 'source-data/d/inner'],
+    ['around the source', 'source-data/d', 'source-data'],
+    ['inside another volume of the source', 'source-data', 'source-other/d/inner'],
+  ])('if it is %s', async (_, from, to) => {
+    const { world } = filled(['data', 'other']);
+    [world.source.data, world.target.data] = [join(world.root, from), join(world.root, to)];
+    mkdirSync(world.target.data, { recursive: true });
+    await expectRefusal(world, /shop\/data.*same storage/);
+  });
+
+  test('if another claim leads to it too', async () => {
+    const { world, to } = filled(['data', 'other']);
+    world.target.other = to;
+    await expectRefusal(world, /same storage/);
+  });
+
+  test('but not for an empty lost+found, which stays', async () => {
+    const { world, to } = filled();
+    shell(to, 'mkdir lost+found');
+    await world.migrate();
+    expect(shell(to, 'cat d/file; ls -A lost+found')).toBe('one\n');
+  });
+});
+
+test('shared storage whose inode numbers differ between the clusters is found before it is cleared', async () => {
+  const { world, from } = filled();
+  world.target.data = from;
+  world.leave('data', { 'migrate.trimast.io/data': 'copying helper' });
+  world.rewrite = (script) =>
+    script.replace('-inum ', '-false -inum ').replace('-type d -empty -printf', '-false -printf');
+  const before = contentsOf(from);
+  expect(await failureOf(world.migrate(overwrite))).toMatch(/same storage/);
+  expect(contentsOf(from)).toBe(before);
+});
+
+describe('verification', () => {
+  test('a file that is damaged on its way fails the copy', async () => {
+    const { world, from, to } = filled();
+    at(world, `after target ${scripts.unpack}`, to, `echo two >d/file; touch -r ${from}/d/file d/file`);
+    expect(await failureOf(world.migrate())).toMatch(/contents of its files differ after the copy/);
+    expect(world.stateOf()).toMatch(/^copying/);
+  });
+
+  test('a source that loses its files before they are read fails the copy', async () => {
+    const { world, from } = filled();
+    at(world, `before source ${scripts.pack}`, from, 'find . -mindepth 1 -delete');
+    expect(await failureOf(world.migrate())).toMatch(/differ after the copy/);
+  });
+
+  test('a source that changes after it was read is not released, and the next run copies it again', async () => {
+    const { world, from } = filled();
+    at(world, 'after mark copied', from, 'echo two >d/file');
+    expect(await failureOf(world.migrate())).toMatch(/has changed in the source/);
+    expect(world.stateOf()).toMatch(/^copied/);
+    await expectCopy(world);
+  });
+
+  test('--copy-live reports such a source as stale', async () => {
+    const { world, from } = filled();
+    at(world, `before source ${scripts.pack}`, from, 'echo two >d/file');
+    expect(await world.migrate({ copyLive: true })).toEqual(['persistentvolumeclaims/shop/data']);
+    await expectCopy(world);
+  });
+});
+
+describe('after a rehearsal', () => {
+  async function rehearsed() {
+    const parts = filled();
+    await parts.world.migrate({ copyLive: true });
+    return parts;
+  }
+
+  test('a changed source is copied again', async () => {
+    const { world, from } = await rehearsed();
+    shell(from, 'echo two >d/file; rm large');
+    await expectCopy(world);
+  });
+
+  test("an unchanged source leaves the target's own writes alone", async () => {
+    const { world, to } = await rehearsed();
+    shell(to, 'echo ours >d/file');
+    world.used.push('data');
+    expect(await world.migrate()).toEqual([]);
+    expect(shell(to, 'cat d/file')).toBe('ours\n');
+  });
+
+  test('changes on both sides need --overwrite-volume, and a target that no pod uses', async () => {
+    const { world, from, to } = await rehearsed();
+    shell(from, 'echo two >d/file');
+    shell(to, 'echo ours >added');
+    await expectRefusal(world, /--overwrite-volume shop\/data/);
+    world.used.push('data');
+    await expectRefusal(world, /pod app uses it in the target/, overwrite);
+    world.used.pop();
+    await expectCopy(world, overwrite);
+  });
+
+  test('an emptied source does not empty the only copy', async () => {
+    const { world, from } = await rehearsed();
+    shell(from, 'find . -mindepth 1 -delete');
+    await expectRefusal(world, /is empty in the source/);
+  });
+
+  test('a file that appears in the target just before it is cleared is kept', async () => {
+    const { world, from, to } = await rehearsed();
+    shell(from, 'echo two >d/file');
+    at(world, 'after mark copying', to, 'echo ours >added');
+    expect(await failureOf(world.migrate())).toMatch(/did not write/);
+    expect(shell(to, 'cat added d/file')).toBe('ours\none\n');
+  });
+});
+
+describe('interruptions', () => {
+  /** Steps that only read leave the same state as the write before them. */
+  const isWrite = (step: string) => /^\w+ (create|mark|target .*(-delete|-xf|>))/.test(step);
+
+  test.each(['first', 'repeated'])(
+    'a %s copy that dies around any write is completed by the next run',
+    async (kind) => {
+      let deaths = 0;
+      for (let isDead = true; isDead; deaths++) {
+        const { world, from } = filled();
+        if (kind === 'repeated') await world.migrate();
+        shell(from, 'echo two >d/file; rm large');
+        const before = contentsOf(from, withChangeTimes);
+        let writes = 0;
+        isDead = false;
+        world.onStep = (step) => {
+          isDead ||= step.startsWith('after') && isWrite(step) && writes++ === deaths;
+          if (isDead) throw new Error('killed');
+        };
+        expect(await failureOf(world.migrate())).toMatch(/killed|no failure/);
+        world.onStep = () => undefined;
+        await expectCopy(world);
+        expect(contentsOf(from, withChangeTimes)).toBe(before);
+      }
+      expect(deaths).toBeGreaterThanOrEqual(7);
+    },
+  );
+
+  /** The kernel ends tar with SIGXFSZ in the middle of the large file. */
+  async function killedInTar() {
+    const parts = filled();
+    parts.world.rewrite = (script) => (script === scripts.unpack ? `ulimit -c 0 -f 100; ${script}` : script);
+    expect(await failureOf(parts.world.migrate())).toMatch(/the script failed/);
+    expect(shell(parts.to, 'wc -c <large')).toBe('102400\n');
+    parts.world.rewrite = (script) => script;
+    return parts;
+  }
+
+  test('a copy whose tar is killed starts over, even if the source has lost those files since', async () => {
+    const { world, from } = await killedInTar();
+    shell(from, 'rm large');
+    await expectCopy(world);
+  });
+
+  test('a file that somebody has added to an unfinished copy is kept', async () => {
+    const { world, to } = await killedInTar();
+    shell(to, 'echo ours >added');
+    await expectRefusal(world, /--overwrite-volume/);
+    await expectCopy(world, overwrite);
+  });
+
+  test('a file that somebody has changed in an unfinished copy is kept', async () => {
+    const { world, to } = filled();
+    world.onStep = (step) => {
+      if (step === `after target ${scripts.unpack}`) throw new Error('killed');
+    };
+    await failureOf(world.migrate());
+    world.onStep = () => undefined;
+    shell(to, 'echo ours >>d/file');
+    await expectRefusal(world, /--overwrite-volume/);
+  });
+});
+
+describe('the marks of release 21eb6bf', () => {
+  const fixture = JSON.parse(readFileSync(new URL('../fixtures/claim-marks-21eb6bf.json', import.meta.url), 'utf8'));
+
+  test.each(['copying', 'copied', 'done'])('"%s" is no proof that the data is current, or ours', async (state) => {
+    const { world, to } = filled();
+    world.leave('data', fixture[state]);
+    shell(to, 'echo old >file');
+    await expectRefusal(world, /--overwrite-volume/);
+    await expectCopy(world, overwrite);
+  });
+
+  test('a claim that was only created is filled', async () => {
+    const { world } = filled();
+    world.leave('data', fixture.created);
+    await expectCopy(world);
+  });
+
+  test('an equal copy is accepted, and later changes of the source are copied', async () => {
+    const { world, from, to } = filled();
+    world.leave('data', fixture.done);
+    shell(from, `cp -a . ${to}`);
+    await expectCopy(world);
+    shell(from, 'echo two >d/file');
+    await expectCopy(world);
+  });
+});

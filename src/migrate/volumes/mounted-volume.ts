@@ -1,0 +1,75 @@
+/** Reads facts about one volume through the helper pod that mounts it. Nothing here writes. */
+import { text } from 'node:stream/consumers';
+import { MigrationError } from '../model.ts';
+import { isSame, type Snapshot, unreadable } from './claim-mark.ts';
+import type { Helper } from './helper-pods.ts';
+import { findDirectory, scripts } from './scripts.ts';
+import type { Usage } from './size.ts';
+
+export class MountedVolume {
+  readonly helper: Helper;
+  readonly #claim: string;
+  readonly #isLive: boolean;
+
+  /** @param isLive whether pods may write to it, so that files can vanish while they are read */
+  constructor(helper: Helper, claim: string, isLive: boolean) {
+    this.helper = helper;
+    this.#claim = claim;
+    this.#isLive = isLive;
+  }
+
+  run(script: string, stdin?: AsyncIterable<Buffer>): Promise<string> {
+    return this.helper.text(script, this.#claim, stdin);
+  }
+
+  async usage(): Promise<Usage> {
+    const [bytes, files] = (await this.#read(scripts.measure, /^\d+\n\d+$/)).split('\n').map(Number);
+    return { bytes: bytes!, files: files! };
+  }
+
+  async isEmpty(): Promise<boolean> {
+    return (await this.#read(scripts.emptiness, /^(empty|filled)$/)) === 'empty';
+  }
+
+  /** Empty if the volume is live and could not be read. */
+  stamp(): Promise<string> {
+    return this.#unlessLive(this.#read(scripts.stamp, /^\w{32}$/), '');
+  }
+
+  /** @param earlier a snapshot of this run, whose checksums are reused if the stamp still matches */
+  async snapshot(earlier?: Snapshot): Promise<Snapshot> {
+    const stamp = await this.stamp();
+    if (earlier && isSame(earlier, { ...earlier, stamp })) return earlier;
+    const checksums = stamp && (await this.#unlessLive(this.#read(scripts.checksums, /^\w{32}\n\w{32}$/), ''));
+    return checksums ? { stamp, checksums } : unreadable;
+  }
+
+  identity(): Promise<string> {
+    return this.#read(scripts.identity, /^\d+:[\d.]+$/);
+  }
+
+  /** Whether the directory with this identity is the volume's root, or lies below it. */
+  async contains(identity: string): Promise<boolean> {
+    const found = await this.run(findDirectory(BigInt(identity.split(':')[0]!)));
+    return found.split('\n').includes(identity);
+  }
+
+  async hasJournal(): Promise<boolean> {
+    return (await this.run(scripts.findJournal)) === 'found';
+  }
+
+  async emptyDirectories(): Promise<string[]> {
+    const lines = await text(this.helper.stream(scripts.emptyDirectories, this.#claim));
+    return lines.split('\n').filter(Boolean);
+  }
+
+  async #read(script: string, expected: RegExp): Promise<string> {
+    const output = await this.run(script);
+    if (!expected.test(output)) throw new MigrationError(`cannot measure volume ${this.#claim}: "${output}"`);
+    return output;
+  }
+
+  #unlessLive<T>(reading: Promise<T>, fallback: T): Promise<T> {
+    return this.#isLive ? reading.catch(() => fallback) : reading;
+  }
+}

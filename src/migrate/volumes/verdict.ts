@@ -1,0 +1,54 @@
+/** Whether a volume is copied, kept or refused, given what both sides hold. Pure. */
+import { type ClaimMark, isSame, type Snapshot } from './claim-mark.ts';
+
+export interface Contents extends Snapshot {
+  readonly isEmpty: boolean;
+}
+
+export interface Evidence {
+  readonly mark: ClaimMark;
+  readonly source: Contents;
+  readonly target: Contents;
+  /** Whether the target's journal accounts for all its files. */
+  readonly isAccounted: boolean;
+  /** Whether `--overwrite-volume` names the claim. */
+  readonly overwrite: boolean;
+}
+
+export type Refusal = 'occupied' | 'unaccounted' | 'diverged' | 'emptied';
+/** `resume` clears what the journal lists. `copy` clears all that the target holds. */
+export type Verdict = 'keep' | 'resume' | 'copy' | Refusal;
+
+export function decide({ mark, source, target, isAccounted, overwrite }: Evidence): Verdict {
+  const { state, record, targetStamp } = mark;
+  if (state === 'new') return target.isEmpty ? 'copy' : 'occupied';
+  if (state === 'copying') {
+    if (target.isEmpty || overwrite) return 'copy';
+    if (source.isEmpty) return 'emptied';
+    return isAccounted ? 'resume' : 'unaccounted';
+  }
+  const isUntouched = record ? isSame(record.target, target) : target.stamp !== '' && target.stamp === targetStamp;
+  if (isUntouched && isSame(record?.source, source)) return 'keep';
+  // Checksums leave out ACLs and extended attributes, so a recorded stamp takes precedence over them.
+  const isEqual = source.checksums !== '' && source.checksums === target.checksums;
+  if ((isEqual && !(record && isUntouched)) || (source.isEmpty && target.isEmpty)) return 'keep';
+  if (overwrite) return 'copy';
+  if (source.isEmpty) return 'emptied';
+  return isUntouched ? 'copy' : 'diverged';
+}
+
+/** @param name `NAMESPACE/NAME` of the claim */
+export function explain(refusal: Refusal, name: string): string {
+  const keep = `--exclude persistentvolumeclaims/${name}`;
+  const choice = `To DELETE the target's files and copy the source's, stop its pods in the target and pass --overwrite-volume ${name}. To keep the target's, pass ${keep}`;
+  switch (refusal) {
+    case 'occupied':
+      return `its volume in the target is not empty, and this migration did not write those files. Delete the claim in the target, and give it an empty volume, for example with --storage-class. To use the files as they are, pass ${keep}`;
+    case 'unaccounted':
+      return `its unfinished copy has files that this migration cannot prove to be its own. ${choice}`;
+    case 'diverged':
+      return `the target does not have the source's current data, and may have changed since it was copied. ${choice}`;
+    case 'emptied':
+      return `it is empty in the source, so the target may have the only copy. ${choice}`;
+  }
+}
