@@ -4,7 +4,16 @@
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -348,7 +357,9 @@ test(
       const mounts = { volumeMounts: [{ name: 'data', mountPath: '/data' }] };
       const spec = {
         restartPolicy: 'Never',
-        containers: [{ name: 'tools', image: toolsImage, imagePullPolicy: 'Never', command: ['bash', '-ec', script], ...mounts }],
+        containers: [
+          { name: 'tools', image: toolsImage, imagePullPolicy: 'Never', command: ['bash', '-ec', script], ...mounts },
+        ],
         volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }],
       };
       const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'look-' }, spec };

@@ -170,31 +170,27 @@ describe('after a rehearsal', () => {
 
 describe('interruptions', () => {
   /** Steps that only read leave the same state as the write before them. */
-  const isWrite = (step: string) => /^\w+ (create|mark|target .*(-delete|-xf|>))/.test(step);
+  const isWrite = (step: string) => /^after (create|mark|target .*(-delete|-xf|>))/s.test(step);
 
-  test.each(['first', 'repeated'])(
-    'a %s copy that dies around any write is completed by the next run',
-    async (kind) => {
-      let deaths = 0;
-      for (let isDead = true; isDead; deaths++) {
-        const { world, from } = filled();
-        if (kind === 'repeated') await world.migrate();
-        shell(from, 'echo two >d/file; rm large');
-        const before = contentsOf(from, withChangeTimes);
-        let writes = 0;
-        isDead = false;
-        world.onStep = (step) => {
-          isDead ||= step.startsWith('after') && isWrite(step) && writes++ === deaths;
-          if (isDead) throw new Error('killed');
-        };
-        expect(await failureOf(world.migrate())).toMatch(/killed|no failure/);
-        world.onStep = () => undefined;
-        await expectCopy(world);
-        expect(contentsOf(from, withChangeTimes)).toBe(before);
-      }
-      expect(deaths).toBeGreaterThanOrEqual(7);
-    },
-  );
+  test.each(['first', 'repeated'])('a %s copy that dies after each of its writes ends complete', async (kind) => {
+    const { world, from } = filled();
+    if (kind === 'repeated') await world.migrate();
+    shell(from, 'echo two >d/file; rm large');
+    const before = contentsOf(from, withChangeTimes);
+    const seen = new Set<string>();
+    for (let isDead = true; isDead; ) {
+      isDead = false;
+      world.onStep = (step) => {
+        if (!isDead && isWrite(step) && !seen.has(step)) isDead = Boolean(seen.add(step));
+        if (isDead) throw new Error('killed');
+      };
+      expect(await failureOf(world.migrate())).toMatch(isDead ? /killed/ : /no failure/);
+      expect(contentsOf(from, withChangeTimes)).toBe(before);
+    }
+    expect(seen.size).toBeGreaterThanOrEqual(7);
+    expect(contentsOf(world.target.data!)).toBe(contentsOf(from));
+    expect(world.stateOf()).toBe('done');
+  });
 
   /** The kernel ends tar with SIGXFSZ in the middle of the large file. */
   async function killedInTar() {

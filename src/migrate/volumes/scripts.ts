@@ -18,6 +18,7 @@ const distinctLines = 'sort -u -S 64M | wc -l';
 const identity = `-printf '%i:%C@\\n'`;
 /** Files of a live volume vanish during a search. One that cannot be read fails the checksums later. */
 const search = (expression: string) => `{ find . ${expression} || true; }`;
+const keepingRootTime = (script: string) => `time=$(find . -maxdepth 0 -printf %T@); ${script}; touch -m -d "@$time" .`;
 const maxEmptyDirectories = 100_000;
 
 const accounted = `is_accounted() {
@@ -46,17 +47,20 @@ export const scripts = {
   /** `ours` if the journal lists every file, and none but the last was written after the journal. */
   authorship: `${accounted}; if is_accounted; then echo ours; else echo unknown; fi`,
   /** Lists all present files as the migration's own. The caller must have proof of that, or the user's consent. */
-  startJournal: `{ ${names}; echo ./; } >${journal}; sync ${journal}`,
+  startJournal: keepingRootTime(`{ ${names}; echo ./; } >${journal}; sync ${journal}`),
   /** `found` if the volume has a journal anywhere. */
   findJournal: search(`-name ${journalName} -printf found -quit`),
-  removeJournal: `if [ -e ${journal} ]; then time=$(find . -maxdepth 0 -printf %T@); find ${journal} -delete; touch -m -d "@$time" .; sync -f .; fi`,
+  removeJournal: `if [ -e ${journal} ]; then ${keepingRootTime(`find ${journal} -delete`)}; sync -f .; fi`,
   clear,
   clearOwn: `${accounted}; is_accounted || { echo 'it has files that this migration did not write' >&2; exit 1; }; ${clear}`,
   /** tar lists each name before it creates the file. `cat` reads the archive's padding, so the sender is not cut off. */
   unpack: `${tar} --same-owner --same-permissions --delay-directory-restore --warning=no-timestamp -v --quoting-style=literal --index-file=${journal} -xf - && echo ./ >>${journal} && cat >/dev/null && sync -f .`,
-  /** A digest of names, types, modes, owners, times and link targets, then one of contents. tar skips sockets. */
+  /**
+   * A digest of names, types, modes, owners, times and link targets, then one of contents. tar skips sockets, and the
+   * journal disturbs the root's time.
+   */
   checksums: [
-    `find . ! -type s ${isData} -printf '%y %m %U %G %Ts %l %p\\0' | ${sorted} | ${digest}`,
+    `find . -path . -printf '%m %U %G\\0' -o ! -type s ${isData} -printf '%y %m %U %G %Ts %l %p\\0' | ${sorted} | ${digest}`,
     `find . -type f ${isData} -print0 | ${sorted} | xargs -0r sha256sum | ${digest}`,
   ].join('; '),
 } as const;
