@@ -1,8 +1,9 @@
 /**
- * The add-ons' images for tests, which reach no registry. Each function takes the maker's image name, gets that version
- * of the program, and returns the path of a cached archive for `trimast image load`.
+ * The add-ons' images for tests, which reach no registry. Each function takes the maker's image name, puts a build of
+ * the program under that name, and returns the path of a cached archive for `trimast image load`.
  */
 import { join } from 'node:path';
+import { ingress } from '../../src/addons/built-in/ingress.ts';
 import { buildCertManager, cached, certManagerSourceHash, gatewayApiProgram, installConda } from './addon-programs.ts';
 import { type Layer, writeImageArchive } from './image-archive.ts';
 import { must } from './machines/run.ts';
@@ -13,11 +14,10 @@ const loader = process.arch === 'arm64' ? '/lib/ld-linux-aarch64.so.1' : '/lib64
 /** The name in the manifests of the conformance suite. */
 const echoBasic = 'gcr.io/k8s-staging-gateway-api/echo-basic:v20260204-monthly-2026.01-60-g28382302';
 
-export function traefikImage(reference = 'docker.io/library/traefik:v3.7.1'): Promise<string> {
+export function traefikImage(reference = ingress.options.image!.default!): Promise<string> {
   return condaImage(reference, 'traefik', '/usr/local/bin/traefik');
 }
 
-/** The tag must be a Helm version that conda-forge has. */
 export function helmImage(reference: string): Promise<string> {
   return condaImage(reference, 'kubernetes-helm', '/usr/bin/helm');
 }
@@ -47,10 +47,13 @@ export function echoBasicImage(): Promise<string> {
   });
 }
 
-/** The makers' images are based on Alpine, so these have BusyBox too. */
+/**
+ * The program is conda-forge's newest build of the tag's minor version, so that a pin need not wait for conda-forge.
+ * The makers' images are based on Alpine, so these have BusyBox too.
+ */
 function condaImage(reference: string, condaPackage: string, entrypoint: string): Promise<string> {
   return cached(archiveName(reference), async (archive, scratch) => {
-    const version = reference.replace(/^.*:v?/, '');
+    const version = reference.replace(/^.*:v?(\d+\.\d+).*$/, '$1');
     const bin = await installConda(join(scratch, 'conda'), condaPackage, version);
     const applets = (await must(busybox, ['--list'])).split('\n').filter((name) => !['', 'busybox'].includes(name));
     const layer: Layer = {

@@ -4,7 +4,7 @@ import { imagesOf } from '../plan.ts';
 import { saveAddon } from '../store.ts';
 import { addonCluster, patience } from '../testing/cluster.ts';
 import { ingress } from './ingress.ts';
-import { traefikArguments } from './ingress-settings.ts';
+import { dynamicConfiguration, traefikArguments } from './ingress-settings.ts';
 
 it('the API accepts every object of ingress, and refuses a route that Traefik could not decode', async () => {
   const { client, until } = await addonCluster();
@@ -25,10 +25,17 @@ it('the API accepts every object of ingress, and refuses a route that Traefik co
 
 it('options are checked and defaulted', () => {
   expect(imagesOf(ingress.render(resolveOptions(ingress, { image: '' })))).toEqual([
-    'docker.io/library/traefik:v3.7.1',
+    'docker.io/library/traefik:v3.7.13',
   ]);
   expect(() => resolveOptions(ingress, { imgae: 'x' })).toThrow(/no option "imgae"; it has: image, /);
   expect(() => resolveOptions(ingress, { args: 'debug' })).toThrow(/option args: expected flags/);
+});
+
+it('no entry point has a middleware, and routes can still name the retry', () => {
+  expect(traefikArguments({ namespace: 'a', name: 'b' }, '/c', []).filter((flag) => /middlewares/.test(flag))).toEqual(
+    [],
+  );
+  expect(dynamicConfiguration.http.middlewares).toHaveProperty('retry');
 });
 
 it("a user's flag replaces the add-on's, in any case", () => {

@@ -54,11 +54,11 @@ const objects: readonly Manifest[] = [
 export const helm: BuiltInAddon = {
   name: helmAddonName,
   description: "Installs charts from k3s' HelmChart objects",
-  revision: 1,
+  revision: 2,
   options: {
     image: {
       description: 'an image with Helm 4 on its PATH',
-      default: 'docker.io/alpine/helm:4.2.0',
+      default: 'docker.io/alpine/helm:4.2.4',
       pattern: /^\w[\w.:/@-]*$/,
       expected: 'an image reference',
     },

@@ -1,4 +1,4 @@
-/** Traefik's configuration, chosen so that no request fails in a rollout and few fail when a node is lost. */
+/** Traefik's configuration, chosen so that no request fails in a rollout, and none is repeated. */
 
 /** By entry point. `traefik` serves the probes and Prometheus metrics, and is not published. */
 export const ports = { web: 80, websecure: 443, traefik: 8080 } as const;
@@ -13,11 +13,16 @@ const finishGraceSeconds = 30;
 export const terminationGraceSeconds = acceptGraceSeconds + finishGraceSeconds + 5;
 
 /**
- * The pods of a node that lost power stay in their Services for about ten seconds. Meanwhile a connection to one times
- * out quickly and the request goes to another. Traefik retries only requests of which it has sent nothing.
+ * The pods of a node that lost power stay in their Services for about ten seconds, and a request to one fails after this
+ * time. It is long enough for TCP to resend a lost SYN twice.
  */
-const dialTimeout = '500ms';
+const dialTimeout = '4s';
 const idleBackendTimeout = '2s';
+
+/**
+ * A route may name `retry@file` as its last middleware. It must never be on an entry point: there it runs outside the
+ * route's middlewares, and so resends a body that `buffering` has consumed, or repeats a request that `errors` handled.
+ */
 export const dynamicConfiguration = { http: { middlewares: { retry: { retry: { attempts: 10 } } } } };
 
 /** A flag in `extra` replaces the one with the same name. */
@@ -30,7 +35,6 @@ export function traefikArguments(
     [
       `address=:${ports[entryPoint]}`,
       'asDefault=true',
-      'http.middlewares=retry@file',
       `transport.keepAliveMaxTime=${keepAliveSeconds}s`,
       `transport.lifeCycle.requestAcceptGraceTimeout=${acceptGraceSeconds}s`,
       `transport.lifeCycle.graceTimeOut=${finishGraceSeconds}s`,

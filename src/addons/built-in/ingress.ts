@@ -19,11 +19,11 @@ const nobody = 65_532;
 export const ingress: BuiltInAddon = {
   name: 'ingress',
   description: 'Traefik on ports 80 and 443, for Ingress and Gateway API',
-  revision: 1,
+  revision: 2,
   options: {
     image: {
       description: "Traefik's image",
-      default: 'docker.io/library/traefik:v3.7.1',
+      default: 'docker.io/library/traefik:v3.7.13',
       pattern: /^[\w][\w.:/@-]*$/,
       expected: 'an image reference',
     },
