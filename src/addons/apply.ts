@@ -4,6 +4,7 @@ import type { TypedObject } from '../api/types.ts';
 import { sha256 } from './bundle.ts';
 import { type ClusterObjects, resourceOf, type ServedKind } from './cluster-objects.ts';
 import { failure, type Problem, waiting } from './health.ts';
+import { earlierRun, isJob, jobMark } from './job-runs.ts';
 import { claim, configurationOf, ownerOf, stageOf } from './plan.ts';
 import type { Addon, Manifest, ObjectReference } from './types.ts';
 
@@ -26,12 +27,17 @@ export interface Applied {
 /** Manifests are cached between passes, and some are large. */
 const digests = new WeakMap<Manifest, string>();
 
-function fingerprint(manifest: Manifest, { metadata }: TypedObject): string {
+function digestOf(manifest: Manifest): string {
   if (!digests.has(manifest)) digests.set(manifest, sha256(JSON.stringify(manifest)));
+  return digests.get(manifest)!;
+}
+
+function fingerprint(manifest: Manifest, live: TypedObject): string {
+  if (isJob(manifest)) return jobMark(digestOf(manifest), live);
   // The generation ignores status updates, but also changes of labels and annotations.
-  const { uid, generation, resourceVersion, labels, annotations } = metadata!;
+  const { uid, generation, resourceVersion, labels, annotations } = live.metadata!;
   const version = generation ? [generation, labels, annotations] : resourceVersion;
-  return sha256(JSON.stringify([digests.get(manifest), uid, version])).slice(0, 16);
+  return sha256(JSON.stringify([digestOf(manifest), uid, version])).slice(0, 16);
 }
 
 export async function applyObject(
@@ -41,13 +47,21 @@ export async function applyObject(
   before: string | undefined,
 ): Promise<Applied> {
   const name = addon.metadata!.name!;
+  // A failed pass must not forget that a Job has run.
+  const kept = isJob(manifest) && before ? { applied: before } : {};
   try {
     const found = await cluster.get(reference);
+    const earlier = !found && isJob(manifest) && earlierRun(addon, manifest, digestOf(manifest), before);
+    if (earlier) return earlier;
     const verdict = claim(name, addon.spec.adopt === true, stageOf(kind.kind, kind.isCustom), found);
     if (verdict === 'share') return { isShared: true };
-    if (verdict !== 'apply') return { problem: failure(verdict.refused) };
-    if (found && ownerOf(found) === name && before === fingerprint(manifest, found))
-      return { live: found, applied: before };
+    if (verdict !== 'apply') return { ...kept, problem: failure(verdict.refused) };
+    if (found && ownerOf(found) === name) {
+      const applied = fingerprint(manifest, found);
+      // An apply could create a Job again that has just been deleted.
+      const isSameJob = isJob(manifest) && before?.startsWith(jobMark(digestOf(manifest)));
+      if (before === applied || isSameJob) return { live: found, applied };
+    }
     const resource = { ...resourceOf(kind), version: manifest.apiVersion.split('/').at(-1)! };
     const configuration = configurationOf(name, manifest, reference);
     const options = { fieldManager, force: true };
@@ -57,6 +71,6 @@ export async function applyObject(
     if (!(error instanceof ApiError)) throw error;
     // For example, a webhook of the same add-on is not serving yet, or a namespace is still being deleted.
     const isPassing = error.code >= 429 || error.code === 409 || /being terminated/.test(error.message);
-    return { problem: (isPassing ? waiting : failure)(error.message) };
+    return { ...kept, problem: (isPassing ? waiting : failure)(error.message) };
   }
 }

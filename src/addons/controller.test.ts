@@ -63,6 +63,30 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect(await names(resources.secrets, 'kube-system')).toHaveLength(1);
   });
 
+  it('runs a Job once for each version of its manifest, and remembers that it failed', async () => {
+    const { client, enable, lead, names, until, value } = await setUp();
+    const key = { namespace: 'default', name: 'seed' };
+    const seed = (image: string) => {
+      const pod = { spec: { restartPolicy: 'Never', containers: [{ name: 'seed', image }] } };
+      return object('batch/v1', 'Job', 'seed', { spec: { ttlSecondsAfterFinished: 5, template: pod } });
+    };
+    const expire = () => client.delete(resources.jobs, key, { propagationPolicy: 'Background' });
+    await enable([seed('seed:1')]);
+    await expire();
+    await lead();
+    await enable([seed('seed:1'), config('a')]);
+    expect([await value('a'), await names(resources.jobs)]).toEqual(['1', []]);
+
+    await enable([seed('seed:2')]);
+    const conditions = ['FailureTarget', 'Failed'].map((type) => ({ type, status: 'True', message: 'no database' }));
+    const status = { startTime: '2026-01-01T00:00:00Z', conditions };
+    await client.patch(resources.jobs, key, 'merge', { status }, 'status');
+    await until('mine', /^Failed: .*no database/);
+    await expire();
+    await until('mine', /^Failed: Job default\/seed: it failed, and has been deleted/);
+    expect(await names(resources.jobs)).toEqual([]);
+  });
+
   it('never prunes volumes, their owners, namespaces with content, or definitions with objects', async () => {
     const { client, enable, names } = await setUp();
     const set = object('apps/v1', 'StatefulSet', 'set', {

@@ -1,5 +1,5 @@
 /** Manifests from files, directories (their .yaml, .yml and .json files) or standard input (`-`). */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TypedObject } from '../../api/types.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
@@ -12,10 +12,23 @@ export type Manifest = TypedObject & {
   metadata: { name: string; namespace?: string; annotations?: Record<string, string> | undefined };
 };
 
-/** @throws CliError when there is none, or where a text is wrong */
-export function readManifests(files: readonly string[], recursive = false): Manifest[] {
+/**
+ * @param onSkip if given, a file in a directory is left out when `FILE.skip` lies beside it, as in k3s
+ * @throws CliError when there is none, or where a text is wrong
+ */
+export function readManifests(
+  files: readonly string[],
+  recursive = false,
+  onSkip?: (file: string) => void,
+): Manifest[] {
+  const isWanted = (file: string) => {
+    if (!onSkip || files.includes(file) || !existsSync(`${file}.skip`)) return true;
+    onSkip(file);
+    return false;
+  };
   const manifests = files
     .flatMap((path) => expand(path, recursive))
+    .filter(isWanted)
     .flatMap((file) => {
       const source = file === '-' ? 'standard input' : file;
       return parseManifests(readText(file, source), source);

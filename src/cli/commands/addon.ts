@@ -80,7 +80,8 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
   if (!builtIn && !options.filename)
     throw usageError(`there is no built-in add-on "${name}" (only ${builtInNames}); give your own manifests with -f`);
   if (!builtIn && given.length > 0) throw usageError('--set is for built-in add-ons');
-  const manifests = options.filename && (readManifests(options.filename, true) as Manifest[]);
+  const tellSkipped = (file: string) => process.stderr.write(`${file} is left out, because ${file}.skip exists\n`);
+  const manifests = options.filename && (readManifests(options.filename, true, tellSkipped) as Manifest[]);
   await withClient(options, async (client) => {
     const old = await findAddon(client, name);
     // A user's add-on may be older than a built-in one with its name.
