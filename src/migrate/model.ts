@@ -108,6 +108,8 @@ export interface MigrationOptions {
   readonly overwrite?: readonly string[];
   /** Only examine the volumes, for which their writers need not stop. */
   readonly checkVolumes?: boolean;
+  /** The user knows that the values of Traefik's HelmChartConfig do not move. */
+  readonly dropTraefikConfig?: boolean;
 }
 
 /** A failure whose message tells the user what to do. */

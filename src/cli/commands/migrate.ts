@@ -26,6 +26,7 @@ export interface MigrateOptions extends ClusterOptions {
   readonly node?: [string, string][];
   readonly copyLive?: boolean;
   readonly checkVolumes?: boolean;
+  readonly dropTraefikConfig?: boolean;
   readonly overwriteVolume?: string[];
   readonly helperImage: string;
   readonly yes?: boolean;
@@ -66,6 +67,7 @@ async function planAndRun(source: HttpClient, target: HttpClient, options: Migra
     nodes: new Map(options.node),
     copyLive: options.copyLive ?? false,
     checkVolumes: options.checkVolumes ?? false,
+    dropTraefikConfig: options.dropTraefikConfig ?? false,
     overwrite: options.overwriteVolume ?? [],
   };
   const clusters = await readClusters(source, target);

@@ -19,6 +19,7 @@ export function addMigrateCommand(program: Command): void {
     .option('--include <pattern>', 'also copy these objects of system namespaces (repeatable)', collect)
     .option('--storage-class <old=new>', "put a class's claims into another class (repeatable)", pair)
     .option('--node <old=new>', "replace a node's name in selectors and affinities (repeatable)", pair)
+    .option('--drop-traefik-config', "confirm that the values of Traefik's HelmChartConfig do not move")
     .option('--copy-live', 'copy volumes even while pods write to them')
     .option('--check-volumes', 'only create the claims and examine their volumes, while the source keeps running')
     .option(

@@ -57,7 +57,8 @@ export interface Plan {
 }
 
 const firstTypes = ['namespaces', crdType, classType, 'priorityclasses.scheduling.k8s.io'];
-const lastTypes = /^(resourcequotas$|horizontalpodautoscalers\.|\w+admissionpolicybindings\.)|\.helm\.cattle\.io$/;
+const lastTypes =
+  /^(resourcequotas$|horizontalpodautoscalers\.|\w+admissionpolicybindings\.|helmcharts\.helm\.cattle\.io$)/;
 
 export function planMigration(
   source: Inventory,

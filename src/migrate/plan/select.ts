@@ -4,8 +4,10 @@ import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import { claimType, crdType, type Inventory, type Item, jobType, labelOf } from '../model.ts';
+import { selectCharts } from './charts.ts';
 import { isOurs, type PlanContext } from './context.ts';
 import { isSystemObject, systemNamespaces } from './system-objects.ts';
+import { checkTraefikConfig, traefikConfigId } from './traefik-config.ts';
 import { isJobFinished, isPodFinished } from './workloads.ts';
 
 /** What k3s has built in is an add-on here. */
@@ -39,11 +41,20 @@ export function selectItems(context: PlanContext): Item[] {
   const { source, options, findings } = context;
   checkSelection(context);
   const [isExcluded, isIncluded] = [anyOf(options.exclude), anyOf(options.include)];
+  const namespaceOf = (item: Item) => (item.type === 'namespaces' ? item.name : item.namespace);
+  const isLeftOut = (item: Item) => {
+    const namespace = namespaceOf(item);
+    const isElsewhere = namespace && options.namespaces.length > 0 && !options.namespaces.includes(namespace);
+    return isElsewhere || isExcluded(item);
+  };
+  const charts = selectCharts(context, { isLeftOut, isIncluded });
   const candidates = source.items.filter((item) => {
-    const namespace = item.type === 'namespaces' ? item.name : item.namespace;
-    if (namespace && options.namespaces.length > 0 && !options.namespaces.includes(namespace)) return false;
-    if (isSystemObject(item, source) || isExcluded(item) || isTransient(item, context)) return false;
-    if (!namespace || !systemNamespaces.has(namespace) || isIncluded(item)) return true;
+    const namespace = namespaceOf(item);
+    const isNeeded = charts.moving.has(item.id);
+    if (isLeftOut(item) || charts.staying.has(item.id)) return false;
+    if ((isSystemObject(item, source) && !(isNeeded && item.namespace)) || isTransient(item, context)) return false;
+    if (!namespace || !systemNamespaces.has(namespace) || isIncluded(item) || isNeeded) return true;
+    if (item.id === traefikConfigId) return false;
     const isChart = item.resource.group === 'helm.cattle.io' && item.name !== 'traefik';
     if (isChart || isHistory(item, source)) return true;
     const text = 'Objects in system namespaces are not copied. Name those that you need with --include';
@@ -51,6 +62,7 @@ export function selectItems(context: PlanContext): Item[] {
     return false;
   });
   const ids = new Set(candidates.map(({ id }) => id));
+  checkTraefikConfig(ids, context);
   const served = servedVersions(context, candidates);
   return candidates.filter((item) => {
     if (isHistory(item, source)) return belongsToCopy(item, ids, context);

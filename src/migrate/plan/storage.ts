@@ -2,11 +2,13 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
-import { annotationOf, claimType, classType, type Item, idOf, itemOf, marks } from '../model.ts';
+import { annotationOf, claimType, classType, type Item, itemOf, marks } from '../model.ts';
 import { isOurs, type PlanContext } from './context.ts';
 import { checkNewVolume } from './locations.ts';
 import { renameClass } from './transform.ts';
-import { specOf } from './workloads.ts';
+import { claimsOfSet } from './workloads.ts';
+
+export { claimsOfSet };
 
 export const localDriver = 'local.trimast.io';
 const localClass = 'local';
@@ -182,20 +184,6 @@ function aliasOf(name: string, { source, target, findings }: PlanContext): Item 
     volumeBindingMode: 'WaitForFirstConsumer',
     allowVolumeExpansion: true,
   });
-}
-
-/** The claims that a StatefulSet has made from its templates, by ordinal. */
-export function claimsOfSet(set: Item, { source }: Pick<PlanContext, 'source'>): string[][] {
-  const prefixes = (specOf(set.object).volumeClaimTemplates ?? []).map(({ metadata }) =>
-    idOf(claimType, set.namespace, `${metadata?.name}-${set.name}-`),
-  );
-  const found = prefixes.flatMap((prefix) =>
-    source
-      .ofType(claimType)
-      .filter(({ id }) => id.startsWith(prefix) && /^\d+$/.test(id.slice(prefix.length)))
-      .map(({ id }) => ({ id, ordinal: id.slice(prefix.length) })),
-  );
-  return [...Map.groupBy(found, ({ ordinal }) => ordinal).values()].map((group) => group.map(({ id }) => id));
 }
 
 function warnOfEmptyClaims(selected: readonly Item[], context: PlanContext): void {

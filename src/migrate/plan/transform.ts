@@ -1,8 +1,10 @@
 /** Turns an object of the source into what is created in the target. */
+import { adoptAnnotation } from '../../addons/helm/types.ts';
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod, Secret } from '../../api/generated/types/core-v1.ts';
 import type { KubernetesObject, ObjectMeta } from '../../api/types.ts';
 import { claimType, classType, cronJobType, type Item, jobType, marks } from '../model.ts';
+import { chartType, revisionsOf } from './charts.ts';
 import type { PlanContext } from './context.ts';
 import { isHistory } from './select.ts';
 import { isJobFinished, podSpecOf, renameNodes, scalableTypes, specOf } from './workloads.ts';
@@ -41,6 +43,10 @@ export function transform(item: Item, context: PlanContext): Transformed {
       break;
     case 'persistentvolumes':
       retainVolume(object as PersistentVolume);
+      break;
+    case chartType:
+      // Helm would otherwise run at once, and upgrade a chart without a version to the newest.
+      if (revisionsOf(item, context.source).length > 0) object.metadata!.annotations![adoptAnnotation] = 'true';
       break;
     case 'secrets':
       dropToken(item, object as Secret, context);

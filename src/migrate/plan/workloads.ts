@@ -4,7 +4,7 @@ import type { Node, PersistentVolumeClaim, Pod, PodSpec, PodTemplateSpec } from 
 import { matchesAnyTerm } from '../../api/meta/node-selector.ts';
 import { tolerates } from '../../api/meta/tolerates.ts';
 import type { KubernetesObject } from '../../api/types.ts';
-import { cronJobType, jobType } from '../model.ts';
+import { claimType, cronJobType, type Inventory, type Item, idOf, jobType } from '../model.ts';
 
 export const scalableTypes = ['deployments.apps', 'statefulsets.apps', 'replicasets.apps', 'replicationcontrollers'];
 export const workloadTypes = [...scalableTypes, 'daemonsets.apps', jobType, cronJobType, 'pods'];
@@ -29,6 +29,20 @@ export function podSpecOf(type: string, object: KubernetesObject): PodSpec | und
   if (!workloadTypes.includes(type)) return undefined;
   const spec = specOf(object);
   return (spec.jobTemplate?.spec ?? spec).template?.spec;
+}
+
+/** The claims that a StatefulSet has made from its templates, by ordinal. */
+export function claimsOfSet(set: Item, { source }: { readonly source: Inventory }): string[][] {
+  const prefixes = (specOf(set.object).volumeClaimTemplates ?? []).map(({ metadata }) =>
+    idOf(claimType, set.namespace, `${metadata?.name}-${set.name}-`),
+  );
+  const found = prefixes.flatMap((prefix) =>
+    source
+      .ofType(claimType)
+      .filter(({ id }) => id.startsWith(prefix) && /^\d+$/.test(id.slice(prefix.length)))
+      .map(({ id }) => ({ id, ordinal: id.slice(prefix.length) })),
+  );
+  return [...Map.groupBy(found, ({ ordinal }) => ordinal).values()].map((group) => group.map(({ id }) => id));
 }
 
 export function isPodFinished({ status }: Pod): boolean {

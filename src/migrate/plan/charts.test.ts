@@ -1,0 +1,84 @@
+import { describe, expect, test } from 'vitest';
+import { claim, copyOf, findingsOf, idsOf, item, mounting, plan } from '../testing/clusters.ts';
+import { stages } from './plan.ts';
+
+const chartId = 'helmcharts.helm.cattle.io/kube-system/vault';
+const configId = 'helmchartconfigs.helm.cattle.io/kube-system/vault';
+
+function application(namespace: string) {
+  const annotations = { 'meta.helm.sh/release-name': 'vault', 'meta.helm.sh/release-namespace': namespace };
+  const pod = { ...mounting(['data']), initContainers: [{ image: 'bitnami/sealed-secrets-controller:1' }] };
+  const [{ object }, volume] = claim('data', undefined, { storageClassName: 'local' }) as [
+    ReturnType<typeof item>,
+    never,
+  ];
+  return [
+    item(`namespaces/${namespace}`),
+    item(chartId, { spec: { targetNamespace: namespace, valuesSecrets: [{ name: 'k3s-values' }] } }),
+    item(configId, { spec: { valuesSecrets: [{ name: 'more-values' }] } }),
+    item('secrets/kube-system/k3s-values'),
+    item('secrets/kube-system/more-values'),
+    item(`secrets/${namespace}/vault.v1`, { metadata: { labels: { owner: 'helm', name: 'vault' } } }),
+    item(`secrets/${namespace}/key1`, {
+      metadata: { labels: { 'sealedsecrets.bitnami.com/sealed-secrets-key': 'active' } },
+    }),
+    item(`deployments.apps/${namespace}/vault`, { metadata: { annotations }, spec: { template: { spec: pod } } }),
+    item(`persistentvolumeclaims/${namespace}/data`, { ...object, metadata: {} }),
+    volume,
+  ].filter(({ id }) => id !== 'namespaces/kube-system');
+}
+
+describe('a HelmChart', () => {
+  test.each(['kube-system', 'site'])(
+    'moves with its release, claims and Secrets in %s, and adopts them',
+    (namespace) => {
+      const items = application(namespace);
+      const result = plan([...items, item('secrets/kube-system/unrelated')]);
+      expect(idsOf(result)).toEqual(items.slice(0, -1).map(({ id }) => id));
+      expect(copyOf(result, chartId).object.metadata?.annotations).toMatchObject({ 'addons.trimast.io/adopt': 'true' });
+      const stageOf = (id: string) => stages.indexOf(copyOf(result, id).stage);
+      expect(stageOf(configId)).toBeLessThan(stageOf(chartId));
+    },
+  );
+
+  test.each([
+    ['site', { exclude: ['namespaces/site'] }],
+    ['site', { namespaces: ['kube-system'] }],
+    ['site', { exclude: ['secrets/site/vault.v1'] }],
+    ['kube-system', { exclude: ['persistentvolumeclaims/kube-system/data'] }],
+    ['kube-system', { exclude: ['secrets/kube-system/more-values'] }],
+  ])('for %s stays behind with %o', (namespace, scene) => {
+    const result = plan(application(namespace), scene);
+    expect(idsOf(result).filter((id) => id.includes('/kube-system/'))).toEqual([]);
+    expect(findingsOf(result)).toMatch(/HelmCharts stay behind.*kube-system\/vault/);
+  });
+
+  test('without a release is installed as usual', () => {
+    const result = plan([item(chartId, { spec: {} })]);
+    expect(copyOf(result, chartId).object.metadata?.annotations).not.toHaveProperty(['addons.trimast.io/adopt']);
+  });
+});
+
+describe("Traefik's HelmChartConfig", () => {
+  const id = 'helmchartconfigs.helm.cattle.io/kube-system/traefik';
+  const valuesContent = `logs: {general: {level: DEBUG}}
+env: [{name: DNS_API, value: hunter2}]
+additionalArguments: [--entryPoints.web.http.middlewares=office@file, --providers.consul.token=hunter2]`;
+  const config = item(id, { spec: { valuesContent, valuesSecrets: [{ name: 'more' }] } });
+
+  test.each([{}, { include: [id] }, { exclude: [id] }, { namespaces: ['site'] }])('blocks with %o', (scene) => {
+    const findings = findingsOf(plan([config, item('namespaces/site')], scene));
+    expect(findings).toMatch(/^blocker: .*--drop-traefik-config: MAY RESTRICT ACCESS: .*office@file.*level: DEBUG/m);
+    expect(findings).toContain('Secret kube-system/more');
+    expect(findings).not.toMatch(/hunter2|--include/);
+  });
+
+  test('is a warning once its loss is confirmed, and no finding without values', () => {
+    expect(findingsOf(plan([config], { dropTraefikConfig: true }))).toMatch(/^warning: .*office@file[^\n]*$/);
+    expect(findingsOf(plan([item(id, { spec: { valuesContent: '# nothing\n' } })]))).toBe('');
+  });
+
+  test('blocks if its values cannot be read', () => {
+    expect(findingsOf(plan([item(id, { spec: { valuesContent: 'a: [' } })]))).toMatch(/^blocker: .*not valid YAML/);
+  });
+});

@@ -1,0 +1,114 @@
+/** A HelmChart moves or stays together with what it needs. Alone, it would install its application on empty volumes. */
+
+import { type HelmChart, type HelmChartConfig, releaseOf } from '../../addons/helm/types.ts';
+import { claimNames } from '../../api/meta/pod-claims.ts';
+import { annotationOf, claimType, type Inventory, type Item, idOf, labelOf } from '../model.ts';
+import type { PlanContext } from './context.ts';
+import { isSystemObject, storedRelease, systemNamespaces } from './system-objects.ts';
+import { claimsOfSet, podSpecOf } from './workloads.ts';
+
+export const chartType = 'helmcharts.helm.cattle.io';
+export const chartConfigType = 'helmchartconfigs.helm.cattle.io';
+/** The controller makes its keys itself, so no release lists them. */
+const sealingKeyLabel = 'sealedsecrets.bitnami.com/sealed-secrets-key';
+
+export interface ChartSelection {
+  /** IDs of objects that move because their chart does, even from a system namespace. */
+  readonly moving: ReadonlySet<string>;
+  /** IDs of charts and their configs that stay behind. */
+  readonly staying: ReadonlySet<string>;
+}
+
+export interface UserSelection {
+  /** By `--namespace` or `--exclude`. */
+  isLeftOut(item: Item): boolean;
+  isIncluded(item: Item): boolean;
+}
+
+const chartOf = ({ object }: Item) => ({ spec: {}, ...object }) as HelmChart;
+
+export function revisionsOf(chart: Item, source: Inventory): Item[] {
+  const { namespace, name } = releaseOf(chartOf(chart));
+  return source.ofType('secrets').filter((item) => storedRelease(item) === `${namespace}/${name}`);
+}
+
+export function selectCharts(context: PlanContext, { isLeftOut, isIncluded }: UserSelection): ChartSelection {
+  const { source, target, findings } = context;
+  const moving = new Set<string>();
+  const staying = new Set<string>();
+  for (const chart of source.ofType(chartType)) {
+    if (isSystemObject(chart, source)) continue;
+    if (chart.name === 'traefik' && systemNamespaces.has(chart.namespace!) && !isIncluded(chart)) continue;
+    const config = source.get(idOf(chartConfigType, chart.namespace, chart.name));
+    const { required, others } = partsOf(chart, config, context);
+    const missing = [chart, ...required].find((item) => isLeftOut(item) && !target.get(item.id));
+    if (!missing) {
+      for (const { id } of [...required, ...others]) moving.add(id);
+      continue;
+    }
+    for (const item of [chart, config]) if (item) staying.add(item.id);
+    const text = 'HelmCharts stay behind with a part that is not selected. Nothing upgrades the rest of their releases';
+    const isAnySelected = [chart, ...revisionsOf(chart, source)].some((item) => !isLeftOut(item));
+    if (isAnySelected) findings.add('warning', text, missing === chart ? chart.id : `${chart.id} (${missing.id})`);
+  }
+  return { moving, staying };
+}
+
+function partsOf(chart: Item, config: Item | undefined, context: PlanContext): { required: Item[]; others: Item[] } {
+  const { source } = context;
+  const { spec } = chartOf(chart);
+  const release = releaseOf(chartOf(chart));
+  const members = source.items.filter(
+    (item) =>
+      annotationOf(item.object, 'meta.helm.sh/release-name') === release.name &&
+      annotationOf(item.object, 'meta.helm.sh/release-namespace') === release.namespace &&
+      !isSystemObject(item, source),
+  );
+  const configSecrets = (config?.object as HelmChartConfig | undefined)?.spec?.valuesSecrets ?? [];
+  const secrets = [spec.authSecret, spec.dockerRegistrySecret, ...(spec.valuesSecrets ?? []), ...configSecrets];
+  const named = [
+    `namespaces/${release.namespace}`,
+    ...secrets.flatMap((one) => (one ? [idOf('secrets', chart.namespace, one.name)] : [])),
+    ...(spec.repoCAConfigMap ? [idOf('configmaps', chart.namespace, spec.repoCAConfigMap.name)] : []),
+    ...members.flatMap((member) => claimsOf(member, context)),
+  ];
+  const existing = (ids: readonly string[]) => ids.flatMap((id) => source.get(id) ?? []);
+  const required = [...existing(named), ...revisionsOf(chart, source), ...(config ? [config] : [])];
+  const settings = existing(members.flatMap((member) => settingsOf(member, source)));
+  return { required, others: [...members, ...settings.filter((item) => !isSystemObject(item, source))] };
+}
+
+function claimsOf(member: Item, context: PlanContext): string[] {
+  if (member.type === claimType) return [member.id];
+  const mounted = claimNames({ spec: podSpecOf(member.type, member.object) });
+  const ofSet = member.type === 'statefulsets.apps' ? claimsOfSet(member, context).flat() : [];
+  return [...mounted.map((name) => idOf(claimType, member.namespace, name)), ...ofSet];
+}
+
+/** IDs of the Secrets and ConfigMaps that a workload's pods read. */
+function settingsOf({ type, namespace, object }: Item, source: Inventory): string[] {
+  const spec = podSpecOf(type, object);
+  const containers = [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])];
+  const volumes = spec?.volumes ?? [];
+  const projections = volumes.flatMap(({ projected }) => projected?.sources ?? []);
+  const variables = containers.flatMap(({ env = [] }) => env.flatMap(({ valueFrom }) => valueFrom ?? []));
+  const imports = containers.flatMap(({ envFrom = [] }) => envFrom);
+  const secrets = [
+    ...volumes.map(({ secret }) => secret?.secretName),
+    ...projections.map(({ secret }) => secret?.name),
+    ...variables.map(({ secretKeyRef }) => secretKeyRef?.name),
+    ...imports.map(({ secretRef }) => secretRef?.name),
+    ...(spec?.imagePullSecrets ?? []).map(({ name }) => name),
+  ];
+  const configMaps = [
+    ...[...volumes, ...projections].map(({ configMap }) => configMap?.name),
+    ...variables.map(({ configMapKeyRef }) => configMapKeyRef?.name),
+    ...imports.map(({ configMapRef }) => configMapRef?.name),
+  ];
+  if (containers.some(({ image }) => image?.includes('sealed-secrets')))
+    for (const secret of source.ofType('secrets'))
+      if (labelOf(secret.object, sealingKeyLabel)) secrets.push(secret.name);
+  const ids = (type: string, names: (string | undefined)[]) =>
+    names.flatMap((name) => (name ? idOf(type, namespace, name) : []));
+  return [...ids('secrets', secrets), ...ids('configmaps', configMaps)];
+}
