@@ -2,20 +2,22 @@
  * The add-ons' images for tests, which reach no registry. Each function takes the maker's image name, puts a build of
  * the program under that name, and returns the path of a cached archive for `trimast image load`.
  */
-import { join } from 'node:path';
-import { ingress } from '../../src/addons/built-in/ingress.ts';
+import { join, resolve } from 'node:path';
 import { buildCertManager, cached, certManagerSourceHash, gatewayApiProgram, installConda } from './addon-programs.ts';
 import { type Layer, writeImageArchive } from './image-archive.ts';
 import { must } from './machines/run.ts';
 
+const launcher = resolve(import.meta.dirname, '../../trimast');
 const busybox = '/bin/busybox';
 /** conda-forge's Traefik is position independent: it needs the loader, but no library. */
 const loader = process.arch === 'arm64' ? '/lib/ld-linux-aarch64.so.1' : '/lib64/ld-linux-x86-64.so.2';
 /** The name in the manifests of the conformance suite. */
 const echoBasic = 'gcr.io/k8s-staging-gateway-api/echo-basic:v20260204-monthly-2026.01-60-g28382302';
 
-export function traefikImage(reference = ingress.options.image!.default!): Promise<string> {
-  return condaImage(reference, 'traefik', '/usr/local/bin/traefik');
+/** Without a name, it gets the one that the add-on pins. */
+export async function traefikImage(reference?: string): Promise<string> {
+  const name = reference ?? (await must(launcher, ['addon', 'images', 'ingress'])).trim();
+  return condaImage(name, 'traefik', '/usr/local/bin/traefik');
 }
 
 export function helmImage(reference: string): Promise<string> {
