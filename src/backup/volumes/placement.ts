@@ -8,7 +8,29 @@ export interface ClusterVolumes {
   readonly volumes: readonly PersistentVolume[];
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
+  /** Absent: only the nodes' readiness, taints and numbers of volumes count. */
+  readonly fit?: Fit | undefined;
 }
+
+export interface WantedVolume {
+  /** `namespace/name` of the claim. */
+  readonly key: string;
+  readonly bytes: number;
+}
+
+/** The scheduler's view of a plan that is being made. */
+export interface Fit {
+  hasPods(volumes: readonly WantedVolume[]): boolean;
+  /** Why the node has no room for the volumes, or their pods could not run there. */
+  refusal(volumes: readonly WantedVolume[], node: string): string | undefined;
+  /** Later questions find the volumes and their pods on the node. */
+  reserve(volumes: readonly WantedVolume[], node: string): void;
+}
+
+/** Every node that could hold the volumes was refused by the {@link Fit}. */
+export class NoFitError extends Error {}
+
+const maxNamedRefusals = 5;
 
 /** By `namespace/name` of the claim. */
 export function localVolumes({ claims, volumes }: ClusterVolumes): Map<string, LocalVolume> {
@@ -21,22 +43,35 @@ export function localVolumes({ claims, volumes }: ClusterVolumes): Map<string, L
   );
 }
 
-/** The function returns the schedulable node with the fewest volumes, and counts `count` more on it. */
-export function nodeChooser(cluster: ClusterVolumes): (count: number, except?: string) => string {
+/** The function returns the node with the fewest volumes that `wanted` fits on, and counts `count` more on it. */
+export function nodeChooser(
+  cluster: ClusterVolumes,
+): (count: number, except?: string, wanted?: readonly WantedVolume[]) => string {
+  const { fit } = cluster;
   const held = [...localVolumes(cluster).values()];
   const isOpen = ({ spec }: Node) =>
     !spec?.unschedulable && !spec?.taints?.some((t) => t.effect !== 'PreferNoSchedule');
-  const loads = cluster.nodes
-    .filter((node) => canHoldVolumes(node) && isOpen(node))
-    .map(({ metadata }) => ({
-      name: metadata!.name!,
-      load: held.filter(({ node }) => node === metadata?.name).length,
-    }));
-  return (count, except) => {
-    const [best] = loads.filter(({ name }) => name !== except).sort((a, b) => a.load - b.load);
-    if (!best) throw new Error('no ready node without taints can take the volumes: join one, or name one');
-    best.load += count;
-    return best.name;
+  const loads = cluster.nodes.filter(canHoldVolumes).map((one) => ({
+    name: one.metadata!.name!,
+    isOpen: isOpen(one),
+    load: held.filter(({ node }) => node === one.metadata?.name).length,
+  }));
+  return (count, except, wanted = []) => {
+    // Only a pod can say which taints it tolerates.
+    const hasPods = fit?.hasPods(wanted);
+    const candidates = loads.filter((one) => one.name !== except && (hasPods || one.isOpen));
+    if (candidates.length === 0)
+      throw new Error('no ready node without taints can take the volumes: join one, or name one');
+    const refusals: string[] = [];
+    for (const candidate of candidates.sort((a, b) => a.load - b.load)) {
+      const refusal = fit?.refusal(wanted, candidate.name);
+      if (refusal === undefined) {
+        candidate.load += count;
+        return candidate.name;
+      }
+      refusals.push(refusal);
+    }
+    throw new NoFitError(['no node fits:', ...refusals.slice(0, maxNamedRefusals)].join('\n  '));
   };
 }
 
@@ -45,7 +80,7 @@ export interface MoveGroup {
   readonly to: string;
 }
 
-/** Claims that share a pod form one group. @throws Error if a pod would end up with volumes on two nodes */
+/** Claims that share a pod form one group. @throws Error if a pod would get volumes on two nodes, NoFitError */
 export function planMoves(cluster: ClusterVolumes, wanted: readonly string[], to: string | undefined): MoveGroup[] {
   const volumes = localVolumes(cluster);
   const unknown = wanted.find((key) => !volumes.has(key));
@@ -64,9 +99,16 @@ export function planMoves(cluster: ClusterVolumes, wanted: readonly string[], to
     const nodeOf = (claim: PersistentVolumeClaim) => volumes.get(keyOf(claim))!.node;
     // An interrupted move has left part of the group on its target.
     const elsewhere = staying.map(nodeOf).find((node) => node !== nodeOf(first));
-    const target = to ?? elsewhere ?? choose(group.size, nodeOf(first));
+    const movingTo = (node: string | undefined) =>
+      [...group]
+        .filter((claim) => nodeOf(claim) !== node)
+        .map((claim) => ({ key: keyOf(claim), bytes: volumes.get(keyOf(claim))!.bytes }));
+    const target = to ?? elsewhere ?? choose(group.size, nodeOf(first), movingTo(undefined));
     const split = staying.find((claim) => nodeOf(claim) !== target);
     if (split) throw new Error(`a pod uses both ${keyOf(first)} and ${keyOf(split)}: name both, to move them together`);
+    const refusal = cluster.fit?.refusal(movingTo(target), target);
+    if (refusal !== undefined) throw new NoFitError(refusal);
+    cluster.fit?.reserve(movingTo(target), target);
     groups.push({ claims: [...group].filter((claim) => left.delete(claim)), to: target });
   }
   return groups;

@@ -2,8 +2,8 @@
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { StoredVolume } from './catalog.ts';
-import { canHoldVolumes } from './local-volume.ts';
-import { type ClusterVolumes, localVolumes, nodeChooser } from './placement.ts';
+import { type ClusterVolumes, localVolumes } from './placement.ts';
+import { placeRestores } from './restore-placement.ts';
 
 export interface RestoreRequest {
   /** Undefined: all claims that exist in the cluster. */
@@ -32,6 +32,8 @@ export interface RestorePlan {
   readonly restores: readonly PlannedRestore[];
   /** What is left out, and why. */
   readonly notes: readonly string[];
+  /** The claims that are left out because they fit on no node. */
+  readonly unplaced?: readonly string[];
 }
 
 const claimKey = ({ namespace, name }: StoredVolume) => `${namespace}/${name}`;
@@ -63,22 +65,19 @@ export function planRestores(
     return [];
   });
 
-  // Volumes that shared a node share one again, because a pod may use several.
-  const choose = nodeChooser(cluster);
-  const homeOf = ({ key, backup }: (typeof chosen)[number]) => volumes.get(key)?.node ?? backup.node;
-  const restores = [...Map.groupBy(chosen, homeOf)].flatMap(([home, group]) => {
-    const isBack = canHoldVolumes(cluster.nodes.find(({ metadata }) => metadata?.name === home));
-    const node = request.node ?? (isBack ? home : choose(group.length));
-    return group.map(({ backup, key, rivals }) => ({
-      backup,
-      rivals,
-      key,
-      node,
-      claim: claims.get(key),
-      from: volumes.get(key)?.node,
-    }));
+  const wanted = chosen.map(({ key, backup }) => {
+    const { node: home = backup.node, bytes = 0 } = volumes.get(key) ?? {};
+    return { key, home, bytes: Math.max(bytes, backup.bytes), hasVolume: volumes.has(key) };
   });
-  return { restores, notes };
+  const placement = placeRestores(wanted, cluster, request.node);
+  const restores = chosen.flatMap(({ backup, key, rivals }) => {
+    const node = placement.nodes.get(key);
+    return node === undefined
+      ? []
+      : [{ backup, rivals, key, node, claim: claims.get(key), from: volumes.get(key)?.node }];
+  });
+  const unplaced = chosen.map(({ key }) => key).filter((key) => !placement.nodes.has(key));
+  return { restores, notes: [...notes, ...placement.notes], ...(unplaced.length > 0 && { unplaced }) };
 }
 
 /** A claim that was created again after a loss is soon backed up with next to nothing in it. */

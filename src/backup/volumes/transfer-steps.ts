@@ -34,7 +34,7 @@ const begin: Step = async (context, facts) => {
   if (source && facts.node(source.node)) {
     const { node, volumeId } = source;
     const { exists } = await ask(context, node, { type: 'inspect', volumeId }).catch((cause: Error) => {
-      const hint = spec.restore ? `. If the machine is gone for good, run "kubectl delete node ${node}"` : '';
+      const hint = spec.restore ? `. If the machine is gone for good, run "trimast node remove ${node}"` : '';
       throw new Error(`the data may still be on node "${node}": ${cause.message}${hint}`, { cause });
     });
     if (exists && spec.restore) return { phase: 'Skipped', message: `the claim still has its data on node "${node}"` };

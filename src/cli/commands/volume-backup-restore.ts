@@ -20,6 +20,7 @@ import { printLine, runTransfers } from '../volume-backups/follow.ts';
 import { asCliError, readClusterVolumes, withRestic } from '../volume-backups/read-cluster.ts';
 import { claimToCreate, readObjects, restoreVolumeSettings } from '../volume-backups/saved-objects.ts';
 import { chooseSource, type SourceOptions, withSourceSecret } from '../volume-backups/source.ts';
+import { withSchedulerFit } from '../volumes/scheduler-fit.ts';
 
 interface RestoreOptions extends ApiOptions, SourceOptions {
   readonly all?: boolean;
@@ -56,8 +57,15 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
       throw new CliError(`node "${node}" does not exist or does not answer`);
     const as = options.as === undefined || options.as.includes('/') ? options.as : `${namespace}/${options.as}`;
     const request = { namespace: options.allNamespaces ? undefined : namespace, claims, snapshot, as, node };
-    const { restores: planned, notes } = planRestores(request, stored, { ...cluster, nodes });
+    const {
+      restores: planned,
+      notes,
+      unplaced,
+    } = planRestores(request, stored, await withSchedulerFit(client, { ...cluster, nodes }));
     for (const note of notes) printLine(note);
+    const noFit =
+      unplaced && `not restored: ${unplaced.join(', ')}. Make room for their pods, or name a node with --node`;
+    if (noFit && planned.length === 0) throw new CliError(noFit);
     const restores = await confirmChoices(planned, stored, options.dryRun === true);
     const unclear = planned.filter((one) => !restores.includes(one)).map(({ key }) => key);
     const leftOut = new CliError(
@@ -95,6 +103,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
         `Files that could not be read are incomplete. If a volume has any, /${damageListName} in it lists them.`,
       );
     if (unclear.length > 0) throw leftOut;
+    if (noFit) throw new CliError(noFit);
     if (claims.length > 0 && skipped.length > 0)
       throw new CliError(`${skipped.join(', ')}: data is never overwritten. Use --as NAME, or delete the claim first`);
   }).catch(asCliError);

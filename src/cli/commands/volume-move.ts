@@ -1,13 +1,14 @@
 /** `trimast volume move`. */
-import { localVolumes, planMoves } from '../../backup/volumes/placement.ts';
+import { localVolumes, NoFitError, planMoves } from '../../backup/volumes/placement.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { printLine, runTransfers } from '../volume-backups/follow.ts';
 import { asCliError, readClusterVolumes } from '../volume-backups/read-cluster.ts';
+import { withSchedulerFit } from '../volumes/scheduler-fit.ts';
 
 export async function volumeMove(
   names: readonly string[],
-  options: ApiOptions & { readonly from?: string; readonly to?: string },
+  options: ApiOptions & { readonly from?: string; readonly to?: string; readonly force?: boolean },
 ): Promise<void> {
   const { from, to } = options;
   if (names.length > 0 === (from !== undefined))
@@ -20,8 +21,9 @@ export async function volumeMove(
     const onNode = [...localVolumes(cluster)].filter(([, { node }]) => node === from).map(([key]) => key);
     const wanted = from === undefined ? names.map((name) => `${namespace}/${name}`) : onNode;
     if (wanted.length === 0) printLine(`No claim has a local volume on node "${from}".`);
+    const planned = options.force ? cluster : await withSchedulerFit(client, cluster);
     // One group at a time, so that only its pods are down.
-    for (const group of planMoves(cluster, wanted, to))
+    for (const group of planMoves(planned, wanted, to))
       await runTransfers(
         client,
         group.claims.map(({ metadata }) => ({
@@ -30,5 +32,9 @@ export async function volumeMove(
           node: group.to,
         })),
       );
-  }).catch(asCliError);
+  }).catch((error: unknown) => {
+    if (error instanceof NoFitError)
+      throw new CliError(`${error.message}\nNothing was moved. --force skips this check.`);
+    return asCliError(error);
+  });
 }

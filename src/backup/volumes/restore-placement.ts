@@ -1,0 +1,78 @@
+/** Which node each restored volume goes to. Pure. */
+import { claimNames } from '../../api/meta/pod-claims.ts';
+import { canHoldVolumes } from './local-volume.ts';
+import { type ClusterVolumes, NoFitError, nodeChooser, type WantedVolume } from './placement.ts';
+
+export interface RestoredVolume extends WantedVolume {
+  /** The node of the claim's present volume, or else the node that the backup was taken on. */
+  readonly home: string;
+  readonly hasVolume: boolean;
+}
+
+export interface RestorePlacement {
+  /** By the claim's key. A claim whose pod fits nowhere is missing. */
+  readonly nodes: ReadonlyMap<string, string>;
+  readonly notes: readonly string[];
+}
+
+/** A `named` node is used even if a pod does not fit, so that the data can always be restored. @throws Error */
+export function placeRestores(
+  wanted: readonly RestoredVolume[],
+  cluster: ClusterVolumes,
+  named: string | undefined,
+): RestorePlacement {
+  const { fit } = cluster;
+  const choose = nodeChooser(cluster);
+  const nodes = new Map<string, string>();
+  const notes: string[] = [];
+  const assign = (group: readonly RestoredVolume[], node: string) => {
+    for (const { key } of group) nodes.set(key, node);
+    fit?.reserve(group, node);
+  };
+  const isBack = (home: string) => canHoldVolumes(cluster.nodes.find(({ metadata }) => metadata?.name === home));
+  /** Returns why no node fits. */
+  const place = (group: readonly RestoredVolume[]): string | undefined => {
+    const { home } = group[0]!;
+    try {
+      const fitsAtHome = isBack(home) && fit?.refusal(group, home) === undefined;
+      assign(group, fitsAtHome ? home : choose(group.length, undefined, group));
+      return undefined;
+    } catch (error) {
+      if (error instanceof NoFitError) return error.message;
+      throw error;
+    }
+  };
+
+  // A claim whose node is there most likely has its data, and its transfer is skipped.
+  const present = wanted.filter(({ hasVolume, home }) => hasVolume && isBack(home));
+  for (const { key, home } of present) nodes.set(key, named ?? home);
+  // Volumes that shared a node share one again if they fit, because a pod that does not exist yet may use several.
+  const lost = wanted.filter((volume) => !present.includes(volume));
+  for (const group of Map.groupBy(lost, ({ home }) => home).values()) {
+    if (named !== undefined) {
+      const refusal = fit?.refusal(group, named);
+      if (refusal !== undefined) notes.push(`Warning: ${refusal}`);
+      assign(group, named);
+    } else if (place(group) !== undefined) {
+      for (const part of splitByPod(group, cluster)) {
+        const why = place(part);
+        if (why !== undefined) notes.push(...part.map(({ key }) => `${key} is left out, because ${why}`));
+      }
+    }
+  }
+  return { nodes, notes };
+}
+
+/** Volumes that share a pod stay together, and so do all that have no pod. */
+function splitByPod(group: readonly RestoredVolume[], { pods }: ClusterVolumes): RestoredVolume[][] {
+  let parts: RestoredVolume[][] = [];
+  for (const pod of pods) {
+    const keys = claimNames(pod).map((name) => `${pod.metadata?.namespace}/${name}`);
+    const used = group.filter(({ key }) => keys.includes(key));
+    if (used.length === 0) continue;
+    const joined = parts.filter((part) => part.some((volume) => used.includes(volume)));
+    parts = [...parts.filter((part) => !joined.includes(part)), [...new Set([...joined.flat(), ...used])]];
+  }
+  const unused = group.filter((volume) => !parts.some((part) => part.includes(volume)));
+  return unused.length > 0 ? [...parts, unused] : parts;
+}
