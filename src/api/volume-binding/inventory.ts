@@ -34,10 +34,11 @@ export function dataProblemOf(volume: PersistentVolume | undefined): DataProblem
 }
 
 /** What happened, and what to do. */
-export function describeDataProblem(problem: DataProblem, node: string): string {
+export function describeDataProblem(problem: DataProblem, node: string, claim?: PersistentVolumeClaim): string {
+  const { namespace = 'NAMESPACE', name = 'CLAIM' } = claim?.metadata ?? {};
   return problem === 'DiskMissing'
     ? `Its volume was not found on node ${node}, and a disk of that node is not mounted: mount it, or remove it from "disks" if it is gone.`
-    : `Its data is on no disk of node ${node}: restore it from a backup, or start empty with "trimast volume give-up ${node}".`;
+    : `Its data is on no disk of node ${node}: restore it from a backup with "trimast volume backup restore ${name} -n ${namespace}", or start empty with "trimast volume give-up ${node}".`;
 }
 
 /** Nodes can write their CSINode, so entries that are not well-formed are dropped. */

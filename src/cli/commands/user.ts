@@ -80,6 +80,8 @@ export async function nodeRemove(name: string, options: ForceOptions): Promise<v
     `Removed node ${name}, and revoked its certificate and the tokens of its pods.\n` +
       'If its disk is not in trusted hands, replace the Secrets that its pods used.\n',
   );
+  const { removedNodeAdvice } = await import('../volumes/removed-node.ts');
+  for (const line of await removedNodeAdvice(name, options)) process.stdout.write(`${line}\n`);
 }
 
 async function remove(path: string, name: string, options: ForceOptions): Promise<void> {

@@ -3,6 +3,7 @@ import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { renderTable } from '../render-table.ts';
+import { backupAdvice, lastBackupOf } from '../volumes/backup-advice.ts';
 import { readFacts, type VolumeFacts } from '../volumes/facts.ts';
 import { giveUp, type Loss, planGiveUp } from '../volumes/give-up.ts';
 import { rowsOf, tableOf } from '../volumes/rows.ts';
@@ -20,13 +21,16 @@ export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: b
           : `no volume lies on the disk of a node "${node}": see "trimast volume list -A"`,
       );
     print(describeLoss(loss, facts));
+    for (const claim of loss.claims) print(`${backupAdvice(claim, facts.backups)}\n`);
+    if (loss.claims.some((claim) => lastBackupOf(claim, facts.backups)))
+      print('Restore those first: this command recreates the claims EMPTY, and their pods start without the data.\n');
     const question = loss.isReachable
       ? 'Delete the pods of the claims above, and recreate the claims empty?'
       : `Is the machine of node "${node}" gone for good, and may all data above be lost?`;
     if (!options.yes && !(await confirmRecovery(question))) throw new CliError('nothing was changed');
     await giveUp(client, loss, (line) => print(`${line}\n`));
     if (!loss.isReachable && facts.nodes.some(({ metadata }) => metadata?.name === node))
-      print(`Node "${node}" itself is still listed: "kubectl delete node ${node}" takes it out.\n`);
+      print(`Node "${node}" itself is still listed: "trimast node remove ${node}" takes it out.\n`);
   });
 }
 

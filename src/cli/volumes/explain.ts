@@ -5,10 +5,11 @@ import { humanDuration } from '../../api/table/duration.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
 import { type Home, homeOf, homeOn } from '../../api/volume-binding/home.ts';
-import { dataProblemOf, describeDataProblem } from '../../api/volume-binding/inventory.ts';
+import { dataProblemOf, describeDataProblem, localNodeOf } from '../../api/volume-binding/inventory.ts';
 import { snapshotFinalizers, snapshotNodeLabel, type VolumeSnapshot } from '../../api/volume-snapshots/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { restoredBy } from '../../controllers/volumes/snapshots/plan.ts';
+import { backupAdvice } from './backup-advice.ts';
 import { usersOf, type VolumeFacts } from './facts.ts';
 import { findOrphans } from './orphans.ts';
 import { newestSnapshot, sizeText, takenAt } from './rows.ts';
@@ -91,9 +92,10 @@ function boundProblems(
   facts: VolumeFacts,
 ): string[] {
   const home = homeOf(volume, facts.nodes);
-  if (home?.problem) return [unreachable(home)];
+  const backup = localNodeOf(volume) === undefined ? [] : [backupAdvice(claim, facts.backups)];
+  if (home?.problem) return [unreachable(home, backup.length > 0), ...backup];
   const problem = dataProblemOf(volume);
-  if (home && problem) return [describeDataProblem(problem, home.node)];
+  if (home && problem) return [describeDataProblem(problem, home.node, claim), ...backup];
   const sentences: string[] = [];
   const usage = facts.usage.get(keyOf(claim));
   if (usage && usage.usedBytes > usage.capacityBytes * fullShare) {
@@ -104,22 +106,26 @@ function boundProblems(
   for (const { type, message } of claim.status?.conditions ?? [])
     if (type !== 'Unused') sentences.push(`It is to change (${type})${message ? `: ${sentence(message)}` : '.'}`);
   for (const pod of users) {
-    const event = lastWarning(pod, facts, ['FailedMount', 'FailedAttachVolume', 'VolumeConditionAbnormal']);
+    const reasons = pod.spec?.nodeName
+      ? ['FailedMount', 'FailedAttachVolume', 'VolumeConditionAbnormal']
+      : ['FailedScheduling'];
+    const event = lastWarning(pod, facts, reasons);
     if (event) sentences.push(`Pod ${pod.metadata?.name} says: ${sentence(event.message)}`);
   }
   return sentences.length > 0 ? sentences : ['Nothing is known to be wrong with it.'];
 }
 
-function unreachable({ node, problem }: Home): string {
+function unreachable({ node, problem }: Home, mayHaveBackups = false): string {
   const state = problem === 'gone' ? `Node ${node} is not in the cluster any more` : `Node ${node} does not answer`;
-  return `${state}, so nobody reaches the data: start the machine again, or, if it is gone for good, give its volumes up with "trimast volume give-up ${node}".`;
+  const restore = mayHaveBackups ? 'restore its backups, and only then ' : '';
+  return `${state}, so nobody reaches the data: start the machine again, or, if it is gone for good, ${restore}give its volumes up with "trimast volume give-up ${node}".`;
 }
 
 function whyItWaits(claim: PersistentVolumeClaim, users: readonly Pod[], facts: VolumeFacts): string {
   if (findOrphans(facts).some(({ name }) => name === claim.spec?.volumeName))
     return `Its PersistentVolume is gone, but the data is not: run "trimast volume adopt ${claim.spec?.volumeName} ${claim.metadata?.name} -n ${claim.metadata?.namespace}".`;
   if (claim.status?.phase === 'Lost')
-    return `Its volume ${claim.spec?.volumeName} is gone, and the data with it: delete the claim and make it anew.`;
+    return `Its volume ${claim.spec?.volumeName} is gone, and the data with it. ${backupAdvice(claim, facts.backups)} Without a backup, delete the claim and make it anew.`;
   if (claim.spec?.volumeName) return `It waits for volume ${claim.spec.volumeName}: see "kubectl describe pvc".`;
   const className = claimClass(claim);
   const storageClass = facts.classes.find(({ metadata }) => metadata?.name === className);

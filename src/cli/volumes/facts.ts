@@ -4,6 +4,7 @@ import type { CSINode, StorageClass } from '../../api/generated/types/storage-v1
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
+import { backupResources, type VolumeBackup } from '../../api/volume-backups/types.ts';
 import {
   snapshotResources,
   type VolumeSnapshot,
@@ -33,6 +34,7 @@ export interface VolumeFacts {
   readonly contents: readonly VolumeSnapshotContent[];
   readonly snapshotClasses: readonly VolumeSnapshotClass[];
   readonly events: readonly Event[];
+  readonly backups?: readonly VolumeBackup[];
   /** By `namespace/claim`, of volumes that pods have. */
   readonly usage: ReadonlyMap<string, Usage>;
   readonly nowMs: number;
@@ -47,7 +49,7 @@ export async function readFacts(client: HttpClient, namespace?: string, hasUsage
       if (isReason(error, 'Forbidden') || isReason(error, 'NotFound')) return [];
       throw error;
     });
-  const [claims, pods, volumes, nodes, csiNodes, classes, snapshots, contents, snapshotClasses, events] =
+  const [claims, pods, volumes, nodes, csiNodes, classes, snapshots, contents, snapshotClasses, events, backups] =
     await Promise.all([
       all<PersistentVolumeClaim>(resources.persistentVolumeClaims, namespace),
       all<Pod>(resources.pods, namespace),
@@ -59,9 +61,10 @@ export async function readFacts(client: HttpClient, namespace?: string, hasUsage
       visible<VolumeSnapshotContent>(snapshotResources.contents),
       visible<VolumeSnapshotClass>(snapshotResources.classes),
       visible<Event>(resources.events, namespace),
+      visible<VolumeBackup>(backupResources.backups, namespace),
     ]);
   const objects = { claims, pods, volumes, nodes, csiNodes, classes, snapshots, contents, snapshotClasses, events };
-  return { ...objects, usage: hasUsage ? await readUsage(client, pods) : new Map(), nowMs: Date.now() };
+  return { ...objects, backups, usage: hasUsage ? await readUsage(client, pods) : new Map(), nowMs: Date.now() };
 }
 
 async function listWithin<T extends TypedObject>(

@@ -218,3 +218,28 @@ it('the volume of a renamed node can be adopted, but not deleted', () => {
   expect(planAdoption(moved, { namespace: 'shop', name: 'new' }, facts()).volume.metadata?.name).toBe('adopted-v');
   expect(() => planDeletion(moved, facts(), 'uid')).toThrow('it may be the only copy');
 });
+
+it('names the backup and the restore command wherever a volume is lost', () => {
+  const spec = { ...volume.spec, claimRef: { namespace: 'shop', name: 'data' } };
+  const missing = { spec, metadata: { name: 'pv', annotations: { [dataProblemAnnotation]: 'DataMissing' } } };
+  const backupOf = (uid: string) => ({
+    metadata: {
+      namespace: 'shop',
+      name: 'data',
+      ownerReferences: [{ apiVersion: 'v1', kind: 'x', name: 'data', uid }],
+    },
+    status: { snapshot: '4f1c09ab77', lastSuccessAt: '2030-01-01T11:00:00Z' },
+  });
+  const lost = { ...claim, status: { phase: 'Lost' } };
+  const cases = [
+    [claim, { nodes: [node('a', false)] }],
+    [claim, { nodes: [] }],
+    [claim, { volumes: [missing] }],
+    [lost, { volumes: [] }],
+  ] as const;
+  for (const [one, more] of cases) {
+    const text = (uid: string) => explainClaim(one, facts({ ...more, backups: [backupOf(uid)] })).join(' ');
+    expect(text('c1')).toContain('4f1c09ab, taken 2030-01-01T11:00:00Z: "trimast volume backup restore data -n shop"');
+    expect(text('an earlier claim')).toContain('No backup of claim shop/data is recorded');
+  }
+});

@@ -139,7 +139,8 @@ export function volumeInventoryController(context: ControllerContext, call: Call
     const { claimRef } = volume.spec!;
     const claim = claims.get(`${claimRef?.namespace}/${claimRef?.name}`);
     const subject = claim && claim.metadata?.uid === claimRef?.uid ? claim : volume;
-    if (problem) loop.recorder.record(subject, 'Warning', `Volume${problem}`, describeDataProblem(problem, node));
+    const message = problem && describeDataProblem(problem, node, subject === claim ? claim : undefined);
+    if (message) loop.recorder.record(subject, 'Warning', `Volume${problem}`, message);
     else loop.recorder.record(subject, 'Normal', 'VolumeDataFound', `Its data is on node ${node} again.`);
   }
 }

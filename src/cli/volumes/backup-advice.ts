@@ -1,0 +1,23 @@
+/** What a message about a lost volume says about its backup. Pure. */
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import type { VolumeBackup } from '../../api/volume-backups/types.ts';
+import { keyOf } from '../../client/object-cache.ts';
+
+/** The VolumeBackup of an earlier claim of the same name does not count. */
+export function lastBackupOf(claim: PersistentVolumeClaim, backups: readonly VolumeBackup[] = []) {
+  const own = backups.find(
+    (one) => keyOf(one) === keyOf(claim) && one.metadata?.ownerReferences?.[0]?.uid === claim.metadata?.uid,
+  );
+  const { snapshot, lastSuccessAt } = own?.status ?? {};
+  return snapshot && lastSuccessAt ? { id: snapshot.slice(0, 8), takenAt: lastSuccessAt } : undefined;
+}
+
+/** The cluster records no backups while they are off, but the repository may still hold some. */
+export function backupAdvice(claim: PersistentVolumeClaim, backups?: readonly VolumeBackup[]): string {
+  const { namespace, name } = claim.metadata!;
+  const backup = lastBackupOf(claim, backups);
+  const restore = `"trimast volume backup restore ${name} -n ${namespace}"`;
+  return backup
+    ? `Claim ${keyOf(claim)} has backup ${backup.id}, taken ${backup.takenAt}: ${restore} restores it.`
+    : `No backup of claim ${keyOf(claim)} is recorded. If "trimast volume backup list -n ${namespace}" shows one, ${restore} restores it.`;
+}

@@ -1,0 +1,25 @@
+/** What `trimast node remove` says about the node's volumes and about the backup credentials that it may hold. */
+import { backupResources, policyName } from '../../api/volume-backups/types.ts';
+import { orMissing } from '../../backup/volumes/context.ts';
+import { type ApiOptions, withSession } from '../api/api-session.ts';
+import { backupAdvice } from './backup-advice.ts';
+import { readFacts } from './facts.ts';
+import { planLoss } from './give-up.ts';
+
+/** The node is already removed, so a failure here must not fail the command. */
+export async function removedNodeAdvice(node: string, options: ApiOptions): Promise<string[]> {
+  const lines: string[] = [];
+  await withSession(options, async ({ client }) => {
+    if (await orMissing(client.get(backupResources.policies, { name: policyName })))
+      lines.push("It may also hold the volume backups' bucket keys and repository password: replace those too.");
+    const facts = await readFacts(client, undefined, false);
+    const { claims } = planLoss(node, facts);
+    if (claims.length === 0) return;
+    lines.push(
+      'Its disks hold the data of these claims, whose pods wait:',
+      ...claims.map((claim) => `  ${backupAdvice(claim, facts.backups)}`),
+      `After those are restored, "trimast volume give-up ${node}" recreates the others empty.`,
+    );
+  }).catch(({ message }: Error) => lines.push(`Check its volumes with "trimast volume list -A": ${message}`));
+  return lines;
+}
