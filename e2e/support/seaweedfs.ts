@@ -11,12 +11,24 @@ import { gateway } from './machines/network.ts';
 export const s3Endpoint = `https://${gateway}:8333`;
 export const s3Keys = { AWS_ACCESS_KEY_ID: 'test-access-key', AWS_SECRET_ACCESS_KEY: 'test-secret-key' } as const;
 
-/** Its CA is `ca.crt` in `folder`. Resolves once the bucket exists, to the function that stops the server. */
-export async function startSeaweed(machines: MachineSet, folder: string, bucket: string): Promise<() => Promise<void>> {
+/**
+ * Its CA is `ca.crt` in `folder`. `others` has the actions of more access key IDs, which share the secret. Resolves once
+ * the bucket exists, to the function that stops the server.
+ */
+export async function startSeaweed(
+  machines: MachineSet,
+  folder: string,
+  bucket: string,
+  others: Readonly<Record<string, readonly string[]>> = {},
+): Promise<() => Promise<void>> {
   mkdirSync(folder);
-  const credentials = [{ accessKey: s3Keys.AWS_ACCESS_KEY_ID, secretKey: s3Keys.AWS_SECRET_ACCESS_KEY }];
+  const identities = Object.entries({ [s3Keys.AWS_ACCESS_KEY_ID]: ['Admin'], ...others }).map(([name, actions]) => ({
+    name,
+    actions,
+    credentials: [{ accessKey: name, secretKey: s3Keys.AWS_SECRET_ACCESS_KEY }],
+  }));
   const config = join(folder, 's3.json');
-  writeFileSync(config, JSON.stringify({ identities: [{ name: 'test', credentials, actions: ['Admin'] }] }));
+  writeFileSync(config, JSON.stringify({ identities }));
   const ca = await createCa('s3');
   const pair = await issueCertificate(ca, { commonName: 's3', organizations: [], usages: ['server'], ips: [gateway] });
   const files = { 'ca.crt': ca.certificatePem, 's3.crt': pair.certificatePem, 's3.key': pair.keyPem };

@@ -26,12 +26,25 @@ export interface S3Options {
   readonly caFile?: string | undefined;
 }
 
-/** @throws BackupError invalid that names what is missing */
-export function resolveS3Settings(options: S3Options, env: NodeJS.ProcessEnv = process.env): S3Settings {
+/** The endpoint, region and CA that the options, their credentials file or the environment state, without defaults. */
+export function statedS3Options(options: S3Options, env: NodeJS.ProcessEnv = process.env): S3Options {
+  const find = finder(options, env);
+  return {
+    endpoint: options.endpoint ?? find('AWS_ENDPOINT_URL'),
+    region: options.region ?? find('AWS_REGION') ?? find('AWS_DEFAULT_REGION'),
+    caFile: options.caFile ?? find('AWS_CA_BUNDLE'),
+  };
+}
+
+function finder(options: S3Options, env: NodeJS.ProcessEnv): (name: string) => string | undefined {
   const file = options.credentialsFile ?? env.AWS_SHARED_CREDENTIALS_FILE;
   const fromFile = file === undefined ? {} : parseCredentials(decodeText(readNamed('S3 credentials', file)));
-  const find = (name: string) =>
-    options.credentialsFile ? (fromFile[name] ?? env[name]) : (env[name] ?? fromFile[name]);
+  return (name) => (options.credentialsFile ? (fromFile[name] ?? env[name]) : (env[name] ?? fromFile[name]));
+}
+
+/** @throws BackupError invalid that names what is missing */
+export function resolveS3Settings(options: S3Options, env: NodeJS.ProcessEnv = process.env): S3Settings {
+  const find = finder(options, env);
   const accessKeyId = find('AWS_ACCESS_KEY_ID');
   const secretAccessKey = find('AWS_SECRET_ACCESS_KEY');
   if (!accessKeyId || !secretAccessKey) {
@@ -40,13 +53,9 @@ export function resolveS3Settings(options: S3Options, env: NodeJS.ProcessEnv = p
       'S3 credentials are missing: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a credentials file',
     );
   }
-  const caFile = options.caFile ?? find('AWS_CA_BUNDLE');
-  const region = options.region ?? find('AWS_REGION') ?? find('AWS_DEFAULT_REGION') ?? 'us-east-1';
+  const { endpoint, region = 'us-east-1', caFile } = statedS3Options(options, env);
   return {
-    endpoint: (options.endpoint ?? find('AWS_ENDPOINT_URL') ?? `https://s3.${region}.amazonaws.com`).replace(
-      /\/+$/,
-      '',
-    ),
+    endpoint: (endpoint ?? `https://s3.${region}.amazonaws.com`).replace(/\/+$/, ''),
     region,
     credentials: { accessKeyId, secretAccessKey, sessionToken: find('AWS_SESSION_TOKEN') },
     extraCa: caFile === undefined ? undefined : readNamed('S3 authorities', caFile),

@@ -42,6 +42,11 @@ class S3Failure extends BackupError {
   }
 }
 
+class S3Denial extends S3Failure {}
+
+/** Whether the storage refused the keys, or refused them this request. */
+export const isDenied = (error: unknown): boolean => error instanceof S3Denial;
+
 const isPassing = (error: unknown) => error instanceof S3Failure && error.isPassing;
 
 export class S3Client {
@@ -200,6 +205,7 @@ export class S3Client {
     const status = answer.statusCode ?? 0;
     const code = status === 404 ? 'not-found' : 'unavailable';
     const message = `${this.#where(call)}: ${status} ${describe(said)}`;
+    if (status === 401 || status === 403) throw new S3Denial(false, code, message);
     throw new S3Failure(status === 429 || status >= 500, code, message);
   }
 }

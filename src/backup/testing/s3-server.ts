@@ -18,6 +18,8 @@ export class TestS3Server {
   brokenReads = 0;
   requests = 0;
   pageSize = 1000;
+  /** More access key IDs with the same secret, and what each may do. `path` is `BUCKET/KEY` or `BUCKET/PREFIX`. */
+  otherKeys: Record<string, (method: string, path: string) => boolean> = {};
   readonly #server: Server;
 
   constructor() {
@@ -61,7 +63,12 @@ export class TestS3Server {
       this.failures--;
       return fail(503, 'SlowDown');
     }
-    if (!this.#isSigned(request, url, body)) return fail(403, 'SignatureDoesNotMatch');
+    const keyId = /Credential=([^/]+)/.exec(request.headers.authorization ?? '')?.[1] ?? '';
+    const allows = this.otherKeys[keyId];
+    const accessKeyId = allows ? keyId : this.credentials.accessKeyId;
+    if (!this.#isSigned(request, url, body, accessKeyId)) return fail(403, 'SignatureDoesNotMatch');
+    const prefix = url.searchParams.has('prefix') ? `/${url.searchParams.get('prefix')}` : '';
+    if (allows?.(request.method!, url.pathname.slice(1) + prefix) === false) return fail(403, 'AccessDenied');
     const md5 = createHash('md5').update(body).digest('base64');
     // As of a bucket with Object Lock.
     if (request.method === 'PUT' && request.headers['content-md5'] !== md5) return fail(400, 'InvalidRequest');
@@ -135,7 +142,7 @@ export class TestS3Server {
     return `<ListBucketResult><IsTruncated>${more}</IsTruncated>${next}${contents.join('')}</ListBucketResult>`;
   }
 
-  #isSigned(request: IncomingMessage, url: URL, body: Buffer): boolean {
+  #isSigned(request: IncomingMessage, url: URL, body: Buffer, accessKeyId: string): boolean {
     const time = String(request.headers['x-amz-date']);
     const iso = time.replace(/^(....)(..)(..)T(..)(..)(..)Z$/, '$1-$2-$3T$4:$5:$6Z');
     const expected = signRequest(
@@ -152,7 +159,7 @@ export class TestS3Server {
         ),
         bodySha256: createHash('sha256').update(body).digest('hex'),
       },
-      this.credentials,
+      { ...this.credentials, accessKeyId },
       this.region,
       new Date(iso),
     );

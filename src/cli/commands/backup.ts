@@ -10,6 +10,8 @@ import {
   type S3Options,
   verifyBackup,
 } from '../../backup/index.ts';
+import { statedS3Options } from '../../backup/s3/credentials.ts';
+import { givesKeys, isSameBucket, namedCaFile } from '../../backup/s3/merge-settings.ts';
 import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
 import { writeBackup } from '../../server/cluster/write-backup.ts';
 import type { BackupConfig } from '../../server/config.ts';
@@ -35,12 +37,20 @@ export function s3Options({ s3Endpoint, s3Region, s3Credentials }: PlaceOptions)
   return { endpoint: s3Endpoint, region: s3Region, credentialsFile: s3Credentials };
 }
 
-/** The schedule's settings apply to its own bucket, unless the options name others. */
+/** In the schedule's own bucket, its endpoint, region, CA and keys each apply unless the user gives another one. */
 export function s3OptionsFor(place: string, options: PlaceOptions, schedule: BackupConfig | undefined): S3Options {
-  const bucketOf = (address: string) => /^s3:\/\/([^/]+)/.exec(address)?.[1];
-  const isOwn = schedule?.s3 && bucketOf(place) === bucketOf(schedule.to);
-  const namesOther = options.s3Endpoint ?? options.s3Credentials ?? process.env.AWS_ACCESS_KEY_ID;
-  return isOwn && namesOther === undefined ? schedule.s3 : s3Options(options);
+  const given = s3Options(options);
+  if (!schedule?.s3 || !isSameBucket(place, schedule.to)) return given;
+  // Without keys, the environment is not meant for this command.
+  const namesOther = (given.endpoint ?? given.credentialsFile ?? process.env.AWS_ACCESS_KEY_ID) !== undefined;
+  if (!namesOther) return { ...schedule.s3, region: given.region ?? schedule.s3.region };
+  const { credentialsFile } = schedule.s3;
+  // New keys must work when the old file is lost.
+  const saved = credentialsFile && existsSync(credentialsFile) ? statedS3Options(schedule.s3, {}) : schedule.s3;
+  const { endpoint = saved.endpoint, region = saved.region, caFile: stated } = statedS3Options(given);
+  const caFile =
+    endpoint === saved.endpoint ? (namedCaFile(given) ?? saved.caFile ?? stated) : (stated ?? saved.caFile);
+  return { endpoint, region, caFile, credentialsFile: givesKeys(given) ? given.credentialsFile : credentialsFile };
 }
 
 /** `--to`, else where the cluster's schedule puts them, else its usual folder for them. */
@@ -68,6 +78,7 @@ const compressions: readonly Compression[] = ['none', 'gzip', 'zstd'];
 
 export async function backupCreate(
   options: PlaceOptions & { compression: string; withKeys?: boolean | undefined },
+  into?: BackupTarget,
 ): Promise<void> {
   const compression = compressions.find((one) => one === options.compression);
   if (!compression) {
@@ -77,7 +88,7 @@ export async function backupCreate(
   }
   const progress = new Progress();
   const reached = reachCluster(options);
-  const target = place(options, () => reached);
+  const target = into ?? place(options, () => reached);
   const keys = options.withKeys ? await import('../recovery/keys-file.ts') : undefined;
   const config = keys?.masterConfigOf(reached);
   await callMaster(reached, 'follower', async (client, master) => {

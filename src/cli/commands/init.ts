@@ -42,7 +42,7 @@ import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../nod
 import { Progress } from '../progress.ts';
 import { backupAdvice, type ScheduleOptions } from '../recovery/backup-schedule.ts';
 import { afterRestoreAdvice } from '../recovery/find-backup.ts';
-import { readFromBackup } from '../recovery/from-backup.ts';
+import { type FromBackup, readFromBackup } from '../recovery/from-backup.ts';
 
 const startTimeoutMs = 120_000;
 
@@ -171,7 +171,7 @@ export async function init(options: InitOptions): Promise<void> {
       await services.start('master');
       await waitForMaster(paths, place.address, services);
     });
-    await finish(run, plan, config, epoch);
+    await finish(run, plan, config, backup, epoch);
   };
   await withLock(paths.lockFile, () => {
     const { plan } = setup;
@@ -185,19 +185,26 @@ async function resume(run: InitRun, plan: InitPlan): Promise<void> {
   const { paths, services, progress, options } = run;
   const read = () => readConfigObject(paths.masterConfig) as unknown as MasterConfig;
   progress.line(`Continuing the interrupted setup of cluster ${read().clusterId}.`);
+  const { fromBackup, key } = options;
+  const backup = fromBackup === undefined ? undefined : await readFromBackup(fromBackup, key, progress, options);
   // The last step of a restore removes `found`. Whatever an earlier attempt left is moved aside.
-  if (options.fromBackup !== undefined && read().found) {
-    const backup = await readFromBackup(options.fromBackup, options.key, progress, options);
+  if (backup && read().found) {
     await services.end('master');
     await backup.begin(paths, progress);
   }
   await services.start('master');
   await waitForMaster(paths, plan.place.address, services);
-  await finish(run, plan, read());
+  await finish(run, plan, read(), backup);
 }
 
 /** The master serves. Every step can be repeated. */
-async function finish(run: InitRun, { place, addons }: InitPlan, config: MasterConfig, epoch?: number): Promise<void> {
+async function finish(
+  run: InitRun,
+  { place, addons }: InitPlan,
+  config: MasterConfig,
+  backup: FromBackup | undefined,
+  epoch?: number,
+): Promise<void> {
   const { paths, services, progress, options, settings } = run;
   const { network } = config;
   const { virtualAddress, clusterDomain } = network;
@@ -205,6 +212,7 @@ async function finish(run: InitRun, { place, addons }: InitPlan, config: MasterC
   const { found: _, ...formed } = config;
   writeConfig(paths, { ...formed, ...(epoch !== undefined && { epoch }), join: true });
   progress.done('the master answers');
+  const volumeNotes = (await backup?.adaptVolumeBackups?.(accessTo(paths, place.address))) ?? [];
   await enableAddons(accessTo(paths, place.address), addons, progress);
   if (options.worker) {
     noteHostSettings(paths);
@@ -226,7 +234,7 @@ async function finish(run: InitRun, { place, addons }: InitPlan, config: MasterC
     await setMasterLabel(paths, true, progress);
   }
   if (config.hardened) closeUnitFiles();
-  if (options.fromBackup !== undefined) progress.line(`\n${afterRestoreAdvice}`);
+  if (backup) progress.line(['', afterRestoreAdvice, ...volumeNotes].join('\n'));
   progress.line(`\n${backupAdvice(config.backup)}`);
   progress.line(await nextSteps(paths, place.address, virtualAddress, services));
 }

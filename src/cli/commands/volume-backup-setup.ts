@@ -3,7 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Node, Secret } from '../../api/generated/types/core-v1.ts';
+import { isReason } from '../../api/status.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
+import { sharedKeysAnnotation, sharedKeysRemedy } from '../../api/volume-backups/shared-keys.ts';
 import {
   backupApiVersion,
   backupResources,
@@ -11,18 +13,32 @@ import {
   repositorySecret,
   type VolumeBackupPolicy,
 } from '../../api/volume-backups/types.ts';
-import { resolveS3Settings, type S3Settings } from '../../backup/s3/credentials.ts';
+import { BackupError, openTarget } from '../../backup/index.ts';
+import type { S3Settings } from '../../backup/s3/credentials.ts';
 import { readSchedule } from '../../backup/volumes/backup-plan.ts';
+import { defaultMaxPauseMs } from '../../backup/volumes/consistency.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { canHoldVolumes } from '../../backup/volumes/local-volume.ts';
-import { caKey, passwordKey, readRepository } from '../../backup/volumes/repository.ts';
+import { ownershipProblem } from '../../backup/volumes/ownership.ts';
+import { passwordKey, readRepository } from '../../backup/volumes/repository.ts';
 import type { HttpClient } from '../../client/http-client.ts';
+import { stateBucketOf } from '../../server/backup-destination/follow-state.ts';
+import { hasRepository, reachesStateBackups, tryWriting } from '../../server/backup-destination/probe.ts';
+import {
+  type Bucket,
+  describeAccess,
+  secretDataOf,
+  stateAccessAnnotation,
+  volumeBucketOf,
+} from '../../server/backup-destination/volume-access.ts';
+import type { BackupConfig } from '../../server/config.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { reachCluster } from '../reach/index.ts';
+import { volumeAccessFor } from '../recovery/volume-destination.ts';
 import { printLine, watchUntil } from '../volume-backups/follow.ts';
 import { asCliError } from '../volume-backups/read-cluster.ts';
-import { backupCreate, type PlaceOptions, s3OptionsFor } from './backup.ts';
+import { backupCreate, type PlaceOptions, s3Options, s3OptionsFor } from './backup.ts';
 
 interface EnableOptions extends ApiOptions, PlaceOptions {
   readonly schedule?: string;
@@ -33,97 +49,200 @@ interface EnableOptions extends ApiOptions, PlaceOptions {
   readonly passwordFile?: string;
 }
 
+type Spec = VolumeBackupPolicy['spec'];
+
 /** On a new node, the volume driver registers a moment after the node is Ready. */
 const driverWaitMs = 15_000;
+const maxWriteAttempts = 5;
 const policyKey = { name: policyName };
+const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const keepsTrying = 'The settings are saved, and the cluster keeps trying.';
+const encode = (text: string) => Buffer.from(text).toString('base64');
 const isBucket = (place: string | undefined): place is string => place?.startsWith('s3://') === true;
 
-/** Settings that are not given stay as they are. */
+/** Settings that are not given stay as they are. Settings that fail never replace working ones. */
 export async function volumeBackupEnable(options: EnableOptions): Promise<void> {
   const scheduled = reachCluster(options).backup;
   await withSession(options, async ({ client }) => {
     const old = await orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, policyKey));
-    const place = options.to ?? old?.spec.to ?? (isBucket(scheduled?.to) ? scheduled.to : undefined);
-    if (!place) throw new CliError('name the place with --to s3://BUCKET/PREFIX or --to DIRECTORY', { exitCode: 2 });
-    const to = isBucket(place) ? place : resolve(place);
-    const schedule = options.schedule ?? old?.spec.schedule ?? '24h';
-    const problem = readSchedule(schedule);
-    if (typeof problem === 'string') throw new CliError(problem, { exitCode: 2 });
+    const oldSecret = await orMissing(client.get<Secret>(resources.secrets, repositorySecret));
+    const spec = planSpec(options, old, scheduled);
+    const { to } = spec;
     const namesAccess = (options.to ?? options.s3Endpoint ?? options.s3Region ?? options.s3Credentials) !== undefined;
-    const isNewAccess = namesAccess || old?.status?.readyGeneration === undefined;
-    const known = to === old?.spec.to ? old.spec.s3 : undefined;
-    const given = s3OptionsFor(to, options, scheduled);
-    const access = { ...given, endpoint: given.endpoint ?? known?.endpoint, region: given.region ?? known?.region };
-    const s3 = isBucket(to) && isNewAccess ? resolveS3Settings(access) : undefined;
-    const { last = 7, daily, weekly, monthly } = old?.spec.keep ?? {};
-    const policy: VolumeBackupPolicy = {
-      ...{ apiVersion: backupApiVersion, kind: 'VolumeBackupPolicy', metadata: policyKey },
-      spec: {
-        ...{ to, schedule, requestedAt: new Date().toISOString() },
-        s3: s3 ? { endpoint: s3.endpoint, region: s3.region } : known,
-        keep: {
-          last: options.keep ?? last,
-          daily: options.keepDaily ?? daily,
-          weekly: options.keepWeekly ?? weekly,
-          monthly: options.keepMonthly ?? monthly,
-        },
-      },
-    };
-    if (policy.spec.keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
+    const wasReady = old?.status?.readyGeneration !== undefined;
+    const isNewAccess = namesAccess || !wasReady;
+    const password = options.passwordFile === undefined ? undefined : readPassword(options.passwordFile);
+    const state = knownStateBucket(scheduled);
+    const saved = volumeBucketOf(old, oldSecret);
+    const known = wasReady ? [saved, state] : [state, saved];
+    const given = saved || state ? s3Options(options) : s3OptionsFor(to, options, scheduled);
+    const s3 = isBucket(to) && isNewAccess ? volumeAccessFor(to, given, saved, known) : undefined;
+    const isForeign = old?.spec.to === to && ownershipProblem(old) !== undefined;
+    const sharesKeys = s3 && (await tryBucket({ to, s3 }, state, isForeign));
     const hasDriver = (nodes: readonly Node[]) => nodes.some(canHoldVolumes);
     await watchUntil<Node & TypedObject>(client, resources.nodes, hasDriver, AbortSignal.timeout(driverWaitMs));
-    await writeSecret(client, s3, options.passwordFile);
-    const { metadata } = old
-      ? await client.patch(backupResources.policies, policyKey, 'json', [
-          { op: 'replace', path: '/spec', value: policy.spec },
-        ])
-      : await client.create(backupResources.policies, policy);
-    printLine(`Opening the repository in ${to} from a node`);
-    await watchUntil<VolumeBackupPolicy>(client, backupResources.policies, ([now]) => {
-      const { readyGeneration = 0, observedGeneration = 0, problem: why } = now?.status ?? {};
-      if (!now) throw new CliError('the policy was deleted');
-      if (why && observedGeneration >= metadata!.generation!)
-        throw new CliError(`${why}\nThe settings are saved, and the cluster keeps trying.`);
-      return readyGeneration >= metadata!.generation!;
-    });
-    printLine(`Volume backups are on (schedule: ${schedule}). "trimast volume backup env" prints the password.`);
-    if (!isNewAccess && options.passwordFile === undefined) return;
-    // Until the password is in a state backup off the machines, losing them would lose the volume backups too.
-    const stateTo = isBucket(scheduled?.to) ? {} : { to, s3Endpoint: s3?.endpoint, s3Region: s3?.region };
-    await backupCreate({ ...options, to: undefined, ...stateTo, compression: 'zstd' }).catch(({ message }: Error) => {
-      throw new CliError(`no state backup has the repository's password yet; run "trimast backup create": ${message}`);
-    });
-    if (scheduled && !isBucket(scheduled.to))
-      printLine(`Scheduled state backups still go to ${scheduled.to}, which must outlive the masters too.`);
+
+    const changesAccess = isNewAccess || password !== undefined;
+    const working = changesAccess && wasReady && old.status?.problem === undefined ? old : undefined;
+    let policy: VolumeBackupPolicy;
+    try {
+      await writeSecret(client, (now) => secretWith(now, password, s3, state));
+      policy = await open(client, old, s3 ? { ...spec, s3: { endpoint: s3.endpoint, region: s3.region } } : spec);
+    } catch (error) {
+      if (!working || !oldSecret)
+        throw error instanceof RepositoryError ? new CliError(`${error.message}\n${keepsTrying}`) : error;
+      await rollBack(client, working, oldSecret);
+      throw new CliError(`${(error as Error).message}\nThe previous settings are back in use.`);
+    }
+    if (sharesKeys !== undefined) {
+      const annotations = { [sharedKeysAnnotation]: String(sharesKeys) };
+      await client.patch(backupResources.policies, policyKey, 'merge', { metadata: { annotations } });
+    }
+    if (sharesKeys)
+      process.stderr.write(
+        'Warning: nodes get these bucket keys, which also reach the state backups. Root on a node could read or ' +
+          `delete those.\n${sharedKeysRemedy(to)}.\n`,
+      );
+    // A state backup of a restored cluster must not land beside those of the original.
+    const readsOnly = ownershipProblem(policy);
+    if (readsOnly !== undefined) return printLine(`The settings are saved, but ${readsOnly}.`);
+    printLine(`Volume backups are on (schedule: ${spec.schedule}). "trimast volume backup env" prints the password.`);
+    printLine(
+      `Writes to a volume pause for at most ${defaultMaxPauseMs / 1000} s during its backup. A backup that needs a ` +
+        'longer pause, or room that the disk lacks, fails and says what to set on the claim.',
+    );
+    if (changesAccess) await backUpPassword(options, scheduled, to, s3 ?? saved?.s3, sharesKeys === false);
   });
 }
 
-/** A password is never discarded: the backups that it opens may still exist. */
-async function writeSecret(client: HttpClient, s3: S3Settings | undefined, passwordFile?: string): Promise<void> {
-  const old = await orMissing(client.get<Secret>(resources.secrets, repositorySecret));
-  const encode = (value: string | Buffer | undefined) => value && Buffer.from(value).toString('base64');
-  const before = old?.data?.[passwordKey];
-  const password =
-    passwordFile === undefined ? before || encode(randomBytes(32).toString('hex')) : encode(readPassword(passwordFile));
-  const data = Object.entries({
-    ...old?.data,
-    [passwordKey]: password,
-    ...(before && before !== password && { [`${passwordKey}_UNTIL_${Date.now()}`]: before }),
-    ...(s3 && {
-      AWS_ACCESS_KEY_ID: encode(s3.credentials.accessKeyId),
-      AWS_SECRET_ACCESS_KEY: encode(s3.credentials.secretAccessKey),
-      AWS_SESSION_TOKEN: encode(s3.credentials.sessionToken),
-      [caKey]: encode(s3.extraCa),
-    }),
-  }).filter((entry): entry is [string, string] => Boolean(entry[1]));
-  const secret = {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: repositorySecret,
-    ...old,
-    data: Object.fromEntries(data),
+function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, scheduled?: BackupConfig): Spec {
+  const place = options.to ?? old?.spec.to ?? (isBucket(scheduled?.to) ? scheduled.to : undefined);
+  if (!place) throw new CliError('name the place with --to s3://BUCKET/PREFIX or --to DIRECTORY', { exitCode: 2 });
+  const to = isBucket(place) ? place : resolve(place);
+  const schedule = options.schedule ?? old?.spec.schedule ?? '24h';
+  const problem = readSchedule(schedule);
+  if (typeof problem === 'string') throw new CliError(problem, { exitCode: 2 });
+  const { last = 7, daily, weekly, monthly } = old?.spec.keep ?? {};
+  const keep = {
+    last: options.keep ?? last,
+    daily: options.keepDaily ?? daily,
+    weekly: options.keepWeekly ?? weekly,
+    monthly: options.keepMonthly ?? monthly,
   };
-  await (old ? client.update(resources.secrets, secret) : client.create(resources.secrets, secret));
+  if (keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
+  const s3 = to === old?.spec.to ? old.spec.s3 : undefined;
+  return { ...old?.spec, to, s3, schedule, keep, suspend: undefined, requestedAt: new Date().toISOString() };
+}
+
+/** The masters of a local cluster may have had their keys in an environment that this shell lacks. */
+function knownStateBucket(scheduled: BackupConfig | undefined): Bucket | undefined {
+  try {
+    return stateBucketOf(scheduled);
+  } catch (error) {
+    if (error instanceof BackupError) return undefined;
+    throw error;
+  }
+}
+
+/** Returns whether the keys also reach the state backups. */
+async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: boolean): Promise<boolean> {
+  await (onlyReads ? hasRepository(bucket) : tryWriting(bucket)).catch((cause: Error) => {
+    throw new CliError(`nothing was changed: cannot use ${bucket.to} at ${bucket.s3.endpoint}`, { cause });
+  });
+  // In doubt, the user is warned.
+  return reachesStateBackups(bucket, state).catch(() => true);
+}
+
+/** The settings are saved, but no node has opened the repository with them. */
+class RepositoryError extends Error {}
+
+/** Saves the policy, and waits until a node has opened the repository with it. */
+async function open(client: HttpClient, old: VolumeBackupPolicy | undefined, spec: Spec): Promise<VolumeBackupPolicy> {
+  const created = { apiVersion: backupApiVersion, kind: 'VolumeBackupPolicy', metadata: policyKey, spec };
+  let policy = await (old
+    ? replaceSpec(client, spec)
+    : client.create<VolumeBackupPolicy>(backupResources.policies, created));
+  const generation = policy.metadata!.generation!;
+  printLine(`Opening the repository in ${spec.to} from a node`);
+  const interrupted = new AbortController();
+  const interrupt = () => interrupted.abort();
+  const isOpen = ([now]: readonly VolumeBackupPolicy[]) => {
+    if (!now) throw new CliError('the policy was deleted');
+    policy = now;
+    const { readyGeneration = 0, observedGeneration = 0, problem } = now.status ?? {};
+    if (problem && observedGeneration >= generation) throw new RepositoryError(problem);
+    return readyGeneration >= generation;
+  };
+  for (const signal of endSignals) process.once(signal, interrupt);
+  try {
+    await watchUntil(client, backupResources.policies, isOpen, interrupted.signal);
+  } finally {
+    for (const signal of endSignals) process.off(signal, interrupt);
+  }
+  if (interrupted.signal.aborted) throw new RepositoryError('interrupted before a node had opened the repository');
+  return policy;
+}
+
+function replaceSpec(client: HttpClient, value: Spec): Promise<VolumeBackupPolicy> {
+  return client.patch(backupResources.policies, policyKey, 'json', [{ op: 'replace', path: '/spec', value }]);
+}
+
+async function rollBack(client: HttpClient, policy: VolumeBackupPolicy, secret: Secret): Promise<void> {
+  await writeSecret(client, (tried) => ({
+    ...(tried ?? secret),
+    data: { ...secret.data, ...passwordsWith(tried, secret.data?.[passwordKey]) },
+  }));
+  await replaceSpec(client, { ...policy.spec, requestedAt: new Date().toISOString() });
+}
+
+/** A password is never discarded: the backups that it opens may still exist. `wanted` is in base64. */
+function passwordsWith(secret: Secret | undefined, wanted: string | undefined): Record<string, string> {
+  const before = secret?.data?.[passwordKey];
+  const password = wanted || before || encode(randomBytes(32).toString('hex'));
+  const replaced = before && before !== password ? { [`${passwordKey}_UNTIL_${Date.now()}`]: before } : {};
+  return { [passwordKey]: password, ...replaced };
+}
+
+function secretWith(old: Secret | undefined, password?: string, s3?: S3Settings, state?: Bucket): Secret {
+  const data = { ...old?.data, ...passwordsWith(old, password && encode(password)), ...(s3 && secretDataOf(s3)) };
+  const seen = s3 && state && { [stateAccessAnnotation]: describeAccess(state.s3) };
+  return {
+    ...{ apiVersion: 'v1', kind: 'Secret', ...old },
+    metadata: { ...repositorySecret, ...old?.metadata, annotations: { ...old?.metadata?.annotations, ...seen } },
+    data: Object.fromEntries(Object.entries(data).filter((entry): entry is [string, string] => Boolean(entry[1]))),
+  };
+}
+
+/** The leader also writes the Secret, so a conflict is retried. */
+async function writeSecret(client: HttpClient, change: (old: Secret | undefined) => Secret): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const old = await orMissing(client.get<Secret>(resources.secrets, repositorySecret));
+    try {
+      await (old ? client.update(resources.secrets, change(old)) : client.create(resources.secrets, change(old)));
+      return;
+    } catch (error) {
+      if (!isReason(error, 'Conflict') || attempt === maxWriteAttempts) throw error;
+    }
+  }
+}
+
+/** Until the password is in a state backup off the machines, losing them would lose the volume backups too. */
+async function backUpPassword(
+  options: EnableOptions,
+  scheduled: BackupConfig | undefined,
+  to: string,
+  s3: S3Settings | undefined,
+  isLimited: boolean,
+): Promise<void> {
+  const hasBucket = isBucket(scheduled?.to);
+  if (!hasBucket && isLimited)
+    return printLine('Run "trimast backup create", and keep that backup off the machines: it holds the password.');
+  const target = hasBucket ? undefined : openTarget(to, s3);
+  await backupCreate({ ...options, to: undefined, compression: 'zstd' }, target).catch(({ message }: Error) => {
+    throw new CliError(`no state backup has the repository's password yet; run "trimast backup create": ${message}`);
+  });
+  if (scheduled && !hasBucket)
+    printLine(`Scheduled state backups still go to ${scheduled.to}, which must outlive the masters too.`);
 }
 
 function readPassword(file: string): string {

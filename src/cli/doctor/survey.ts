@@ -10,6 +10,7 @@ import { type Neighbour, neighbourOf } from '../../network/neighbours.ts';
 import { at } from '../../server/join/machine-ports.ts';
 import type { ReachedCluster, ReachedMaster } from '../reach/index.ts';
 import type { MasterStatus } from '../reach/master-questions.ts';
+import { examineVolumeBackups } from './volume-backups.ts';
 
 const { ok, warning, failure } = findingsOf('members');
 const readTimeoutMs = 8_000;
@@ -39,6 +40,7 @@ export class Survey {
     this.reports.sort((a, b) => label(a).localeCompare(label(b)));
     if (this.findings.length === 0)
       this.findings.push(ok(`there is a leader, and ${this.reports.length} members reported`));
+    if (api) this.findings.push(...(await examineVolumeBackups(api)));
   }
 
   /** Measures in this process, unless the member has reported itself. */

@@ -1,4 +1,8 @@
 /** What a new cluster takes from a backup when `trimast init --from-backup FILE` makes its first master. */
+import { dirname } from 'node:path';
+import { givesKeys } from '../../backup/s3/merge-settings.ts';
+import { HttpClient } from '../../client/http-client.ts';
+import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { beginAlone } from '../../server/offline/begin-alone.ts';
@@ -14,6 +18,7 @@ import { isBucket, type ScheduleOptions } from './backup-schedule.ts';
 import { type FoundBackup, findBackup } from './find-backup.ts';
 import { contentIn, type KeysFile, placeKeys, readKeys, readKeysFile } from './keys-file.ts';
 import { planRestoredSettings } from './restored-settings.ts';
+import { adaptVolumeBackups } from './restored-volume-backups.ts';
 import { s3Access } from './s3-access.ts';
 
 export interface FromBackup {
@@ -28,6 +33,8 @@ export interface FromBackup {
   placeKeys(folder: string): void;
   /** The configuration is written, nothing runs. Returns the epoch that it has from now on. */
   begin(paths: MachinePaths, progress: Progress): Promise<number>;
+  /** The master answers. Applies the options to the volume backups, and returns lines for the user. */
+  adaptVolumeBackups?(access: ClusterAccess): Promise<string[]>;
 }
 
 export interface SourceOptions extends PlaceOptions {
@@ -74,7 +81,8 @@ export async function readFromBackup(
       ? 'read its keys: settings, certificates, kubeconfigs and tokens of the old cluster stay good'
       : 'no keys file (--keys): the cluster gets new keys and default settings, and rejects old workers and kubeconfigs',
   );
-  const settings = planRestoredSettings(storedSettingsOf(state), keys?.config, options);
+  const stored = storedSettingsOf(state);
+  const settings = planRestoredSettings(stored, keys?.config, options);
   return {
     keys,
     clusterId: keys?.clusterId,
@@ -89,6 +97,27 @@ export async function readFromBackup(
       const { revision } = await beginAlone({ configFile: paths.masterConfig, config, state, epoch });
       steps.done(`${config.name} begins with the backup's state, at revision ${revision}`);
       return epoch;
+    },
+    async adaptVolumeBackups(access) {
+      const client = new HttpClient(access);
+      try {
+        const given = s3Options(options);
+        // Keys that come with --backup-to alone are those of the new destination.
+        const hasKeys = givesKeys(given) && (isBucket(file) || options.backupTo === undefined);
+        const s3 =
+          isBucket(file) || hasKeys ? s3Access(given, options.keys === undefined ? undefined : keys) : undefined;
+        return await adaptVolumeBackups(client, {
+          bucket: s3 && isBucket(file) ? { to: dirname(file), s3 } : undefined,
+          credentials: hasKeys ? s3?.credentials : undefined,
+          scheduledTo: (stored['backup.to'] as string | null | undefined) ?? settings.config.backup?.to,
+          isOff: options.backup === false,
+        });
+      } catch (error) {
+        const why = (error as Error).message;
+        return [`Warning: the options were not applied to volume backups, which stay read-only: ${why}`];
+      } finally {
+        client.close();
+      }
     },
   };
 }

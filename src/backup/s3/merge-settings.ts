@@ -1,0 +1,43 @@
+/**
+ * Merges what a user gives with the S3 settings that the cluster has, field by field: endpoint, region, CA and keys.
+ * A field that is not given keeps its value, so new keys never reset the endpoint to Amazon's or drop a private CA.
+ */
+import { resolveS3Settings, type S3Options, type S3Settings, statedS3Options } from './credentials.ts';
+
+export const bucketOf = (place: string | undefined): string | undefined => /^s3:\/\/([^/]+)/.exec(place ?? '')?.[1];
+
+export function isSameBucket(one: string | undefined, other: string | undefined): boolean {
+  return bucketOf(one) !== undefined && bucketOf(one) === bucketOf(other);
+}
+
+export function givesKeys({ credentialsFile }: S3Options, env: NodeJS.ProcessEnv = process.env): boolean {
+  return Boolean(credentialsFile ?? (env.AWS_ACCESS_KEY_ID || env.AWS_SHARED_CREDENTIALS_FILE));
+}
+
+/** Options win over the credentials file and the environment, and those over `known`. @throws BackupError invalid */
+export function mergeS3Settings(
+  given: S3Options,
+  known: S3Settings | undefined,
+  env: NodeJS.ProcessEnv = process.env,
+): S3Settings {
+  if (!known) return resolveS3Settings(given, env);
+  const { endpoint = known.endpoint, region = known.region, caFile } = statedS3Options(given, env);
+  const keys = {
+    AWS_ACCESS_KEY_ID: known.credentials.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: known.credentials.secretAccessKey,
+    AWS_SESSION_TOKEN: known.credentials.sessionToken,
+  };
+  const settings = resolveS3Settings({ ...given, endpoint, region, caFile }, givesKeys(given, env) ? env : keys);
+  const replacesCa = namedCaFile(given) !== undefined;
+  return { ...settings, extraCa: replacesCa ? settings.extraCa : joined(known.extraCa, settings.extraCa) };
+}
+
+/** A shell's `AWS_CA_BUNDLE` is often meant for a proxy, so only a CA from an option or file replaces a known one. */
+export function namedCaFile({ caFile, credentialsFile }: S3Options): string | undefined {
+  return statedS3Options({ caFile, credentialsFile }, {}).caFile;
+}
+
+function joined(known: Buffer | undefined, more: Buffer | undefined): Buffer | undefined {
+  if (!known || !more) return known ?? more;
+  return known.includes(more) ? known : Buffer.concat([known, Buffer.from('\n'), more]);
+}

@@ -1,0 +1,81 @@
+/** Applies the options of `trimast init --from-backup` to the volume backups of the restored state. */
+import type { Secret } from '../../api/generated/types/core-v1.ts';
+import { resources } from '../../api/types.ts';
+import {
+  backupResources,
+  policyName,
+  repositorySecret,
+  type VolumeBackupPolicy,
+} from '../../api/volume-backups/types.ts';
+import { bucketOf } from '../../backup/s3/merge-settings.ts';
+import { orMissing } from '../../backup/volumes/context.ts';
+import type { ApiClient } from '../../client/types.ts';
+import { hasRepository } from '../../server/backup-destination/probe.ts';
+import {
+  type Bucket,
+  describeAccess,
+  secretDataOf,
+  volumeBucketOf,
+} from '../../server/backup-destination/volume-access.ts';
+
+export interface RestoreSource {
+  /** Where the state backup was read. Undefined: from a file or directory. */
+  readonly bucket: Bucket | undefined;
+  /** The keys that the user gave, if any. */
+  readonly credentials: Bucket['s3']['credentials'] | undefined;
+  /** Where the original cluster scheduled its state backups, if that is known. */
+  readonly scheduledTo: string | undefined;
+  /** `--no-backup`. */
+  readonly isOff: boolean;
+}
+
+const policyKey = { name: policyName };
+const isSamePlace = (one: string, other: string) => one.replace(/\/+$/, '') === other.replace(/\/+$/, '');
+
+/** Settings to try, best first. The saved keys go before those of the keys file, which nodes should not get. Pure. */
+export function candidatesFor(saved: Bucket, { bucket, credentials, scheduledTo }: RestoreSource): Bucket[] {
+  const withKeys = ({ to, s3 }: Bucket, keys = saved.s3.credentials) => ({ to, s3: { ...s3, credentials: keys } });
+  const wasApart = bucketOf(scheduledTo) !== undefined && !isSamePlace(scheduledTo!, saved.to);
+  const source = bucket && (!wasApart || isSamePlace(bucket.to, saved.to)) ? [bucket] : [];
+  if (credentials) return [...source, withKeys(saved, credentials)];
+  return source.flatMap((one) => [withKeys(one), one]);
+}
+
+/** Writes nothing to any bucket. Returns lines for the user. */
+export async function adaptVolumeBackups(
+  client: Pick<ApiClient, 'get' | 'patch'>,
+  source: RestoreSource,
+): Promise<string[]> {
+  const policy = await orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, policyKey));
+  if (!policy) return [];
+  const patchSpec = (spec: object) => client.patch(backupResources.policies, policyKey, 'merge', { spec });
+  if (source.isOff) await patchSpec({ suspend: true });
+  const saved = volumeBucketOf(policy, await orMissing(client.get<Secret>(resources.secrets, repositorySecret)));
+  const candidates = saved ? candidatesFor(saved, source) : [];
+  const { found, reasons } = await firstWithRepository(candidates);
+  if (found && (!isSamePlace(found.to, saved!.to) || describeAccess(found.s3) !== describeAccess(saved!.s3))) {
+    await client.patch(resources.secrets, repositorySecret, 'merge', { data: secretDataOf(found.s3) });
+    await patchSpec({ to: found.to, s3: { endpoint: found.s3.endpoint, region: found.s3.region } });
+  }
+  const to = found?.to ?? policy.spec.to;
+  const kept = `Warning: volume backups keep the place and keys of the original cluster, because ${reasons[0]}.`;
+  return [
+    ...(!found && reasons.length > 0 ? [kept] : []),
+    source.isOff || policy.spec.suspend
+      ? `Volume backups are off. "trimast volume backup restore" reads those in ${to}.`
+      : `Volume backups in ${to} are read-only. If this cluster replaces the original, run "trimast volume backup take-over".`,
+  ];
+}
+
+async function firstWithRepository(candidates: readonly Bucket[]) {
+  const reasons: string[] = [];
+  for (const found of candidates) {
+    try {
+      if (await hasRepository(found)) return { found, reasons };
+      reasons.push(`${found.to} has no repository "volumes"`);
+    } catch (error) {
+      reasons.push((error as Error).message);
+    }
+  }
+  return { found: undefined, reasons };
+}

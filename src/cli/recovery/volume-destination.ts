@@ -1,0 +1,24 @@
+/** The S3 settings that `trimast volume backup enable` saves. */
+import type { S3Options, S3Settings } from '../../backup/s3/credentials.ts';
+import { isSameBucket, mergeS3Settings } from '../../backup/s3/merge-settings.ts';
+import type { Bucket } from '../../server/backup-destination/volume-access.ts';
+
+/**
+ * Fields that are not given come from the first of `known` that is in the same bucket. The endpoint and region of the
+ * `saved` place change only by an option, because the environment of a shell may be meant for other storage.
+ *
+ * @throws BackupError invalid
+ */
+export function volumeAccessFor(
+  to: string,
+  given: S3Options,
+  saved: Bucket | undefined,
+  known: readonly (Bucket | undefined)[],
+  env: NodeJS.ProcessEnv = process.env,
+): S3Settings {
+  const fixed = saved?.to === to ? saved.s3 : undefined;
+  const options = { ...given, endpoint: given.endpoint ?? fixed?.endpoint, region: given.region ?? fixed?.region };
+  const s3 = mergeS3Settings(options, known.find((one) => isSameBucket(one?.to, to))?.s3, env);
+  // Another bucket on a known server has that server's CA.
+  return { ...s3, extraCa: s3.extraCa ?? known.find((one) => one?.s3.endpoint === s3.endpoint)?.s3.extraCa };
+}
