@@ -73,7 +73,8 @@ export function addVolumeBackupCommands(volume: Command): void {
     );
   inNamespace(volume, 'move [claims...]', 'move local volumes to another node; their pods are evicted')
     .option('--from <node>', 'all claims of this node, in every namespace')
-    .option('--to <node>', 'default: the node with the fewest volumes')
+    .option('--to <node>', 'default: the node with the fewest volumes on which the pods fit')
+    .option('--force', 'move even if the scheduler could not place the pods there')
     .action(async (claims: string[], _, command: Command) =>
       (await import('../commands/volume-move.ts')).volumeMove(claims, command.optsWithGlobals()),
     );
