@@ -9,6 +9,7 @@ import { openTarget } from '../../../backup/index.ts';
 import type { ApiClient } from '../../../client/types.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { Upkeep } from '../../../registry/index.ts';
+import { destinationLoop } from '../../backup-destination/follow-state.ts';
 import { startBackupLoop } from '../../backup-loop.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
 import { levels } from '../../cluster-version/levels.ts';
@@ -102,7 +103,10 @@ export function upkeep(
     restartingLoop(settings, logger, {
       name: 'backup',
       select: ({ current, record }) => [current.backup, record.values[credentialsKey], record.values[authoritiesKey]],
-      create: ({ backup }) => (backup ? [backups(backup)] : []),
+      create: ({ backup }) => [
+        ...(backup ? [backups(backup)] : []),
+        destinationLoop(backup, systemClock, logger.child({ part: 'backup' })),
+      ],
     }),
   ];
 
