@@ -44,7 +44,9 @@ test("a team's pod starts and its Service answers, whatever another team has app
 
   await serve('b');
   await apply('b', 'v1', 'Service', 'web', { spec });
-  await expect.poll(() => cluster.kubectl('-n b exec web -- timeout 10 wget -qO- http://web'), slowly).toBe('hello\n');
+  await expect
+    .poll(() => cluster.kubectl('-n b exec web -- timeout 10 wget -qO- http://web.b.svc.cluster.local'), slowly)
+    .toBe('hello\n');
   await expect.poll(() => cluster.kubectl('-n a events --for networkpolicy/large'), slowly).toMatch(/RulesNotLoaded/);
   await expect.poll(() => cluster.kubectl('-n a describe service office'), slowly).toMatch(/InvalidSourceRanges/);
 }, 600_000);
