@@ -8,7 +8,9 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SourceOptions } from '../../backup/volumes/consistency.ts';
 import type { JobRequests } from '../../backup/volumes/jobs.ts';
+import type { Around } from '../../storage/local/bounded-copy.ts';
 import { run } from '../../storage/local/commands.ts';
+import { NoRoomError } from '../../storage/local/temporary-snapshot.ts';
 import { canMount, mountDisk } from '../../storage/local/testing/file-systems.ts';
 import { TestDriver } from '../../storage/local/testing/test-driver.ts';
 import { type BackupSource, withBackupSource } from './backup-source.ts';
@@ -65,6 +67,22 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await expect(backUp({ consistency: 'unused' }, note)).rejects.toThrow('a pod uses the volume');
     expect(events).toEqual([]);
     expect(await driver.transfers.snapshotShortage(volumeId)).toContain('needs up to 64 MiB');
+  });
+
+  test('data that is not flushed yet counts for the room', async () => {
+    // A volume that is nearly full would flush by itself.
+    await start('ext4', [320, 256, 1]);
+    await writeFile(join(place, 'dirty'), Buffer.alloc(40 * mib, 1));
+    await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot: it needs/);
+  });
+
+  test('a snapshot is given up when its disk fills up during the copy', async () => {
+    await start('ext4', [96, 64, 1]);
+    const fillDisk: Around = async (take) => {
+      await writeFile(join(driver.disk, 'filler'), Buffer.alloc(32 * mib, 1), { flush: true }).catch(() => undefined);
+      await take();
+    };
+    await expect(driver.transfers.withSnapshot(volumeId, fillDisk, async () => undefined)).rejects.toThrow(NoRoomError);
   });
 
   test('the blocks of deleted files need no room, and the volume stays allocated', async () => {

@@ -8,10 +8,13 @@ import { run } from './commands.ts';
 import { canReflink } from './copy-steps.ts';
 import type { Disk } from './disk.ts';
 import { allocatedBytes, copyImage, writtenBytes } from './images.ts';
+import { mountedVolume } from './loop-devices.ts';
 import type { Found, Pool } from './pool.ts';
 import type { SnapshotRecord, VolumeRecord } from './records.ts';
 import { guardSpace, leastRoomForChangesBytes, type SpaceGuard } from './space-guard.ts';
 import type { Volumes } from './volumes.ts';
+
+const lookEveryMs = 250;
 
 export class NoRoomError extends Error {}
 
@@ -59,7 +62,8 @@ export async function withTemporarySnapshot<T>(
   const reservation = { promisedBytes: 0, usedBytes: 0 };
   let guard: SpaceGuard | undefined;
   const reserve = async (image: string) => {
-    const bytes = await writtenBytes(source);
+    const bytes = await dataBytes(source);
+    if (!isShared && (await disk.allocatable()) === 0) throw filledUp(disk);
     reservation.usedBytes = await allocatedBytes(image);
     const least = isShared ? Math.min(bytes, leastRoomForChangesBytes) : bytes;
     if (!(await pool.reserve(disk, reservation, least, bytes))) throw noRoom(least, await disk.room());
@@ -71,8 +75,10 @@ export async function withTemporarySnapshot<T>(
     // A pre hook may have written a dump, which needs room too.
     const around: Around = (copy) => options.around(() => reserve(image).then(copy));
     const limits = { ...options, around, hasRoomForCopy: () => guard === undefined, isDurable: false };
+    const copy = (signal: AbortSignal | undefined) => copyImage(source, image, mountPoint, { ...limits, signal });
     // Shared blocks take space later, when the volume overwrites them.
-    if (!(await copyImage(source, image, mountPoint, limits))) disk.reservations.delete(reservation);
+    if (!(await (isShared ? copy(options.signal) : whileRoomLasts(disk, options.signal, copy))))
+      disk.reservations.delete(reservation);
   };
   try {
     return await disk.snapshots.withUnfinished(draft, async (image) => {
@@ -99,6 +105,31 @@ export async function snapshotShortage(pool: Pool, found: Found<VolumeRecord>): 
   return room < bytes ? `a snapshot needs up to ${mibText(bytes)}, and the node has ${mibText(room)}` : undefined;
 }
 
+/** The volume goes on taking data during the copy, which can so outgrow its reservation. */
+async function whileRoomLasts<T>(
+  disk: Disk,
+  canceled: AbortSignal | undefined,
+  copy: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const full = new AbortController();
+  const look = async () => void ((await disk.allocatable()) === 0 && full.abort(filledUp(disk)));
+  const looking = setInterval(() => look().catch((error: unknown) => full.abort(error)), lookEveryMs);
+  try {
+    return await copy(canceled ? AbortSignal.any([canceled, full.signal]) : full.signal);
+  } catch (error) {
+    throw /no space left/i.test((error as Error).message) ? filledUp(disk) : error;
+  } finally {
+    clearInterval(looking);
+  }
+}
+
+/** What a copy takes, including the data that is still in the volume's page cache. */
+async function dataBytes(image: string): Promise<number> {
+  const mounted = await mountedVolume(image);
+  if (mounted) await run('sync', ['--file-system', mounted.mountPoint]);
+  return writtenBytes(image);
+}
+
 /** Prefers the volume's own disk. The caller has the volume's turn. */
 async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeRecord>) {
   if (await sharesBlocks(found)) return { disk: found.disk, isShared: true };
@@ -107,7 +138,7 @@ async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeR
   const disks = [found.disk, ...pool.configuredDisks];
   const rooms = await Promise.all(disks.map((disk) => disk.room()));
   const most = Math.max(...rooms);
-  let bytes = await writtenBytes(image);
+  let bytes = await dataBytes(image);
   if (bytes > most && mountPoint !== undefined && (await trimFor(most, mountPoint, found.disk))) {
     await volumes.reallocate(found);
     bytes = await writtenBytes(image);
@@ -118,7 +149,6 @@ async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeR
 
 /** Discards the blocks of deleted files, if the snapshot could then fit. Resolves to whether the image may have holes. */
 async function trimFor(roomBytes: number, mountPoint: string, disk: Disk): Promise<boolean> {
-  await run('sync', ['--file-system', mountPoint]);
   const { blocks, bfree, bsize } = await statfs(mountPoint);
   // The holes must be allocated again, which a disk that is nearly full might not allow.
   if ((blocks - bfree) * bsize > roomBytes || (await disk.room()) === 0) return false;
@@ -139,4 +169,8 @@ function noRoom(bytes: number, roomBytes: number): NoRoomError {
   return new NoRoomError(
     `the node has no room for a snapshot: it needs ${mibText(bytes)} and has ${mibText(roomBytes)}`,
   );
+}
+
+function filledUp({ folder }: Disk): NoRoomError {
+  return new NoRoomError(`the node has no room for a snapshot: ${folder} filled up during the copy`);
 }
