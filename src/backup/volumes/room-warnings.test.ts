@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Event } from '../../api/generated/types/core-v1.ts';
-import { resources } from '../../api/types.ts';
+import { resources, type TypedObject } from '../../api/types.ts';
 import { backupResources } from '../../api/volume-backups/types.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
@@ -14,7 +14,7 @@ test('a new claim has the claims of its node checked, and those that need a snap
   live.metadata!.annotations = { [sourceAnnotations.consistency]: 'live' };
   const claims = [claim('elsewhere'), live, claim('new'), claim('large')];
   const volumes = [volume('elsewhere', 'n2'), ...['live', 'new', 'large'].map((name) => volume(name, 'n1'))];
-  const informer = (objects: readonly { metadata?: { name?: string } }[], added?: object) => ({
+  const informer = (objects: readonly TypedObject[], added?: object) => ({
     synced: Promise.resolve(true),
     list: () => objects,
     get: (key: string) => objects.find(({ metadata }) => metadata?.name === key.replace('shop/', '')),
