@@ -22,9 +22,10 @@ let machines: MachineSet;
 let stopSeaweed: (() => Promise<void>) | undefined;
 let keysFile: string;
 
+const script = 'cat /data/file || { echo kept >/data/file; sync; echo written; }; exec sleep 100000';
 const labels = { app: 'db' };
 const container = {
-  ...{ name: 'c', image: 'trimast.local/busybox:latest', command: ['sleep', '100000'] },
+  ...{ name: 'c', image: 'trimast.local/busybox:latest', command: ['sh', '-c', script] },
   volumeMounts: [{ name: 'data', mountPath: '/data' }],
 };
 const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '32Mi' } } };
@@ -38,7 +39,7 @@ const workload = {
 };
 
 const on = (name: string) => ({
-  must: (line: string, ...more: string[]) => machines.get(name).must(...trimastCommand, ...line.split(' '), ...more),
+  must: (line: string) => machines.get(name).must(...trimastCommand, ...line.split(' ')),
   async run(line: string, ...environment: string[]) {
     const { code, stdout, stderr } = await machines
       .get(name)
@@ -98,11 +99,7 @@ test(
     await production.must('apply -f /root/db.json');
     const enabled = await production.run('volume backup enable', ...keys);
     expect(enabled).toEqual({ code: 0, text: expect.stringContaining('also reach the state backups') });
-    await waitFor(
-      'the pod',
-      () => production.must('exec db-0 -- sh -c', 'echo production >/data/file; echo ok'),
-      180_000,
-    );
+    await waitFor('the pod', async () => (await production.must('logs db-0')).includes('written'), 180_000);
   },
   timeoutMs,
 );
@@ -165,9 +162,7 @@ test(
     expect(await rehearsal.must(`init ${source} --worker --no-backup`)).toContain('Volume backups are off');
     expect(await rehearsal.must('volume backup env')).toContain(firstId);
     await rehearsal.must('volume backup restore -A --yes');
-    expect(await waitFor('the pod', () => rehearsal.must('exec db-0 -- cat /data/file'), 180_000)).toContain(
-      'production',
-    );
+    await waitFor('the data', async () => (await rehearsal.must('logs db-0')).includes('kept'), 180_000);
     await rehearsal.must('backup create');
     // Not even turning backups on writes to the bucket.
     expect((await rehearsal.run('volume backup enable --keep 1')).text).toContain('only reads');
