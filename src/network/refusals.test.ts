@@ -49,3 +49,17 @@ test('an object is accepted again when the cause has passed', async () => {
   clock.advance(60_000);
   expect([await refused(), changes]).toEqual(['', ['d', 'd']]);
 });
+
+test('no object is blamed for a single failure of its check', async () => {
+  let failures = 0;
+  expect(await setUp((names) => names !== '' && ++failures <= 4).refused()).toBe('');
+});
+
+test.each([1, 2])('a search is repeated if nft has stopped working at check %i', async (first) => {
+  let [checks, isBroken] = [0, true];
+  const { refused, clock } = setUp((names) => (isBroken && ++checks >= first) || names.includes('d'));
+  expect(await refused()).toBe('');
+  isBroken = false;
+  clock.advance(5_000);
+  expect(await refused()).toBe('d');
+});

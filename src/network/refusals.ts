@@ -9,6 +9,8 @@ import type { Logger } from '../lib/logger.ts';
 import type { Table } from './nftables/index.ts';
 
 const recheckMs = 60_000;
+/** After a search without a result. The table is still refused then, and nothing else starts the next search. */
+const retryMs = 5_000;
 
 /** The state at one moment. Later changes must not show in it, or the search would blame the wrong object. */
 export interface Trial<T> {
@@ -55,13 +57,17 @@ export class Refusals<T extends TypedObject> {
     this.#isDue = false;
     this.#cancelRecheck?.();
     const { clock, logger } = this.#options;
+    let hasFailed = false;
     this.#searching = this.#search()
-      .catch((error: unknown) => logger.error({ err: error }, 'the search for refused rules failed'))
+      .catch((error: unknown) => {
+        hasFailed = true;
+        logger.error({ err: error }, 'the search for refused rules failed');
+      })
       .finally(() => {
         this.#searching = undefined;
         if (this.#isDue) this.search();
-        else if (this.#reasons.size > 0 && !this.#stopped)
-          this.#cancelRecheck = clock.setTimer(recheckMs, () => this.search());
+        else if ((hasFailed || this.#reasons.size > 0) && !this.#stopped)
+          this.#cancelRecheck = clock.setTimer(hasFailed ? retryMs : recheckMs, () => this.search());
       });
   }
 
@@ -79,8 +85,11 @@ export class Refusals<T extends TypedObject> {
       }
       return undefined;
     };
-    // If even the empty table is refused, no object is at fault.
-    if ((await check([])) !== undefined) return;
+    const requireAccepted = async (some: readonly T[]) => {
+      const reason = await check(some);
+      if (reason !== undefined) throw new Error(`rules are refused with no object at fault: ${reason}`);
+    };
+    await requireAccepted([]);
     const before = this.#reasons;
     const reasons = new Map<T, string>();
     let accepted: readonly T[] = [];
@@ -91,8 +100,13 @@ export class Refusals<T extends TypedObject> {
       else if (group.length > 1) {
         await add(group.slice(0, group.length >> 1));
         await add(group.slice(group.length >> 1));
-      } else if ((await check(accepted)) === undefined) reasons.set(group[0]!, reason);
-      else throw new Error(`the kernel also refuses rules that it has just accepted: ${reason}`);
+      } else {
+        // nft also fails for lack of memory or time, so the refusal must repeat after a check that has passed.
+        await requireAccepted(accepted);
+        const repeated = await check([...accepted, ...group]);
+        if (repeated === undefined) accepted = [...accepted, ...group];
+        else reasons.set(group[0]!, repeated);
+      }
     };
     // Of two objects that cannot be loaded together, the one that changed last is refused.
     const revisionOf = ({ metadata }: T) => Number(metadata?.resourceVersion ?? 0);

@@ -194,6 +194,15 @@ describe('Nftables', () => {
     expect(scripts.flat()).toContain('add rule ip t a drop');
   });
 
+  it('reports a refusal although a newer state came meanwhile', async () => {
+    fail = new Error('syntax error');
+    let refusals = 0;
+    void nft.set(table({ a: { rules: ['nonsense'] } }), () => refusals++);
+    queueMicrotask(() => void nft.set(table({ a: { rules: ['nonsense', 'drop'] } })));
+    await turns();
+    expect(refusals).toBe(1);
+  });
+
   it('puts right what another program changed, says so, and does not fight without a pause', async () => {
     await nft.set(table({ a: { rules: ['drop'] } }));
     line('delete table ip t');

@@ -66,7 +66,7 @@ export class Nftables {
 
   /**
    * Resolves once the kernel has this state or a later one. What cannot be applied is logged and tried again, until a
-   * later state replaces it. `onRefused` is called if the kernel refuses the whole table and there is no later state.
+   * later state replaces it. `onRefused` is called once if the kernel refuses this state as a whole table.
    */
   set(table: Table, onRefused?: () => void): Promise<void> {
     const key = `${table.family} ${table.name}`;
@@ -141,7 +141,7 @@ export class Nftables {
 
   async #apply(kept: Kept): Promise<void> {
     const { command, clock, logger } = this.#options;
-    const { wanted, applied, waiting, disturbances, repairing } = kept;
+    const { wanted, applied, waiting, disturbances, repairing, onRefused } = kept;
     const name = `${wanted.family} ${wanted.name}`;
     kept.dirty = false;
     kept.waiting = [];
@@ -169,9 +169,9 @@ export class Nftables {
       kept.notBeforeMs = clock.monotonicMs() + kept.retryMs;
       this.#options.onFailed?.(name);
       logger[again ? 'warn' : 'error']({ table: name, err: error, retryMs: kept.retryMs }, 'rules not applied');
-      if (again) return;
-      const { onRefused } = kept;
-      kept.onRefused = undefined;
+      if (applied) return;
+      // Also if a later state waits: in a busy cluster one always does.
+      if (kept.onRefused === onRefused) kept.onRefused = undefined;
       onRefused?.();
     }
   }
