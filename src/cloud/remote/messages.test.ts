@@ -7,6 +7,7 @@ test.each([
   ['192.0.2.0/24', ['10.0.0.0/8'], ['10.0.0.0/8']],
   ['192.0.2.0/24,', [], ['0.0.0.0/32']],
   ['', [], []],
+  ['0.0.0.0/0', [], []],
 ])('a provider gets the source ranges of the annotation %j and the field %j', (annotation, field, expected) => {
   const metadata = { annotations: { [sourceRangesAnnotation]: annotation } };
   expect(toBalancer({ metadata, spec: { loadBalancerSourceRanges: field } }, []).sourceRanges).toEqual(expected);

@@ -14,6 +14,8 @@ export interface SourceRanges {
 export function sourceRangesOf({ metadata, spec }: Service): SourceRanges {
   const annotation = metadata?.annotations?.[sourceRangesAnnotation]?.trim();
   const field = spec?.loadBalancerSourceRanges ?? [];
+  // This is upstream's default. As in k3s, it admits IPv6 clients too.
+  if (field.length === 0 && annotation === '0.0.0.0/0') return { ranges: [] };
   const ranges = (field.length > 0 || !annotation ? field : annotation.split(',')).map((range) => range.trim());
   const invalid = ranges.find((range) => !parseCidr(range));
   return invalid === undefined ? { ranges } : { ranges: [], invalid };
