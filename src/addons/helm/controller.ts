@@ -21,7 +21,15 @@ import { type HelmCommand, installCommand, secretNamesOf, uninstallCommand } fro
 import { ensureGuard, guardedAnnotation, guardResources, removeGuard } from './guard.ts';
 import { helmJob, inputSecret, jobNameOf, stateOfJob } from './job.ts';
 import { planRun } from './plan.ts';
-import { adoptRelease, annotateKept, failInterrupted, isWrittenFor, listRevisions, releaseKept } from './release.ts';
+import {
+  adoptedVersion,
+  adoptRelease,
+  annotateKept,
+  failInterrupted,
+  isWrittenFor,
+  listRevisions,
+  releaseKept,
+} from './release.ts';
 import {
   adoptAnnotation,
   type ChartRun,
@@ -163,11 +171,7 @@ export class HelmController implements Runnable {
       return this.#report(chart, step.run, problemOf(chart, step.run, inputs, []));
     }
     if (step.action === 'ensure' && (job || !isHelmRunning)) {
-      if (!job) await this.#prepareRelease(chart);
-      const secret = inputSecret(
-        job ?? (await client.create(resources.jobs, helmJob(chart, name, image, command))),
-        command,
-      );
+      const secret = inputSecret(job ?? (await this.#createJob(chart, name, image, command)), command);
       await client.patch(resources.secrets, { namespace: systemNamespace, name }, 'apply', secret, undefined, {
         fieldManager,
         force: true,
@@ -209,9 +213,18 @@ export class HelmController implements Runnable {
     });
   }
 
-  async #prepareRelease(chart: HelmChart): Promise<void> {
+  async #createJob(chart: HelmChart, name: string, image: string, command: HelmCommand): Promise<Job> {
     const { client } = this.#cluster;
     const revisions = await listRevisions(client, releaseOf(chart));
+    await this.#prepareRelease(chart, revisions);
+    // The version is not among the run's inputs, or each upgrade would start another run.
+    const version = chart.metadata?.deletionTimestamp ? undefined : adoptedVersion(chart, revisions);
+    const args = version ? command.args.toSpliced(command.args.indexOf('--'), 0, `--version=${version}`) : command.args;
+    return client.create(resources.jobs, helmJob(chart, name, image, { ...command, args }));
+  }
+
+  async #prepareRelease(chart: HelmChart, revisions: readonly Secret[]): Promise<void> {
+    const { client } = this.#cluster;
     const [latest] = revisions;
     if (!latest) return;
     await verifyRevisions(this.#cluster, chart, revisions);

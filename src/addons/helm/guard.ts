@@ -50,6 +50,15 @@ function policySpec(chart: HelmChart): object {
     const isLabeled = `${hasLabel('owner', 'helm')} && ${hasLabel('name', name)}`;
     return `(${secret} != null && (${secret}.metadata.name.matches('${pattern}') || (${isLabeled})))`;
   };
+  const isSame = (field: string) => `object.${field} == oldObject.${field}`;
+  const hasNoNew = (list: string) =>
+    `object.metadata.?${list}.orValue([]).all(one, one in oldObject.metadata.?${list}.orValue([]))`;
+  // Tools that rewrite, annotate or release all Secrets of a namespace change nothing that Helm reads.
+  const isHarmless = [
+    "request.operation == 'UPDATE'",
+    ...['?data', '?immutable', 'metadata.?labels'].map(isSame),
+    ...['ownerReferences', 'finalizers'].map(hasNoNew),
+  ].join(' && ');
   const operations = ['CREATE', 'UPDATE', 'DELETE'];
   return {
     failurePolicy: 'Fail',
@@ -57,7 +66,10 @@ function policySpec(chart: HelmChart): object {
       namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': namespace } },
       resourceRules: [{ apiGroups: [''], apiVersions: ['*'], operations, resources: ['secrets'] }],
     },
-    matchConditions: [{ name: 'revision', expression: `${isRevision('object')} || ${isRevision('oldObject')}` }],
+    matchConditions: [
+      { name: 'revision', expression: `${isRevision('object')} || ${isRevision('oldObject')}` },
+      { name: 'change', expression: `!(${isHarmless})` },
+    ],
     validations: [
       {
         // Deleting a revision would make an older one current. The namespace controller may delete everything.

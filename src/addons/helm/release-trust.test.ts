@@ -62,7 +62,14 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
     const { secrets } = resources;
     const labels = revision().metadata!.labels!;
     await team.create(secrets, { metadata: { ...metadata, labels: { ...labels, name: 'other' } } });
+    await team.update(secrets, await team.get<Secret>(secrets, revisionKey(1)));
+    await client.patch(secrets, revisionKey(1), 'merge', { metadata: { finalizers: ['example.com/backup'] } });
+    await team.patch(secrets, revisionKey(1), 'merge', { metadata: { annotations: { a: 'b' }, finalizers: null } });
+    const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'gone', uid: 'gone' }];
     for (const write of [
+      () => team.patch(secrets, revisionKey(1), 'merge', { metadata: { ownerReferences } }),
+      () => team.patch(secrets, revisionKey(1), 'merge', { metadata: { finalizers: ['example.com/stay'] } }),
+      () => team.patch(secrets, revisionKey(1), 'merge', { immutable: true }),
       () => team.patch(secrets, revisionKey(1), 'merge', { data: revision(json({ manifest: '' })).data }),
       () => team.patch(secrets, revisionKey(1), 'merge', { metadata: { labels: null } }),
       () => team.create(secrets, revision(json(), 2)),
@@ -127,6 +134,16 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
       .toBe('uninstall');
   });
 
+  it('do not hold up an uninstall if a newer one follows, even a failed one', async () => {
+    const text = (version: number) => json({ version, manifest: '', hooks: [{ events: ['pre-delete'] }] });
+    const revisions = [revision(text(2), 2, 'failed'), revision(text(1))];
+    const metadata = { ...key, deletionTimestamp: new Date(0).toISOString() };
+    const verify = (lastUnverified: number) =>
+      verifyRevisions(undefined!, { ...chartOf(), metadata, status: { guard: { id: '', lastUnverified } } }, revisions);
+    await verify(1);
+    await expect(verify(2)).rejects.toThrow(/hooks that run on uninstall/);
+  });
+
   it("need no check if nobody has written them since the chart's last Job succeeded", () => {
     const chart = { ...chartOf(), metadata: { ...key, uid: 'u' } };
     const stored = (resourceVersion: string, uid = 'u') => ({
@@ -157,6 +174,21 @@ describe('a chart that is marked for adoption', { timeout: 60_000 }, () => {
     await expect
       .poll(async () => (await jobs()).map(({ metadata }) => metadata?.name), patience)
       .toEqual([jobNameOf(chart, 1)]);
+  });
+
+  it('keeps the deployed version when its values change, if it names none', async () => {
+    const { client, jobs, says } = await setUp();
+    await client.create(resources.secrets, revision(json({ chart: { metadata: { name: 'shop', version: '1.0.0' } } })));
+    await client.create(helmResources.charts, chartOf({ [adoptAnnotation]: 'true' }));
+    await says(/^ready$/);
+    const versionAfter = async (spec: object, run: number) => {
+      const name = jobNameOf(await client.patch<HelmChart>(helmResources.charts, key, 'merge', { spec }), run);
+      const job = await vi.waitUntil(async () => (await jobs()).find((one) => one.metadata?.name === name), patience);
+      return job.spec?.template.spec?.containers[0]?.args?.filter((arg) => arg.startsWith('--version'));
+    };
+    expect(await versionAfter({ valuesContent: 'size: 2' }, 1)).toEqual(['--version=1.0.0']);
+    expect(await versionAfter({ chart: 'oci://example.com/shop:3.0.0' }, 2)).toEqual([]);
+    expect(await versionAfter({ chart: 'shop', version: '2.0.0' }, 3)).toEqual(['--version=2.0.0']);
   });
 
   it('installs nothing without a deployed release, until the mark is removed', async () => {

@@ -21,6 +21,7 @@ const keepPolicy = { 'helm.sh/resource-policy': 'keep' };
 interface Release {
   readonly manifest?: string;
   readonly info?: object;
+  readonly chart?: { readonly metadata?: { readonly name?: unknown; readonly version?: unknown } };
 }
 
 export const labelOf = ({ metadata }: Secret, key: string): string => metadata?.labels?.[key] ?? '';
@@ -46,6 +47,16 @@ export async function adoptRelease(client: ApiClient, chart: HelmChart): Promise
   if (status !== 'deployed') throw new AddonError(`the release to adopt is ${status} and not deployed; ${advice}`);
   const patch = { metadata: { labels: { [chartLabel]: chart.metadata?.uid } } };
   await client.patch(resources.secrets, { namespace, name: latest.metadata!.name! }, 'merge', patch);
+}
+
+/** For an adopted chart that names no version: the deployed one, so that a change of values is not an upgrade. */
+export function adoptedVersion({ metadata, spec }: HelmChart, revisions: readonly Secret[]): string | undefined {
+  if (metadata?.annotations?.[adoptAnnotation] !== 'true' || spec.version || spec.chartContent) return undefined;
+  const deployed = revisions.find((one) => labelOf(one, 'status') === 'deployed');
+  const { name, version } = (deployed && decode(deployed).chart?.metadata) ?? {};
+  // Another chart has other versions, and a tag or an archive's URL names its own.
+  const isSameChart = name === spec.chart?.split('/').at(-1);
+  return isSameChart && typeof version === 'string' && /^v?\d[\w.+-]*$/.test(version) ? version : undefined;
 }
 
 /** Helm refuses to touch a release whose last operation seems to be in progress. Call this only when no Job runs. */

@@ -66,15 +66,14 @@ export async function verifyRevisions(
   const numbers = new Map(revisions.map((one) => [one, numberOf(one)]));
   for (const one of unverified) numbers.set(one, (await checked(one, () => read(one, release))).version ?? 0);
   const last = [...numbers.values()].reduce((highest, number) => Math.max(highest, number), Number.NEGATIVE_INFINITY);
+  const isUninstall = chart.metadata?.deletionTimestamp !== undefined;
+  // An uninstall acts on the last revision alone.
   const isUsed = (one: Secret) =>
-    numbers.get(one) === last || one === revisions[0] || labelOf(one, 'status') === 'deployed';
+    numbers.get(one) === last || one === revisions[0] || (!isUninstall && labelOf(one, 'status') === 'deployed');
   for (const one of unverified.filter(isUsed))
     await checked(one, async () => {
       const { manifest, hooks } = read(one, release);
-      if (
-        chart.metadata?.deletionTimestamp &&
-        /-delete/.test(JSON.stringify((hooks ?? []).map((hook) => hook?.events)))
-      )
+      if (isUninstall && /-delete/.test(JSON.stringify((hooks ?? []).map((hook) => hook?.events))))
         throw new AddonError('it has hooks that run on uninstall');
       for (const object of objectsIn(manifest ?? '')) await requireOwned(cluster, object, release);
     });
