@@ -1,5 +1,5 @@
 /** A pod's resolv.conf: by its policy and its own settings, within what resolvers read. Pure. */
-import { isOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
+import { asOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
 import type { DnsConfig } from '../runtime/runtime.ts';
 import type { WantedPod } from './types.ts';
 
@@ -21,11 +21,11 @@ export interface PodDns {
 
 export function podDns(pod: WantedPod, context: DnsContext): PodDns {
   const all = wantedDns(pod, context);
-  const wanted = { ...all, searches: all.searches.filter(isOneLine), options: all.options.filter(isOneLine) };
+  const wanted = { ...all, searches: all.searches.flatMap(asOneLine), options: all.options.flatMap(asOneLine) };
   const servers = wanted.servers.slice(0, limits.servers);
   const searches = fittingSearches(wanted.searches);
   const omissions = [...all.searches, ...all.options]
-    .filter((text) => !isOneLine(text))
+    .filter((text) => asOneLine(text).length === 0)
     .map((text) => `${JSON.stringify(text)} has been omitted from resolv.conf: it contains control characters`);
   if (servers.length < wanted.servers.length)
     omissions.push(

@@ -7,6 +7,7 @@ import { volumePayload } from '../volumes/payload.ts';
 import { containerSpec } from './container-spec.ts';
 import { podDns } from './pod-dns.ts';
 import { podHostname } from './sandbox-spec.ts';
+import { ignoredFields } from './unsafe-fields.ts';
 
 function specOf(more: Partial<Container>, spec: Partial<PodSpec> = {}) {
   const container = testContainer('app', more);
@@ -34,10 +35,13 @@ test('an AppArmor profile name with a line break is refused', () => {
   expect(() => specOf({ securityContext })).toThrow('AppArmor profile "a\\nb"');
 });
 
-test('only a privileged container gets Bidirectional propagation', () => {
+test('an event reports Bidirectional propagation that is not applied', () => {
   const volumeMounts = [{ name: 'v', mountPath: '/v', mountPropagation: 'Bidirectional' }];
-  expect(() => specOf({ volumeMounts })).toThrow('must be privileged');
-  expect(specOf({ volumeMounts, securityContext: { privileged: true } }).security.privileged).toBe(true);
+  const messages = (more: Partial<Container>) =>
+    ignoredFields(testPod({ initContainers: [testContainer('init', { volumeMounts, ...more })] }));
+  expect(messages({})).toEqual([expect.stringContaining('HostToContainer')]);
+  expect(messages({ securityContext: { privileged: true } })).toEqual([]);
+  expect(specOf({ volumeMounts }).security.privileged).toBe(false);
 });
 
 test('a projected file gets no setuid or setgid bit', () => {
@@ -65,4 +69,23 @@ test('no search domain or option adds a line to resolv.conf', () => {
   const { config, omissions } = podDns(testPod({ dnsConfig }), { clusterDns: [], clusterDomain: 'c', hostDns });
   expect(config).toEqual({ servers: [], searches: ['good'], options: ['edns0'] });
   expect(omissions).toHaveLength(2);
+});
+
+test('an event reports a setuid bit that is not applied', () => {
+  const volumes = [{ name: 'v', downwardAPI: { defaultMode: 0o4755 } }];
+  expect(ignoredFields(testPod({ volumes }))).toEqual([expect.stringContaining('downwardAPI.defaultMode')]);
+});
+
+test('a name with the final line break of a YAML block is applied', () => {
+  const pod = testPod({
+    hostAliases: [{ ip: '192.0.2.1', hostnames: ['db\n', 'cache'] }],
+    dnsConfig: { searches: ['example.org\n'], options: [{ name: 'ndots', value: '2\n' }] },
+  });
+  expect(hostsFile(pod, ['10.0.0.1'], 'cluster.local')).toContain('192.0.2.1\tdb\tcache\n');
+  const hostDns = { servers: [], searches: [], options: [] };
+  expect(podDns(pod, { clusterDns: [], clusterDomain: 'c', hostDns })).toEqual({
+    config: { servers: [], searches: ['example.org'], options: ['ndots:2'] },
+    omissions: [],
+  });
+  expect(ignoredFields(pod)).toEqual([]);
 });

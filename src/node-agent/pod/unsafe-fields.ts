@@ -1,14 +1,14 @@
 /**
- * The agent's own check of what the API refuses, because an earlier release may have stored such a pod. What would give
- * a container more of the host keeps it from starting. What would only corrupt a file is left out. Pure.
+ * The agent's own check of what the API refuses or only warns of, because an earlier release may have stored such a pod.
+ * What the container can do without is left out. Other access to the host keeps it from starting. Pure.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
-import { validateVolumeFiles } from '../../api/kinds/pod/validate-files.ts';
-import { isOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
-import type { WantedPod } from './types.ts';
+import { toleratedModeErrors } from '../../api/kinds/pod/validate-files.ts';
+import { asOneLine, isOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
+import { allContainers, type WantedPod } from './types.ts';
 
 /** Devices are checked where their paths are known, in `PodStorage.devices`. @throws Error */
-export function checkHostAccess({ spec }: WantedPod, { securityContext: own, volumeMounts }: Container): void {
+export function checkHostAccess({ spec }: WantedPod, { securityContext: own }: Container): void {
   const path = (own?.seccompProfile ?? spec.securityContext?.seccompProfile)?.localhostProfile;
   if (path?.split('/').includes('..'))
     throw new Error(
@@ -19,21 +19,30 @@ export function checkHostAccess({ spec }: WantedPod, { securityContext: own, vol
     throw new Error(
       `AppArmor profile ${JSON.stringify(appArmor.localhostProfile)} must not contain control characters`,
     );
-  const shared = volumeMounts?.find(({ mountPropagation }) => mountPropagation === 'Bidirectional');
-  if (shared && !own?.privileged)
-    throw new Error(`the container must be privileged to mount volume "${shared.name}" with Bidirectional propagation`);
+}
+
+/** Only such a container gets Bidirectional propagation. Any other has no mounts of its own to share with the host. */
+export function mayMount({ securityContext: { privileged, capabilities } = {} }: Container): boolean {
+  return privileged === true || (capabilities?.add ?? []).some((name) => /^(ALL|(CAP_)?SYS_ADMIN)$/i.test(name));
 }
 
 /** One message for each value that the agent ignores. `podDns` reports those of resolv.conf. */
-export function ignoredFields({ spec }: WantedPod): string[] {
-  const names = [spec.hostnameOverride ?? '', ...(spec.hostAliases ?? []).flatMap(({ hostnames = [] }) => hostnames)];
-  const modes = (spec.volumes ?? [])
-    .flatMap((volume, index) => validateVolumeFiles(volume, `spec.volumes[${index}]`))
-    .filter(({ field }) => /mode$/i.test(field));
+export function ignoredFields(pod: WantedPod): string[] {
+  const { hostnameOverride = '', hostAliases = [], volumes = [] } = pod.spec;
+  const names = [
+    ...(isOneLine(hostnameOverride) ? [] : [hostnameOverride]),
+    ...hostAliases.flatMap(({ hostnames = [] }) => hostnames.filter((name) => asOneLine(name).length === 0)),
+  ];
+  const modes = volumes.flatMap((volume, index) => toleratedModeErrors(volume, `spec.volumes[${index}]`));
+  const unshared = allContainers(pod).filter(
+    (one) => !mayMount(one) && one.volumeMounts?.some(({ mountPropagation }) => mountPropagation === 'Bidirectional'),
+  );
   return [
-    ...names
-      .filter((name) => !isOneLine(name))
-      .map((name) => `Host name ${JSON.stringify(name)} is ignored: it contains control characters`),
+    ...names.map((name) => `Host name ${JSON.stringify(name)} is ignored: it contains control characters`),
     ...modes.map(({ field }) => `Only the permission bits (0777) of ${field} are applied`),
+    ...unshared.map(
+      ({ name }) =>
+        `Container "${name}" gets HostToContainer propagation instead of Bidirectional: it is not privileged`,
+    ),
   ];
 }

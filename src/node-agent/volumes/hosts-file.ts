@@ -1,5 +1,5 @@
 /** The text of a pod's /etc/hosts. Pure. */
-import { isOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
+import { asOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
 import { podFqdn, podHostname } from '../pod/sandbox-spec.ts';
 import type { WantedPod } from '../pod/types.ts';
 
@@ -26,7 +26,7 @@ export function hostNetworkHostsFile(pod: WantedPod, nodeHosts: string): string 
 
 function aliasLines({ spec }: WantedPod): string[] {
   const aliases = (spec.hostAliases ?? []).map(
-    ({ ip, hostnames = [] }) => `${ip}\t${hostnames.filter(isOneLine).join('\t')}`,
+    ({ ip, hostnames = [] }) => `${ip}\t${hostnames.flatMap(asOneLine).join('\t')}`,
   );
   return aliases.length > 0 ? ['', '# Entries added by HostAliases.', ...aliases] : [];
 }

@@ -16,6 +16,7 @@ import { MissingObjectError, type PodObjects } from '../pod/env.ts';
 import type { FieldContext } from '../pod/fields.ts';
 import { isRecursivelyReadOnly } from '../pod/read-only-mounts.ts';
 import type { WantedPod } from '../pod/types.ts';
+import { mayMount } from '../pod/unsafe-fields.ts';
 import type { Device, Mount, PodRef } from '../runtime/runtime.ts';
 import { type Run, wasInterrupted } from '../shutdown/interrupted.ts';
 import { expectAnswer } from './answering.ts';
@@ -68,7 +69,7 @@ export interface PodStorage {
   volumeFile(pod: WantedPod, volume: string, path: string): Promise<string | undefined>;
   /** The mounts of one container; makes its termination-message file and the pod's hosts file. */
   mounts(request: MountRequest): Promise<Mount[]>;
-  /** The devices of volumes that a container gets as they are. @throws Error unless each is a claim's block device */
+  /** The devices of volumes that a container gets as they are. @throws Error unless each is a claim's block device or a hostPath */
   devices(pod: WantedPod, container: Container): Promise<Device[]>;
   /** At most 4 KiB; empty when there is none. */
   terminationMessage(podUid: string, container: string, attempt: number): Promise<string>;
@@ -224,12 +225,12 @@ class DiskStorage implements PodStorage {
         const volume = pod.spec.volumes?.find((one) => one.name === name);
         if (!volume) throw new Error(`container "${container.name}" uses device "${name}", which is not in the pod`);
         const refusal = `container "${container.name}" cannot use volume "${name}" as a device`;
-        if (!isClaimVolume(volume))
+        if (!isClaimVolume(volume) && !volume.hostPath)
           throw new Error(`${refusal}: only a PersistentVolumeClaim with volumeMode Block can be in volumeDevices`);
         const hostPath = await this.#shownAt(this.#placeOf(pod.metadata.uid, name));
         await expectAnswer(hostPath);
-        // Given a directory, the runtime would grant every device node in it.
-        if (!(await stat(hostPath)).isBlockDevice())
+        // Given a directory, the runtime would grant every device node in it. A hostPath can name any device anyway.
+        if (!volume.hostPath && !(await stat(hostPath)).isBlockDevice())
           throw new Error(`${refusal}: it is not a block device: use a claim with volumeMode Block`);
         return { containerPath: devicePath, hostPath, readOnly: !sourceOf(this.#sources, volume).isWritable(volume) };
       }),
@@ -348,12 +349,7 @@ class DiskStorage implements PodStorage {
       readOnly: mount.readOnly === true || !isWritable,
       ...((await this.#isRelabeled(request.pod.metadata.uid, volume)) && { isRelabeled: true }),
       isRecursivelyReadOnly: isRecursivelyReadOnly(mount, request.hasRecursiveReadOnly),
-      propagation:
-        mount.mountPropagation === 'Bidirectional'
-          ? 'bidirectional'
-          : mount.mountPropagation === 'HostToContainer'
-            ? 'host-to-container'
-            : 'private',
+      propagation: propagationOf(mount, request.container),
     };
   }
 
@@ -405,4 +401,9 @@ class DiskStorage implements PodStorage {
   #messageFile(podUid: string, container: string, attempt: number): string {
     return join(this.#options.root, podUid, 'termination', container, String(attempt));
   }
+}
+
+function propagationOf({ mountPropagation }: VolumeMount, container: Container): Mount['propagation'] {
+  if (mountPropagation === 'Bidirectional') return mayMount(container) ? 'bidirectional' : 'host-to-container';
+  return mountPropagation === 'HostToContainer' ? 'host-to-container' : 'private';
 }

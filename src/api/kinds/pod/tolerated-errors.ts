@@ -35,7 +35,8 @@ export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
       ...validateResizePolicy(placed, spec),
       ...validateSleepHooks(placed, spec),
       ...validateEnvFileVolumes(placed, spec),
-      ...toleratedDeviceErrors(placed.container, placed.field),
+      ...toleratedDeviceErrors(placed.container, spec.volumes, placed.field),
+      ...validatePropagation(placed),
       ...toleratedProfileErrors(placed.container.securityContext, `${placed.field}.securityContext`),
     ]),
     ...toleratedProfileErrors(spec.securityContext, `${field}.securityContext`),
@@ -59,6 +60,15 @@ export function ephemeralContainerWarnings(spec: PodSpec | undefined, old: PodSp
 
 function asWarning({ field, message }: FieldError): string {
   return `${field}: ${message} (Kubernetes rejects this)`;
+}
+
+/** The agent applies it only to a container that may mount, which Pod Security forbids from `baseline` up. */
+function validatePropagation({ container, field }: PlacedContainer): FieldError[] {
+  if (container.securityContext?.privileged) return [];
+  const detail = 'Bidirectional mount propagation is available only to privileged containers';
+  return each(`${field}.volumeMounts`, container.volumeMounts, ({ mountPropagation }, here) =>
+    mountPropagation === 'Bidirectional' ? [fieldForbidden(`${here}.mountPropagation`, detail)] : [],
+  );
 }
 
 function validateRestartRules({ container, field }: PlacedContainer): FieldError[] {

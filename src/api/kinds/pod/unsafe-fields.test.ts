@@ -14,6 +14,7 @@ const specOf = (container: object, spec: object) => ({
 });
 const podOf = (container: object, spec: object = {}) => ({ metadata: { name: 'a' }, spec: specOf(container, spec) });
 const withVolume = (source: object) => ({ volumes: [{ name: 'v', ...source }] });
+const hostDevice = withVolume({ hostPath: { path: '/dev/fuse' } });
 const projected = (source: object) => withVolume({ projected: { sources: [source] } });
 const secretItem = (item: object) => projected({ secret: { name: 's', items: [{ key: 'k', path: 'p', ...item }] } });
 const seccomp = (localhostProfile: string) => ({
@@ -25,7 +26,6 @@ describe('what is unsafe or cannot work', () => {
   test.each([
     ['volumeDevices[0].name: Invalid', { volumeDevices }, withVolume({ emptyDir: {} })],
     ['volumeDevices[0].name: Invalid', { volumeDevices }, withVolume({ image: { reference: 'i' } })],
-    ['volumeDevices[0].name: Invalid', { volumeDevices }, withVolume({ hostPath: { path: '/dev' } })],
     ['volumeDevices[0].name: Not found', { volumeDevices }, {}],
     ['devicePath: Required', { volumeDevices: [{ name: 'v', devicePath: '' }] }, { volumes: [claim] }],
     ['backsteps', { volumeDevices: [{ name: 'v', devicePath: '/dev/../v' }] }, { volumes: [claim] }],
@@ -35,20 +35,12 @@ describe('what is unsafe or cannot work', () => {
       {},
       { initContainers: [{ name: 'i', image: 'b', volumeDevices }], ...withVolume({ emptyDir: {} }) },
     ],
-    [
-      'only to privileged containers',
-      { volumeMounts: [{ ...volumeMounts[0], mountPropagation: 'Bidirectional' }] },
-      { volumes: [claim] },
-    ],
     ['seccompProfile.localhostProfile', seccomp('../open.json'), {}],
     ['seccompProfile.localhostProfile', {}, seccomp('a/../../open.json')],
     ['appArmorProfile.localhostProfile: Required', appArmor({ type: 'Localhost' }), {}],
     ['appArmorProfile.localhostProfile: Invalid', {}, appArmor({ type: 'Localhost', localhostProfile: 'a\n' })],
-    ['items[0].mode', {}, secretItem({ mode: 0o4755 })],
     ['items[0].mode', {}, secretItem({ mode: -1 })],
     ["must not start with '..'", {}, secretItem({ path: '..data' })],
-    ['downwardAPI.defaultMode', {}, withVolume({ downwardAPI: { defaultMode: 0o2755 } })],
-    ['items[0].mode', {}, projected({ downwardAPI: { items: [{ path: 'p', mode: 0o6777, fieldRef: nameField }] } })],
     ['hostAliases[0].hostnames[0]', {}, { hostAliases: [{ ip: '192.0.2.1', hostnames: ['a\n192.0.2.2 b'] }] }],
     ['dnsConfig.searches[0]', {}, { dnsConfig: { searches: ['a\nnameserver 192.0.2.2'] } }],
     ['os.name', {}, { os: { name: 'plan9' } }],
@@ -79,6 +71,20 @@ test.each([
     { volumeDevices: [...volumeDevices, { name: 'v', devicePath: '/w' }] },
     { volumes: [claim] },
   ],
+  ['volumeDevices[0].name', { volumeDevices }, hostDevice],
+  ['must not already exist in volumeMounts', { volumeDevices, volumeMounts }, hostDevice],
+  ['volumeDevices[1].devicePath', { volumeDevices: [...volumeDevices, ...volumeDevices] }, { volumes: [claim] }],
+  ['as a path in volumeMounts', { volumeDevices, volumeMounts: [{ name: 'v', mountPath: '/dev/v' }] }, hostDevice],
+  [
+    'only to privileged containers',
+    { volumeMounts: [{ ...volumeMounts[0], mountPropagation: 'Bidirectional' }] },
+    { volumes: [claim] },
+  ],
+  ['items[0].mode', {}, secretItem({ mode: 0o4755 })],
+  ['downwardAPI.defaultMode', {}, withVolume({ downwardAPI: { defaultMode: 0o2755 } })],
+  ['items[0].mode', {}, projected({ downwardAPI: { items: [{ path: 'p', mode: 0o6777, fieldRef: nameField }] } })],
+  ['hostnames[0]', {}, { hostAliases: [{ ip: '192.0.2.1', hostnames: ['db\n'] }] }],
+  ['dnsConfig.searches[0]', {}, { dnsConfig: { searches: ['example.org\n'] } }],
   ['must be a relative path', seccomp('/strict.json'), {}],
   ['appArmorProfile.type', appArmor({ type: 'Default' }), {}],
   ['items[0].mode', {}, secretItem({ mode: 644 })],

@@ -46,7 +46,7 @@ function validateContainer(container: Container, spec: PodSpec, field: string): 
     ...validatePorts(container.ports, spec.hostNetwork === true, `${field}.ports`),
     ...validateEnv(container, field),
     ...validateEnvFiles(container, spec.volumes, field),
-    ...validateMounts(container, spec, `${field}.volumeMounts`),
+    ...validateMounts(container.volumeMounts, spec, `${field}.volumeMounts`),
     ...validateDevices(container, spec.volumes, field),
     ...validateProbe(container.livenessProbe, `${field}.livenessProbe`, true),
     ...validateProbe(container.readinessProbe, `${field}.readinessProbe`, false),
@@ -113,11 +113,7 @@ function hostPortConflicts(spec: PodSpec, field: string): FieldError[] {
   );
 }
 
-function validateMounts(
-  { volumeMounts: mounts, securityContext }: Container,
-  spec: PodSpec,
-  field: string,
-): FieldError[] {
+function validateMounts(mounts: readonly VolumeMount[] | undefined, spec: PodSpec, field: string): FieldError[] {
   const volumes = new Set((spec.volumes ?? []).map((volume) => volume.name));
   const paths = new Set<string>();
   return each(field, mounts, (mount, here) => {
@@ -135,10 +131,6 @@ function validateMounts(
     }
     const propagation = ['None', 'HostToContainer', 'Bidirectional'];
     errors.push(...oneOf(`${here}.mountPropagation`, mount.mountPropagation, propagation));
-    if (mount.mountPropagation === 'Bidirectional' && !securityContext?.privileged) {
-      const detail = 'Bidirectional mount propagation is available only to privileged containers';
-      errors.push(fieldForbidden(`${here}.mountPropagation`, detail));
-    }
     return [...errors, ...validateRecursiveReadOnly(mount, `${here}.recursiveReadOnly`)];
   });
 }

@@ -1,11 +1,14 @@
 /**
  * `volumeDevices`. A runtime that is given a directory grants every device node in it, so Pod Security relies on only
- * claims being listed here.
+ * claims and hostPath volumes being listed here. It forbids hostPath volumes from `baseline` up.
  */
 import type { FieldError } from '../../definition.ts';
 import type { Container, Volume } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldNotFound } from '../../meta/field-error.ts';
 import { each, required } from '../checks.ts';
+
+const onlyClaims = 'can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode';
+const alsoMounted = 'must not already exist in volumeMounts';
 
 export function isClaimVolume({ persistentVolumeClaim, ephemeral }: Volume): boolean {
   return Boolean(persistentVolumeClaim ?? ephemeral);
@@ -19,31 +22,41 @@ export function validateDevices(
   if (!volumeDevices?.length) return [];
   const volumesByName = new Map(volumes?.map((volume) => [volume.name, volume]));
   const mountNames = new Set(volumeMounts.map(({ name }) => name));
-  const mountPaths = new Set(volumeMounts.map(({ mountPath }) => mountPath));
-  const devicePaths = new Set<string>();
   return each(`${field}.volumeDevices`, volumeDevices, ({ name = '', devicePath = '' }, here) => {
     const errors = [...required(`${here}.name`, name), ...required(`${here}.devicePath`, devicePath)];
-    const refuseName = (detail: string) => errors.push(fieldInvalid(`${here}.name`, name, detail));
-    const refusePath = (detail: string) => errors.push(fieldInvalid(`${here}.devicePath`, devicePath, detail));
+    if (devicePath.split('/').includes('..'))
+      errors.push(fieldInvalid(`${here}.devicePath`, devicePath, "can not contain backsteps ('..')"));
     const volume = volumesByName.get(name);
-    if (!volume) errors.push(fieldNotFound(`${here}.name`, name));
-    else if (!isClaimVolume(volume))
-      refuseName('can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode');
-    if (mountNames.has(name)) refuseName('must not already exist in volumeMounts');
-    if (devicePaths.has(devicePath)) refusePath('must be unique');
-    if (devicePath.split('/').includes('..')) refusePath("can not contain backsteps ('..')");
-    if (mountPaths.has(devicePath)) refusePath('must not already exist as a path in volumeMounts');
-    devicePaths.add(devicePath);
+    if (!volume) return [...errors, fieldNotFound(`${here}.name`, name)];
+    if (volume.hostPath) return errors;
+    if (!isClaimVolume(volume)) errors.push(fieldInvalid(`${here}.name`, name, onlyClaims));
+    if (mountNames.has(name)) errors.push(fieldInvalid(`${here}.name`, name, alsoMounted));
     return errors;
   });
 }
 
-/** One claim at two paths works. */
-export function toleratedDeviceErrors({ volumeDevices }: Container, field: string): FieldError[] {
-  const seen = new Set<string>();
-  return each(`${field}.volumeDevices`, volumeDevices, ({ name }, here) => {
-    if (seen.has(name)) return [fieldInvalid(`${here}.name`, name, 'must be unique')];
-    seen.add(name);
-    return [];
+/** A hostPath volume works as a device, and so does one volume at two paths. A path that is taken gets no device node. */
+export function toleratedDeviceErrors(
+  { volumeDevices, volumeMounts = [] }: Container,
+  volumes: readonly Volume[] | undefined,
+  field: string,
+): FieldError[] {
+  if (!volumeDevices?.length) return [];
+  const hostPaths = new Set(volumes?.filter(({ hostPath }) => hostPath).map(({ name }) => name));
+  const mountNames = new Set(volumeMounts.map(({ name }) => name));
+  const mountPaths = new Set(volumeMounts.map(({ mountPath }) => mountPath));
+  const [names, paths] = [new Set<string>(), new Set<string>()];
+  return each(`${field}.volumeDevices`, volumeDevices, ({ name, devicePath }, here) => {
+    const errors: FieldError[] = [];
+    const reportName = (detail: string) => errors.push(fieldInvalid(`${here}.name`, name, detail));
+    const reportPath = (detail: string) => errors.push(fieldInvalid(`${here}.devicePath`, devicePath, detail));
+    if (hostPaths.has(name)) reportName(onlyClaims);
+    if (mountNames.has(name)) reportName(alsoMounted);
+    if (names.has(name)) reportName('must be unique');
+    if (paths.has(devicePath)) reportPath('must be unique');
+    if (mountPaths.has(devicePath)) reportPath('must not already exist as a path in volumeMounts');
+    names.add(name);
+    paths.add(devicePath);
+    return errors;
   });
 }

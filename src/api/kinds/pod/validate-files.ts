@@ -5,8 +5,6 @@ import { fieldInvalid } from '../../meta/field-error.ts';
 import { each } from '../checks.ts';
 
 export const permissionBits = 0o777;
-/** A mode written in decimal by mistake, such as 644, sets the sticky bit, which means nothing on a file. */
-const maxHarmlessMode = 0o1777;
 
 interface FileSource {
   readonly defaultMode?: number | undefined;
@@ -19,9 +17,10 @@ export function validateVolumeFiles(volume: Volume, field: string): FieldError[]
   const paths = [...placed({ secret, configMap }, field), ...otherSources(volume, field)].flatMap(([at, { items }]) =>
     each(`${at}.items`, items, ({ path }, here) => reservedPath(`${here}.path`, path)),
   );
-  return [...paths, ...modeErrors(volume, field, maxHarmlessMode)];
+  return [...paths, ...modeErrors(volume, field, Number.POSITIVE_INFINITY)];
 }
 
+/** The agent applies only the permission bits. A mode written in decimal by mistake, such as 644, has others. */
 export function toleratedModeErrors(volume: Volume, field: string): FieldError[] {
   return modeErrors(volume, field, permissionBits);
 }

@@ -10,9 +10,17 @@ export function isOneLine(text: string): boolean {
   return !/[^\P{Cc}\t]/u.test(text);
 }
 
+/** The text without trailing white space, such as the line break that ends a YAML block. Empty if it has several lines. */
+export function asOneLine(text: string): [string] | [] {
+  const line = text.trimEnd();
+  return isOneLine(line) ? [line] : [];
+}
+
 export function validateNamesInFiles(spec: PodSpec, field: string): FieldError[] {
   const check = (name: string, here: string) =>
-    isOneLine(name) ? [] : [fieldInvalid(here, name, 'must not contain line breaks or other control characters')];
+    asOneLine(name).length > 0
+      ? []
+      : [fieldInvalid(here, name, 'must not contain line breaks or other control characters')];
   return [...eachAlias(spec, field, check), ...each(`${field}.dnsConfig.searches`, spec.dnsConfig?.searches, check)];
 }
 

@@ -80,6 +80,27 @@ it('gives a container no device from a directory', async () => {
   await expect(storageWith().devices(mounted, container)).rejects.toThrow('is not a block device');
 });
 
+it('gives a container the device that a hostPath volume names', async () => {
+  const container = testContainer('app', { volumeDevices: [{ name: 'data', devicePath: '/dev/data' }] });
+  const pod = podOf('uid-1', { containers: [container], volumes: [{ name: 'data', hostPath: { path: '/dev/null' } }] });
+  await prepare(pod, {});
+  expect(await storageWith().devices(pod, container)).toEqual([
+    { containerPath: '/dev/data', hostPath: '/dev/null', readOnly: false },
+  ]);
+});
+
+it.each([
+  ['host-to-container', {}],
+  ['host-to-container', { capabilities: { add: ['NET_BIND_SERVICE'] } }],
+  ['bidirectional', { capabilities: { add: ['SYS_ADMIN'] } }],
+  ['bidirectional', { privileged: true }],
+])('applies Bidirectional propagation as %s with %j', async (propagation, securityContext) => {
+  const volumeMounts = [{ name: 'data', mountPath: '/data', mountPropagation: 'Bidirectional' }];
+  const pod = podOf('uid-1', { containers: [testContainer('app', { volumeMounts, securityContext })] });
+  await prepare(pod, { hostPath: { path: data } });
+  expect((await mountsOf(pod))[0]).toMatchObject({ propagation });
+});
+
 it('says in one sentence what is missing', async () => {
   const pod = podOf('uid-1');
   const missing = { local: { path: '/no/such' } };
