@@ -2,14 +2,14 @@
 
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:https';
+import { createServer, request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ApiError } from '../../api/status.ts';
-import { systemClock } from '../../lib/clock.ts';
+import { ManualClock, systemClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
 import { Auditor } from './index.ts';
@@ -127,6 +127,36 @@ test('exec, attach and port forwarding are in the log file before the node is as
   const streams = ['exec', 'attach', 'portforward'];
   for (const name of streams) await own.call('POST', `${pods}/p/${name}?command=sh`, { headers });
   expect(logged).toEqual(streams.map((name) => `ResponseStarted ${name}`));
+});
+
+test('a log that hangs only delays an exec, which does not run if its client has left', async () => {
+  const clock = new ManualClock();
+  let flushes = 0;
+  const flush = () => new Promise<void>(() => flushes++);
+  const reached: (string | undefined)[] = [];
+  const handleUpgrade = async (_: unknown, __: unknown, subresource: string) => {
+    reached.push(subresource);
+    throw new ApiError('BadRequest', 'there is no node');
+  };
+  const auditor = new Auditor(policy, [{ write: () => {}, flush, close: async () => {} }], clock);
+  const own = await startHttpHarness({ auditor, streaming: { handleUpgrade } as never });
+  onTestFinished(() => own.stop());
+  const pods = '/api/v1/namespaces/default/pods';
+  await own.call('POST', pods, {
+    body: { metadata: { name: 'p' }, spec: { containers: [{ name: 'c', image: 'i' }] } },
+  });
+  const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1' };
+  const target = { host: '127.0.0.1', port: own.server.port, method: 'POST', headers, ...own.tlsOf('admin') };
+  const leaving = request({ ...target, path: `${pods}/p/attach` }).on('error', () => {});
+  leaving.end();
+  await expect.poll(() => flushes).toBe(1);
+  leaving.destroy();
+  const staying = own.call('POST', `${pods}/p/exec?command=sh`, { headers });
+  await expect.poll(() => flushes).toBe(2);
+  expect(reached).toEqual([]);
+  clock.advance(5_000);
+  await staying;
+  expect(reached).toEqual(['exec']);
 });
 
 test('a watch tells when it starts; health checks are left out', async () => {

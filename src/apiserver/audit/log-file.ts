@@ -110,13 +110,21 @@ export class AuditLogFile implements AuditSink {
     await this.#send(text);
   }
 
-  /** With the directory, because the file may be new. Standard output, pipes and devices cannot be synced. */
+  /**
+   * With the directory, because the file may be new. Standard output, pipes and devices cannot be synced. Never rejects:
+   * the lines are written, and a file system that cannot sync must not stop rotation.
+   */
   async #sync(): Promise<void> {
     const { path } = this.#config;
     // Another program may have moved the file away.
     if (path === '-' || !(await stat(path).catch(() => undefined))?.isFile()) return;
-    await syncPath(path);
-    await syncPath(dirname(path));
+    try {
+      await syncPath(path);
+      await syncPath(dirname(path));
+    } catch (error) {
+      auditErrors.with('log').add();
+      this.#logger.error({ error: String(error), path }, 'audit log could not be synced; a power loss may lose events');
+    }
   }
 
   async #send(text: string): Promise<void> {
@@ -149,7 +157,10 @@ export class AuditLogFile implements AuditSink {
     const prefix = `${basename(path, extension)}-`;
     const folder = dirname(path);
     const when = new Date().toISOString().replaceAll(':', '-');
-    await rename(path, join(folder, `${prefix}${when}${extension}`));
+    await rename(path, join(folder, `${prefix}${when}${extension}`)).catch((error: NodeJS.ErrnoException) => {
+      // Another program has rotated it.
+      if (error.code !== 'ENOENT') throw error;
+    });
     this.#fileBytes = 0;
     const backups = (await readdir(folder))
       .filter((name) => name.startsWith(prefix) && name.endsWith(extension))

@@ -187,7 +187,11 @@ export class RequestHandler {
       const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer, info);
       isAdmitted = true;
       trail = this.#trailOf(request, auditId(request), info, caller, user);
-      const starting = () => trail?.opened(switchingProtocols);
+      const starting = async () => {
+        await trail?.opened(switchingProtocols);
+        // The log may take seconds. No command must start for a client that has left or was revoked meanwhile.
+        if (socket.destroyed) throw new ApiError('BadRequest', 'the connection was closed before the stream started');
+      };
       await this.#router.upgrade({ request, socket, head, url, info, user, starting });
       trail?.end(switchingProtocols);
     } catch (error) {
