@@ -8,9 +8,14 @@ import { certificateOf } from './caller-certificate.ts';
 
 const lastHopIsLoopback = /(^|,)\s*(127(\.\d+){3}|::1)$/;
 
-/** The proxy adds both the browser's address and its own credentials. A browser that opens a page adds no address. */
+/**
+ * The proxy adds both the browser's address and its own credentials. A browser that opens a page adds no address. A
+ * script of another origin can add both, if the pod allows it in a CORS response.
+ */
 export function isFromLocalProxy(request: HttpRequest): boolean {
   const { 'x-forwarded-for': addresses, authorization = '' } = request.headers;
+  const { 'sec-fetch-mode': mode, 'sec-fetch-site': site } = request.headers;
+  if (mode === 'cors' && site !== 'same-origin') return false;
   if (addresses === undefined || !lastHopIsLoopback.test(String(addresses))) return false;
   return /^bearer /i.test(authorization) || certificateOf(request) !== undefined;
 }

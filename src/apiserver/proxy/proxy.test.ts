@@ -157,6 +157,18 @@ test('behind kubectl proxy, a page keeps its origin and its own cookies', async 
   expect(other.headers['content-security-policy']).toContain('sandbox');
 });
 
+test('a script of another origin cannot pose as kubectl proxy', async () => {
+  const script = {
+    ...kubectlProxy,
+    'sec-fetch-site': 'cross-site',
+    'sec-fetch-mode': 'cors',
+    'sec-fetch-dest': 'empty',
+  };
+  const { headers } = await h.call('GET', `${root}/pods/p/proxy/greedy`, { headers: script });
+  expect(headers['content-security-policy']).toContain('sandbox');
+  expect(headers['set-cookie']).toBeUndefined();
+});
+
 test("a pod sees no cluster's session cookie", async () => {
   await h.call('GET', `${root}/pods/p/proxy/x`, { headers: { cookie: '__Host-trimast-0a=secret; own=1' } });
   expect(seen.at(-1)?.headers.cookie).toBe('own=1');
