@@ -20,6 +20,7 @@ import { acceptsConnections } from '../host/unix-socket.ts';
 import { restoreHostSettings } from './host-settings.ts';
 import { unlinkKubeletDirectory } from './kubelet-link.ts';
 import type { MachinePaths } from './machine-paths.ts';
+import { removePodLogs } from './remove-pod-logs.ts';
 import { removeState } from './remove-state.ts';
 import type { Services } from './services.ts';
 import { findUserData } from './user-data.ts';
@@ -72,9 +73,7 @@ export async function removeMachine(
     ...[paths.agentData, paths.containerdData].flatMap(subfolders).filter(holdsNoData),
   ]);
   await detachVolumes(paths.agentData);
-  // Others may write there, too: `NAMESPACE_NAME_UID`.
-  for (const folder of subfolders(paths.podLogsDir))
-    if (podIds.includes(folder.slice(folder.lastIndexOf('_') + 1))) removeTree(folder);
+  await removePodLogs(paths.podLogsDir, podIds);
   // Before the configuration, which says where data lies.
   const kept = removeState(paths, { deleteData, spared });
   for (const folder of [paths.runDir, paths.configDir, paths.logsDir])

@@ -42,8 +42,8 @@ test("reconcile keeps other programs' files and links", async () => {
   expect(readdirSync(directory)).toEqual(['file.log', 'link.log']);
 });
 
-test('the longest pod name still gives a valid file name', async () => {
+test('each container of a pod with the longest name gets its own link', async () => {
   const { directory, write, links } = setUp();
-  await links.add(write('a1', 'p'.repeat(253)));
-  expect(readdirSync(directory)).toEqual([`${'p'.repeat(251)}.log`]);
+  await links.reconcile(['a1', 'b2'].map((id) => write(id, 'p'.repeat(253))));
+  expect(readdirSync(directory)).toEqual(['a1', 'b2'].map((id) => `${'p'.repeat(238)}_shop_main-${id}.log`));
 });

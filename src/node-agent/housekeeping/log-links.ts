@@ -6,8 +6,7 @@ import { mkdir, readdir, readlink, rm, stat, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 
-/** A file name has at most 255 bytes, including `.log`. */
-const maxStemLength = 251;
+const maxFileNameLength = 255;
 
 export interface ContainerLog {
   readonly pod: { readonly name: string; readonly namespace: string };
@@ -22,7 +21,7 @@ export class LogLinks {
 
   constructor(directory: string, logsRoot: string, logger: Logger) {
     this.#directory = directory;
-    this.#logsRoot = `${resolve(logsRoot)}/`;
+    this.#logsRoot = logsRoot;
     this.#logger = logger;
   }
 
@@ -42,16 +41,23 @@ export class LogLinks {
     await mkdir(this.#directory, { recursive: true, mode: 0o755 });
     const others = new Set(await readdir(this.#directory));
     for (const log of logs) if (!others.delete(linkName(log)) && (await exists(log.path))) await this.add(log);
-    for (const name of others) {
-      const link = join(this.#directory, name);
-      const target = await readlink(link).catch(() => '');
-      if (target.startsWith(this.#logsRoot) && !(await exists(target))) await rm(link, { force: true });
-    }
+    await removeStaleLinks(this.#directory, others, this.#logsRoot);
   }
 }
 
+/** Removes those of `names` that are links to a deleted file below `logsRoot`. */
+export async function removeStaleLinks(directory: string, names: Iterable<string>, logsRoot: string): Promise<void> {
+  for (const name of names) {
+    const link = join(directory, name);
+    const target = await readlink(link).catch(() => '');
+    if (target.startsWith(`${resolve(logsRoot)}/`) && !(await exists(target))) await rm(link, { force: true });
+  }
+}
+
+/** A long name loses the end of the pod's name: without the ID, a restarted container would get no link. */
 function linkName({ pod, container }: ContainerLog): string {
-  return `${`${pod.name}_${pod.namespace}_${container.name}-${container.id}`.slice(0, maxStemLength)}.log`;
+  const rest = `_${pod.namespace}_${container.name}-${container.id}.log`;
+  return `${pod.name.slice(0, maxFileNameLength - rest.length)}${rest}`;
 }
 
 function exists(path: string): Promise<boolean> {
