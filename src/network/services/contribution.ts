@@ -65,6 +65,7 @@ export function contribution(subject: Subject): Contribution {
 
 /** For a Service that cannot be loaded: its cluster IP refuses connections, and its other fronts forward nothing. */
 export function closedContribution({ service, family, ownDns }: Subject): Contribution {
+  if (!isProxied(service)) return nothing;
   const address = (service.spec?.clusterIPs ?? [service.spec?.clusterIP])
     .flatMap((text) => printedAddress(text ?? '') ?? [])
     .find((one) => one.includes(':') === (family === 'IPv6') && !ownDns.has(one));
