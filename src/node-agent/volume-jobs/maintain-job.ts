@@ -59,8 +59,17 @@ export async function maintain(
 function create(options: ResticOptions): Promise<boolean> {
   return runRestic(['init'], options).then(
     () => true,
-    (error: Error) =>
-      /config file already exists|already initialized/.test(error.message) ? false : Promise.reject(error),
+    async (error: Error) => {
+      if (/config file already exists|already initialized/.test(error.message)) return false;
+      if (!/BucketExists: Access Denied/.test(error.message)) throw error;
+      // restic 0.14 asks for the whole bucket first, which keys that are limited to the repository may not do.
+      await runRestic(['cat', 'config', '--no-lock'], options).catch(({ message }: Error) => {
+        throw new Error(
+          `${error.message}. These keys cannot create a repository, and none could be opened: ${message}`,
+        );
+      });
+      return false;
+    },
   );
 }
 
