@@ -18,6 +18,7 @@ import { type ResticOptions, runRestic, shortTimeoutMs } from './restic.ts';
 export const volumeEntry = 'volume';
 export const deviceEntry = 'device';
 const ownTag = 'trimast';
+const maxWarnings = 10;
 export const recordTags = { completion: 'trimast-record', failure: 'trimast-failure', owner: 'trimast-owner' } as const;
 
 /** Enough to create the claim again. */
@@ -44,6 +45,8 @@ export interface CompletionRecord {
   /** How many inodes the file system had, used or not. Zero for a block volume. */
   readonly inodes: number;
   readonly consistency: Consistency;
+  /** A `live` backup holds only this directory of the volume. Absent: it holds the whole volume. */
+  readonly directory?: string | undefined;
 }
 
 export interface StoredVolume extends ClaimFacts {
@@ -108,6 +111,7 @@ function dataOf(snapshot: ResticSnapshot): StoredVolume | undefined {
 }
 
 function recordOf(snapshot: ResticSnapshot): CompletionRecord {
+  const directory = Buffer.from(tagOf(snapshot, 'directory'), 'base64url').toString();
   return {
     id: snapshot.id,
     cluster: tagOf(snapshot, 'cluster'),
@@ -115,6 +119,7 @@ function recordOf(snapshot: ResticSnapshot): CompletionRecord {
     dataBytes: numberOf(snapshot, 'dataBytes'),
     inodes: numberOf(snapshot, 'inodes'),
     consistency: tagOf(snapshot, 'consistency') as Consistency,
+    ...(directory && { directory }),
   };
 }
 
@@ -161,6 +166,21 @@ export function parseCatalog(json: string): StoredVolume[] {
 export async function readSnapshots(options: ResticOptions): Promise<ResticSnapshot[]> {
   const json = await runRestic(['snapshots', '--json', '--no-lock'], { ...options, timeoutMs: shortTimeoutMs });
   return JSON.parse(json) ?? [];
+}
+
+/** What a restore can choose from, with what restic said about snapshots that it could not read. */
+export interface Restorable {
+  readonly backups: StoredVolume[];
+  /** Data without a readable record, newest first. It may be incomplete, so a restore needs `allowDamaged`. */
+  readonly unrecorded: StoredVolume[];
+  readonly warnings: string[];
+}
+
+export async function readRestorable(options: ResticOptions): Promise<Restorable> {
+  const warnings = new Set<string>();
+  const onError = (text: string) => void (warnings.size < maxWarnings && warnings.add(text));
+  const { backups, unrecorded } = catalogOf(await readSnapshots({ ...options, onError }));
+  return { backups, unrecorded, warnings: [...warnings] };
 }
 
 export async function readCatalog(options: ResticOptions): Promise<StoredVolume[]> {

@@ -17,7 +17,10 @@ const tagsOf = (kind: string, values: Readonly<Record<string, string | number>>)
 ];
 
 export function completionTags({ id, attempt, tree }: Data, record: Omit<CompletionRecord, 'id'>): string[] {
-  return tagsOf(recordTags.completion, { attempt, data: id, tree, ...record });
+  const { directory, ...facts } = record;
+  // restic splits a tag at its commas.
+  const part = directory ? { directory: Buffer.from(directory).toString('base64url') } : undefined;
+  return tagsOf(recordTags.completion, { attempt, data: id, tree, ...facts, ...part });
 }
 
 export function failureTags(attempt: string, dataId: string): string[] {

@@ -75,7 +75,8 @@ export async function backUpFrom(
   if (!data) throw new Error('restic ended without saving a snapshot');
   const { dataBytes } = seen;
   const record = { cluster: job.cluster ?? '', counter: before.lastCounter + 1, dataBytes, inodes, consistency };
-  await writeRecord(completionTags(data, record), options, { objects: job.objects });
+  const directory = consistency === 'live' ? job.source?.directory : undefined;
+  await writeRecord(completionTags(data, { ...record, directory }), options, { objects: job.objects });
   return { snapshot: data.id.slice(0, 8), bytes: dataBytes, consistency };
 }
 
