@@ -33,8 +33,8 @@ interface Trouble {
   readonly nodeName?: string;
 }
 
-/** Returns the content of the volume that the target has added. */
-async function move({ frames, disk, sealedFor = 'n2', nodeName = 'n1' }: Trouble = {}): Promise<Buffer | undefined> {
+/** Returns whether the target has added an exact copy. A failed assertion would take minutes to print the bytes. */
+async function move({ frames, disk, sealedFor = 'n2', nodeName = 'n1' }: Trouble = {}): Promise<boolean | undefined> {
   const dir = mkdtempSync(join(tmpdir(), 'move-image-'));
   const [source, target] = [join(dir, 'source'), join(dir, 'target')];
   writeFileSync(source, content);
@@ -68,7 +68,7 @@ async function move({ frames, disk, sealedFor = 'n2', nodeName = 'n1' }: Trouble
   const job = { volumeId: 'new', name: 'pv', namespace: 'shop', claim: 'a', sourceId: 'old', source: from };
   const report = (progress: string) => void (progress.startsWith('verifying') && disk?.(target));
   await pullImage(job, disks, { current: targetTls } as never, { signal: new AbortController().signal, report });
-  return added;
+  return added?.equals(content);
 }
 
 function flipped(bytes: Buffer, at: number): Buffer {
@@ -78,7 +78,7 @@ function flipped(bytes: Buffer, at: number): Buffer {
 }
 
 test('the target adds an exact copy', async () => {
-  expect((await move())?.equals(content)).toBe(true);
+  expect(await move()).toBe(true);
 });
 
 test.each([0, mib + 5, 3 * mib - 1])('a disk that changes byte %i fails the move', async (at) => {
