@@ -1,11 +1,12 @@
 /** Has drivers delete the volumes that were made for claims which are no more. The volume's object stays until its driver has done so. */
-import type { PersistentVolume } from '../../../api/generated/types/core-v1.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import { Controller } from '../../../gen/csi/v1/csi_pb.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
+import { confirm, readExactly } from '../../runtime/evidence.ts';
 import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { rewrite } from '../../shared/rewrite.ts';
@@ -17,6 +18,8 @@ import { volumeFinalizer } from './request.ts';
 const workers = 8;
 /** Whose work it is may change. */
 const lookAgainMs = 60_000;
+/** Until the cache or the binder has caught up with a volume that is to be kept after all. */
+const unconfirmedRetryMs = 1_000;
 
 export function volumeDeleter(context: ControllerContext, call: CallDriver): Runnable {
   const { client } = context;
@@ -48,8 +51,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
         node: onlyNodeOf(drivers.placesOf(volume)),
         work: async () => {
           if (!(await drivers.isOurs(csi.driver, 'provision'))) return { requeueAfterMs: lookAgainMs };
-          await remove(volume);
-          return undefined;
+          return (await remove(volume)) ? undefined : { requeueAfterMs: unconfirmedRetryMs };
         },
         failed: async ({ message }) => loop.recorder.record(volume, 'Warning', 'VolumeFailedDelete', message),
       });
@@ -57,25 +59,47 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     { concerns: isEnding },
   );
 
-  async function remove(volume: PersistentVolume): Promise<void> {
+  /** False: the API server no longer agrees that its data should go. */
+  async function remove(volume: PersistentVolume): Promise<boolean> {
     const { csi } = volume.spec!;
     const { annotations = {} } = volume.metadata!;
     const { deletionSecretName, deletionSecretNamespace } = volumeAnnotations;
     const secrets = await drivers.secret(annotations[deletionSecretName], annotations[deletionSecretNamespace]);
     const places = drivers.placesOf(volume);
+    if (!(await isSurelyUnwanted(volume))) return false;
     await drivers.ask(csi!.driver, places, Controller.method.deleteVolume, { volumeId: csi!.volumeHandle, secrets });
     await letGo(volume);
     const { name = '', uid = '', deletionTimestamp } = volume.metadata!;
-    if (!deletionTimestamp) await gone(client.delete(resources.persistentVolumes, { name }));
+    if (!deletionTimestamp)
+      await gone(client.delete(resources.persistentVolumes, { name }, { preconditions: { uid } }));
     // Until the cache shows it: the driver is asked once.
     deletions.deleted(name, name, uid);
+    return true;
+  }
+
+  /** The cache may be late, and the errand may have waited minutes for a slow driver, while somebody saved the volume. */
+  async function isSurelyUnwanted(volume: PersistentVolume): Promise<boolean> {
+    const { namespace, name = '', uid } = volume.spec?.claimRef ?? {};
+    const claim =
+      uid &&
+      (await readExactly<PersistentVolumeClaim>(client, resources.persistentVolumeClaims, { namespace, name, uid }));
+    if (claim && claim.spec?.volumeName === volume.metadata?.name) return false;
+    return confirm(
+      client,
+      resources.persistentVolumes,
+      volume,
+      (present) =>
+        isEnding(present) &&
+        present.spec?.persistentVolumeReclaimPolicy === 'Delete' &&
+        present.spec.claimRef?.uid === uid,
+    );
   }
 
   /** Nothing is left that its object stands for. */
   async function letGo({ metadata }: PersistentVolume): Promise<undefined> {
     await rewrite<PersistentVolume>(client, resources.persistentVolumes, { name: metadata!.name! }, (volume) => {
       const { finalizers = [] } = volume.metadata!;
-      if (!finalizers.includes(volumeFinalizer)) return undefined;
+      if (volume.metadata?.uid !== metadata?.uid || !finalizers.includes(volumeFinalizer)) return undefined;
       const others = finalizers.filter((one) => one !== volumeFinalizer);
       return { ...volume, metadata: { ...volume.metadata, finalizers: others } };
     });

@@ -224,20 +224,22 @@ export function volumeSnapshotController(context: ControllerContext, call: CallD
     const name = contentNameOf(snapshot);
     const found = contents.get(name);
     const content = found && isBoundTo(found, snapshot) ? found : undefined;
-    if (content && claims.byIndex('restoredSnapshot', keyOf(snapshot)).length > 0) {
+    if (content && (await isBeingRestored(snapshot))) {
       const why = 'Snapshot is being used to restore a PVC';
       loop.recorder.record(snapshot, 'Warning', 'SnapshotDeletePending', why);
       return;
     }
     if (content) {
-      await rewrite<VolumeSnapshotContent>(client, snapshotResources.contents, { name }, (current) => {
+      const { uid } = content.metadata!;
+      const marked = await rewrite<VolumeSnapshotContent>(client, snapshotResources.contents, { name }, (current) => {
         const { annotations = {} } = current.metadata!;
-        if (annotations[snapshotAnnotations.beingDeleted]) return undefined;
+        if (current.metadata?.uid !== uid || annotations[snapshotAnnotations.beingDeleted]) return undefined;
         const next = { ...annotations, [snapshotAnnotations.beingDeleted]: 'yes' };
         return { ...current, metadata: { ...current.metadata, annotations: next } };
       });
-      if (content.spec.deletionPolicy === 'Delete') {
-        if (!isDeleting(content)) await gone(client.delete(snapshotResources.contents, { name }));
+      if (marked && marked.metadata?.uid === uid && marked.spec.deletionPolicy === 'Delete') {
+        if (!isDeleting(marked))
+          await gone(client.delete(snapshotResources.contents, { name }, { preconditions: { uid } }));
         // Once that is gone, this is looked at again.
         return;
       }
@@ -251,6 +253,15 @@ export function volumeSnapshotController(context: ControllerContext, call: CallD
       if (left.length === finalizers.length) return undefined;
       return { ...current, metadata: { ...current.metadata, finalizers: left } };
     });
+  }
+
+  /** The cache may lack a claim that was created just before the snapshot was deleted. */
+  async function isBeingRestored(snapshot: VolumeSnapshot): Promise<boolean> {
+    const key = keyOf(snapshot);
+    if (claims.countByIndex('restoredSnapshot', key) > 0) return true;
+    const { namespace } = snapshot.metadata!;
+    const { items } = await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, { namespace });
+    return items.some((claim) => restoredBy(claim).includes(key));
   }
 
   /** Its volume stays until the snapshot is there. */

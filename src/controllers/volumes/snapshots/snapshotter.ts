@@ -18,6 +18,7 @@ import {
 import { Controller, type Snapshot, SnapshotSchema } from '../../../gen/csi/v1/csi_pb.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
+import { confirm } from '../../runtime/evidence.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { isDeleting } from '../../shared/owners.ts';
 import { rewrite } from '../../shared/rewrite.ts';
@@ -161,6 +162,9 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
       }
       if (snapshotId) {
         const request = { snapshotId, secrets: await secretOf(content) };
+        // The cache may be late, and the errand may have waited for a slow driver.
+        const isUnwanted = ({ spec }: VolumeSnapshotContent) => spec.deletionPolicy === 'Delete';
+        if (!(await confirm(client, snapshotResources.contents, content, isUnwanted))) return false;
         await drivers.ask(driver, placesOf(content), Controller.method.deleteSnapshot, request);
       }
     }
@@ -199,7 +203,7 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
   ): Promise<void> {
     const key = { name: known!.name! };
     const written = await rewrite<VolumeSnapshotContent>(client, snapshotResources.contents, key, (current) => {
-      const metadata = next(current.metadata!);
+      const metadata = current.metadata?.uid === known?.uid ? next(current.metadata!) : undefined;
       return metadata && { ...current, metadata };
     });
     if (written) writes.created(key.name, written);
