@@ -147,7 +147,7 @@ export async function init(options: InitOptions): Promise<void> {
       ...(!backup?.keys && { tlsPolicy: defaultTlsPolicy }),
       ...old,
       ...(options.hardened && hardenedMaster(paths, old)),
-      ...renderFounder(paths, { clusterId, ...place, network, listen }),
+      ...renderFounder(paths, { clusterId, ...place, network, listen, isRestore: backup !== undefined }),
       ...(apiNames.length > 0 && { apiNames }),
       ...(options.recoverAfter !== undefined && { recoverAfterMs: options.recoverAfter }),
       ...(cloud && { cloud }),
@@ -188,7 +188,7 @@ async function resume(run: InitRun, plan: InitPlan): Promise<void> {
   const { fromBackup, key } = options;
   const backup = fromBackup === undefined ? undefined : await readFromBackup(fromBackup, key, progress, options);
   // The last step of a restore removes `found`. Whatever an earlier attempt left is moved aside.
-  if (backup && read().found) {
+  if (backup && read().found !== undefined) {
     await services.end('master');
     await backup.begin(paths, progress);
   }

@@ -53,3 +53,9 @@ test('examples are what init and join write', async () => {
     await expect(unit).toMatchFileSnapshot(`${examples}/${unitName(service)}`);
   }
 });
+
+test('the first master of a restore cannot bootstrap an empty cluster before the state is in place', () => {
+  const request = { clusterId: 'a1b2c3', name: 'master-1', address: '10.0.0.11', network, listen: '::' };
+  const config = renderFounder(paths, { ...request, isRestore: true });
+  expect(resolveMasterConfig(config, paths.configDir, 'master.json')).toMatchObject({ found: false });
+});

@@ -18,17 +18,19 @@ export interface FounderRequest {
   readonly network: MasterConfig['network'];
   /** As in the configuration. */
   readonly listen: string;
+  /** Its state comes from a backup. Started before that is in place, it must not bootstrap an empty cluster. */
+  readonly isRestore?: boolean;
 }
 
 export function renderFounder(
   paths: MachinePaths,
-  { clusterId, name, address, network, listen }: FounderRequest,
+  { clusterId, name, address, network, listen, isRestore = false }: FounderRequest,
 ): MasterConfig {
   return {
     name,
     clusterId,
     memberId: 1,
-    found: true,
+    found: !isRestore,
     ...placesOf(paths, name, listen),
     members: [masterMember(1, name, address)],
     serviceAccountKeyFile: paths.serviceAccountKeyFile,

@@ -125,6 +125,7 @@ function plainServices(paths: MachinePaths, foreground: boolean): Services {
       }
     },
     async end(service) {
+      makeDirectorySync(paths.runDir, 0o711);
       writeAtomically(pauseFileOf(paths, service), '', 0o600);
       await endProgram(paths, service);
     },
