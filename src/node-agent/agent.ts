@@ -376,8 +376,9 @@ async function startReal(
       images.stop();
       registry?.stop();
       await started.stop();
-      if (isShutdown) await unmountVolumes([paths.pods, paths.kubelet], logger);
+      // Before the unmount, or a renewed token or key would be written to the disk below its tmpfs.
       await projections.stop();
+      if (isShutdown) await unmountVolumes([paths.pods, paths.kubelet], logger);
       await logReceiver?.close();
       await logs.stop();
       // Last: names are answered as long as possible.
