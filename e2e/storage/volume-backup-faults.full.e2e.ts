@@ -23,16 +23,16 @@ const checksum = (of: VolumeApp) => of.sh('sha256sum </data/file');
 let original: string;
 let client: HttpClient;
 
-/** The agents find this `cp` first. It holds the copy of a snapshot, during which the volume is frozen. */
+/** The agents find this `fsfreeze` first. It holds a snapshot while the volume is frozen. */
 const shims = join(cluster.dir, 'shims');
-const holdingCp = `#!/bin/sh
+const holdingFreeze = `#!/bin/sh
+/sbin/fsfreeze "$@" || exit
 if [ -e ${shims}/hold ]; then echo $PPID $$ >${shims}/pids; rm ${shims}/hold; exec sleep 600; fi
-exec /bin/cp "$@"
 `;
 
 beforeAll(async () => {
   mkdirSync(shims, { recursive: true });
-  writeFileSync(join(shims, 'cp'), holdingCp, { mode: 0o755 });
+  writeFileSync(join(shims, 'fsfreeze'), holdingFreeze, { mode: 0o755 });
   process.env.PATH = `${shims}:${process.env.PATH}`;
   await cluster.up('--masters', '3', '--workers', '2');
   client = new HttpClient(loadKubeconfig(cluster.kubeconfig));

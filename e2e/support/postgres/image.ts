@@ -16,11 +16,11 @@ export function postgresFolder(): string | undefined {
   return existsSync(join(folder, 'bin/initdb')) ? folder : undefined;
 }
 
-/** Makes a Docker archive `postgres.tar` in the folder, and returns its path. */
-export function makePostgresImage(postgres: string, folder: string): string {
+/** Makes a Docker archive `postgres.tar` in the folder, and returns its path. `more`: paths of further programs. */
+export function makePostgresImage(postgres: string, folder: string, more: readonly string[] = []): string {
   const files = join(folder, 'postgres-root');
   const take = (path: string) => cpSync(path, join(files, path), { recursive: true, dereference: true });
-  const programs = ['/bin/sh', ...['postgres', 'initdb'].map((name) => join(postgres, 'bin', name))];
+  const programs = ['/bin/sh', ...['postgres', 'initdb'].map((name) => join(postgres, 'bin', name)), ...more];
   const modules = ['dict_snowball.so', 'plpgsql.so'].map((name) => join(postgres, 'lib', name));
   for (const path of [...programs, ...modules, postgres.replace('/lib/', '/share/')]) take(path);
   for (const zone of ['UTC', 'GMT']) take(join('/usr/share/zoneinfo', zone));

@@ -97,7 +97,8 @@ export class TestDriver {
     const mounts = (await readMounts()).filter(({ target }) => target.startsWith(this.folder));
     for (const { target } of mounts.reverse()) {
       await run('fsfreeze', ['--unfreeze', target]).catch(() => undefined);
-      await run('umount', [target]);
+      // A disk stays busy while the mount namespace of another test still has a copy of its volume's mount.
+      await run('umount', ['--lazy', target]);
     }
     const devices = await run('losetup', ['--noheadings', '--raw', '--output', 'NAME,BACK-FILE']);
     for (const line of devices.split('\n')) {

@@ -1,0 +1,163 @@
+/**
+ * PostgreSQL under load, on a volume that takes most of its ext4 disk, is backed up in the manual's two ways.
+ * `TRIMAST_VOLUME_MIB` sets the size of the volume. The longest commit of each backup is printed.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { listProcesses, readProcessFile } from '../../src/lib/process/process-table.ts';
+import { runTool } from '../../src/lib/process/run-tool.ts';
+import { mountDisk } from '../../src/storage/local/testing/file-systems.ts';
+import { Cluster, waitFor } from '../support/cluster.ts';
+import { makePostgresImage, postgresFolder, postgresImage, postgresUser } from '../support/postgres/image.ts';
+
+const volumeMib = Number(process.env.TRIMAST_VOLUME_MIB ?? 1024);
+const diskMib = Math.round(volumeMib * 1.1) + 64;
+/** Of 1 KiB each. With their log, they take a tenth of the volume, which is more than the disk has left. */
+const rows = volumeMib * 50;
+const postgres = postgresFolder();
+
+const start = `if [ ! -d /data/db ]; then
+  initdb -D /data/db -U postgres -A trust --no-locale -E UTF8 --no-sync || exit 1
+fi
+exec postgres -D /data/db -c unix_socket_directories=/tmp`;
+const dump = 'mkdir -p /data/dump && pg_dump -U postgres -Fc -Z1 -f /data/dump/postgres postgres';
+/** Moves money between two accounts and counts that, so a consistent database has a sum of 0. */
+const transfer = (n: number) =>
+  `begin; update accounts set balance = balance + 7 where id = ${(n * 7919) % rows};
+   update accounts set balance = balance - 7 where id = ${(n * 104_729) % rows};
+   insert into log values (${n}); commit; select ${n};\n`;
+
+describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMib} MiB`, () => {
+  let cluster: Cluster;
+  let folder: string;
+  const disks = () => [join(folder, 'small'), join(folder, 'second')] as const;
+  /** Fills the second disk until the first restore needs it. */
+  const ballast = () => join(disks()[1], 'ballast');
+  const backup = (...args: string[]) => cluster.must('volume', 'backup', ...args);
+  const load = { committed: 0, longestMs: 0, stop: async () => undefined as unknown };
+
+  async function inPod(pod: string, ...command: string[]): Promise<string> {
+    const { code, stdout, stderr } = await cluster.tryKubectl(['exec', pod, '--', ...command]);
+    if (code !== 0) throw new Error(`${command.join(' ')}: ${stderr}`);
+    return stdout.trim();
+  }
+  const sql = (pod: string, text: string) => inPod(pod, 'psql', '-XqtA', '-U', 'postgres', '-c', text);
+
+  /** The pod uses the claim of its name. */
+  async function startDatabase(name: string, env: Record<string, string> = {}): Promise<void> {
+    const container = {
+      ...{ name: 'postgres', image: postgresImage, imagePullPolicy: 'Never', command: ['sh', '-c', start] },
+      env: Object.entries({ PGHOST: '/tmp', ...env }).map(([name, value]) => ({ name, value })),
+      volumeMounts: [{ name: 'data', mountPath: '/data' }],
+    };
+    const spec = {
+      ...{ containers: [container], terminationGracePeriodSeconds: 1 },
+      securityContext: { runAsUser: postgresUser, runAsGroup: postgresUser },
+      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }],
+    };
+    await cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec }));
+    await waitFor(`database ${name}`, () => sql(name, 'select 1'), 400_000);
+  }
+
+  /** Commits one transfer after another, through the server's socket. */
+  async function startLoad(): Promise<void> {
+    const uid = await cluster.kubectl('get pod db -o jsonpath={.metadata.uid}');
+    let pid: number | undefined;
+    for (const one of await listProcesses())
+      if (one.name === 'postgres' && (await readProcessFile(one.pid, 'mountinfo')).includes(uid)) pid = one.pid;
+    const args = ['-XqtA', '-v', 'ON_ERROR_STOP=1', '-U', 'postgres', '-h', `/proc/${pid}/root/tmp`];
+    const psql = spawn(join(postgres!, 'bin/psql'), args, { stdio: ['pipe', 'pipe', 'inherit'] });
+    let sentMs = 0;
+    const send = () => {
+      sentMs = performance.now();
+      if (psql.stdin.writable) psql.stdin.write(transfer(load.committed + 1));
+    };
+    createInterface(psql.stdout).on('line', (line) => {
+      load.committed = Number(line);
+      load.longestMs = Math.max(load.longestMs, performance.now() - sentMs);
+      setTimeout(send, 5);
+    });
+    const closed = once(psql, 'close');
+    load.stop = () => {
+      psql.stdin.end();
+      return closed;
+    };
+    send();
+    await waitFor('commits', async () => load.committed > 10);
+  }
+
+  /** Backs up under load, restores as the claim `copy`, and checks the database there. */
+  async function backUpAndRestore(consistency: string, copy: string, prepare: () => Promise<unknown>): Promise<void> {
+    const before = load.committed;
+    load.longestMs = 0;
+    await backup('create', 'db');
+    console.log(`${consistency}: ${load.committed - before} commits, the longest in ${Math.round(load.longestMs)} ms`);
+    expect(load.committed).toBeGreaterThan(before);
+    expect(await cluster.kubectl('get volumebackup db -o jsonpath={.status.consistency}')).toBe(consistency);
+    rmSync(ballast(), { force: true });
+    const plan = () => cluster.trimast('volume', 'backup', 'restore', 'db', '--as', copy, '--dry-run');
+    await waitFor('the room to be published', async () => /^CLAIM /m.test((await plan()).stdout), 200_000);
+    await backup('restore', 'db', '--as', copy);
+    await startDatabase(copy);
+    await prepare();
+    expect(await sql(copy, 'select count(*), sum(balance) from accounts')).toBe(`${rows}|0`);
+    expect(await sql(copy, `select count(*) = max(n) and max(n) >= ${before} from log`)).toBe('t');
+    await cluster.kubectl(`delete pod,pvc ${copy}`);
+  }
+
+  beforeAll(async () => {
+    cluster = new Cluster();
+    folder = mkdtempSync(join(tmpdir(), 'trimast-disks-'));
+    const [small, second] = disks();
+    await mountDisk(small, 'ext4', diskMib);
+    await mountDisk(second, 'ext4', 2 * diskMib);
+    const { bavail, bsize } = statfsSync(second);
+    await runTool('fallocate', ['--length', String(bavail * bsize - 2 ** 24), ballast()]);
+    writeFileSync(join(folder, 'agent.json'), JSON.stringify({ disks: disks() }));
+    await cluster.up('--masters', '1', '--workers', '1', '--agent-config', join(folder, 'agent.json'));
+    const more = ['/bin/mkdir', ...['psql', 'pg_dump', 'pg_restore'].map((name) => join(postgres!, 'bin', name))];
+    await cluster.must('image', 'load', makePostgresImage(postgres!, cluster.dir, more));
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: `${volumeMib}Mi` } } };
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'db' }, spec };
+    await cluster.kubectl('apply -f -', JSON.stringify(claim));
+    await startDatabase('db', { TRIMAST_BACKUP_PRE_HOOK: dump, TRIMAST_BACKUP_HOOK_TIMEOUT: '10m' });
+    await sql(
+      'db',
+      `create table log (n int primary key);
+       create table accounts as select id, 0 as balance, repeat(md5(id::text), 30) as note from generate_series(0, ${rows - 1}) id;
+       alter table accounts add primary key (id)`,
+    );
+    mkdirSync(join(cluster.dir, 'place'));
+    await backup('enable', '--to', join(cluster.dir, 'place'));
+    await startLoad();
+  }, 900_000);
+
+  afterAll(async () => {
+    await load.stop();
+    await cluster.destroy();
+    for (const disk of disks()) await runTool('umount', [disk]);
+    rmSync(folder, { recursive: true });
+  }, 300_000);
+
+  test('a snapshot does not fit, and the claim says so', async () => {
+    const { stdout, stderr } = await cluster.trimast('volume', 'backup', 'create', 'db');
+    expect(stdout + stderr).toMatch(/no room for a snapshot.*consistency=live/s);
+    await waitFor('the warning', async () => (await cluster.kubectl('get events')).includes('NoRoomForSnapshot'));
+  });
+
+  test('a dump by a hook is backed up live', async () => {
+    await cluster.kubectl('annotate pvc db backup.trimast.io/consistency=live backup.trimast.io/live-directory=dump');
+    const restoreDump = () => inPod('loaded', 'pg_restore', '-U', 'postgres', '-d', 'postgres', '/data/dump/postgres');
+    await backUpAndRestore('live', 'loaded', restoreDump);
+  }, 900_000);
+
+  test('a snapshot goes to a second disk', async () => {
+    await cluster.kubectl('annotate pvc db backup.trimast.io/consistency- backup.trimast.io/live-directory-');
+    await backUpAndRestore('snapshot', 'recovered', async () => undefined);
+  }, 900_000);
+});
