@@ -34,7 +34,7 @@ beforeAll(async () => {
 afterAll(() => cluster.destroy());
 
 test('a trial restore shows in status, and a new place gets a backup at once', async () => {
-  expect(await backup('list')).toMatch(/DATA +CONSISTENCY\n.* snapshot/);
+  expect(await backup('list', '-o', 'wide')).toMatch(/DATA +CONSISTENCY +CLUSTER\n.* snapshot/);
   expect(await backup('verify')).toContain('into a temporary volume');
   expect(await cluster.must('status')).toMatch(/last good trial restore: \d{4}-/);
   await backup('enable', '--to', second);

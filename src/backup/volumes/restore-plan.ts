@@ -86,3 +86,9 @@ export function looksEmptied({ backup, rivals = [] }: Pick<PlannedRestore, 'back
   if (dataBytes === undefined) return false;
   return rivals.some(({ record }) => (record ? dataBytes < record.dataBytes / 2 : dataBytes === 0));
 }
+
+/** Whether an identity other than `cluster` wrote the backup. A recovery changes only the epoch, which is ignored. */
+export function isForeign({ record }: StoredVolume, cluster: string | undefined): boolean {
+  const withoutEpoch = (identity: string) => identity.replace(/#\d+/, '');
+  return Boolean(record?.cluster && cluster && withoutEpoch(record.cluster) !== withoutEpoch(cluster));
+}

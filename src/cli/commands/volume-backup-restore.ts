@@ -66,7 +66,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     const noFit =
       unplaced && `not restored: ${unplaced.join(', ')}. Make room for their pods, or name a node with --node`;
     if (noFit && planned.length === 0) throw new CliError(noFit);
-    const restores = await confirmChoices(planned, stored, options.dryRun === true);
+    const restores = await confirmChoices(planned, stored, options);
     const unclear = planned.filter((one) => !restores.includes(one)).map(({ key }) => key);
     const leftOut = new CliError(
       `${unclear.join(', ')}: not restored. Name the claim, and its backup with --snapshot ID`,

@@ -98,6 +98,16 @@ test('keys that the bucket refuses are not saved', async () => {
   expect(stored).toEqual(before);
 });
 
+test('a bucket that only the nodes can reach is tried by a node', async () => {
+  const closed = new TestS3Server();
+  await closed.listen();
+  const { endpoint } = closed;
+  await closed.close();
+  await volumeBackupEnable({ s3Endpoint: endpoint });
+  expect(stored.policy?.spec.s3?.endpoint).toBe(endpoint);
+  expect(printed).toContain('from this machine');
+}, 60_000);
+
 test('settings that fail on the node are rolled back, and no password is discarded', async () => {
   const before = repository();
   const options = { passwordFile: file('password', 'other'), s3Credentials: keysOf('limited'), keep: 1 };

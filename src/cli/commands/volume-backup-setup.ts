@@ -15,6 +15,7 @@ import {
 } from '../../api/volume-backups/types.ts';
 import { BackupError, openTarget } from '../../backup/index.ts';
 import type { S3Settings } from '../../backup/s3/credentials.ts';
+import { isDenied } from '../../backup/s3/s3-client.ts';
 import { readSchedule } from '../../backup/volumes/backup-plan.ts';
 import { defaultMaxPauseMs } from '../../backup/volumes/consistency.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
@@ -36,7 +37,7 @@ import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { reachCluster } from '../reach/index.ts';
 import { volumeAccessFor } from '../recovery/volume-destination.ts';
-import { printLine, watchUntil } from '../volume-backups/follow.ts';
+import { printLine, printNote, watchUntil } from '../volume-backups/follow.ts';
 import { asCliError } from '../volume-backups/read-cluster.ts';
 import { backupCreate, type PlaceOptions, s3Options, s3OptionsFor } from './backup.ts';
 
@@ -107,7 +108,7 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
     const readsOnly = ownershipProblem(policy);
     if (readsOnly !== undefined) return printLine(`The settings are saved, but ${readsOnly}.`);
     printLine(`Volume backups are on (schedule: ${spec.schedule}). "trimast volume backup env" prints the password.`);
-    printLine(
+    printNote(
       `Writes to a volume pause for at most ${defaultMaxPauseMs / 1000} s during its backup. A backup that needs a ` +
         'longer pause, or room that the disk lacks, fails and says what to set on the claim.',
     );
@@ -144,11 +145,16 @@ function knownStateBucket(scheduled: BackupConfig | undefined): Bucket | undefin
   }
 }
 
-/** Returns whether the keys also reach the state backups. */
+/** Returns whether the keys also reach the state backups. Only a refusal is final: nodes may have another route. */
 async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: boolean): Promise<boolean> {
-  await (onlyReads ? hasRepository(bucket) : tryWriting(bucket)).catch((cause: Error) => {
-    throw new CliError(`nothing was changed: cannot use ${bucket.to} at ${bucket.s3.endpoint}`, { cause });
-  });
+  const place = `${bucket.to} at ${bucket.s3.endpoint}`;
+  try {
+    await (onlyReads ? hasRepository(bucket) : tryWriting(bucket));
+  } catch (cause) {
+    if (isDenied(cause)) throw new CliError(`nothing was changed: cannot use ${place}`, { cause });
+    printNote(`Warning: cannot use ${place} from this machine, so only a node tries it: ${(cause as Error).message}`);
+    return true;
+  }
   // In doubt, the user is warned.
   return reachesStateBackups(bucket, state).catch(() => true);
 }

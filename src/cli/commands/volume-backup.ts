@@ -6,8 +6,7 @@ import {
   type VolumeBackupPolicy,
 } from '../../api/volume-backups/types.ts';
 import { isProtected } from '../../backup/volumes/backup-plan.ts';
-import { readCatalog } from '../../backup/volumes/catalog.ts';
-import { orMissing } from '../../backup/volumes/context.ts';
+import { readCatalog, type StoredVolume } from '../../backup/volumes/catalog.ts';
 import { describeCluster, isInRepository, ownershipProblem } from '../../backup/volumes/ownership.ts';
 import { localVolumes } from '../../backup/volumes/placement.ts';
 import type { HttpClient } from '../../client/http-client.ts';
@@ -15,9 +14,9 @@ import { keyOf, parseKey } from '../../client/object-cache.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
-import { renderTable } from '../render-table.ts';
-import { changePrinter, printLine, watchUntil } from '../volume-backups/follow.ts';
-import { readClusterVolumes, withRestic } from '../volume-backups/read-cluster.ts';
+import { changePrinter, printLine, printNote, watchUntil } from '../volume-backups/follow.ts';
+import { listNotes, renderBackups } from '../volume-backups/list-text.ts';
+import { readClusterVolumes, readPolicy, withRestic } from '../volume-backups/read-cluster.ts';
 import { chooseSource, type SourceOptions } from '../volume-backups/source.ts';
 import { sizeText } from '../volumes/rows.ts';
 
@@ -31,7 +30,7 @@ function selector(names: readonly string[], { allNamespaces }: Selection, own: s
 }
 
 async function activePolicy(client: HttpClient): Promise<VolumeBackupPolicy> {
-  const policy = await orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, { name: policyName }));
+  const policy = await readPolicy(client);
   if (!policy || policy.spec.suspend) throw new CliError('volume backups are off: run "trimast volume backup enable"');
   return policy;
 }
@@ -108,26 +107,22 @@ export async function volumeBackupList(
   names: readonly string[],
   options: Selection & SourceOptions & { output?: string },
 ): Promise<void> {
-  if (options.output !== undefined && options.output !== 'json')
-    throw new CliError(`--output ${options.output}: expected json`, { exitCode: 2 });
+  const { output } = options;
+  if (output !== undefined && output !== 'json' && output !== 'wide')
+    throw new CliError(`--output ${output}: expected json or wide`, { exitCode: 2 });
   await withSession(options, async ({ client, namespace }) => {
     const backups = (await withRestic((await chooseSource(client, options)).repository, readCatalog))
       .filter(selector(names, options, namespace))
-      .reverse()
-      .map(({ takenMs, ...backup }) => ({
-        ...backup,
-        isVerified: backup.record !== undefined,
-        takenAt: new Date(takenMs).toISOString(),
-      }));
-    if (options.output) return printLine(JSON.stringify(backups, undefined, 2));
+      .reverse();
+    const asJson = ({ takenMs, ...backup }: StoredVolume) => ({
+      ...backup,
+      isVerified: backup.record !== undefined,
+      takenAt: new Date(takenMs).toISOString(),
+    });
+    if (output === 'json') return printLine(JSON.stringify(backups.map(asJson), undefined, 2));
     if (backups.length === 0) return printLine('No backups found.');
-    const rows = backups.map((one) => [
-      ...[one.id.slice(0, 8), one.namespace, one.name, one.takenAt, sizeText(one.bytes), one.uid.slice(0, 8)],
-      ...(one.record ? [sizeText(one.record.dataBytes), one.record.consistency] : ['-', 'unverified']),
-    ]);
-    process.stdout.write(
-      renderTable([['ID', 'NAMESPACE', 'CLAIM', 'TAKEN', 'CAPACITY', 'CLAIM UID', 'DATA', 'CONSISTENCY'], ...rows]),
-    );
+    process.stdout.write(renderBackups(backups, output === 'wide'));
+    for (const note of listNotes(backups, (await readPolicy(client))?.status?.cluster)) printNote(note);
   });
 }
 

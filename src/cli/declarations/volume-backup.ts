@@ -46,7 +46,7 @@ export function addVolumeBackupCommands(volume: Command): void {
     );
   reading('list [claims...]', 'list the backups in the repository')
     .option(...everywhere)
-    .option('-o, --output <format>', 'json')
+    .option('-o, --output <format>', 'json, or wide: also the size of the data, its consistency and its writer')
     .action(async (claims: string[], _, command: Command) =>
       (await load()).volumeBackupList(claims, command.optsWithGlobals()),
     );

@@ -3,7 +3,7 @@ import type { StoredVolume } from '../../backup/volumes/catalog.ts';
 import { looksEmptied, type PlannedRestore } from '../../backup/volumes/restore-plan.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { sizeText } from '../volumes/rows.ts';
-import { printLine } from './follow.ts';
+import { printNote } from './follow.ts';
 
 const describe = ({ id, takenMs, uid, record }: StoredVolume) =>
   `${id.slice(0, 8)} (${new Date(takenMs).toISOString()}, claim UID ${uid.slice(0, 8)}, ` +
@@ -23,17 +23,17 @@ export function warningsOf({ backup, rivals = [] }: PlannedRestore, stored: read
   ].filter((text) => typeof text === 'string');
 }
 
-/** Returns the restores that go ahead. Without a terminal, only a backup of an emptied claim is held back. */
+/** Returns the restores that go ahead. A doubtful one needs a yes at a terminal, which `--yes` does not give. */
 export async function confirmChoices(
   planned: readonly PlannedRestore[],
   stored: readonly StoredVolume[],
-  isDryRun: boolean,
+  { dryRun, yes }: { readonly dryRun?: boolean; readonly yes?: boolean },
 ): Promise<PlannedRestore[]> {
   const confirmed = [];
   for (const restore of planned) {
-    for (const warning of warningsOf(restore, stored)) printLine(`Warning: ${restore.key}: ${warning}`);
-    const isClear = isDryRun || !restore.rivals?.length;
-    const ask = async () => (process.stdin.isTTY ? confirmRecovery('Restore the newest?') : !looksEmptied(restore));
+    for (const warning of warningsOf(restore, stored)) printNote(`Warning: ${restore.key}: ${warning}`);
+    const isClear = dryRun || !looksEmptied(restore);
+    const ask = async () => process.stdin.isTTY && !yes && confirmRecovery('Restore the newest?');
     if (isClear || (await ask())) confirmed.push(restore);
   }
   return confirmed;

@@ -12,6 +12,7 @@ const maxFailuresInARow = 120;
 const watchMs = 30_000;
 
 export const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
+export const printNote = (line: string): void => void process.stderr.write(`${line}\n`);
 
 /** Calls `isDone` with all objects of the resource, and again after each change, until `stop` aborts. */
 export async function watchUntil<T extends TypedObject>(

@@ -29,8 +29,8 @@ export function renderBackupHealth(health: VolumeBackupHealth | undefined): stri
   const { to, schedule, claims, backedUp, problems, checkedAt = 'never', verifiedAt = 'never' } = health;
   const more = problems.length - maxPrintedProblems;
   return [
-    `\nvolume backups: ${backedUp} of ${claims} claims have a backup in ${to} (schedule: ${schedule})` +
-      `, last good check: ${checkedAt}, last good trial restore: ${verifiedAt}`,
+    `\nvolume backups: ${backedUp} of ${claims} claims have a backup in ${to} (schedule: ${schedule})`,
+    `last good check: ${checkedAt}, last good trial restore: ${verifiedAt}`,
     ...problems.slice(0, maxPrintedProblems),
     ...(more > 0 ? [`and ${more} more: see "kubectl get volumebackups -A"`] : []),
     '',

@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
+import { backupResources, policyName, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { readCatalog, type StoredVolume } from '../../backup/volumes/catalog.ts';
+import { orMissing } from '../../backup/volumes/context.ts';
 import type { ClusterVolumes } from '../../backup/volumes/placement.ts';
 import { type Repository, readRepository } from '../../backup/volumes/repository.ts';
 import type { ResticOptions } from '../../backup/volumes/restic.ts';
@@ -19,6 +21,10 @@ export async function readClusterVolumes(client: HttpClient): Promise<ClusterVol
     client.list<Pod>(resources.pods),
   ]);
   return { claims: claims.items, volumes: volumes.items, nodes: nodes.items, pods: pods.items };
+}
+
+export function readPolicy(client: HttpClient): Promise<VolumeBackupPolicy | undefined> {
+  return orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, { name: policyName }));
 }
 
 /** Runs restic on this machine. */

@@ -9,7 +9,7 @@ import type { Repository } from '../../backup/volumes/repository.ts';
 import type { PlannedRestore } from '../../backup/volumes/restore-plan.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { parseKey } from '../../client/object-cache.ts';
-import { printLine } from './follow.ts';
+import { printNote } from './follow.ts';
 import { withRestic } from './read-cluster.ts';
 
 /** By claim. A copy under another name gets none: its labels would make it a part of the original's release. */
@@ -19,7 +19,7 @@ export function readObjects(repository: Repository, restores: readonly PlannedRe
     for (const { key, claim, backup } of restores) {
       if (claim || !backup.record || key !== `${backup.namespace}/${backup.name}`) continue;
       const objects = await readClaimObjects(backup.record, options).catch(({ message }: Error) => {
-        printLine(`Warning: ${key}: its labels and annotations cannot be read, and are not restored: ${message}`);
+        printNote(`Warning: ${key}: its labels and annotations cannot be read, and are not restored: ${message}`);
       });
       if (objects) found.set(key, objects);
     }

@@ -5,18 +5,19 @@ import { withoutHookOutput } from '../../backup/volumes/hooks.ts';
 import { findingsOf } from '../findings.ts';
 import type { Finding } from '../types.ts';
 
-const { ok, warning, failure } = findingsOf('backups');
+const { ok, warning } = findingsOf('backups');
 const maxProblems = 20;
 const remedy =
   'Correct that, then run "trimast volume backup create -A". "kubectl get volumebackups -A" shows each claim';
 
+/** Only warnings, because the exit code of `doctor` is about hosts and the paths between them. */
 export function checkVolumeBackups(objects: BackupObjects, nowMs: number): Finding[] {
   const health = healthOf(objects, nowMs);
   if (!health) return [];
   const { to, claims, backedUp, problems } = health;
-  const findings = problems.slice(0, maxProblems).map((problem) => failure(withoutHookOutput(problem), remedy));
+  const findings = problems.slice(0, maxProblems).map((problem) => warning(withoutHookOutput(problem), remedy));
   if (problems.length > maxProblems)
-    findings.push(failure(`volume backups have ${problems.length - maxProblems} more problems`, remedy));
+    findings.push(warning(`volume backups have ${problems.length - maxProblems} more problems`, remedy));
   if (problems.length === 0) findings.push(ok(`${backedUp} of ${claims} claims have a volume backup in ${to}`));
   if (to.startsWith('s3://') && objects.policy?.metadata?.annotations?.[sharedKeysAnnotation] === 'true')
     findings.push(warning('nodes get bucket keys that also reach the state backups', sharedKeysRemedy(to)));

@@ -164,11 +164,11 @@ describe("a change of the state backups' settings", () => {
   });
 });
 
-test("doctor fails on a failed volume backup, without a hook's output", () => {
+test("doctor warns of a failed volume backup, without a hook's output", () => {
   const problem = 'pre hook in pod "db", container "db": exit 1: -pSECRET';
   const backups = [{ metadata: { namespace: 'shop', name: 'data' }, status: { problem } }];
   const [finding] = checkVolumeBackups({ policy: clusterWith(bucket('old')).policy, backups }, 0);
-  expect(finding).toMatchObject({ severity: 'failure', message: expect.stringContaining('shop/data') });
+  expect(finding).toMatchObject({ severity: 'warning', message: expect.stringContaining('shop/data') });
   expect(finding?.message).not.toContain('SECRET');
 });
 

@@ -1,0 +1,137 @@
+/** What `volume backup list|restore` and `status` print and change, with a fake API and a fake restic. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import type { VolumeTransfer } from '../../api/volume-backups/types.ts';
+import {
+  attemptArguments,
+  type CompletionRecord,
+  labelArguments,
+  type ResticSnapshot,
+} from '../../backup/volumes/catalog.ts';
+import { completionTags } from '../../backup/volumes/records.ts';
+import type { ResticOptions } from '../../backup/volumes/restic.ts';
+import { claim, hoursAgo, node, stored, volume } from '../../backup/volumes/testing/objects.ts';
+import { confirmRecovery } from '../recovery/confirm.ts';
+import { renderBackupHealth } from '../volume-backups/health.ts';
+import { volumeBackupList } from './volume-backup.ts';
+import { volumeBackupRestore } from './volume-backup-restore.ts';
+
+vi.mock('../api/api-session.ts', () => ({
+  withSession: async (_: unknown, run: (session: object) => unknown) => run({ client, namespace: 'shop' }),
+}));
+vi.mock('../recovery/confirm.ts', () => ({ confirmRecovery: vi.fn(async () => false) }));
+vi.mock('../volumes/scheduler-fit.ts', () => ({ withSchedulerFit: async (_: unknown, cluster: object) => cluster }));
+vi.mock('../volume-backups/follow.ts', async (original) => ({
+  ...(await original()),
+  runTransfers: async (_: unknown, specs: VolumeTransfer['spec'][]) => {
+    world.transfers.push(...specs);
+    return [];
+  },
+}));
+vi.mock('../../backup/volumes/restic.ts', async (original) => ({
+  ...(await original()),
+  runRestic: async ([command, ...args]: string[], { onError, repository }: ResticOptions) => {
+    world.url = repository.url;
+    if (command === 'stats') return JSON.stringify({ total_size: world.sizes[args.at(-1)!] });
+    if (world.resticWarning) onError?.(world.resticWarning);
+    return JSON.stringify(command === 'snapshots' ? world.snapshots : {});
+  },
+}));
+
+const newWorld = () => ({
+  ...{ out: '', err: '', url: '', resticWarning: '' },
+  snapshots: [] as ResticSnapshot[],
+  sizes: {} as Record<string, number>,
+  transfers: [] as VolumeTransfer['spec'][],
+  claims: [claim('a')] as PersistentVolumeClaim[],
+});
+let world = newWorld();
+
+const policy = {
+  spec: { to: 's3://bucket/prod', s3: { endpoint: 'https://store.test', region: 'r' } },
+  status: { cluster: 'prod#2' },
+};
+const secret = { data: { RESTIC_PASSWORD: 'cA==', AWS_ACCESS_KEY_ID: 'aQ==', AWS_SECRET_ACCESS_KEY: 'cw==' } };
+const objects = () => ({
+  persistentvolumeclaims: world.claims,
+  persistentvolumes: [volume('a', 'n1')],
+  nodes: [node('n1')],
+  volumebackuppolicies: [policy],
+  secrets: [secret],
+});
+type Resource = { readonly resource: keyof ReturnType<typeof objects> };
+const client = {
+  raw: async () => '',
+  close: () => undefined,
+  get: async ({ resource }: Resource) => objects()[resource][0],
+  list: async ({ resource }: Resource) => ({ items: objects()[resource] ?? [] }),
+};
+
+const mib = 2 ** 20;
+
+/** Adds a backup of claim `a`, and returns its ID. */
+function backUp(hours: number, record: Partial<CompletionRecord> | 'unverified' | 'unrecorded' = {}, uid = 'uid-a') {
+  const [id, time, facts] = [String(hours).padEnd(8, 'a'), hoursAgo(hours), stored('a', hours, { uid })];
+  const labels = record === 'unverified' ? labelArguments(facts) : attemptArguments(facts, id);
+  const tags = labels.slice(1).map((label) => label.replace('--tag=', ''));
+  world.snapshots.push({ id, time, tree: id, hostname: 'shop/a', tags });
+  if (typeof record === 'string') return id;
+  const usual = { cluster: 'prod#1', counter: 100 - hours, dataBytes: 100 * mib, inodes: 0 };
+  const whole = { ...usual, consistency: 'snapshot' as const, ...record };
+  world.snapshots.push({ id: `record-${id}`, time, tags: completionTags({ id, attempt: id, tree: id }, whole) });
+  return id;
+}
+
+const restored = () => world.transfers.map(({ restore }) => restore?.snapshot);
+const { isTTY } = process.stdin;
+
+beforeEach(() => {
+  world = newWorld();
+  process.stdin.isTTY = false;
+  vi.mocked(confirmRecovery).mockClear();
+  for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
+  for (const [stream, key] of [[process.stdout, 'out'] as const, [process.stderr, 'err'] as const])
+    vi.spyOn(stream, 'write').mockImplementation((text) => {
+      world[key] += text;
+      return true;
+    });
+});
+afterEach(() => {
+  process.stdin.isTTY = isTTY;
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+test('status has the times of checks on a line of their own', () => {
+  const health = { to: '/b', schedule: '24h', claims: 2, backedUp: 1, problems: [], checkedAt: 'then' };
+  expect(renderBackupHealth(health).split('\n').slice(1, 3)).toEqual([
+    'volume backups: 1 of 2 claims have a backup in /b (schedule: 24h)',
+    'last good check: then, last good trial restore: never',
+  ]);
+});
+
+test('list keeps its columns, notes doubtful backups on standard error, and has more with -o wide', async () => {
+  const ids = [backUp(4, 'unverified'), backUp(3, { consistency: 'live' }), backUp(2, { cluster: 'prod#9/r' })];
+  const plain = backUp(1);
+  await volumeBackupList([], {});
+  expect(world.out).toMatch(/^ID +NAMESPACE +CLAIM +TAKEN +CAPACITY +CLAIM UID\n(.* uid-a\n){4}$/);
+  expect(world.err).toMatch(new RegExp(`unverified.*${ids[0]}\n.*live.*${ids[1]}\n.*another cluster.*${ids[2]}\n`));
+  expect(world.err).not.toContain(plain);
+  await volumeBackupList([], { output: 'wide' });
+  expect(world.out).toMatch(/CLAIM UID +DATA +CONSISTENCY +CLUSTER\n.* unverified +-\n.* 100Mi +live +prod#1\n/);
+});
+
+test('at a terminal, a restore asks only about a doubtful backup, and never with --yes', async () => {
+  process.stdin.isTTY = true;
+  backUp(9, {}, 'former');
+  const id = backUp(2);
+  await volumeBackupRestore(['a'], {});
+  expect(restored()).toEqual([id]);
+  expect(world.out).toMatch(/^CLAIM +BACKUP/);
+  expect(world.err).toContain('several claims');
+  backUp(1, { dataBytes: 0 });
+  await expect(volumeBackupRestore(['a'], { yes: true })).rejects.toThrow('--snapshot');
+  expect(confirmRecovery).not.toHaveBeenCalled();
+  await expect(volumeBackupRestore(['a'], {})).rejects.toThrow('--snapshot');
+  expect(confirmRecovery).toHaveBeenCalledOnce();
+});
