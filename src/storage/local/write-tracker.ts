@@ -6,6 +6,7 @@ import { closeSync, constants, existsSync, openSync, readSync } from 'node:fs';
 import { mkdir, mkdtemp, rmdir, stat, writeFile } from 'node:fs/promises';
 import { cpus, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { type ByteRange, ChangedChunks } from './changed-chunks.ts';
 import { run } from './commands.ts';
 import { type MountedVolume, writtenSectors } from './loop-devices.ts';
@@ -18,6 +19,8 @@ const leastBufferKibPerCpu = 512;
 const drainEveryMs = 50;
 /** The kernel returns a page or two for each read. */
 const maxReadsPerDrain = 10_000;
+/** A child process holds the trace open for a moment between its fork and its exec. */
+const removal = { tries: 20, pauseMs: 100 };
 
 export interface WriteTracker {
   /** Returns what was written since the last call. */
@@ -73,9 +76,14 @@ export async function trackWrites({ image, device }: MountedVolume): Promise<Wri
 
 /** Frees the trace buffer of a volume, also one that a killed agent left. Never rejects: there may be none. */
 export async function removeTrace(image: string): Promise<void> {
-  await instanceOf(image)
-    .then(rmdir)
-    .catch(() => undefined);
+  for (let tries = 0; tries < removal.tries; tries++) {
+    try {
+      return await rmdir(await instanceOf(image));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EBUSY') return;
+      await delay(removal.pauseMs);
+    }
+  }
 }
 
 /** Resolves to a file descriptor that yields one line for each request. */
