@@ -6,8 +6,8 @@ import { basename, dirname, join } from 'node:path';
 
 export const toolsImage = 'example.test/tools:latest';
 
-const forHelpers = 'bash cat cut du find sha256sum sleep sort sync tar wc xargs';
-const forTests = 'chmod chown dd head ln mkdir mkfifo stat touch truncate';
+const forHelpers = 'bash cat cut du find sha256sum sleep sort stat sync tar touch wc xargs';
+const forTests = 'chmod chown dd head ln mkdir mkfifo truncate';
 
 /** Makes a Docker archive in the folder, and returns its path. */
 export function makeToolsImage(postgres: string, folder: string): string {

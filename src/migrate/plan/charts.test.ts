@@ -59,10 +59,18 @@ describe('a HelmChart', () => {
   });
 });
 
+test("the policy that guards a chart's release in a Trimast source is not copied", () => {
+  const metadata = { annotations: { 'addons.trimast.io/guards-chart': 'kube-system/vault' } };
+  const policy = item('validatingadmissionpolicies.admissionregistration.k8s.io/guard', { metadata });
+  const result = plan([policy]);
+  expect([result.copies, findingsOf(result)]).toEqual([[], '']);
+});
+
 describe("Traefik's HelmChartConfig", () => {
   const id = 'helmchartconfigs.helm.cattle.io/kube-system/traefik';
   const valuesContent = `logs: {general: {level: DEBUG}}
 env: [{name: DNS_API, value: hunter2}]
+extraObjects: [{kind: Secret, stringData: {auth: hunter2}}, {spec: {headers: {Authorization: Basic hunter2}}}]
 additionalArguments: [--entryPoints.web.http.middlewares=office@file, --providers.consul.token=hunter2]`;
   const config = item(id, { spec: { valuesContent, valuesSecrets: [{ name: 'more' }] } });
 

@@ -45,3 +45,10 @@ test("a claim keeps its volume's name, and cannot get another application's volu
   target.push(volume('music', { ...share('new-photos/music'), claimRef: { name: 'music' } }, 'Bound'));
   expect(blockersOf(source, target)).toEqual([expect.stringContaining('same storage as music of the target')]);
 });
+
+test("a provisioner's own volume, which holds all that it provisions, is no conflict", () => {
+  const root = volume('provisioner', { ...share(''), claimRef: { name: 'provisioner' } }, 'Bound');
+  expect(
+    blockersOf(photos({ hostPath: { path: '/photos' } }), [nasClass(), volume('photos', share('a')), root]),
+  ).toEqual([]);
+});

@@ -20,8 +20,12 @@ interface Location {
 const volumesOf = (cluster: Inventory) => cluster.objects<PersistentVolume>('persistentvolumes');
 const at = (host: string, ...parts: string[]): Location => ({ host, path: posix.join('/', ...parts, '/') });
 
+function contains(outer: Location | undefined, inner: Location | undefined): boolean {
+  return outer !== undefined && outer.host === inner?.host && inner.path.startsWith(outer.path);
+}
+
 function overlaps(a: Location | undefined, b: Location | undefined): boolean {
-  return a !== undefined && a.host === b?.host && (a.path.startsWith(b.path) || b.path.startsWith(a.path));
+  return contains(a, b) || contains(b, a);
 }
 
 /** The NFS and SMB drivers use the same keys in a class and in a volume, in any case. */
@@ -70,11 +74,12 @@ export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: 
   const owner = namesake?.spec?.claimRef;
   if (owner && !isFor(namesake, claim))
     return `PersistentVolume ${name} belongs to the claim ${owner.namespace}/${owner.name} in the source`;
+  // A volume around this one is no conflict: a provisioner mounts the directory in which it makes the others.
   const neighbor = volumesOf(target).find(
     (other) =>
       other.metadata?.name !== name &&
       other.status?.phase === 'Bound' &&
-      overlaps(location, locationOf(other)) &&
+      contains(location, locationOf(other)) &&
       (!isOnNode || isDeepStrictEqual(volume.spec?.nodeAffinity, other.spec?.nodeAffinity)),
   );
   return neighbor && `PersistentVolume ${name} is the same storage as ${neighbor.metadata?.name} of the target`;

@@ -1,4 +1,5 @@
 /** What belongs to the source cluster itself: state that every cluster makes anew, and what k3s brings along. */
+import { guardedAnnotation } from '../../addons/helm/guard.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
 import { annotationOf, crdType, type Inventory, type Item, idOf, labelOf, marks } from '../model.ts';
@@ -66,6 +67,9 @@ function isGenerated({ type, namespace, name, object }: Item, source: Inventory)
     }
     case 'pods':
       return [annotationOf(object, 'kubernetes.io/config.mirror'), labelOf(object, marks.helper)].some(Boolean);
+    case 'validatingadmissionpolicies.admissionregistration.k8s.io':
+    case 'validatingadmissionpolicybindings.admissionregistration.k8s.io':
+      return annotationOf(object, guardedAnnotation) !== undefined;
     case 'apiservices.apiregistration.k8s.io':
       return !(object.spec as { service?: object } | undefined)?.service;
     default:

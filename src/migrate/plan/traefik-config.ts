@@ -9,7 +9,7 @@ const maxSettingChars = 200;
 const restrictsAccess =
   /middleware|allowlist|whitelist|sourcerange|trustedips|auth|tls|redirect|expose|hostip|loadbalancer|service\.(type|annotations|enabled)|networkpolicy|plugin|asdefault|namespaces|ingressclass/i;
 /** The report may end up in a log. */
-const isConfidential = /^env\b|token|secret|passw|key|credential|hmac|users/i;
+const isConfidential = /^env\b|\.(string)?data\.|authorization|token|secret|passw|key|credential|hmac|users/i;
 
 /** @param selected IDs of what is copied. A user's own chart of that name takes the values along */
 export function checkTraefikConfig(selected: ReadonlySet<string>, { source, options, findings }: PlanContext): void {

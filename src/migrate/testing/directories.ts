@@ -33,6 +33,8 @@ export class Directories {
   readonly claims = new Map<string, KubernetesObject>();
   /** Names of the claims that a pod of the target uses. */
   readonly used: string[] = [];
+  /** Replaces the UID of the source's claims. */
+  sourceUid: string | undefined;
   readonly volumePatches: object[] = [];
   readonly messages: string[] = [];
   /** Called before and after each script and each write to the API. It may throw, or change files. */
@@ -65,6 +67,8 @@ export class Directories {
     );
     const spec = { storageClassName: 'local', resources: { requests: { storage: '1Gi' } } };
     const items = Object.keys(this.source).flatMap((name) => claim(name, undefined, spec));
+    for (const { type, object } of items)
+      if (type === claimType && this.sourceUid) object.metadata!.uid = this.sourceUid;
     const { volumes, rechecks = [] } = plan(items, { ...scene, target });
     const groups = [...volumes, ...rechecks];
     const copier = new VolumeCopier(this.#parts(scene.copyLive ?? false));

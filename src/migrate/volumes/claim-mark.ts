@@ -18,6 +18,8 @@ export interface Snapshot {
 export interface CopyRecord {
   readonly source: Snapshot;
   readonly target: Snapshot;
+  /** Of the claim in the source. */
+  readonly sourceUid?: string | undefined;
 }
 
 export interface ClaimMark {

@@ -72,6 +72,16 @@ describe('a target volume is refused before anything is written', () => {
     await expectRefusal(world, /same storage/);
   });
 
+  test.each([
+    ['different', '$RANDOM$RANDOM', /no failure/],
+    ['the same', '1f', /same storage/],
+  ])('unless two new ext4 roots, made in one second, are on different file systems: %s', async (_, id, result) => {
+    const { world } = filled(['data', 'other']);
+    const stat = `stat() { echo "ext2/ext3 ${id}"; }`;
+    world.rewrite = (script) => (script === scripts.identity ? 'echo 2:1700000000.0000000000' : `${stat}; ${script}`);
+    expect(await failureOf(world.migrate())).toMatch(result);
+  });
+
   test('but not for an empty lost+found, which stays', async () => {
     const { world, to } = filled();
     shell(to, 'mkdir lost+found');
@@ -89,6 +99,19 @@ test('shared storage whose inode numbers differ between the clusters is found be
   const before = contentsOf(from);
   expect(await failureOf(world.migrate(overwrite))).toMatch(/same storage/);
   expect(contentsOf(from)).toBe(before);
+});
+
+test('files that vanish while a live source is measured do not stop the run', async () => {
+  const { world } = filled();
+  const vanishing = ['du', 'find'].map((tool) => `${tool}() { command ${tool} "$@" && return 1; }`).join('; ');
+  world.rewrite = (script) => (script === scripts.measure ? `${vanishing}; ${script}` : script);
+  await expectCopy(world, { copyLive: true });
+});
+
+test('an image without GNU find is named as the cause, before anything is written', async () => {
+  const { world } = filled();
+  world.rewrite = (script) => `find() { echo 'unrecognized: -printf' >&2; return 1; }; ${script}`;
+  await expectRefusal(world, /GNU.*--helper-image/);
 });
 
 describe('verification', () => {
@@ -157,6 +180,16 @@ describe('after a rehearsal', () => {
     const { world, from } = await rehearsed();
     shell(from, 'find . -mindepth 1 -delete');
     await expectRefusal(world, /is empty in the source/);
+  });
+
+  test('a new claim with the same name in the source does not replace the only copy of the old one', async () => {
+    const { world, from } = await rehearsed();
+    world.sourceUid = 'another';
+    shell(from, 'find . -mindepth 1 -delete; echo defaults >settings');
+    await expectRefusal(world, /created anew in the source.*--overwrite-volume shop\/data/);
+    await expectCopy(world, overwrite);
+    shell(from, 'echo changed >settings');
+    await expectCopy(world);
   });
 
   test('a file that appears in the target just before it is cleared is kept', async () => {

@@ -56,6 +56,13 @@ interface Examined {
   readonly target: Snapshot;
 }
 
+interface Root {
+  readonly identity: string;
+  readonly extId?: string | undefined;
+  /** For messages. */
+  readonly name: string;
+}
+
 /** A reason not to touch a volume. */
 class Refused extends MigrationError {}
 
@@ -79,13 +86,13 @@ export class VolumeCopier {
   async check(groups: readonly VolumeGroup[]): Promise<void> {
     const refusals = new Map<VolumeCopy['claim'], string>();
     /** By identity, the directories that no target may be. */
-    const taken = new Map<string, string>();
-    const roots = new Map<VolumeCopy['claim'], string>();
+    const taken = new Map<string, Root[]>();
+    const roots = new Map<VolumeCopy['claim'], Root>();
     for (const group of groups)
       await this.#reading(group.volumes, [], async (readings) => {
         for (const { claim, from } of readings)
           for (const identity of await from.emptyDirectories())
-            taken.set(identity, `${nameOf(claim.item)} of the source`);
+            taken.set(identity, [{ identity, name: `${nameOf(claim.item)} of the source` }]);
         for (const reading of readings) await this.#createClaim(reading);
         if (await this.#isCurrent(readings)) return void this.#current.add(group);
         for (const { claim } of readings) {
@@ -97,17 +104,20 @@ export class VolumeCopier {
         await this.#writing(group, readings, async (pair) => {
           try {
             await this.#examine(pair);
-            roots.set(pair.claim, await pair.to.identity());
+            const name = `${nameOf(pair.claim.item)} of the target`;
+            roots.set(pair.claim, { identity: await pair.to.identity(), extId: await pair.to.extId(), name });
           } catch (error) {
             if (!(error instanceof Refused)) throw error;
             refusals.set(pair.claim, error.message);
           }
         });
       });
-    for (const [claim, identity] of roots) {
-      const other = taken.get(identity);
+    for (const [claim, root] of roots) {
+      const alike = taken.get(root.identity) ?? [];
+      // mkfs.ext4 gives every root the inode number 2, and a change time in whole seconds.
+      const other = alike.find(({ extId }) => !extId || !root.extId || extId === root.extId)?.name;
       if (other) refusals.set(claim, (await this.#notOurs(claim, `${sameStorage} ${other}. ${giveAnother}`)).message);
-      else taken.set(identity, `${nameOf(claim.item)} of the target`);
+      else taken.set(root.identity, [...alike, root]);
     }
     const lines = [...refusals].map(([{ item }, reason]) => `  volume ${nameOf(item)}: ${reason}`);
     if (lines.length > 0) throw new MigrationError(`no volume was copied:\n${lines.join('\n')}`);
@@ -237,6 +247,7 @@ export class VolumeCopier {
       source: { ...source, isEmpty: isSourceEmpty },
       target: { ...target, isEmpty: isTargetEmpty },
       isAccounted: authorship === 'ours',
+      sourceUid: item.object.metadata?.uid,
       overwrite,
     });
     if (verdict === 'occupied') throw await this.#notOurs(claim, explain(verdict, nameOf(item)));
@@ -304,7 +315,7 @@ export class VolumeCopier {
   /** The journal goes only once the record has replaced it as the proof. */
   async #finish({ claim, to }: Pair, source: Snapshot, target: Snapshot, isDone: boolean): Promise<void> {
     const state = isDone ? 'done' : `copied ${source.stamp || 'unverified'} ${target.stamp}`;
-    await this.#claims.mark(claim.item, state, { source, target });
+    await this.#claims.mark(claim.item, state, { source, target, sourceUid: claim.item.object.metadata?.uid });
     await to.run(scripts.removeJournal);
   }
 

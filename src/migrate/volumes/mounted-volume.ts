@@ -23,8 +23,13 @@ export class MountedVolume {
   }
 
   async usage(): Promise<Usage> {
-    const [bytes, files] = (await this.#read(scripts.measure, /^\d+\n\d+$/)).split('\n').map(Number);
-    return { bytes: bytes!, files: files! };
+    const [bytes, files] = (await this.run(scripts.measure)).split('\n').map(Number);
+    // The root directory counts as a file.
+    if (!files || !Number.isInteger(bytes))
+      throw new MigrationError(
+        `cannot measure volume ${this.#claim}. Check that root can read it, and that the image has GNU findutils and coreutils (--helper-image)`,
+      );
+    return { bytes: bytes!, files };
   }
 
   async isEmpty(): Promise<boolean> {
@@ -46,6 +51,11 @@ export class MountedVolume {
 
   identity(): Promise<string> {
     return this.#read(scripts.identity, /^\d+:[\d.]+$/);
+  }
+
+  /** The ID of an ext2, ext3 or ext4 file system. The IDs of other types can differ between two mounts of one. */
+  async extId(): Promise<string | undefined> {
+    return /^ext\S+ (\w+)$/.exec(await this.run(scripts.fileSystem))?.[1];
   }
 
   /** Whether the directory with this identity is the volume's root, or lies below it. */

@@ -32,14 +32,16 @@ const accounted = `is_accounted() {
 const clear = `find . -mindepth 1 ${isData} -delete`;
 
 export const scripts = {
-  /** Allocated bytes, then the number of files. */
-  measure: 'du -s -B1 . | cut -f1; find . -printf . | wc -c',
+  /** Allocated bytes, then the number of files. It is an estimate, so files may vanish meanwhile. */
+  measure: `{ du -s -B1 . || true; } | cut -f1; ${search('-printf .')} | wc -c`,
   /** Changes with any change of a file, without reading it. Not comparable between volumes. */
   stamp: `find . -mindepth 1 ! -path ${journal} -printf '%C@ %s %p\\0' | ${sorted} | ${digest}`,
   /** `empty` or `filled`. */
   emptiness: `first=$(find . -mindepth 1 ${isData} -printf filled -quit); echo "\${first:-empty}"`,
   /** The root's inode number and change time, which are the same through every mount of that directory. */
   identity: `find . -maxdepth 0 ${identity}`,
+  /** The file system's type and ID. */
+  fileSystem: `stat -f -c '%T %i' .`,
   /** The identities of empty directories, which is what a new volume inside this one looks like. */
   emptyDirectories: `n=0; ${search(`-type d -empty ${identity}`)} | while read -r line; do ((n++ >= ${maxEmptyDirectories})) || echo "$line"; done`,
   /** Exit code 1 says that a file changed while it was read, which the verification finds too. */

@@ -11,15 +11,17 @@ export interface Evidence {
   readonly target: Contents;
   /** Whether the target's journal accounts for all its files. */
   readonly isAccounted: boolean;
+  /** Of the claim in the source. */
+  readonly sourceUid?: string | undefined;
   /** Whether `--overwrite-volume` names the claim. */
   readonly overwrite: boolean;
 }
 
-export type Refusal = 'occupied' | 'unaccounted' | 'diverged' | 'emptied';
+export type Refusal = 'occupied' | 'unaccounted' | 'diverged' | 'emptied' | 'replaced';
 /** `resume` clears what the journal lists. `copy` clears all that the target holds. */
 export type Verdict = 'keep' | 'resume' | 'copy' | Refusal;
 
-export function decide({ mark, source, target, isAccounted, overwrite }: Evidence): Verdict {
+export function decide({ mark, source, target, isAccounted, sourceUid, overwrite }: Evidence): Verdict {
   const { state, record, targetStamp } = mark;
   if (state === 'new') return target.isEmpty ? 'copy' : 'occupied';
   if (state === 'copying') {
@@ -34,6 +36,7 @@ export function decide({ mark, source, target, isAccounted, overwrite }: Evidenc
   if ((isEqual && !(record && isUntouched)) || (source.isEmpty && target.isEmpty)) return 'keep';
   if (overwrite) return 'copy';
   if (source.isEmpty) return 'emptied';
+  if (record?.sourceUid && record.sourceUid !== sourceUid) return 'replaced';
   return isUntouched ? 'copy' : 'diverged';
 }
 
@@ -48,6 +51,8 @@ export function explain(refusal: Refusal, name: string): string {
       return `its unfinished copy has files that this migration cannot prove to be its own. ${choice}`;
     case 'diverged':
       return `the target does not have the source's current data, and may have changed since it was copied. ${choice}`;
+    case 'replaced':
+      return `its claim was created anew in the source, so the target may have the only copy of the old one. ${choice}`;
     case 'emptied':
       return `it is empty in the source, so the target may have the only copy. ${choice}`;
   }
