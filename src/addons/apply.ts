@@ -1,10 +1,11 @@
 /** Applies one object of an add-on server-side, unless neither the manifest nor the object has changed. */
-import { ApiError } from '../api/status.ts';
-import type { TypedObject } from '../api/types.ts';
+import { ApiError, isReason } from '../api/status.ts';
+import { resources, type TypedObject } from '../api/types.ts';
+import { gone } from '../controllers/runtime/gone.ts';
 import { sha256 } from './bundle.ts';
 import { type ClusterObjects, resourceOf, type ServedKind } from './cluster-objects.ts';
 import { failure, type Problem, waiting } from './health.ts';
-import { earlierRun, isJob, jobMark } from './job-runs.ts';
+import { earlierRun, hasEnded, isJob, jobMark, timeToLiveOf, withoutTimeToLive } from './job-runs.ts';
 import { claim, configurationOf, ownerOf, stageOf } from './plan.ts';
 import type { Addon, Manifest, ObjectReference } from './types.ts';
 
@@ -56,16 +57,23 @@ export async function applyObject(
     const verdict = claim(name, addon.spec.adopt === true, stageOf(kind.kind, kind.isCustom), found);
     if (verdict === 'share') return { isShared: true };
     if (verdict !== 'apply') return { ...kept, problem: failure(verdict.refused) };
-    if (found && ownerOf(found) === name) {
+    const isOwn = found && ownerOf(found) === name;
+    if (isOwn) {
       const applied = fingerprint(manifest, found);
+      if (before === applied && isJob(manifest) && hasEnded(found)) await letExpire(cluster, manifest, found);
       // An apply could create a Job again that has just been deleted.
       const isSameJob = isJob(manifest) && before?.startsWith(jobMark(digestOf(manifest)));
       if (before === applied || isSameJob) return { live: found, applied };
     }
     const resource = { ...resourceOf(kind), version: manifest.apiVersion.split('/').at(-1)! };
-    const configuration = configurationOf(name, manifest, reference);
+    const configuration = configurationOf(name, isJob(manifest) ? withoutTimeToLive(manifest) : manifest, reference);
     const options = { fieldManager, force: true };
-    const live = await cluster.client.patch(resource, reference, 'apply', configuration, undefined, options);
+    const applying = cluster.client.patch(resource, reference, 'apply', configuration, undefined, options);
+    const live = await applying.catch(async (error: unknown) => {
+      // The Job of an earlier manifest is in the way.
+      if (isOwn && isJob(manifest) && isReason(error, 'Invalid')) await letExpire(cluster, manifest, found);
+      throw error;
+    });
     return { live, applied: fingerprint(manifest, live) };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
@@ -73,4 +81,13 @@ export async function applyObject(
     const isPassing = error.code >= 429 || error.code === 409 || /being terminated/.test(error.message);
     return { ...kept, problem: (isPassing ? waiting : failure)(error.message) };
   }
+}
+
+/** Unlike an apply, this cannot create the Job again. */
+async function letExpire({ client }: ClusterObjects, manifest: Manifest, job: TypedObject): Promise<void> {
+  const ttlSecondsAfterFinished = timeToLiveOf(manifest);
+  if (ttlSecondsAfterFinished === undefined || ttlSecondsAfterFinished === timeToLiveOf(job)) return;
+  const { namespace, name = '', uid } = job.metadata!;
+  const patch = { metadata: { uid }, spec: { ttlSecondsAfterFinished } };
+  await gone(client.patch(resources.jobs, { namespace, name }, 'merge', patch));
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Job } from '../api/generated/types/batch-v1.ts';
 import type { ConfigMap, Pod } from '../api/generated/types/core-v1.ts';
 import { type GroupVersionResource, resources } from '../api/types.ts';
 import { customResourceDefinitions } from '../controllers/shared/custom-resources.ts';
@@ -25,6 +26,10 @@ const definition = object('apiextensions.k8s.io/v1', 'CustomResourceDefinition',
     versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
   },
 });
+const failedJob = {
+  startTime: '2026-01-01T00:00:00Z',
+  conditions: ['FailureTarget', 'Failed'].map((type) => ({ type, status: 'True', message: 'no database' })),
+};
 const labels = { app: 'web' };
 const template = { metadata: { labels }, spec: { containers: [{ name: 'web', image: 'web:1' }] } };
 
@@ -78,13 +83,84 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect([await value('a'), await names(resources.jobs)]).toEqual(['1', []]);
 
     await enable([seed('seed:2')]);
-    const conditions = ['FailureTarget', 'Failed'].map((type) => ({ type, status: 'True', message: 'no database' }));
-    const status = { startTime: '2026-01-01T00:00:00Z', conditions };
-    await client.patch(resources.jobs, key, 'merge', { status }, 'status');
+    await client.patch(resources.jobs, key, 'merge', { status: failedJob }, 'status');
     await until('mine', /^Failed: .*no database/);
     await expire();
     await until('mine', /^Failed: Job default\/seed: it failed, and has been deleted/);
     expect(await names(resources.jobs)).toEqual([]);
+  });
+
+  it('lets a Job expire only once its result is recorded, so a leader that crashes cannot forget it', async () => {
+    const { client, lead, until } = await setUp();
+    const key = { namespace: 'default', name: 'seed' };
+    const pod = { spec: { restartPolicy: 'Never', containers: [{ name: 'seed', image: 'seed:1' }] } };
+    const seed = object('batch/v1', 'Job', 'seed', { spec: { ttlSecondsAfterFinished: 0, template: pod } });
+    const timeToLive = async () => (await client.get<Job>(resources.jobs, key)).spec?.ttlSecondsAfterFinished;
+    const created = Promise.withResolvers<void>();
+    const crashing = new Proxy(client, {
+      get: (_, method: keyof typeof client) =>
+        method === 'patch'
+          ? async (...args: Parameters<typeof client.patch>) => {
+              const result = await client.patch(...args);
+              return args[0].resource === 'jobs' ? new Promise(() => created.resolve()) : result;
+            }
+          : (client[method] as () => unknown).bind(client),
+    });
+    await lead(undefined, crashing);
+    await saveAddon(client, 'mine', {}, [seed]);
+    await created.promise;
+    await client.patch(resources.jobs, key, 'merge', { status: failedJob }, 'status');
+    expect(await timeToLive()).toBeUndefined();
+
+    await lead();
+    await expect.poll(timeToLive, patience).toBe(0);
+    await client.delete(resources.jobs, key, { propagationPolicy: 'Background' });
+    await until('mine', /^Failed: Job default\/seed: it failed, and has been deleted/);
+  });
+
+  it('lets a Job expire that ends after its manifest has changed', async () => {
+    const { client, enable } = await setUp();
+    const key = { namespace: 'default', name: 'seed' };
+    const seed = (image: string) => {
+      const pod = { spec: { restartPolicy: 'Never', containers: [{ name: 'seed', image }] } };
+      return object('batch/v1', 'Job', 'seed', { spec: { ttlSecondsAfterFinished: 5, template: pod } });
+    };
+    await enable([seed('seed:1')]);
+    await enable([seed('seed:2')], /^Failed: .*immutable/);
+    expect((await client.get<Job>(resources.jobs, key)).spec?.ttlSecondsAfterFinished).toBe(5);
+  });
+
+  it('goes back to the image before an upgrade if the new one cannot be pulled, and says so', async () => {
+    const version = (revision: number): BuiltInAddon => ({
+      name: 'web',
+      description: '',
+      revision,
+      options: { image: { description: '', default: `web:${revision}` } },
+      earlierImages: { 1: 'web:1', 2: 'web:2' },
+      render: ({ image }) => [config('web', image)],
+    });
+    const { client, lead, until, value } = await setUp([version(1)]);
+    const start = async (name: string, image: string, state: object) => {
+      const spec = { containers: [{ name, image }] };
+      await client.create(resources.pods, object('v1', 'Pod', `default/${name}`, { spec }));
+      const container = { name, image, imageID: '', ready: false, restartCount: 0, state };
+      const status = { startTime: '2020-01-01T00:00:00Z', containerStatuses: [container] };
+      await client.patch(resources.pods, { namespace: 'default', name }, 'merge', { status }, 'status');
+    };
+    await saveAddon(client, 'web', {});
+    await until('web', /^Ready/);
+    await lead({ builtIns: [version(2)] });
+    await expect.poll(() => value('web'), patience).toBe('web:2');
+    await start('offline', 'web:2', { waiting: { reason: 'ImagePullBackOff' } });
+    await until('web', /^Ready: it still runs web:1.*Load web:2.*--set image=/);
+    expect(await value('web')).toBe('web:1');
+
+    // Once the new image has run, a failed pull is an ordinary failure.
+    await start('loaded', 'web:2', { running: {} });
+    await saveAddon(client, 'web', {});
+    await until('web', /^Ready: $/);
+    await expect.poll(async () => (await findAddon(client, 'web'))?.metadata?.annotations ?? {}, patience).toEqual({});
+    expect(await value('web')).toBe('web:2');
   });
 
   it('never prunes volumes, their owners, namespaces with content, or definitions with objects', async () => {

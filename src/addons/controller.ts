@@ -11,6 +11,7 @@ import { applyObject, type Wanted } from './apply.ts';
 import { type ClusterObjects, resourceOf } from './cluster-objects.ts';
 import { failure, objectProblem, type Problem, podProblem, waiting } from './health.ts';
 import { helmGroup } from './helm/types.ts';
+import { fallbackMessage, planImage, previousImageOf } from './image-fallback.ts';
 import { describe, extendInventory, groupOf, identityOf, ownerOf, referenceTo, stageOf, stages } from './plan.ts';
 import { prune } from './prune.ts';
 import { type Rendered, render } from './render.ts';
@@ -49,8 +50,10 @@ export class AddonController implements Runnable {
     const unready = () => this.#loop.objects.list().filter(({ status }) => status?.phase !== 'Ready');
     this.#loop.watches(customResourceDefinitions, unready);
     this.#pods = this.#loop.watches<Pod>(resources.pods, ({ object }) => {
-      const addons = unready();
-      if (addons.length === 0 || !podProblem(object)) return [];
+      const upgraded = this.#loop.objects
+        .list()
+        .filter((addon) => previousImageOf(addon) && !addon.spec.options?.image);
+      const addons = [...upgraded, ...(podProblem(object) ? unready() : [])];
       return addons.filter(({ status }) =>
         status?.inventory?.some((one) => one.namespace === object.metadata?.namespace),
       );
@@ -80,6 +83,7 @@ export class AddonController implements Runnable {
 
   async #install(addon: Addon): Promise<ReconcileResult | undefined> {
     const { manifests, builtIn } = await this.#render(addon);
+    if (builtIn && (await this.#changeImage(addon, builtIn))) return undefined;
     const { wanted, unknown } = this.#locate(manifests);
     const old = addon.status?.inventory ?? [];
     const references = wanted.map(({ reference }) => reference);
@@ -122,12 +126,23 @@ export class AddonController implements Runnable {
     await this.#report(addon, {
       revision: builtIn?.revision,
       phase: problem ? (problem.isFailure ? 'Failed' : 'Progressing') : 'Ready',
-      message: problem?.message,
+      message: problem?.message ?? (builtIn && fallbackMessage(addon, builtIn)),
       notes: [...notes, ...(pruned?.notes ?? [])],
       inventory: [...inventory, ...(pruned?.remaining ?? removed)],
     });
     if (refused.length === 0 && !pruned?.problem) return undefined;
     return { requeueAfterMs: refused.some((one) => one.isFailure) ? failedRetryMs : retryMs };
+  }
+
+  /** @returns whether it has written the Addon, which wakes the next pass */
+  async #changeImage(addon: Addon, builtIn: BuiltInAddon): Promise<boolean> {
+    const podsIn = (namespace: string) => this.#pods.byNamespace(namespace);
+    const { patch, afterMs } = planImage(addon, builtIn, podsIn, this.#loop.context.clock.nowMs());
+    if (afterMs) this.#loop.wake([addon], afterMs);
+    if (!patch) return false;
+    const { resourceVersion } = addon.metadata!;
+    await this.#loop.patch(addon, { ...patch, metadata: { ...patch.metadata, resourceVersion } });
+    return true;
   }
 
   async #remove(addon: Addon): Promise<ReconcileResult | undefined> {

@@ -15,7 +15,7 @@ interface Condition {
 }
 
 const maxMessageLength = 1_000;
-const pullReasons = new Set(['ErrImagePull', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName']);
+export const pullReasons = new Set(['ErrImagePull', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName']);
 const startingReasons = new Set(['ContainerCreating', 'PodInitializing']);
 
 export const waiting = (message: string): Problem => ({ message: oneLine(message), isFailure: false });

@@ -49,6 +49,8 @@ export interface BuiltInAddon {
   /** Raise it when `render` changes. During an upgrade, a leader leaves alone what a higher revision has applied. */
   readonly revision: number;
   readonly options: Readonly<Record<string, AddonOption>>;
+  /** By earlier revision, the default of the option `image`. Add an entry whenever that default changes. */
+  readonly earlierImages?: Readonly<Record<number, string>>;
   /** Pure; the order does not matter. Every option is present, as an empty string if it has no value. */
   render(options: OptionValues): readonly Manifest[];
   /** Why one of its custom resources is not ready. Default: it has the condition `Ready=False` or `Failed=True`. */

@@ -55,6 +55,7 @@ export const helm: BuiltInAddon = {
   name: helmAddonName,
   description: "Installs charts from k3s' HelmChart objects",
   revision: 2,
+  earlierImages: { 1: 'docker.io/alpine/helm:4.2.0' },
   options: {
     image: {
       description: 'an image with Helm 4 on its PATH',

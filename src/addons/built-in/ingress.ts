@@ -20,6 +20,7 @@ export const ingress: BuiltInAddon = {
   name: 'ingress',
   description: 'Traefik on ports 80 and 443, for Ingress and Gateway API',
   revision: 2,
+  earlierImages: { 1: 'docker.io/library/traefik:v3.7.1' },
   options: {
     image: {
       description: "Traefik's image",

@@ -4,11 +4,13 @@ import { builtInAddons } from '../../addons/built-in/index.ts';
 import { helmAddonName, helmGroup, helmResources } from '../../addons/helm/types.ts';
 import { resolveOptions } from '../../addons/options.ts';
 import { describe, extendInventory, groupOf, imagesOf, referenceTo } from '../../addons/plan.ts';
+import { render } from '../../addons/render.ts';
 import { findAddon, listAddons, saveAddon } from '../../addons/store.ts';
 import { type Addon, AddonError, addonResource, type BuiltInAddon, type Manifest } from '../../addons/types.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { gone } from '../../controllers/runtime/gone.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
+import { keptManifests } from '../addons/skipped-files.ts';
 import { waitForAddon } from '../addons/wait.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { readManifests } from '../api/read-manifests.ts';
@@ -80,14 +82,19 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
   if (!builtIn && !options.filename)
     throw usageError(`there is no built-in add-on "${name}" (only ${builtInNames}); give your own manifests with -f`);
   if (!builtIn && given.length > 0) throw usageError('--set is for built-in add-ons');
-  const tellSkipped = (file: string) => process.stderr.write(`${file} is left out, because ${file}.skip exists\n`);
-  const manifests = options.filename && (readManifests(options.filename, true, tellSkipped) as Manifest[]);
+  const skipped: string[] = [];
+  const skip = (file: string) => {
+    skipped.push(file);
+    process.stderr.write(`${file} is left out, because ${file}.skip exists\n`);
+  };
+  const manifests = options.filename && (readManifests(options.filename, true, skip) as Manifest[]);
   await withClient(options, async (client) => {
     const old = await findAddon(client, name);
     // A user's add-on may be older than a built-in one with its name.
     if (manifests && builtIn && !old?.spec.manifests)
       throw usageError(`"${name}" is a built-in add-on; choose another name for your manifests`);
     if (!manifests && old?.spec.manifests) throw usageError(`"${name}" has your own manifests; give them with -f`);
+    if (manifests && old && skipped.length > 0) manifests.push(...(await keepSkipped(client, old, manifests, skipped)));
     const merged = { ...old?.spec.options, ...Object.fromEntries(given) };
     if (builtIn && !manifests) resolveOptions(builtIn, merged);
     const references = (manifests ?? []).map((one) => referenceTo(one, true));
@@ -102,6 +109,21 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
     if (options.wait) await waitForAddon(client, addon, 'ready', timeoutMs);
     printLine(`${name} is ${options.wait ? 'ready' : 'enabled; "trimast addon list" shows its state'}.`);
   });
+}
+
+async function keepSkipped(
+  client: HttpClient,
+  old: Addon,
+  wanted: readonly Manifest[],
+  files: readonly string[],
+): Promise<Manifest[]> {
+  const { manifests } = await render(client, [], old).catch((error: unknown) => {
+    throw error instanceof AddonError ? new CliError(`${error.message}, without .skip files`) : error;
+  });
+  const kept = keptManifests(manifests, wanted, files);
+  for (const manifest of kept)
+    process.stderr.write(`${manifest.kind} ${manifest.metadata.name} stays installed until its file is deleted\n`);
+  return kept;
 }
 
 /** A cluster that serves HelmChart already has this add-on, or another controller. */
