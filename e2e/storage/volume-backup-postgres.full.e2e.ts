@@ -4,11 +4,12 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { skipAnnotation } from '../../src/api/volume-backups/types.ts';
 import { listProcesses, readProcessFile } from '../../src/lib/process/process-table.ts';
 import { runTool } from '../../src/lib/process/run-tool.ts';
 import { mountDisk } from '../../src/storage/local/testing/file-systems.ts';
@@ -21,11 +22,21 @@ const diskMib = Math.round(volumeMib * 1.1) + 64;
 const rows = volumeMib * 50;
 const postgres = postgresFolder();
 
-const start = `if [ ! -d /data/db ]; then
-  initdb -D /data/db -U postgres -A trust --no-locale -E UTF8 --no-sync || exit 1
+const manual = readFileSync(new URL('../../docs/operate/backup-consistency.md', import.meta.url), 'utf8');
+const recipe = {
+  env: Object.fromEntries(
+    [...manual.matchAll(/^ {2}- \{ name: (\w+), value: '?(.*?)'? \}$/gm)].map((found) => [found[1]!, found[2]!]),
+  ),
+  annotations: /^kubectl annotate pvc data (.*=live .*)$/m.exec(manual)![1]!,
+  load: /^kubectl exec db-0 -- (pg_restore .*)$/m.exec(manual)![1]!.split(' '),
+};
+
+/** Creates the empty database, as the official image does for `POSTGRES_DB`. */
+const start = `if [ ! -d "$PGDATA" ]; then
+  initdb -U postgres -A trust --no-locale -E UTF8 --no-sync || exit 1
+  echo 'create database shop' | postgres --single postgres || exit 1
 fi
-exec postgres -D /data/db -c unix_socket_directories=/tmp`;
-const dump = 'mkdir -p /data/dump && pg_dump -U postgres -Fc -Z1 -f /data/dump/postgres postgres';
+exec postgres -c unix_socket_directories=/tmp`;
 /** Moves money between two accounts and counts that, so a consistent database has a sum of 0. */
 const transfer = (n: number) =>
   `begin; update accounts set balance = balance + 7 where id = ${(n * 7919) % rows};
@@ -46,13 +57,13 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     if (code !== 0) throw new Error(`${command.join(' ')}: ${stderr}`);
     return stdout.trim();
   }
-  const sql = (pod: string, text: string) => inPod(pod, 'psql', '-XqtA', '-U', 'postgres', '-c', text);
+  const sql = (pod: string, text: string) => inPod(pod, 'psql', '-XqtA', '-U', 'postgres', '-d', 'shop', '-c', text);
 
   /** The pod uses the claim of its name. */
-  async function startDatabase(name: string, env: Record<string, string> = {}): Promise<void> {
+  async function startDatabase(name: string): Promise<void> {
     const container = {
       ...{ name: 'postgres', image: postgresImage, imagePullPolicy: 'Never', command: ['sh', '-c', start] },
-      env: Object.entries({ PGHOST: '/tmp', ...env }).map(([name, value]) => ({ name, value })),
+      env: Object.entries({ PGHOST: '/tmp', ...recipe.env }).map(([name, value]) => ({ name, value })),
       volumeMounts: [{ name: 'data', mountPath: '/data' }],
     };
     const spec = {
@@ -70,7 +81,7 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     let pid: number | undefined;
     for (const one of await listProcesses())
       if (one.name === 'postgres' && (await readProcessFile(one.pid, 'mountinfo')).includes(uid)) pid = one.pid;
-    const args = ['-XqtA', '-v', 'ON_ERROR_STOP=1', '-U', 'postgres', '-h', `/proc/${pid}/root/tmp`];
+    const args = ['-XqtA', '-v', 'ON_ERROR_STOP=1', '-U', 'postgres', '-d', 'shop', '-h', `/proc/${pid}/root/tmp`];
     const psql = spawn(join(postgres!, 'bin/psql'), args, { stdio: ['pipe', 'pipe', 'inherit'] });
     let sentMs = 0;
     const send = () => {
@@ -120,12 +131,16 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     await runTool('fallocate', ['--length', String(bavail * bsize - 2 ** 24), ballast()]);
     writeFileSync(join(folder, 'agent.json'), JSON.stringify({ disks: disks() }));
     await cluster.up('--masters', '1', '--workers', '1', '--agent-config', join(folder, 'agent.json'));
-    const more = ['/bin/mkdir', ...['psql', 'pg_dump', 'pg_restore'].map((name) => join(postgres!, 'bin', name))];
+    const more = [
+      '/bin/mkdir',
+      '/bin/mv',
+      ...['psql', 'pg_dump', 'pg_restore'].map((name) => join(postgres!, 'bin', name)),
+    ];
     await cluster.must('image', 'load', makePostgresImage(postgres!, cluster.dir, more));
     const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: `${volumeMib}Mi` } } };
     const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'db' }, spec };
     await cluster.kubectl('apply -f -', JSON.stringify(claim));
-    await startDatabase('db', { TRIMAST_BACKUP_PRE_HOOK: dump, TRIMAST_BACKUP_HOOK_TIMEOUT: '10m' });
+    await startDatabase('db');
     await sql(
       'db',
       `create table log (n int primary key);
@@ -151,8 +166,11 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
   });
 
   test('a dump by a hook is backed up live', async () => {
-    await cluster.kubectl('annotate pvc db backup.trimast.io/consistency=live backup.trimast.io/live-directory=dump');
-    const restoreDump = () => inPod('loaded', 'pg_restore', '-U', 'postgres', '-d', 'postgres', '/data/dump/postgres');
+    await cluster.kubectl(`annotate pvc db ${recipe.annotations}`);
+    const restoreDump = async () => {
+      expect(await cluster.kubectl('get pvc loaded -o jsonpath={.metadata.annotations}')).toContain(skipAnnotation);
+      await inPod('loaded', ...recipe.load);
+    };
     await backUpAndRestore('live', 'loaded', restoreDump);
   }, 900_000);
 

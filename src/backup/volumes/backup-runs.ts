@@ -5,11 +5,11 @@ import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../
 import { claimClass } from '../../api/volume-binding/facts.ts';
 import { delay } from '../../client/backoff.ts';
 import { keyOf } from '../../client/object-cache.ts';
+import { backupInputOf } from './backup-input.ts';
 import type { Maintenance, Start } from './backup-plan.ts';
 import { claimObjectsOf } from './claim-objects.ts';
-import { sourceOptionsOf } from './consistency.ts';
 import { nowText, type VolumeBackupContext } from './context.ts';
-import { hooksOf, withoutHookOutput } from './hooks.ts';
+import { withoutHookOutput } from './hooks.ts';
 import type { JobRequests, JobResults, JobType } from './jobs.ts';
 import { podsUsing } from './local-volume.ts';
 import { maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts';
@@ -68,8 +68,7 @@ export async function runBackup(
       repository,
       volumeId,
       claim: facts,
-      hooks: hooksOf(here),
-      source: sourceOptionsOf(claim),
+      ...backupInputOf(claim, here),
     };
   };
   const id = `backup-${uid}-${Date.parse(startedAt)}`;

@@ -28,15 +28,30 @@ export interface Hook {
 
 /** Of the running containers of the pods that use a claim. @throws Error for a hook that cannot be understood */
 export function hooksOf(pods: readonly Pod[]): Hook[] {
-  const hooks = pods.flatMap((pod) => {
-    const statuses = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
-    return [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])]
-      .filter((container) => statuses.some(({ name, state }) => name === container.name && state?.running))
-      .map((container) => hookOf(pod, container))
-      .filter(({ pre, post }) => pre ?? post);
-  });
+  const hooks = pods.flatMap((pod) => declaredHooks(pod, (container) => isRunning(pod, container)));
   if (hooks.length > maxHooks) throw new Error(`${hooks.length} containers have backup hooks: at most ${maxHooks} may`);
   return hooks;
+}
+
+/** Of the containers that should be running and are not. An init container that is no sidecar is meant to end. */
+export function stoppedHooksOf(pods: readonly Pod[]): Hook[] {
+  return pods.flatMap((pod) => {
+    const lasts = (container: Container) =>
+      container.restartPolicy === 'Always' || !pod.spec?.initContainers?.includes(container);
+    return declaredHooks(pod, (container) => lasts(container) && !isRunning(pod, container));
+  });
+}
+
+function declaredHooks(pod: Pod, isWanted: (container: Container) => boolean): Hook[] {
+  return [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])]
+    .filter(isWanted)
+    .map((container) => hookOf(pod, container))
+    .filter(({ pre, post }) => pre ?? post);
+}
+
+function isRunning({ status }: Pod, container: Container): boolean {
+  const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return statuses.some(({ name, state }) => name === container.name && state?.running);
 }
 
 /**

@@ -146,6 +146,8 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     mkdirSync(join(place, 'dump'));
     writeFileSync(join(place, 'dump/all.sql'), '');
     const list = (source: BackupSource) => sh(source, 'find volume | xargs');
+    await expect(backUp({ consistency: 'live', directory: 'dump' }, list)).rejects.toThrow('"dump" holds no data\n');
+    writeFileSync(join(place, 'dump/all.sql'), 'rows');
     expect(await backUp({ consistency: 'live', directory: 'dump' }, list)).toBe(
       'live: volume volume/dump volume/dump/all.sql',
     );

@@ -35,6 +35,8 @@ if [ -z "$3" ]; then
   mount --bind live ${volumeEntry}
 else
   [ -d "live/$3" ] || { echo "the volume has no directory \\"$3\\"" >&2; exit 1; }
+  [ -n "$(find "live/$3" -type f -size +0c -print -quit)" ] ||
+    { echo "the pre hook has written no dump: the directory \\"$3\\" holds no data" >&2; exit 1; }
   mount -t tmpfs -o "size=4k,mode=$(stat -c '%a,uid=%u,gid=%g' live)" tmpfs ${volumeEntry}
   mkdir "${volumeEntry}/$3"
   mount --no-canonicalize --bind "live/$3" "${volumeEntry}/$3"

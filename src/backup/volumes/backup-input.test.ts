@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import type { Pod } from '../../api/generated/types/core-v1.ts';
+import { backupInputOf } from './backup-input.ts';
+import { sourceAnnotations } from './consistency.ts';
+import { hookVariables } from './hooks.ts';
+
+const claimWith = (annotations: Record<string, string>) => ({ metadata: { annotations } });
+const live = claimWith({ [sourceAnnotations.consistency]: 'live' });
+const dumped = claimWith({ ...live.metadata.annotations, [sourceAnnotations.directory]: 'dump' });
+const env = [{ name: hookVariables.pre, value: 'dump' }];
+const podWith = (state: object | undefined, spec: object = {}) =>
+  ({
+    metadata: { name: 'db', uid: 'u' },
+    spec: { containers: [{ name: 'main', env }], ...spec },
+    status: { containerStatuses: state && [{ name: 'main', state }] },
+  }) as unknown as Pod;
+const running = { running: {} };
+
+test.each([{ waiting: {} }, { terminated: {} }, undefined])(
+  'only a live backup fails for a container in %j',
+  (state) => {
+    for (const claim of [live, dumped])
+      expect(() => backupInputOf(claim, [podWith(running), podWith(state)])).toThrow('container "main" is not running');
+    expect(backupInputOf(claimWith({}), [podWith(state)]).hooks).toEqual([]);
+  },
+);
+
+test('a live backup needs a sidecar with a hook, but not an init container that has ended', () => {
+  const withInit = (restartPolicy?: string) => [
+    podWith(running, { initContainers: [{ name: 'x', env, restartPolicy }] }),
+  ];
+  expect(backupInputOf(dumped, withInit())).toMatchObject({
+    hooks: [{ container: 'main' }],
+    source: { directory: 'dump' },
+  });
+  expect(() => backupInputOf(dumped, withInit('Always'))).toThrow('container "x" is not running');
+});
+
+test('a live directory needs a pre hook', () => {
+  const plain = [podWith(running, { containers: [{ name: 'main' }] })];
+  expect(() => backupInputOf(dumped, plain)).toThrow(hookVariables.pre);
+  expect(backupInputOf(live, plain).source.consistency).toBe('live');
+});
+
+test('without a pod the whole volume is backed up, and never live, even if it is still mounted', () => {
+  expect(backupInputOf(dumped, []).source).toMatchObject({ consistency: undefined, directory: undefined });
+});

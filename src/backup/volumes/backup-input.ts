@@ -1,0 +1,32 @@
+/** The hooks and the way of reading that a backup job gets. Pure. */
+import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+import { type SourceOptions, sourceAnnotations, sourceOptionsOf } from './consistency.ts';
+import { type Hook, hooksOf, hookVariables, stoppedHooksOf } from './hooks.ts';
+
+export interface BackupInput {
+  readonly hooks: readonly Hook[];
+  readonly source: SourceOptions;
+}
+
+/**
+ * `pods` use the claim on its node. A snapshot is safe without its hooks, but a `live` backup would hold a stale dump.
+ *
+ * @throws Error for invalid settings, or for a `live` backup that would miss a hook
+ */
+export function backupInputOf(claim: PersistentVolumeClaim, pods: readonly Pod[]): BackupInput {
+  const [hooks, source] = [hooksOf(pods), sourceOptionsOf(claim)];
+  if (source.consistency !== 'live') return { hooks, source };
+  // The volume may still be mounted, and the node would then read it live without a hook.
+  if (pods.length === 0) return { hooks, source: { ...source, consistency: undefined, directory: undefined } };
+  const [stopped] = stoppedHooksOf(pods);
+  if (stopped)
+    throw new Error(
+      `a live backup needs its hooks, but pod "${stopped.pod}", container "${stopped.container}" is not running`,
+    );
+  if (source.directory !== undefined && !hooks.some(({ pre }) => pre))
+    throw new Error(
+      `the claim's annotation ${sourceAnnotations.directory} needs a hook that writes the dump: ` +
+        `set ${hookVariables.pre} in a container of the pod`,
+    );
+  return { hooks, source };
+}
