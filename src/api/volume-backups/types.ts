@@ -62,6 +62,9 @@ export interface PolicyStatus {
   readonly cluster?: string | undefined;
   readonly openedBy?: string | undefined;
   readonly owner?: string | undefined;
+  /** The number of the owner's record, and whether the owner has inherited the repository by a recovery. */
+  readonly term?: number | undefined;
+  readonly isInherited?: boolean | undefined;
   readonly observedTakeOver?: string | undefined;
   /** The place and the repository that were last opened. */
   readonly to?: string | undefined;
@@ -77,6 +80,8 @@ export interface PolicyStatus {
   /** Stays until a check of all data finds no error. */
   readonly damage?: string | undefined;
   readonly damageSeenAt?: string | undefined;
+  /** The short IDs of backups whose data has vanished. */
+  readonly lostSnapshots?: readonly string[] | undefined;
   /** The agent of the last maintenance was too old for it, and how often that has happened. */
   readonly outdatedNode?: string | undefined;
   readonly outdatedAnswers?: number | undefined;
@@ -99,6 +104,8 @@ export interface BackupStatus {
   readonly startedAt?: string | undefined;
   readonly finishedAt?: string | undefined;
   readonly progress?: string | undefined;
+  /** The term of the repository's owner at the last attempt that ended. */
+  readonly term?: number | undefined;
   /** Stays from a failure until the next success. */
   readonly problem?: string | undefined;
   readonly failures?: number | undefined;

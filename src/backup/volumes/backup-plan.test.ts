@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import type { BackupStatus, PolicyStatus, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { type BackupWorld, planBackups } from './backup-plan.ts';
+import { runMaintenance } from './backup-runs.ts';
 import { pauseProblem } from './consistency.ts';
 import { healthOf } from './health.ts';
-import { maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts';
+import { type MaintenanceReport, maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts';
 import { claim, hoursAgo, node, nowMs, volume } from './testing/objects.ts';
 
 const ready = { observedGeneration: 1, readyGeneration: 1, finishedAt: hoursAgo(1), prunedAt: hoursAgo(1) };
@@ -151,4 +152,56 @@ test('a maintenance that only opens the repository leaves the check and the new 
   const changed = withStatus(before).policy;
   const order = maintenanceOrder(changed, { node: 'n1', mayCreate: true, expire: false, prune: false }, [], 'c#1');
   expect(statusAfterMaintenance(changed, 'n1', order, { owner: 'c#1' }, hoursAgo(0))).toMatchObject(before);
+});
+
+const expiring = { node: 'n1', mayCreate: false, expire: true, prune: true };
+
+function afterReport(report: MaintenanceReport, before = policy) {
+  const order = maintenanceOrder(before, expiring, [], 'c#1');
+  const patch = statusAfterMaintenance(before, 'n1', order, { owner: 'c#1', ...report }, hoursAgo(0));
+  const status = JSON.parse(
+    JSON.stringify({ ...before.status, cluster: 'c#1', ...patch }, (_, value) => value ?? undefined),
+  );
+  return { policy: { ...before, status }, cluster: 'c#1' };
+}
+
+test('a change of the owner makes every claim due once, also one that waits for a retry', () => {
+  const failed = { phase: 'Failed', failures: 9, finishedAt: hoursAgo(0), volumeId: 'id-c' } as const;
+  const backups = [succeeded('a', 2), backup('c', failed)];
+  expect(started(backups, afterReport({ term: 1 }))).toEqual([]);
+  expect(started(backups, afterReport({ term: 3 })).sort()).toEqual(['a', 'c']);
+  const tried = backups.map((one) => ({ ...one, status: { ...one.status, term: 3 } }));
+  expect(started(tried, afterReport({ term: 3 }))).toEqual([]);
+});
+
+test('an inherited repository is a note and no problem', () => {
+  const inherited = afterReport({ term: 2, isInherited: true });
+  const health = (world: typeof inherited) => healthOf({ ...world, backups: [] }, nowMs);
+  expect(health(inherited)).toMatchObject({ problems: [], notes: [expect.stringContaining('take-over')] });
+  expect(health(afterReport({ term: 3, isInherited: false }, inherited.policy))?.notes).toBeUndefined();
+});
+
+test('a claim whose newest backup has vanished has no backup, and is due', () => {
+  const backups = ['a', 'c'].map((name) => backup(name, { ...succeeded(name, 2).status, snapshot: `of-${name}` }));
+  const world = afterReport({}, afterReport({ damage: 'gone', lostSnapshots: ['of-a'] }).policy);
+  expect([started(backups, world), healthOf({ ...world, backups }, nowMs)?.backedUp]).toEqual([['a'], 1]);
+});
+
+test('an overdue check is a problem of the owner', () => {
+  const problems = (hours: number, owner = 'c#1') => {
+    const world = withStatus({ cluster: 'c#1', openedBy: 'c#1', owner, prunedAt: hoursAgo(hours) });
+    return healthOf({ ...world, backups: [succeeded('a', 1)] }, nowMs)?.problems.filter((one) => /overdue/.test(one));
+  };
+  expect([problems(30), problems(100), problems(100, 'other#1')].map((all) => all?.length)).toEqual([0, 1, 0]);
+});
+
+test('the fields that an agent without records reads never ask it to expire or prune', async () => {
+  const jobs: object[] = [];
+  const context = {
+    ...{ cluster: 'c#1', signal: new AbortController().signal, clock: { nowMs: () => nowMs, monotonicMs: () => 0 } },
+    client: { get: async () => ({ ...policy, data: { RESTIC_PASSWORD: 'eA==' } }) },
+    call: async (_node: string, _id: string, job: object) => jobs.push(job) && { state: 'done', result: {} },
+  };
+  await runMaintenance(context as never, policy, expiring, async () => undefined);
+  expect(jobs).toMatchObject([{ keep: undefined, prune: false, order: { keep: { last: 7 }, prune: true } }]);
 });

@@ -6,7 +6,7 @@ import { nextDueMs, parseSchedule, type Schedule } from '../schedule.ts';
 import { leastRetryMs } from './consistency.ts';
 import { type LocalVolume, localVolumeOf } from './local-volume.ts';
 import { type Maintenance, maintenanceDue, planMaintenance } from './maintenance-plan.ts';
-import { isInRepository, mayWrite } from './ownership.ts';
+import { hasOwnerChanged, isInRepository, mayWrite } from './ownership.ts';
 import { hourMs, pastMs, retryMs } from './times.ts';
 
 export type { Maintenance };
@@ -78,7 +78,7 @@ export function planBackups(world: BackupWorld): BackupPlan {
     if (verifyRequestedAt !== undefined && verifyRequestedAt !== backup.status?.observedVerifyRequest)
       trials.push({ claim, backup, volume });
     if (!mayWrite(policy, world.cluster)) continue;
-    const dueMs = dueAtMs(schedule, scheduledMs, backup, volume, nowMs);
+    const dueMs = hasOwnerChanged(backup, policy) ? 0 : dueAtMs(schedule, scheduledMs, backup, volume, nowMs);
     if (dueMs <= nowMs) due.push({ claim, backup, volume });
     else plan.wakeAtMs = Math.min(plan.wakeAtMs, dueMs);
   }

@@ -84,7 +84,7 @@ export async function runBackup(
   if (signal.aborted) return;
   if (outcome.problem !== null)
     logger.warn({ claim: keyOf(claim), reason: withoutHookOutput(outcome.problem) }, 'volume backup failed');
-  await patch({ ...outcome, progress: null, finishedAt: nowText(context) });
+  await patch({ ...outcome, term: policy?.status?.term, progress: null, finishedAt: nowText(context) });
 }
 
 export async function runVerification(

@@ -9,8 +9,7 @@
  * - A failure record (`trimast-failure`), which proves that the data of an attempt is incomplete.
  * - An owner record (`trimast-owner`). The one with the highest term names the cluster that may write.
  *
- * Versions without records ignore all records. They group data by the `uid` tag and keep the newest of each group, so
- * each attempt has a `uid` tag of its own: their agents can restore the data, but neither count nor expire it.
+ * Versions without records ignore all records, and take all data for backups. They find a claim's by the `uid` tag.
  */
 import type { Consistency } from './consistency.ts';
 import { type ResticOptions, runRestic, shortTimeoutMs } from './restic.ts';
@@ -56,6 +55,19 @@ export interface StoredVolume extends ClaimFacts {
   readonly record?: CompletionRecord | undefined;
 }
 
+/** A completion record whose data is not listed. */
+export interface Orphan extends Pick<StoredVolume, 'namespace' | 'name' | 'uid' | 'takenMs'> {
+  readonly dataId: string;
+  readonly record: CompletionRecord;
+}
+
+export interface Owner {
+  readonly cluster: string;
+  readonly term: number;
+  /** It became the owner by its higher epoch, and no administrator has confirmed that by a take-over. */
+  readonly isInherited: boolean;
+}
+
 export interface Catalog {
   /** Newest first. All backups with a record come before the unverified ones. */
   readonly backups: StoredVolume[];
@@ -63,9 +75,14 @@ export interface Catalog {
   readonly failed: (StoredVolume & { readonly failureId: string })[];
   /** Data without any record: its attempt is running or was interrupted, or its record is lost. */
   readonly unrecorded: (StoredVolume & { readonly attempt: string; readonly tree: string })[];
-  /** Completion and failure records whose data is not listed. */
-  readonly orphans: { readonly id: string; readonly dataId: string }[];
-  readonly owner: { readonly cluster: string; readonly term: number } | undefined;
+  /** Newest first. */
+  readonly orphans: Orphan[];
+  /** The IDs of completion records whose data was rewritten, by the ID of that data, which is in `unrecorded`. */
+  readonly voidRecords: Map<string, string>;
+  /** The IDs of failure records whose data is not listed. */
+  readonly spentFailures: string[];
+  readonly owner: Owner | undefined;
+  readonly formerOwners: Owner[];
   readonly lastCounter: number;
 }
 
@@ -82,7 +99,7 @@ export function labelArguments(claim: ClaimFacts): string[] {
 
 /** Arguments of `restic backup` for the data of one attempt. */
 export function attemptArguments(claim: ClaimFacts, attempt: string): string[] {
-  return [...labelArguments({ ...claim, uid: `${claim.uid}.${attempt}` }), `--tag=attempt=${attempt}`];
+  return [...labelArguments(claim), `--tag=attempt=${attempt}`];
 }
 
 /** An element of `restic snapshots --json`. */
@@ -104,7 +121,7 @@ function dataOf(snapshot: ResticSnapshot): StoredVolume | undefined {
   const { id, time, hostname = '', tags = [] } = snapshot;
   const tag = (key: string) => tagOf(snapshot, key);
   const [namespace, name] = hostname.split('/');
-  const [uid, bytes, takenMs] = [tag('uid').split('.')[0], Number(tag('bytes')), Date.parse(time)];
+  const [uid, bytes, takenMs] = [tag('uid'), Number(tag('bytes')), Date.parse(time)];
   if (!tags.includes(ownTag) || !namespace || !name || !uid || !(bytes > 0) || Number.isNaN(takenMs)) return undefined;
   const claim = { namespace, name, uid, storageClass: tag('class'), accessMode: tag('access'), node: tag('node') };
   return { id, takenMs, ...claim, bytes, isBlock: tag('mode') === 'Block' };
@@ -123,7 +140,20 @@ function recordOf(snapshot: ResticSnapshot): CompletionRecord {
   };
 }
 
-const newestFirst = (a: StoredVolume, b: StoredVolume) =>
+function orphanOf(snapshot: ResticSnapshot): Orphan {
+  const tag = (key: string) => tagOf(snapshot, key);
+  const claim = { namespace: tag('namespace'), name: tag('name'), uid: tag('uid') };
+  return { ...claim, takenMs: numberOf(snapshot, 'takenMs'), dataId: tag('data'), record: recordOf(snapshot) };
+}
+
+function ownerOf(snapshot: ResticSnapshot): Owner {
+  const isInherited = tagOf(snapshot, 'inherited') === 'true';
+  return { cluster: tagOf(snapshot, 'cluster'), term: numberOf(snapshot, 'term'), isInherited };
+}
+
+type Ordered = Pick<StoredVolume, 'record' | 'takenMs'>;
+
+const newestFirst = (a: Ordered, b: Ordered) =>
   (b.record?.counter ?? -1) - (a.record?.counter ?? -1) || b.takenMs - a.takenMs;
 
 /** Snapshots that others made are left out. Pure. */
@@ -131,11 +161,14 @@ export function catalogOf(snapshots: readonly ResticSnapshot[]): Catalog {
   const tagged = (tag: string) => snapshots.filter(({ tags }) => tags?.includes(tag));
   const byAttempt = (tag: string) => new Map(tagged(tag).map((one) => [tagOf(one, 'attempt'), one]));
   const [completions, failures] = [byAttempt(recordTags.completion), byAttempt(recordTags.failure)];
-  const [owner] = tagged(recordTags.owner)
+  const [owner, ...formerOwners] = tagged(recordTags.owner)
     .sort((a, b) => numberOf(b, 'term') - numberOf(a, 'term') || (a.id < b.id ? -1 : 1))
-    .map((one) => ({ cluster: tagOf(one, 'cluster'), term: numberOf(one, 'term') }));
+    .map(ownerOf);
   const lastCounter = [...completions.values()].reduce((last, one) => Math.max(last, numberOf(one, 'counter')), 0);
-  const catalog: Catalog = { backups: [], failed: [], unrecorded: [], orphans: [], owner, lastCounter };
+  const catalog: Catalog = {
+    ...{ backups: [], failed: [], unrecorded: [], orphans: [], voidRecords: new Map(), spentFailures: [] },
+    ...{ owner, formerOwners, lastCounter },
+  };
   const attempts = new Set<string>();
   for (const snapshot of snapshots) {
     const data = dataOf(snapshot);
@@ -151,9 +184,14 @@ export function catalogOf(snapshots: readonly ResticSnapshot[]): Catalog {
     else if (failure) catalog.failed.push({ ...data, failureId: failure.id });
     else catalog.unrecorded.push({ ...data, attempt, tree });
   }
-  for (const [attempt, record] of [...completions, ...failures])
-    if (!attempts.has(attempt)) catalog.orphans.push({ id: record.id, dataId: tagOf(record, 'data') });
-  for (const list of [catalog.backups, catalog.failed, catalog.unrecorded]) list.sort(newestFirst);
+  for (const [attempt, record] of completions) if (!attempts.has(attempt)) catalog.orphans.push(orphanOf(record));
+  for (const [attempt, { id }] of failures) if (!attempts.has(attempt)) catalog.spentFailures.push(id);
+  const inUse = new Set(catalog.backups.map(({ record }) => record?.id));
+  for (const { id, attempt } of catalog.unrecorded) {
+    const completion = completions.get(attempt);
+    if (completion && !inUse.has(completion.id)) catalog.voidRecords.set(id, completion.id);
+  }
+  for (const list of [catalog.backups, catalog.failed, catalog.unrecorded, catalog.orphans]) list.sort(newestFirst);
   return catalog;
 }
 

@@ -2,7 +2,14 @@
 import { isStale, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
-import { isInRepository, ownershipProblem } from './ownership.ts';
+import { isInRepository, mayWrite, ownershipProblem } from './ownership.ts';
+import { hourMs } from './times.ts';
+
+/** The check is daily, but it waits for running backups and restores. */
+const checkOverdueMs = 72 * hourMs;
+const inheritedNote =
+  'this cluster inherited the repository by a recovery, so backups from before it do not expire. ' +
+  'If the original cluster is gone, run "trimast volume backup take-over"';
 
 export interface BackupObjects {
   readonly policy: VolumeBackupPolicy | undefined;
@@ -16,6 +23,8 @@ export interface VolumeBackupHealth {
   /** Claims that have at least one backup. */
   readonly backedUp: number;
   readonly problems: readonly string[];
+  /** Worth knowing, but no failure. */
+  readonly notes?: readonly string[];
   /** When a part of the repository's data was last read without an error. */
   readonly checkedAt?: string | undefined;
   /** When the trial restore of any claim last succeeded. */
@@ -34,22 +43,33 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
     ];
     return faults.length === 0 ? [] : [`backup of claim ${keyOf(backup)} ${faults.join(' and ')}`];
   });
-  problems.unshift(...repositoryProblems(policy).map((problem) => `volume backup repository: ${problem}`));
+  problems.unshift(
+    ...repositoryProblems(policy, backups, nowMs).map((problem) => `volume backup repository: ${problem}`),
+  );
   const here = backups.filter((backup) => isInRepository(backup, policy));
   const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
   return {
     ...{ to: policy.spec.to, schedule: policy.spec.schedule, claims: backups.length, backedUp: here.length, problems },
     ...{ checkedAt: policy.status?.checkedAt, verifiedAt: verifiedAt.at(-1) },
+    ...(isOwner(policy) && policy.status?.isInherited && { notes: [inheritedNote] }),
   };
 }
 
-function repositoryProblems(policy: VolumeBackupPolicy): string[] {
-  const { problem, damage, outdatedNode } = policy.status ?? {};
+const isOwner = (policy: VolumeBackupPolicy) =>
+  policy.status?.cluster !== undefined && mayWrite(policy, policy.status.cluster);
+
+function repositoryProblems(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[], nowMs: number): string[] {
+  const { problem, damage, outdatedNode, prunedAt = '' } = policy.status ?? {};
+  const expectsChecks = isOwner(policy) && backups.length > 0 && !problem && !damage && !outdatedNode;
+  const isOverdue = expectsChecks && nowMs - Date.parse(prunedAt) > checkOverdueMs;
   return [
     problem,
     ownershipProblem(policy),
     damage && `its data is damaged, so nothing expires. See "Repair" in the manual's page on volume backups: ${damage}`,
     outdatedNode && `nothing is checked or expired until the agent of node "${outdatedNode}" is upgraded`,
+    isOverdue &&
+      `its daily check is overdue (last: ${prunedAt}), and nothing expires. It waits for running backups and restores: ` +
+        'see "kubectl get volumetransfers", and delete one that is stuck',
   ].filter((text): text is string => Boolean(text));
 }
 
@@ -70,7 +90,9 @@ export function addBackupMetrics(metrics: MetricsRegistry, read: () => BackupObj
   );
   const help = 'Whether the repository could not be opened or maintained, is damaged, or has another owner.';
   metrics.sampled({ name: 'trimast_volume_backup_repository_failed', help, type: 'gauge' }, () => {
-    const { policy } = read();
-    return policy && !policy.spec.suspend ? [[[], repositoryProblems(policy).length > 0 ? 1 : 0]] : [];
+    const { policy, backups } = read();
+    return policy && !policy.spec.suspend
+      ? [[[], repositoryProblems(policy, backups, nowMs()).length > 0 ? 1 : 0]]
+      : [];
   });
 }

@@ -33,8 +33,13 @@ export interface MaintenanceReport {
   readonly repositoryId?: string | undefined;
   /** Empty: it has none. */
   readonly owner?: string | undefined;
-  /** The result of the check, if one ran. Empty: it found no error. */
+  /** Of the owner: see `catalog.ts`. */
+  readonly term?: number | undefined;
+  readonly isInherited?: boolean | undefined;
+  /** What is damaged. Empty: a check ran and found no error. */
   readonly damage?: string | undefined;
+  /** The short IDs of the newest backups whose data has vanished. */
+  readonly lostSnapshots?: readonly string[] | undefined;
   readonly isPruned?: boolean | undefined;
   readonly problem?: string | undefined;
 }
@@ -146,7 +151,7 @@ export function statusAfterMaintenance(
   now: string,
 ): StatusPatch {
   const { metadata, spec, status = {} } = policy;
-  const { problem, damage, isPruned } = report;
+  const { problem, damage, isPruned, lostSnapshots } = report;
   const end = {
     ...{ observedGeneration: metadata?.generation, node: null, finishedAt: now },
     ...{ problem: problem ?? null, failures: problem ? (status.failures ?? 0) + 1 : null },
@@ -163,7 +168,9 @@ export function statusAfterMaintenance(
     checkedGeneration: (damage === undefined ? status.checkedGeneration : undefined) ?? metadata?.generation,
     // It times the daily check, which a prune for room must not put off.
     prunedAt: isPruned && damage === '' ? now : (status.prunedAt ?? now),
-    ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null }),
+    ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null, lostSnapshots: null }),
+    // They outlast the report of damage, because a claim has no backup until it gets a new one.
+    ...(lostSnapshots && { lostSnapshots }),
     ...(damage === '' && { damage: null, damageSeenAt: null, checkedAt: now, checks: (status.checks ?? 0) + 1 }),
     ...(damage && { damage, damageSeenAt: now }),
   };
@@ -174,13 +181,13 @@ function openedStatus(
   { spec, status = {} }: VolumeBackupPolicy,
   node: string,
   { cluster }: MaintenanceOrder,
-  { owner, repositoryId }: MaintenanceReport,
+  { owner, repositoryId, term, isInherited }: MaintenanceReport,
 ): StatusPatch {
   const isSamePlace = status.to === spec.to;
   const unnamed = (isSamePlace && status.repository) || spec.to;
   const repository = repositoryId === undefined ? unnamed : `${repositoryId.slice(0, 16)}@${spec.to}`;
   const opened = { openedBy: cluster, to: spec.to, repository, firstRepository: status.firstRepository ?? repository };
-  if (owner !== undefined) return { ...opened, owner, outdatedNode: null };
+  if (owner !== undefined) return { ...opened, owner, term, isInherited: isInherited || null, outdatedNode: null };
   // An outdated agent cannot read the owner. Backups go on during an upgrade, but a restored cluster begins none.
   const assumed = isRestored(cluster) ? '' : cluster;
   return {

@@ -3,7 +3,8 @@
  *
  * A cluster's identity is `ID#EPOCH`, followed by `/RESTORE` if its state comes from a state backup. Each restore of
  * a state backup draws a new RESTORE, because the original cluster may still run. A recovery from a lost quorum
- * changes only the epoch, and keeps the repository.
+ * changes only the epoch, and inherits the repository. It may have run on a copy of a disk, so the heir expires only
+ * its own backups until a take-over.
  */
 import type { VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import type { Catalog } from './catalog.ts';
@@ -19,6 +20,11 @@ function parse(identity: string) {
 }
 
 export const isRestored = (identity: string): boolean => parse(identity).restoreId !== undefined;
+
+export function isEarlierEpoch(identity: string, than: string): boolean {
+  const [before, now] = [parse(identity), parse(than)];
+  return before.id === now.id && before.restoreId === now.restoreId && before.epoch < now.epoch;
+}
 
 export function describeCluster(identity: string): string {
   const { id, epoch, restoreId } = parse(identity);
@@ -36,13 +42,15 @@ export interface OwnershipRequest {
 }
 
 /** Whether the cluster writes an owner record. `isNew`: it has just created the repository. */
-export function becomesOwner({ owner, backups }: Catalog, request: OwnershipRequest, isNew: boolean): boolean {
-  if (owner?.cluster === request.cluster) return false;
+export function becomesOwner(catalog: Catalog, request: OwnershipRequest, isNew: boolean): boolean {
+  const { owner, formerOwners, backups } = catalog;
+  if (owner?.cluster === request.cluster) return owner.isInherited && request.takeOver;
   if (request.takeOver) return true;
-  if (owner) {
-    const [before, now] = [parse(owner.cluster), parse(request.cluster)];
-    return before.id === now.id && before.restoreId === now.restoreId && before.epoch < now.epoch;
-  }
+  // An heir that has lost the repository by a take-over still has the higher epoch.
+  if (owner)
+    return (
+      isEarlierEpoch(owner.cluster, request.cluster) && formerOwners.every((one) => one.cluster !== request.cluster)
+    );
   // A restored cluster has the settings and the claims of the original, so they prove nothing.
   if (isRestored(request.cluster)) return isNew;
   const claims = new Set(request.claims);
@@ -81,7 +89,14 @@ function readsOnly(owner: string | undefined): string {
 
 /** Whether the claim's last backup is in the repository that the policy names. */
 export function isInRepository({ status }: VolumeBackup, policy: VolumeBackupPolicy): boolean {
-  const { to = policy.spec.to, repository, firstRepository } = policy.status ?? {};
+  const { to = policy.spec.to, repository, firstRepository, lostSnapshots } = policy.status ?? {};
   if (status?.lastSuccessAt === undefined || to !== policy.spec.to) return false;
+  if (lostSnapshots?.includes(status.snapshot ?? '')) return false;
   return (status.repository ?? firstRepository) === repository;
+}
+
+/** Whether the owner has changed since the claim's last attempt. The newest backup may then be another cluster's. */
+export function hasOwnerChanged({ status }: VolumeBackup, policy: VolumeBackupPolicy): boolean {
+  const { term } = policy.status ?? {};
+  return term !== undefined && status?.phase !== undefined && (status.term ?? 1) !== term;
 }

@@ -1,5 +1,5 @@
 /** Writes the records that `catalog.ts` describes. Each is a restic snapshot of one small file, so it is atomic. */
-import { type Catalog, type CompletionRecord, recordTags } from './catalog.ts';
+import { type Catalog, type CompletionRecord, recordTags, type StoredVolume } from './catalog.ts';
 import type { ClaimObjects } from './claim-objects.ts';
 import { type ResticOptions, runLocking, runRestic, shortTimeoutMs } from './restic.ts';
 
@@ -10,25 +10,29 @@ const recordFile = 'record.json';
 const writeTimeoutMs = 10 * shortTimeoutMs;
 
 type Data = Pick<Catalog['unrecorded'][number], 'id' | 'attempt' | 'tree'>;
+/** Describes the data after it has vanished. Without this, that always counts as a loss. */
+type Origin = Partial<Pick<StoredVolume, 'namespace' | 'name' | 'uid' | 'takenMs'>>;
 
 const tagsOf = (kind: string, values: Readonly<Record<string, string | number>>) => [
   kind,
   ...Object.entries(values).map(([key, value]) => `${key}=${value}`),
 ];
 
-export function completionTags({ id, attempt, tree }: Data, record: Omit<CompletionRecord, 'id'>): string[] {
+export function completionTags(data: Data & Origin, record: Omit<CompletionRecord, 'id'>): string[] {
+  const { id, attempt, tree, namespace = '', name = '', uid = '', takenMs = 0 } = data;
   const { directory, ...facts } = record;
   // restic splits a tag at its commas.
   const part = directory ? { directory: Buffer.from(directory).toString('base64url') } : undefined;
-  return tagsOf(recordTags.completion, { attempt, data: id, tree, ...facts, ...part });
+  return tagsOf(recordTags.completion, { attempt, data: id, tree, namespace, name, uid, takenMs, ...facts, ...part });
 }
 
 export function failureTags(attempt: string, dataId: string): string[] {
   return tagsOf(recordTags.failure, { attempt, data: dataId });
 }
 
-export function ownerTags({ owner }: Catalog, cluster: string): string[] {
-  return tagsOf(recordTags.owner, { cluster, term: (owner?.term ?? 0) + 1 });
+export function ownerTags({ owner }: Catalog, cluster: string, isTakeOver: boolean): string[] {
+  const inherited = String(owner !== undefined && !isTakeOver);
+  return tagsOf(recordTags.owner, { cluster, term: (owner?.term ?? 0) + 1, inherited });
 }
 
 export async function writeRecord(

@@ -15,6 +15,8 @@ const maxLineLength = 300;
 const killAfterMs = 10_000;
 /** For commands that move no volume data. Newer versions retry an unreachable server for a quarter of an hour. */
 export const shortTimeoutMs = 3 * 60_000;
+const damagedIndex = /<index\/.*invalid data/;
+const indexAdvice = 'an index file is damaged: run "restic repair index", or "restic rebuild-index" before restic 0.16';
 const inherited = /^(PATH|TMPDIR|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
 
 export interface ResticOptions {
@@ -29,6 +31,8 @@ export interface ResticOptions {
   readonly onLine?: ((line: string) => void) | undefined;
   /** Gets every line of the standard error, without credentials. A thrown error has only the last ones. */
   readonly onError?: ((text: string) => void) | undefined;
+  /** Reads everything from the repository. The cache would hide damage to indexes, snapshots and directories. */
+  readonly bypassesCache?: boolean | undefined;
   /** The standard input. */
   readonly input?: string | undefined;
 }
@@ -38,10 +42,11 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   const { repository, folder, within = [], timeoutMs, onLine } = options;
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const trust = repository.ca === undefined ? [] : [`--cacert=${await writeCa(folder, repository.ca)}`];
+  const cache = options.bypassesCache ? ['--no-cache'] : [];
   const deadline = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
   const signal = AbortSignal.any([options.signal, deadline].filter((one) => one !== undefined));
   signal.throwIfAborted();
-  const [program, ...rest] = [...within, ...interruptedWithParent, 'restic', ...trust, ...args];
+  const [program, ...rest] = [...within, ...interruptedWithParent, 'restic', ...trust, ...cache, ...args];
   const child = spawn(program!, rest, {
     cwd: folder,
     stdio: 'pipe',
@@ -88,6 +93,7 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   if (deadline?.aborted) throw fail(`got no result from ${repository.url} in ${timeoutMs! / 1000} s`);
   if (signal.aborted) throw fail('was canceled');
   if (code === 127) throw fail('cannot run, install the package "restic"');
+  if (code !== 0 && errors.some((text) => damagedIndex.test(text))) errors.push(indexAdvice);
   if (code !== 0) throw fail(code === null ? 'was killed' : 'failed');
   if (outputBytes > maxOutputBytes) throw fail(`printed more than ${maxOutputBytes} bytes`);
   return Buffer.concat(output).toString();

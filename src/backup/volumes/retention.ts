@@ -1,12 +1,15 @@
 /** Which backups have expired. Pure. */
 import type { Retention } from '../../api/volume-backups/types.ts';
 import { isFromFuture } from '../../lib/clock.ts';
-import type { Catalog, StoredVolume } from './catalog.ts';
+import type { Catalog, Orphan, StoredVolume } from './catalog.ts';
+import { isEarlierEpoch } from './ownership.ts';
 
 const dayMs = 86_400_000;
 
+type Dated = Pick<StoredVolume, 'id' | 'uid' | 'takenMs'>;
+
 /** In UTC. Weeks begin on Monday, and day 0 was a Thursday. */
-const periods: Readonly<Record<keyof Retention, (backup: StoredVolume) => unknown>> = {
+const periods: Readonly<Record<keyof Retention, (backup: Dated) => unknown>> = {
   last: ({ id }) => id,
   daily: ({ takenMs }) => Math.floor(takenMs / dayMs),
   weekly: ({ takenMs }) => Math.floor((takenMs / dayMs + 3) / 7),
@@ -17,7 +20,11 @@ const periods: Readonly<Record<keyof Retention, (backup: StoredVolume) => unknow
  * `stored` is newest first. Claims are told apart by UID, so an empty claim that took the name of a deleted one never
  * pushes out its backups. Backups dated in the future stay and do not count, because this clock may be the wrong one.
  */
-export function expiredBackups(stored: readonly StoredVolume[], keep: Retention, nowMs: number): StoredVolume[] {
+export function expiredBackups<T extends Dated = StoredVolume>(
+  stored: readonly T[],
+  keep: Retention,
+  nowMs: number,
+): T[] {
   const past = stored.filter(({ takenMs }) => !isFromFuture(takenMs, nowMs));
   return [...Map.groupBy(past, ({ uid }) => uid).values()].flatMap((series) => {
     const kept = new Set([series[0]]);
@@ -38,40 +45,87 @@ export interface ExpiryRules {
   readonly spared: readonly string[];
 }
 
+/** Snapshot IDs. */
 export interface Expiry {
-  /** Snapshot IDs. The data goes first, so that an interruption never leaves data without its record. */
+  readonly completions: readonly string[];
   readonly data: readonly string[];
-  readonly records: readonly string[];
+  readonly failures: readonly string[];
 }
+
+/** A completion record without data is damage, so it goes first. Data that an interruption leaves expires later. */
+export function removalSteps({ completions, data, failures }: Expiry): (readonly string[])[] {
+  return [completions, data, failures];
+}
+
+const byClaim = <T extends Dated>(all: readonly T[]) => Map.groupBy(all, (one) => one.uid);
+const isLive = ({ record }: Pick<StoredVolume, 'record'>) => record?.consistency === 'live';
 
 /** What maintenance removes. Only backups with a completion record make others expire. */
 export function planExpiry(catalog: Catalog, { cluster, keep, spared }: ExpiryRules): Expiry {
-  const byClaim = <T extends StoredVolume>(all: readonly T[]) => Map.groupBy(all, (one) => one.uid);
   const [backups, unrecorded, isSpared] = [byClaim(catalog.backups), byClaim(catalog.unrecorded), new Set(spared)];
   const expired = [...backups].flatMap(([uid, series]) => {
     // The claims of other clusters keep their backups, also after a take-over.
     if (!keep || isSpared.has(uid) || series[0]?.record?.cluster !== cluster) return [];
     const complete = series.filter(({ record }) => record);
+    const own = complete.filter(({ record }) => record!.cluster === cluster);
+    const kept = keptOf(own, keep);
+    if (catalog.owner?.isInherited) return own.filter((one) => !kept.has(one));
+    // The backups of other clusters push out neither this cluster's nor those of its earlier epochs.
+    const line = complete.filter(
+      ({ record }) => record!.cluster === cluster || isEarlierEpoch(record!.cluster, cluster),
+    );
+    for (const one of [...keptOf(line, keep), ...keptOf(complete, keep)]) kept.add(one);
     const doubtful = [...series.filter(({ record }) => !record), ...(unrecorded.get(uid) ?? [])];
-    return [...expiredInOrder(complete, keep), ...expiredDoubtful(doubtful, complete, keep)];
+    // An unverified backup is from a snapshot too.
+    const newestWhole = series.find((one) => !isLive(one));
+    const laterThan = (one: Dated) => complete.filter(({ takenMs }) => takenMs > one.takenMs);
+    return [
+      ...complete.filter((one) => !kept.has(one)),
+      // Data that may be incomplete expires only if later complete backups would expire it even if it were complete.
+      ...doubtful.filter((one) => one !== newestWhole && expiresAfter(laterThan(one), one, keep)),
+    ];
   });
   // Incomplete data is better than none, so a claim without any backup keeps its newest.
   const failed = [...byClaim(catalog.failed)].flatMap(([uid, series]) => series.slice(backups.has(uid) ? 0 : 1));
+  const lost = new Set(lostBackups(catalog, keep));
   return {
+    completions: [
+      ...expired.flatMap(({ id, record }) => record?.id ?? catalog.voidRecords.get(id) ?? []),
+      ...catalog.orphans.filter((one) => !lost.has(one)).map(({ record }) => record.id),
+    ],
     data: [...expired, ...failed].map(({ id }) => id),
-    records: [...expired.flatMap(({ record }) => record?.id ?? []), ...failed.map(({ failureId }) => failureId)],
+    failures: [...failed.map(({ failureId }) => failureId), ...catalog.spentFailures],
   };
 }
 
+/**
+ * The backups whose data has vanished although the retention keeps them, newest first. The others are no loss: a
+ * version without records expires data and leaves its records.
+ */
+export function lostBackups({ orphans, backups }: Catalog, keep: Retention | undefined): Orphan[] {
+  const series = byClaim(backups);
+  return orphans.filter((orphan) => {
+    const { uid, takenMs, dataId: id, record: own } = orphan;
+    const later = (series.get(uid) ?? []).filter((one) =>
+      one.record ? one.record.counter > own.counter : one.takenMs > takenMs,
+    );
+    const isNewestWhole = !isLive(orphan) && later.every(isLive);
+    return !keep || isNewestWhole || !expiresAfter(later, { id, uid, takenMs }, keep);
+  });
+}
+
+/** A `live` backup may be torn or hold one directory, so the newest backup of another kind stays beside them. */
+function keptOf(series: readonly StoredVolume[], keep: Retention): Set<StoredVolume> {
+  const expired = new Set(expiredInOrder(series, keep));
+  const newestWhole = series.find((one) => !isLive(one));
+  return new Set(series.filter((one) => one === newestWhole || !expired.has(one)));
+}
+
 /** The order is trusted, so a backup with a wrong date takes one place in each rule and expires like any other. */
-function expiredInOrder(series: readonly StoredVolume[], keep: Retention): StoredVolume[] {
+function expiredInOrder<T extends Dated>(series: readonly T[], keep: Retention): T[] {
   return expiredBackups(series, keep, Number.POSITIVE_INFINITY);
 }
 
-/** Data that may be incomplete expires only if later complete backups would expire it even if it were complete. */
-function expiredDoubtful(doubtful: readonly StoredVolume[], complete: readonly StoredVolume[], keep: Retention) {
-  return doubtful.filter((one) => {
-    const later = complete.filter(({ takenMs }) => takenMs > one.takenMs);
-    return expiredInOrder([...later, one], keep).includes(one);
-  });
+function expiresAfter(later: readonly Dated[], one: Dated, keep: Retention): boolean {
+  return expiredInOrder([...later, one], keep).includes(one);
 }

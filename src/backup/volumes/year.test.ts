@@ -1,4 +1,7 @@
-/** A seeded year of failures, partial snapshots, clock jumps, re-created claims, other clusters and changed settings. */
+/**
+ * A seeded year of failures, partial snapshots, clock jumps, re-created claims, live backups, recoveries, other
+ * clusters and changed settings.
+ */
 import { expect, test } from 'vitest';
 import { catalogOf } from './catalog.ts';
 import { identityOf } from './ownership.ts';
@@ -36,6 +39,8 @@ function runYear(seed: number) {
   const clusters = [production];
   let [owner, skewMs, made] = [production, 0, 0];
   for (const cluster of [production, staging]) for (const name of names) cluster.createClaim(name, `uid-${++made}`);
+  /** The owner has the repository by a recovery, without a take-over. */
+  let isHeir = false;
   /** The faults that last, by the claim's name. */
   const broken = new Map<string, Outcome>();
   const outcomeOf = (name: string) => broken.get(name) ?? (oneIn(8) ? pick(faults) : 'complete');
@@ -49,9 +54,14 @@ function runYear(seed: number) {
     if (day === 30) clusters.push(staging);
     if (day % 100 === 50)
       clusters.push(new ModelCluster(identityOf('production', day, `r${day}`), repository, production));
-    if (day === 80) production.identity = identityOf('production', 2);
+    if (oneIn(20)) pick(clusters).live.add(pick(names));
+    if (oneIn(30)) pick(clusters).live.clear();
+    if (day === 60 || day === 85) {
+      production.identity = identityOf('production', day);
+      isHeir = true;
+    }
     if (day > 100 && oneIn(50)) {
-      owner = pick(clusters);
+      [owner, isHeir] = [pick(clusters), false];
       owner.change({ takeOver: { cluster: owner.identity, requestedAt: `request ${day}` } });
       owner.step(nowMs, outcomeOf);
     }
@@ -66,8 +76,12 @@ function runYear(seed: number) {
     if (cluster !== owner) expect([...after], 'only the owner writes').toEqual(before);
     const gone = repository.truths.filter(({ id }) => !after.has(id) && before.includes(id));
     const newest = newestComplete(repository.truths, ({ uid }) => uid);
-    for (const { id, uid, name, outcome } of gone.filter((one) => one.outcome !== 'partial')) {
+    const whole = repository.truths.filter(({ isLive }) => !isLive);
+    const newestWhole = newestComplete(whole, ({ uid }) => uid);
+    for (const { id, uid, name, outcome, writer } of gone.filter((one) => one.outcome !== 'partial')) {
       expect(newest.get(uid)?.id, 'the newest complete backup stays').not.toBe(id);
+      expect(newestWhole.get(uid)?.id, 'the newest backup that is not live stays').not.toBe(id);
+      if (isHeir) expect(writer, 'an heir expires only its own backups').toBe(cluster.identity);
       expect(newest.get(uid)?.writer, `${outcome} data expires only after a backup of this cluster`).toBe(
         cluster.identity,
       );
@@ -77,12 +91,15 @@ function runYear(seed: number) {
         (one) => one.uid === uid && one.outcome === 'complete' && after.has(one.id),
       );
       expect(left.length).toBeGreaterThanOrEqual(keep.last);
+      if (outcome === 'complete' && writer === cluster.identity)
+        expect(left.filter((one) => one.writer === writer).length).toBeGreaterThanOrEqual(keep.last);
     }
     return hasWorked;
   }
 
-  function checkRestores(nowMs: number) {
-    const { backups } = catalogOf(repository.snapshots);
+  function checkRestores() {
+    const { backups, orphans } = catalogOf(repository.snapshots);
+    expect(orphans).toEqual([]);
     const outcomes = new Map(repository.truths.map(({ id, outcome }) => [id, outcome]));
     const wrong = backups.filter(({ id, record }) => !outcomes.get(id)!.startsWith(record ? 'complete' : 'unverified'));
     expect(wrong).toEqual([]);
@@ -91,8 +108,6 @@ function runYear(seed: number) {
       const { restores } = planRestores({ namespace: 'shop', claims: [name] }, backups, cluster);
       expect(restores.map(({ backup }) => backup.id)).toEqual([id]);
     }
-    const atRisk = repository.expiredByOutdatedAgent({ last: 1 }, nowMs);
-    expect(atRisk.filter((id) => !outcomes.get(id)!.startsWith('unverified'))).toEqual([]);
   }
 
   for (let day = 0; day < 365; day++) {
@@ -101,7 +116,7 @@ function runYear(seed: number) {
     for (const cluster of clusters)
       for (let steps = 0; step(cluster, nowMs++); steps++) expect(steps).toBeLessThan(maxStepsAtOnce);
     expect(catalogOf(repository.snapshots).owner?.cluster).toBe(owner.identity);
-    checkRestores(nowMs);
+    checkRestores();
   }
   return repository;
 }

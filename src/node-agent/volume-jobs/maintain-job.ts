@@ -3,13 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { catalogOf, readSnapshots } from '../../backup/volumes/catalog.ts';
+import { type Catalog, catalogOf, type Orphan, readSnapshots } from '../../backup/volumes/catalog.ts';
 import type { JobRequests, JobResults } from '../../backup/volumes/jobs.ts';
 import type { MaintenanceOrder } from '../../backup/volumes/maintenance-plan.ts';
 import { becomesOwner, requireOwner } from '../../backup/volumes/ownership.ts';
 import { ownerTags, writeRecord } from '../../backup/volumes/records.ts';
 import { type ResticOptions, runLocking, runRestic, saysFull, shortTimeoutMs } from '../../backup/volumes/restic.ts';
-import { planExpiry } from '../../backup/volumes/retention.ts';
+import { lostBackups, planExpiry, removalSteps } from '../../backup/volumes/retention.ts';
 import { replaceFile } from '../../lib/fs/durable-file.ts';
 import { type RepositoryContext, requireDirectory, resticOptions } from './restic-context.ts';
 
@@ -18,6 +18,8 @@ const maxIdsPerCommand = 1_000;
 const packsPerCheck = 64;
 const maxParts = 14;
 const maxDamageLength = 1_000;
+const maxLostNamed = 10;
+const maxLostReported = 1_000;
 /** restic must write a lock and an index before it can free anything. In a directory, this file keeps room for them. */
 const reserve = { name: 'trimast-reserve', bytes: 4 * 2 ** 20 };
 
@@ -35,18 +37,27 @@ export async function maintain(
   // A leader that knows no owners cannot show that the backups are its own, so nothing is removed.
   if (!order) return {};
   if (becomesOwner(catalog, order, isNew)) {
-    await withReserve(options, () => writeRecord(ownerTags(catalog, order.cluster), options));
+    await withReserve(options, () => writeRecord(ownerTags(catalog, order.cluster, order.takeOver), options));
     catalog = catalogOf(await readSnapshots(options));
   }
   const repositoryId: string = JSON.parse(await runRestic(['cat', 'config', '--no-lock'], short)).id;
-  const opened = { repositoryId, owner: catalog.owner?.cluster ?? '' };
+  const { cluster: owner = '', term, isInherited } = catalog.owner ?? {};
+  const opened = { repositoryId, owner, term, isInherited };
   if (opened.owner !== order.cluster) return opened;
   let damage: string | undefined;
   try {
     const { check } = order;
     if (check !== undefined) damage = await withReserve(options, () => findDamage(check, options));
+    if (order.keep || order.prune || check !== undefined) {
+      // The check may have taken hours.
+      if (check !== undefined && !damage) catalog = catalogOf(await readSnapshots(options));
+      requireOwner(catalog, order.cluster);
+      // A prune would delete the data that "restic recover" can still find.
+      const lost = lostBackups(catalog, order.keep);
+      if (lost.length > 0) return { ...opened, ...lossReport(lost, damage) };
+    }
     if (damage) return { ...opened, damage };
-    if (order.keep) await withReserve(options, () => expire(order, options));
+    if (order.keep) await withReserve(options, () => expire(catalog, order, options));
     if (order.prune) await prune(options);
     await keepReserve(options);
     return { ...opened, damage, isPruned: order.prune };
@@ -73,13 +84,13 @@ function create(options: ResticOptions): Promise<boolean> {
   );
 }
 
-async function list(kind: 'packs' | 'snapshots', options: ResticOptions): Promise<string[]> {
-  return (await runRestic(['list', kind, '--no-lock'], options)).split('\n').filter(Boolean);
+async function listPacks(options: ResticOptions): Promise<string[]> {
+  return (await runRestic(['list', 'packs', '--no-lock'], options)).split('\n').filter(Boolean);
 }
 
 /** Empty: the structure, and the part of the data that was read, have no error. */
 async function findDamage(turn: number | 'all', options: ResticOptions): Promise<string> {
-  const parts = Math.min(maxParts, Math.ceil((await list('packs', options)).length / packsPerCheck));
+  const parts = Math.min(maxParts, Math.ceil((await listPacks(options)).length / packsPerCheck));
   const data = turn === 'all' || parts <= 1 ? '--read-data' : `--read-data-subset=${(turn % parts) + 1}/${parts}`;
   let findings = '';
   const onError = (text: string) => {
@@ -94,15 +105,24 @@ async function findDamage(turn: number | 'all', options: ResticOptions): Promise
   );
 }
 
-async function expire(order: MaintenanceOrder, options: ResticOptions): Promise<void> {
-  // The check may have taken hours.
-  const catalog = catalogOf(await readSnapshots(options));
-  requireOwner(catalog, order.cluster);
-  const { data, records } = planExpiry(catalog, order);
-  // restic leaves a snapshot out of its listing if it cannot read it. The names of the files prove that one is gone.
-  const names = catalog.orphans.length > 0 ? await list('snapshots', options) : [];
-  const orphans = catalog.orphans.filter(({ dataId }) => !names.some((name) => name.startsWith(dataId)));
-  for (const ids of [data, [...records, ...orphans.map(({ id }) => id)]])
+const shortId = (id: string) => id.slice(0, 8);
+
+function lossReport(lost: readonly Orphan[], otherDamage: string | undefined) {
+  const named = lost
+    .slice(0, maxLostNamed)
+    .map(
+      ({ dataId, namespace, name, record }) =>
+        `${shortId(dataId)} of ${namespace}/${name} (record ${shortId(record.id)})`,
+    );
+  const more = lost.length > named.length ? `, and ${lost.length - named.length} more` : '';
+  return {
+    damage: [`backups have vanished: ${named.join(', ')}${more}`, otherDamage].filter(Boolean).join('; '),
+    lostSnapshots: lost.slice(0, maxLostReported).map(({ dataId }) => shortId(dataId)),
+  };
+}
+
+async function expire(catalog: Catalog, order: MaintenanceOrder, options: ResticOptions): Promise<void> {
+  for (const ids of removalSteps(planExpiry(catalog, order)))
     for (let from = 0; from < ids.length; from += maxIdsPerCommand)
       await runLocking(['forget', '--quiet', ...ids.slice(from, from + maxIdsPerCommand)], options);
 }

@@ -6,11 +6,12 @@ import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { damageListName } from '../../api/volume-backups/types.ts';
+import { readRestorable } from '../../backup/volumes/catalog.ts';
 import { readClaimObjects } from '../../backup/volumes/records.ts';
 import { resticMinor } from '../../backup/volumes/restic.ts';
 import { inodeCount } from '../../storage/local/file-system.ts';
 import { maintain } from './maintain-job.ts';
-import { restoreImage } from './restore-job.ts';
+import { restore, restoreImage, verify } from './restore-job.ts';
 import { production, TestRepository } from './testing/test-repository.ts';
 
 const programs = ['restic', process.env.TRIMAST_NEW_RESTIC].filter((one) => one !== undefined);
@@ -22,6 +23,13 @@ const mib = 2 ** 20;
 /** The same incompressible bytes for each seed. */
 const noise = (seed: number, bytes: number) =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16, seed), Buffer.alloc(16)).update(Buffer.alloc(bytes));
+
+function damageByte(file: string): void {
+  const content = readFileSync(file);
+  content[Math.floor(content.length / 4)]! ^= 1;
+  rmSync(file);
+  writeFileSync(file, content);
+}
 
 describe.each(programs.map((program, index) => ({ program, name: index === 0 ? 'installed' : 'new' })))(
   '$name restic',
@@ -134,10 +142,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       for (const _ of [1, 2]) await repo.backUp();
       expect(await repo.maintain({ check: 0 })).toMatchObject({ damage: '' });
       const [pack] = repo.files('data').sort((a, b) => statSync(b).size - statSync(a).size);
-      const content = readFileSync(pack!);
-      content[Math.floor(content.length / 4)]! ^= 1;
-      rmSync(pack!);
-      writeFileSync(pack!, content);
+      damageByte(pack!);
       const { damage } = await repo.maintain({ check: 0, keep, prune: true });
       expect(damage).toContain(basename(pack!).slice(0, 8));
       expect(await repo.backupIds()).toHaveLength(2);
@@ -161,6 +166,59 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       await repo.backUp({ rereadAll: true });
       expect(await repo.maintain({ check: 'all', keep, prune: true })).toMatchObject({ damage: '', isPruned: true });
       for (const seed of seeds) expect(repo.restoredFile(`f${seed}`).equals(noise(seed, 100_000))).toBe(true);
+    });
+
+    const snapshotFile = (id: string) => repo.files('snapshots').find((file) => basename(file).startsWith(id))!;
+    const nodeWith = (roomBytes: number, folder = repo.context.folder) => {
+      const add = (_: object, fill: (image: string) => Promise<void>) => fill(join(repo.dir, 'image'));
+      return { ...repo.context, folder, disks: { roomBytes: async () => roomBytes, add } } as never;
+    };
+
+    test('vanished data is damage, and nothing is pruned until its record is forgotten', async () => {
+      await repo.create().maintain();
+      const { snapshot } = await repo.backUp({ source: { directory: 'a,b' } }, { consistency: 'live' });
+      const { record } = (await repo.catalog()).backups[0]!;
+      expect(record?.directory).toBe('a,b');
+      rmSync(snapshotFile(snapshot));
+      const files = repo.files();
+      const report = await repo.maintain({ keep, prune: true });
+      expect(report).toMatchObject({ lostSnapshots: [snapshot], damage: expect.stringContaining('shop/a') });
+      expect(report.damage).toContain(record!.id.slice(0, 8));
+      expect((await repo.maintain({ check: 'all', keep, prune: true })).damage).toBe(report.damage);
+      expect(repo.files()).toEqual(files);
+      expect(repo.restic('snapshots', '--tag', 'uid=uid-a')).toContain(record!.id.slice(0, 8));
+      repo.restic('forget', record!.id);
+      expect(await repo.maintain({ check: 'all', keep, prune: true })).toMatchObject({ damage: '', isPruned: true });
+    });
+
+    test('a damaged record is reported, and its data restores when damage is allowed', async ({ skip }) => {
+      if (!isRoot) skip();
+      const { snapshot } = await repo.create().backUp();
+      const { record, bytes } = (await repo.catalog()).backups[0]!;
+      damageByte(snapshotFile(record!.id));
+      const folder = join(repo.dir, 'other-node');
+      const { warnings } = await readRestorable({ ...repo.options, folder });
+      expect(warnings.join()).toContain(record!.id.slice(0, 8));
+      const trial = verify({ repository: repo.repository, claimUid: 'uid-a' }, nodeWith(0));
+      await expect(trial).rejects.toThrow('cannot be read');
+      const target = { volumeId: 'v', name: 'pv', namespace: 'shop', claim: 'a', isBlock: false };
+      const job = { ...target, repository: repo.repository, snapshot, bytes };
+      await expect(restore(job, nodeWith(bytes, folder))).rejects.toThrow('--allow-damaged');
+      await restore({ ...job, allowDamaged: true }, nodeWith(bytes, folder));
+      expect(String(execFileSync('debugfs', ['-R', 'cat file', join(repo.dir, 'image')], { stdio: 'pipe' }))).toBe(
+        'good',
+      );
+    });
+
+    test("a damaged index fails a trial restore despite the node's cache, and the error names the repair", async () => {
+      await repo.create().backUp();
+      for (const file of repo.files('index')) damageByte(file);
+      const trial = (roomBytes: number) =>
+        verify({ repository: repo.repository, claimUid: 'uid-a' }, nodeWith(roomBytes));
+      for (const roomBytes of isRoot ? [0, 2 ** 40] : [0])
+        await expect(trial(roomBytes)).rejects.toThrow('restic repair index');
+      repo.restic('rebuild-index');
+      expect((await trial(0)).summary).toContain('read all data');
     });
 
     test.runIf(isRoot)('a repository without one free byte is pruned, and backups resume', async () => {

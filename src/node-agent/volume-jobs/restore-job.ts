@@ -2,7 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { damageListName } from '../../api/volume-backups/types.ts';
-import { deviceEntry, readCatalog, type StoredVolume, volumeEntry } from '../../backup/volumes/catalog.ts';
+import {
+  deviceEntry,
+  type Restorable,
+  readRestorable,
+  type StoredVolume,
+  volumeEntry,
+} from '../../backup/volumes/catalog.ts';
 import type { JobRequests, JobResults } from '../../backup/volumes/jobs.ts';
 import { type ResticOptions, resticMinor, runRestic } from '../../backup/volumes/restic.ts';
 import { renameDurably } from '../../lib/fs/durable-file.ts';
@@ -16,6 +22,7 @@ import { type RepositoryContext, type ResticJobContext, requireDirectory, restic
 
 const progressEveryMs = 4_000;
 const firstMinorWithSparse = 15;
+const unreadSnapshot = /<snapshot\/.*invalid data/;
 /** An unverified backup does not say how many inodes its volume had. It gets this many for each of its files. */
 const inodesPerFile = 1.25;
 
@@ -33,7 +40,8 @@ const toleratingDamage = [
   'sh',
 ];
 
-type Target = Pick<JobRequests['restore'], 'repository' | 'bytes' | 'allowDamaged'>;
+type Target = Pick<JobRequests['restore'], 'repository' | 'bytes' | 'allowDamaged'> &
+  Pick<ResticOptions, 'bypassesCache'>;
 
 function volumeRecord(job: Omit<JobRequests['restore'], 'repository' | 'snapshot'>): VolumeRecord {
   const { volumeId: id, name, bytes, isBlock } = job;
@@ -41,17 +49,25 @@ function volumeRecord(job: Omit<JobRequests['restore'], 'repository' | 'snapshot
   return { id, name, claim, capacityBytes: bytes, isBlock, fileSystemBytes: isBlock ? 0 : bytes, sharedBytes: 0 };
 }
 
-async function readBackups(options: ResticOptions, { report }: RepositoryContext): Promise<StoredVolume[]> {
+async function readBackups(options: ResticOptions, { report }: RepositoryContext): Promise<Restorable> {
   await requireDirectory(options.repository.url);
   report('opening the repository');
-  return readCatalog(options);
+  return readRestorable(options);
+}
+
+function chooseBackup({ backups, unrecorded, warnings }: Restorable, job: JobRequests['restore']): StoredVolume {
+  const isAsked = ({ id }: StoredVolume) => id.startsWith(job.snapshot);
+  const stored = [...backups, ...(job.allowDamaged ? unrecorded : [])].find(isAsked);
+  if (stored) return stored;
+  const why = unrecorded.some(isAsked)
+    ? `${job.snapshot} has no readable completion record and may be incomplete: "--allow-damaged" restores it`
+    : `the repository has no volume backup ${job.snapshot}`;
+  throw new Error([why, ...warnings].join('; '));
 }
 
 export async function restore(job: JobRequests['restore'], context: ResticJobContext): Promise<object> {
   await context.disks.add(volumeRecord(job), async (image) => {
-    const backups = await readBackups(resticOptions(job.repository, context), context);
-    const stored = backups.find((one) => one.id.startsWith(job.snapshot));
-    if (!stored) throw new Error(`the repository has no volume backup ${job.snapshot}`);
+    const stored = chooseBackup(await readBackups(resticOptions(job.repository, context), context), job);
     if (stored.isBlock !== job.isBlock) throw new Error('the backup and the claim differ in volumeMode');
     if (job.isBlock && stored.bytes > job.bytes) throw new Error(`the backup needs ${stored.bytes} bytes`);
     await restoreImage(stored, job, image, context);
@@ -61,8 +77,13 @@ export async function restore(job: JobRequests['restore'], context: ResticJobCon
 
 /** Restores the claim's newest backup into a volume that never appears. Without room for one, it reads all the data. */
 export async function verify(job: JobRequests['verify'], context: ResticJobContext): Promise<JobResults['verify']> {
-  const options = resticOptions(job.repository, context);
-  const stored = (await readBackups(options, context)).find(({ uid }) => uid === job.claimUid);
+  // After a disaster, no node has the cache of the one that wrote the backup.
+  const options = { ...resticOptions(job.repository, context), bypassesCache: true };
+  const { backups, warnings } = await readBackups(options, context);
+  // What restic could not read may be this claim's newest backup.
+  if (warnings.some((text) => unreadSnapshot.test(text)))
+    throw new Error(`some snapshots of the repository cannot be read: ${warnings.join('; ')}`);
+  const stored = backups.find(({ uid }) => uid === job.claimUid);
   if (!stored) throw new Error('the repository has no backup of this claim');
   const { id, namespace, name, bytes, isBlock, record } = stored;
   const backup = `${record ? '' : 'unverified '}backup ${id.slice(0, 8)}`;
@@ -75,7 +96,7 @@ export async function verify(job: JobRequests['verify'], context: ResticJobConte
   const trial = volumeRecord({ volumeId: randomUUID(), name: 'trial', namespace, claim: name, bytes, isBlock });
   await context.disks
     .add(trial, async (image) => {
-      await restoreImage(stored, { repository: job.repository, bytes }, image, context);
+      await restoreImage(stored, { repository: job.repository, bytes, bypassesCache: true }, image, context);
       throw discard;
     })
     .catch((error: unknown) => (error === discard ? undefined : Promise.reject(error)));
@@ -89,7 +110,7 @@ export async function restoreImage(stored: StoredVolume, target: Target, image: 
     faults.isFull ||= /no space left/i.test(text);
     faults.isDamaged ||= /There were \d+ errors/.test(text);
   };
-  const options = { ...resticOptions(target.repository, context), onError };
+  const options = { ...resticOptions(target.repository, context), onError, bypassesCache: target.bypassesCache };
   const isSparse = (await resticMinor(options)) >= firstMinorWithSparse;
   // Without a lock, neither a dead cluster's locks nor read-only credentials are in the way.
   const args = ['restore', stored.id, '--no-lock', '--verify', '--quiet', ...(isSparse ? ['--sparse'] : [])];

@@ -3,13 +3,13 @@
  * plans. The model itself knows which data is whole and who wrote it.
  */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
-import type { BackupStatus, Retention, VolumeBackup, VolumeBackupPolicy } from '../../../api/volume-backups/types.ts';
+import type { BackupStatus, VolumeBackup, VolumeBackupPolicy } from '../../../api/volume-backups/types.ts';
 import { planBackups, type Start } from '../backup-plan.ts';
 import { attemptArguments, catalogOf, labelArguments, type ResticSnapshot } from '../catalog.ts';
 import { type Maintenance, maintenanceOrder, statusAfterMaintenance } from '../maintenance-plan.ts';
 import { becomesOwner, requireOwner } from '../ownership.ts';
 import { completionTags, failureTags, ownerTags } from '../records.ts';
-import { expiredBackups, planExpiry } from '../retention.ts';
+import { planExpiry, removalSteps } from '../retention.ts';
 import { claim, node, stored, volume } from './objects.ts';
 
 /** `partial` data has a failure record and `interrupted` data has none. The last two come from an outdated agent. */
@@ -21,6 +21,7 @@ export interface Truth {
   readonly name: string;
   readonly outcome: Outcome;
   readonly writer: string;
+  readonly isLive: boolean;
 }
 
 export class ModelRepository {
@@ -38,20 +39,6 @@ export class ModelRepository {
   forget(ids: readonly string[]): void {
     this.snapshots = this.snapshots.filter(({ id }) => !ids.includes(id));
   }
-
-  /** What an agent that knows no records expires: it counts all data with the tag `trimast` by its whole `uid` tag. */
-  expiredByOutdatedAgent(keep: Retention, nowMs: number): string[] {
-    const seen = this.snapshots
-      .filter(({ tags }) => tags!.includes('trimast'))
-      .map(({ id, time, tags }) =>
-        stored('any', 0, { id, takenMs: Date.parse(time), uid: tags!.find((tag) => tag.startsWith('uid='))! }),
-      );
-    return expiredBackups(
-      seen.sort((a, b) => b.takenMs - a.takenMs),
-      keep,
-      nowMs,
-    ).map(({ id }) => id);
-  }
 }
 
 /** As the leader's merge patch does it. It is not serialized, so undefined removes a field as null does. */
@@ -68,6 +55,8 @@ export class ModelCluster {
   };
   /** By the claim's name. */
   readonly backups = new Map<string, VolumeBackup>();
+  /** The names of the claims that ask for `live` backups. */
+  readonly live = new Set<string>();
   readonly #repository: ModelRepository;
 
   constructor(identity: string, repository: ModelRepository, restoredFrom?: ModelCluster) {
@@ -116,14 +105,13 @@ export class ModelCluster {
     const repository = this.#repository;
     const order = maintenanceOrder(this.policy, maintenance, [...this.backups.values()], this.identity);
     const before = catalogOf(repository.snapshots);
-    if (becomesOwner(before, order, false)) repository.add(nowMs, ownerTags(before, order.cluster));
+    if (becomesOwner(before, order, false)) repository.add(nowMs, ownerTags(before, order.cluster, order.takeOver));
     const catalog = catalogOf(repository.snapshots);
     const owner = catalog.owner?.cluster ?? '';
     const isOwner = owner === this.identity;
-    const { data, records } = planExpiry(catalog, order);
-    if (isOwner && order.keep) repository.forget([...data, ...records]);
+    if (isOwner && order.keep) repository.forget(removalSteps(planExpiry(catalog, order)).flat());
     const done = isOwner && { isPruned: order.prune, damage: order.check === undefined ? undefined : '' };
-    const report = { repositoryId: 'r', owner, ...done };
+    const report = { repositoryId: 'r', owner, term: catalog.owner?.term, ...done };
     const patch = statusAfterMaintenance(this.policy, 'n1', order, report, new Date(nowMs).toISOString());
     this.policy = { ...this.policy, status: merged(this.policy.status, patch) };
   }
@@ -136,7 +124,8 @@ export class ModelCluster {
       outcome === 'complete' || outcome === 'unverified'
         ? { phase: 'Succeeded', lastSuccessAt: now, problem: null, failures: null }
         : { phase: 'Failed', problem: outcome, failures: (backup.status?.failures ?? 0) + 1 };
-    const status = merged<BackupStatus>(backup.status, { ...result, volumeId, startedAt: now, finishedAt: now });
+    const { term } = this.policy.status ?? {};
+    const status = merged<BackupStatus>(backup.status, { ...result, term, volumeId, startedAt: now, finishedAt: now });
     this.backups.set(name, { ...backup, status });
   }
 
@@ -154,13 +143,17 @@ export class ModelCluster {
       outcome.startsWith('unverified') ? labelArguments(facts) : attemptArguments(facts, attempt)
     ).map((argument) => argument.replace(/^--\w+=/, ''));
     const id = repository.add(nowMs, tags, host);
-    repository.truths.push({ id, uid, name, outcome, writer: this.identity });
+    const isLive = this.live.has(name) && !outcome.startsWith('unverified');
+    repository.truths.push({ id, uid, name, outcome, writer: this.identity, isLive });
     const record = { cluster: this.identity, counter: before.lastCounter + 1, dataBytes: 1, inodes: 1 };
     if (outcome === 'partial') repository.add(nowMs, failureTags(attempt, id));
     if (outcome === 'complete')
       repository.add(
         nowMs,
-        completionTags({ id, attempt, tree: `tree-${id}` }, { ...record, consistency: 'snapshot' }),
+        completionTags(
+          { ...facts, id, attempt, tree: `tree-${id}`, takenMs: nowMs },
+          { ...record, consistency: isLive ? 'live' : 'snapshot' },
+        ),
       );
     return outcome;
   }
