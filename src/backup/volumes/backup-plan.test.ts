@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { BackupStatus, PolicyStatus, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { type BackupWorld, planBackups } from './backup-plan.ts';
-import { runMaintenance } from './backup-runs.ts';
+import { runBackup, runMaintenance } from './backup-runs.ts';
 import { pauseProblem } from './consistency.ts';
 import { healthOf } from './health.ts';
 import { type MaintenanceReport, maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts';
@@ -204,4 +204,27 @@ test('the fields that an agent without records reads never ask it to expire or p
   };
   await runMaintenance(context as never, policy, expiring, async () => undefined);
   expect(jobs).toMatchObject([{ keep: undefined, prune: false, order: { keep: { last: 7 }, prune: true } }]);
+});
+
+test.each([
+  { state: 'done', result: {} },
+  { state: 'failed', message: 'full' },
+])('an attempt that ends as $state serves a change of the owner', async (answer) => {
+  const world = afterReport({ term: 3 });
+  const [start] = plan([succeeded('a', 2)], world).start;
+  const context = {
+    ...{ signal: new AbortController().signal, clock: { nowMs: () => nowMs, monotonicMs: () => 0 } },
+    client: { get: async () => ({ ...policy, data: { RESTIC_PASSWORD: 'eA==' } }) },
+    informers: { of: () => ({ byNamespace: () => [], get: () => undefined }) },
+    ...{ logger: { warn: () => undefined }, call: async () => answer },
+  };
+  const status: BackupStatus = {};
+  await runBackup(
+    context as never,
+    start!,
+    async (_kind, _object, patch) => void Object.assign(status, patch),
+    world.policy,
+  );
+  expect(status.phase).toBe(answer.state === 'done' ? 'Succeeded' : 'Failed');
+  expect(started([backup('a', status)], world)).toEqual([]);
 });

@@ -187,6 +187,8 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect((await repo.maintain({ check: 'all', keep, prune: true })).damage).toBe(report.damage);
       expect(repo.files()).toEqual(files);
       expect(repo.restic('snapshots', '--tag', 'uid=uid-a')).toContain(record!.id.slice(0, 8));
+      repo.restic('recover');
+      expect(repo.restic('ls', '--tag', 'recovered', 'latest')).toContain('/volume/file');
       repo.restic('forget', record!.id);
       expect(await repo.maintain({ check: 'all', keep, prune: true })).toMatchObject({ damage: '', isPruned: true });
     });
