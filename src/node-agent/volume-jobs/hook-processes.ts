@@ -15,15 +15,19 @@ export interface HookRun {
   readonly variable: string;
   /** Of the command, which leads a session. Absent until it has started. */
   readonly pid?: number | undefined;
+  /** Processes that have left the command's session stay. */
+  readonly sparesDaemons?: boolean | undefined;
 }
 
 /** Resolves to whether none is left. */
-export async function endHookProcesses({ containerId, variable, pid: leader }: HookRun): Promise<boolean> {
+export async function endHookProcesses(run: HookRun): Promise<boolean> {
+  const { containerId, variable, pid: leader, sparesDaemons } = run;
+  const hasVariable = async (pid: number) => (await readProcessFile(pid, 'environ')).split('\0').includes(variable);
   for (let round = 0; round < maxRounds; round++) {
     const pids: number[] = [];
     for (const { pid, session } of await listProcesses()) {
       if (!(await readProcessFile(pid, 'cgroup')).includes(containerId)) continue;
-      if (session === leader || (await readProcessFile(pid, 'environ')).split('\0').includes(variable)) pids.push(pid);
+      if (session === leader || (!sparesDaemons && (await hasVariable(pid)))) pids.push(pid);
     }
     if (pids.length === 0) return true;
     if (!(await endProcesses(pids, endWithinMs))) return false;

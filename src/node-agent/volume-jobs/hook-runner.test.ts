@@ -17,15 +17,17 @@ const pods = {
 function fakeNode() {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-hooks-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const node = { events: [] as string[], alive: new Set<string>(), canKill: true };
+  const node = { events: [] as string[], alive: new Set<string>(), ended: [] as HookRun[], canKill: true };
   const exec: CommandExecutor['exec'] = async ({ command: [name], env = [] }, { signal }) => {
     node.events.push(name!);
-    if (name !== 'hang') return { status: 'Success' } as Status;
+    if (name !== 'hang') return { status: name === 'fail' ? 'Failure' : 'Success' } as Status;
     node.alive.add(env[0]!);
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
     return { status: 'Failure' } as Status;
   };
-  const end = async ({ variable }: HookRun) => {
+  const end = async (run: HookRun) => {
+    const { variable } = run;
+    node.ended.push(run);
     if (node.canKill && node.alive.delete(variable)) node.events.push('killed');
     return !node.alive.has(variable);
   };
@@ -62,4 +64,22 @@ test('a new agent kills the hook of the old one, and then runs the post hook', a
   await vi.waitFor(() => expect(node.alive.size).toBe(1), { timeout: 60_000 });
   await start().finishInterrupted();
   expect(node.events).toEqual(['hang', 'killed', 'post']);
+});
+
+test.each([
+  { pre: ['fail'], post: undefined, sparesDaemons: undefined },
+  { pre: undefined, post: ['fail'], sparesDaemons: true },
+  { pre: undefined, post: ['hang'], sparesDaemons: undefined },
+])('only a post hook that fails by itself keeps its daemons: %j', async ({ pre, post, sparesDaemons }) => {
+  const { node, start } = fakeNode();
+  const hook = {
+    pod: 'db',
+    podUid: 'db',
+    container: 'main',
+    pre,
+    post,
+    timeoutMs: post?.[0] === 'hang' ? 50 : 600_000,
+  };
+  await expect(start().around('shop', [hook], async () => undefined, new AbortController().signal)).rejects.toThrow();
+  expect(node.ended.map((run) => run.sparesDaemons)).toEqual([sparesDaemons, sparesDaemons]);
 });

@@ -63,7 +63,7 @@ export class HookRunner {
         const target = { containerId, timeoutMs };
         if (post) posts.unshift({ ...target, title: `post hook in ${where}`, command: post });
         if (post) writeKept(this.#file, posts);
-        if (pre) await this.#run({ ...target, title: `pre hook in ${where}`, command: pre }, signal);
+        if (pre) await this.#run({ ...target, title: `pre hook in ${where}`, command: pre }, 'pre', signal);
       }
       await work();
     } catch (error) {
@@ -103,12 +103,16 @@ export class HookRunner {
 
   async #runPosts(posts: readonly Command[]): Promise<void> {
     const failures: string[] = [];
-    for (const post of posts) await this.#run(post).catch(({ message }: Error) => failures.push(message));
+    for (const post of posts) await this.#run(post, 'post').catch(({ message }: Error) => failures.push(message));
     rmSync(this.#file, { force: true });
     if (failures.length > 0) throw new Error(failures.join('; '));
   }
 
-  async #run({ title, containerId, command, timeoutMs }: Command, canceled?: AbortSignal): Promise<void> {
+  async #run(
+    { title, containerId, command, timeoutMs }: Command,
+    kind: 'pre' | 'post',
+    canceled?: AbortSignal,
+  ): Promise<void> {
     if (!(await this.#endLastRun(containerId)))
       throw new Error(`${title} was not started, because an earlier hook cannot be killed: restart the pod`);
     let errors = '';
@@ -135,6 +139,9 @@ export class HookRunner {
     const outcome = await Promise.race([ended, stopped]);
     // What a successful hook leaves in the background stays: it may hold a lock until the post hook.
     if (outcome?.status === 'Success') return this.#keepRun(containerId, undefined);
+    // A post hook may have started a server again before one of its later commands failed.
+    if (kind === 'post' && !signal.aborted)
+      this.#keepRun(containerId, { ...run, ...this.#runs.get(containerId), sparesDaemons: true });
     await this.#endLastRun(containerId);
     if (!outcome)
       throw new Error(`${title} ${deadline.aborted ? `did not end within ${timeoutMs / 1000} s` : 'was canceled'}`);
