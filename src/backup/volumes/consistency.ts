@@ -25,6 +25,8 @@ export interface SourceOptions {
   /** Absent: `snapshot`, or `unused` if a snapshot does not fit and no pod uses the volume. Never `live`. */
   readonly consistency?: Consistency | undefined;
   readonly maxPauseMs?: number | undefined;
+  /** If `maxPauseMs` is not enough, the snapshot is taken again with the long limit of a CSI snapshot. */
+  readonly mayPauseLonger?: boolean | undefined;
   /** With `live`: the only top-level directory that is backed up. */
   readonly directory?: string | undefined;
 }

@@ -1,15 +1,17 @@
 /** What a backup reads, on real volumes whose disks are too small for a whole snapshot. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { SourceOptions } from '../../backup/volumes/consistency.ts';
 import type { JobRequests } from '../../backup/volumes/jobs.ts';
 import type { Around } from '../../storage/local/bounded-copy.ts';
 import { run } from '../../storage/local/commands.ts';
+import { PauseError } from '../../storage/local/freeze.ts';
+import { mountedVolume } from '../../storage/local/loop-devices.ts';
 import { NoRoomError } from '../../storage/local/temporary-snapshot.ts';
 import { canMount, mountDisk } from '../../storage/local/testing/file-systems.ts';
 import { TestDriver } from '../../storage/local/testing/test-driver.ts';
@@ -24,9 +26,11 @@ describe.skipIf(!canMount)('withBackupSource', () => {
   let volumeId: string;
   let place: string;
   let events: string[];
+  let preHook: (signal: AbortSignal) => Promise<unknown>;
   beforeEach(() => {
     driver = new TestDriver();
     events = [];
+    preHook = async () => undefined;
   });
   afterEach(() => driver.remove(), 120_000);
 
@@ -42,12 +46,14 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     writeFileSync(join(place, 'note'), 'old', { flush: true });
   }
 
-  function backUp<T>(options: SourceOptions, read: (source: BackupSource) => Promise<T>): Promise<T> {
-    const around: HookRunner['around'] = async (_namespace, _hooks, work) => {
+  function backUp<T>(options: SourceOptions | undefined, read: (source: BackupSource) => Promise<T>): Promise<T> {
+    const around: HookRunner['around'] = async (_namespace, _hooks, work, signal) => {
       events.push('pre');
-      await work().finally(() => events.push('post'));
+      await preHook(signal)
+        .then(work)
+        .finally(() => events.push('post'));
     };
-    const source = { maxPauseMs: 100_000, ...options };
+    const source = options && { maxPauseMs: 100_000, ...options };
     const job = { volumeId, claim: { namespace: 'shop' }, hooks: [], source } as unknown as JobRequests['backup'];
     const context = { disks: driver.transfers, hooks: { around } as HookRunner, report() {} };
     return withBackupSource(job, { ...context, signal: new AbortController().signal }, read);
@@ -83,6 +89,46 @@ describe.skipIf(!canMount)('withBackupSource', () => {
       await take();
     };
     await expect(driver.transfers.withSnapshot(volumeId, fillDisk, async () => undefined)).rejects.toThrow(NoRoomError);
+  });
+
+  test('a pause that is too long fails the backup, unless its policy or leader has no limit', async () => {
+    await start('ext4', [96, 64, 1]);
+    const withSnapshot = driver.transfers.withSnapshot.bind(driver.transfers);
+    vi.spyOn(driver.transfers, 'withSnapshot').mockImplementation((id, around, use, options) =>
+      options?.maxPauseMs ? Promise.reject(new PauseError('too busy')) : withSnapshot(id, around, use, options),
+    );
+    await expect(backUp({}, note)).rejects.toThrow('would pause writes for too long');
+    expect(await backUp({ mayPauseLonger: true }, note)).toBe('snapshot: old');
+    expect(await backUp(undefined, note)).toBe('snapshot: old');
+  });
+
+  test('unstaging a volume ends its snapshot instead of waiting for the hook', async () => {
+    await start('ext4', [96, 64, 1]);
+    let unmounting: Promise<void> | undefined;
+    preHook = async (signal) => {
+      unmounting = driver.unmount(volumeId);
+      await vi.waitFor(() => expect(signal.aborted).toBe(true), { timeout: 15_000 });
+      throw new Error('the hook was canceled');
+    };
+    await expect(backUp({}, note)).rejects.toThrow('was unmounted during the snapshot');
+    await unmounting;
+    expect(events).toEqual(['pre', 'post']);
+  });
+
+  test('a volume that an error has made read-only fails with advice', async () => {
+    await start('ext4', [96, 64, 1]);
+    const { device } = (await mountedVolume(join(driver.disk, 'volumes', volumeId, 'image')))!;
+    await run('mount', ['-o', 'remount,abort', device.path, driver.staging]);
+    await expect(backUp({}, note)).rejects.toThrow(/read-only after an error.*consistency=unused/);
+  });
+
+  test('the test disks are removed although another mount namespace has a copy of their mounts', async () => {
+    await start('ext4', [96, 64, 1]);
+    const other = spawn('unshare', ['--mount', '--propagation=slave', 'sh', '-c', 'echo; exec cat']);
+    onTestFinished(() => void other.kill());
+    await once(other.stdout, 'data');
+    await driver.remove();
+    await vi.waitFor(async () => expect(await driver.loopDevices()).toEqual([]), { timeout: 30_000 });
   });
 
   test('the blocks of deleted files need no room, and the volume stays allocated', async () => {

@@ -4,13 +4,14 @@ import {
   type Consistency,
   defaultMaxPauseMs,
   pauseProblem,
+  type SourceOptions,
   sourceAnnotations,
 } from '../../backup/volumes/consistency.ts';
 import type { JobRequests } from '../../backup/volumes/jobs.ts';
 import { inodeCount } from '../../storage/local/file-system.ts';
 import { PauseError } from '../../storage/local/freeze.ts';
 import type { VolumeRecord } from '../../storage/local/records.ts';
-import { NoRoomError } from '../../storage/local/temporary-snapshot.ts';
+import { NoRoomError, ReadOnlyError } from '../../storage/local/temporary-snapshot.ts';
 import type { Transfers } from '../../storage/local/transfers.ts';
 import type { HookRunner } from './hook-runner.ts';
 import type { JobControl } from './job-table.ts';
@@ -55,6 +56,10 @@ export async function withBackupSource<T>(
       const advice = `Allow a longer pause with the claim's annotation ${annotated('maxPause', '1m')}, ${orLive}`;
       throw new Error(`${pauseProblem}: ${cause.message}. ${advice}`, { cause });
     }
+    if (cause instanceof ReadOnlyError) {
+      const ways = `${annotated('consistency', 'live')}, or stop its pods and set ${annotated('consistency', 'unused')}`;
+      throw new Error(`${cause.message}. To save what is readable, annotate the claim with ${ways}`, { cause });
+    }
     if (!(cause instanceof NoRoomError)) throw cause;
     if (consistency !== 'snapshot' && !(await isInUse())) return readUnused(job, context, read);
     throw new Error(`${cause.message}. Add a disk to the node, back the claim up while no pod uses it, ${orLive}`, {
@@ -63,18 +68,28 @@ export async function withBackupSource<T>(
   }
 }
 
-const readSnapshot: typeof withBackupSource = (job, { disks, hooks, signal, report }, read) => {
+const readSnapshot: typeof withBackupSource = async (job, { disks, hooks, signal, report }, read) => {
+  const readWithin = (maxPauseMs: number | undefined) =>
+    disks.withSnapshot(
+      job.volumeId,
+      (take, canceled) => hooks.around(job.claim.namespace, job.hooks, take, canceled),
+      async ({ image, record, signal: lost }) => {
+        const within = withImage(record.isBlock ? 'readDevice' : 'readFiles', image);
+        const inodes = record.isBlock ? 0 : await inodeCount(image);
+        return read({ record, consistency: 'snapshot', inodes, signal: AbortSignal.any([signal, lost]), within });
+      },
+      { maxPauseMs, signal },
+    );
+  // A leader that sends no options knows no limit, and would not pass on the annotation that raises it.
+  const { maxPauseMs = defaultMaxPauseMs, mayPauseLonger }: SourceOptions = job.source ?? { mayPauseLonger: true };
   report('taking a snapshot');
-  return disks.withSnapshot(
-    job.volumeId,
-    (take) => hooks.around(job.claim.namespace, job.hooks, take, signal),
-    async ({ image, record, signal: lost }) => {
-      const within = withImage(record.isBlock ? 'readDevice' : 'readFiles', image);
-      const inodes = record.isBlock ? 0 : await inodeCount(image);
-      return read({ record, consistency: 'snapshot', inodes, signal: AbortSignal.any([signal, lost]), within });
-    },
-    { maxPauseMs: job.source?.maxPauseMs ?? defaultMaxPauseMs, signal },
-  );
+  try {
+    return await readWithin(maxPauseMs);
+  } catch (error) {
+    if (!(error instanceof PauseError && mayPauseLonger)) throw error;
+    report(`taking a snapshot with a longer pause, because ${error.message}`);
+    return readWithin(undefined);
+  }
 };
 
 const readUnused: typeof withBackupSource = (job, { disks, signal }, read) =>

@@ -163,3 +163,34 @@ test('a trace that missed writes gives way to a whole copy, if that is fast enou
   disk.durationsMs.copyAll = maxPauseMs;
   await expect(disk.run()).rejects.toThrow(PauseError);
 });
+
+test.each([
+  { failure: 'a slow reflink', canReflink: true, losesWrites: false },
+  { failure: 'missed writes', canReflink: false, losesWrites: true },
+])('after $failure, the post hook runs before the next way is prepared', async ({ canReflink, losesWrites }) => {
+  const disk = Object.assign(new FakeDisk(), { losesWrites });
+  disk.durationsMs.reflink = 2 * maxPauseMs;
+  await disk.run({ canReflink, hasRoomForCopy: () => true });
+  expect(disk.calls.filter((name) => /^(pre|post|reflink|copyAll)$/.test(name)).join(' ')).toBe(
+    canReflink ? 'pre reflink post copyAll pre post' : 'copyAll pre post copyAll pre copyAll post',
+  );
+  expect(disk.copy).toEqual(disk.moment);
+});
+
+test('a volume that gets too busy between the hooks is given up after three passes', async () => {
+  const disk = new FakeDisk();
+  const around: CopyLimits['around'] = (take) => {
+    disk.calls.length = 0;
+    disk.durationsMs.copyRanges = maxPauseMs;
+    return take();
+  };
+  await expect(disk.run({ around })).rejects.toThrow(PauseError);
+  expect(disk.calls.filter((name) => name === 'copyRanges')).toHaveLength(3);
+});
+
+test.each([true, false])('a volume whose flush stays slow is not frozen (reflink: %s)', async (canReflink) => {
+  const disk = Object.assign(new FakeDisk(), { canTrack: false });
+  disk.durationsMs.flush = maxPauseMs;
+  await expect(disk.run({ canReflink, hasRoomForCopy: () => true })).rejects.toThrow(PauseError);
+  expect(disk.calls).not.toContain('freeze');
+});

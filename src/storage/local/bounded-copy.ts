@@ -6,13 +6,15 @@
  * 2. A copy while the volume runs, then passes over what has changed, and only the last pass under the freeze.
  * 3. A whole copy under the freeze.
  *
- * Ways 2 and 3 freeze only after a trial of the same work was fast enough. The effects come in as {@link CopySteps}.
+ * A freeze follows only a flush that was short, and in ways 2 and 3 a trial of the same copy that was fast enough. The
+ * effects come in as {@link CopySteps}.
  */
 import { type ByteRange, MissedWritesError } from './changed-chunks.ts';
 import { PauseError } from './freeze.ts';
 import type { WriteTracker } from './write-tracker.ts';
 
-const maxPasses = 10;
+/** A pre hook may hold a lock in a database, so few passes run between the hooks. */
+const maxPasses = { beforeHooks: 10, betweenHooks: 3 };
 /** Further passes are not worth their time once one is this short. */
 const shortPassMs = 1_000;
 /** The share of the limit that a trial may take. The rest is for variation, and for the freeze itself. */
@@ -32,7 +34,7 @@ export interface CopySteps {
   syncCopy(): Promise<void>;
 }
 
-/** Calls `take` once. The copy shows a moment during that call. */
+/** Calls `take` once. It is called again for each further way, and the copy shows a moment during the last `take`. */
 export type Around = (take: () => Promise<void>) => Promise<void>;
 
 export interface CopyLimits {
@@ -46,56 +48,67 @@ export interface CopyLimits {
 /** Resolves to whether the copy shares blocks with the image. @throws PauseError, or what a step throws */
 export async function copyWithinPause(steps: CopySteps, limits: CopyLimits): Promise<boolean> {
   const { maxPauseMs, canReflink, around } = limits;
-  if (!canReflink) {
-    await copyBlocks(steps, maxPauseMs, around);
-    return false;
-  }
-  let isShared = true;
-  await around(async () => {
-    await steps.flush();
-    await underFreeze(steps, maxPauseMs, steps.reflink).catch((error: unknown) => {
-      // A reflink takes time for each extent, so that of a fragmented image can be too slow.
-      if (!limits.hasRoomForCopy()) throw error;
-      isShared = false;
-      return copyBlocks(steps, maxPauseMs, (take) => take());
-    });
-  });
-  return isShared;
-}
-
-async function copyBlocks(steps: CopySteps, maxPauseMs: number, around: Around): Promise<void> {
-  const tracker = await steps.track();
-  if (!tracker) return copyWhole(steps, maxPauseMs, around, 'this kernel cannot trace writes');
-  try {
-    await steps.copyAll();
-    // Otherwise the freeze would compete for the disk with the writeback of the copy.
-    await steps.syncCopy();
-    await catchUp(steps, tracker, maxPauseMs);
+  if (canReflink) {
+    let isShared = true;
+    await catchUp(steps, maxPauseMs, maxPasses.beforeHooks);
     await around(async () => {
-      await catchUp(steps, tracker, maxPauseMs);
-      await underFreeze(steps, maxPauseMs, async (signal) => {
-        await steps.copyRanges(tracker.take(), signal);
-        await tracker.requireComplete();
-      }).catch((error: unknown) => {
-        if (!(error instanceof MissedWritesError)) throw error;
-        return copyWhole(steps, maxPauseMs, (take) => take(), error.message);
+      await catchUp(steps, maxPauseMs, maxPasses.betweenHooks);
+      await underFreeze(steps, maxPauseMs, steps.reflink).catch((error: unknown) => {
+        // A reflink takes time for each extent, so that of a fragmented image can be too slow.
+        if (!limits.hasRoomForCopy()) throw error;
+        isShared = false;
       });
     });
-  } finally {
-    await tracker.stop();
+    if (isShared) return true;
   }
+  const tracker = await steps.track();
+  const obstacle = tracker
+    ? await copyTracked(steps, tracker, maxPauseMs, around).finally(() => tracker.stop())
+    : 'this kernel cannot trace writes';
+  if (obstacle !== undefined) await copyWhole(steps, maxPauseMs, around, obstacle);
+  return false;
 }
 
-/** Copies changes until a pass is short. The next one then has only the writes of that short time to copy. */
-async function catchUp(steps: CopySteps, tracker: WriteTracker, maxPauseMs: number): Promise<void> {
+/** Resolves to why the copy is invalid, if the trace missed writes. */
+async function copyTracked(
+  steps: CopySteps,
+  tracker: WriteTracker,
+  maxPauseMs: number,
+  around: Around,
+): Promise<string | undefined> {
+  await steps.copyAll();
+  // Otherwise the freeze would compete for the disk with the writeback of the copy.
+  await steps.syncCopy();
+  await catchUp(steps, maxPauseMs, maxPasses.beforeHooks, tracker);
+  let missed: string | undefined;
+  await around(async () => {
+    await catchUp(steps, maxPauseMs, maxPasses.betweenHooks, tracker);
+    await underFreeze(steps, maxPauseMs, async (signal) => {
+      await steps.copyRanges(tracker.take(), signal);
+      await tracker.requireComplete();
+    }).catch((error: unknown) => {
+      if (!(error instanceof MissedWritesError)) throw error;
+      missed = error.message;
+    });
+  });
+  return missed;
+}
+
+/**
+ * Flushes, and copies the tracked changes, until a pass is short. The next one then has only the writes of that short
+ * time to handle.
+ */
+async function catchUp(steps: CopySteps, maxPauseMs: number, passes: number, tracker?: WriteTracker): Promise<void> {
   for (let pass = 1; ; pass++) {
     const startMs = steps.nowMs();
     await steps.flush();
-    await steps.copyRanges(tracker.take());
+    if (tracker) await steps.copyRanges(tracker.take());
     const tookMs = steps.nowMs() - startMs;
-    if (tookMs <= maxPauseMs * trialShare.pass && (tookMs <= shortPassMs || pass >= maxPasses / 2)) return;
-    if (pass === maxPasses)
-      throw new PauseError(`the volume is written so fast that copying its changes takes ${secondsText(tookMs)}`);
+    if (tookMs <= maxPauseMs * trialShare.pass && (tookMs <= shortPassMs || pass >= passes / 2)) return;
+    if (pass === passes)
+      throw new PauseError(
+        `the volume is written so fast that ${tracker ? 'copying' : 'flushing'} its changes takes ${secondsText(tookMs)}`,
+      );
   }
 }
 
@@ -109,7 +122,7 @@ async function copyWhole(steps: CopySteps, maxPauseMs: number, around: Around, w
   if (deadline.aborted || steps.nowMs() - startMs > trialMs)
     throw new PauseError(`${why}, and a whole copy takes more than ${secondsText(trialMs)}`);
   await around(async () => {
-    await steps.flush();
+    await catchUp(steps, maxPauseMs, maxPasses.betweenHooks);
     await underFreeze(steps, maxPauseMs, steps.copyAll);
   });
 }

@@ -10,13 +10,18 @@ interface CommandError extends Error {
   readonly stderr?: string;
 }
 
-/** For programs that tell something by their exit code. @throws Error when there is none */
+/** The exit code of `setpriv` for a program that it cannot find. */
+const notFound = 127;
+
+/** For programs that tell something by their exit code. They are killed with the driver. @throws Error if there is none */
 export async function runForCode(program: string, args: readonly string[]): Promise<number> {
+  const [command, ...rest] = dependentCommand(program, args);
   try {
-    await execute(program, args);
+    await execute(command, rest);
     return 0;
   } catch (error) {
     const { code } = error as CommandError;
+    if (code === notFound) throw new Error(`this node has no program "${program}"`, { cause: error });
     if (typeof code === 'number') return code;
     throw error;
   }

@@ -79,6 +79,8 @@ export class Mounting {
   }
 
   unstage(id: string, path: string): Promise<void> {
+    // The pod that comes next would wait for a backup's hooks and its whole copy.
+    this.#volumes.readers.cancelCopies(id);
     return this.#turns.run(id, async () => {
       await unmountAll(await realPlace(path));
       const found = await this.#volumes.find(id).catch(() => undefined);

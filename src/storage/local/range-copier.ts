@@ -11,12 +11,17 @@ const copying = `
 const { closeSync, openSync, readSync, writeSync } = process.getBuiltinModule('node:fs');
 const { parentPort, workerData: { from, to } } = process.getBuiltinModule('node:worker_threads');
 const buffer = Buffer.allocUnsafe(1024 * 1024);
+const [zeros, old] = [Buffer.alloc(buffer.length), Buffer.allocUnsafe(buffer.length)];
+const isZero = (bytes, length) => bytes.compare(zeros, 0, length, 0, length) === 0;
 parentPort.on('message', (ranges) => {
   const [source, target] = [openSync(from, 'r'), openSync(to, 'r+')];
   for (const { offset, length } of ranges)
     for (let at = offset; at < offset + length; at += buffer.length) {
       const wanted = Math.min(buffer.length, offset + length - at);
-      const copied = writeSync(target, buffer, 0, readSync(source, buffer, 0, wanted, at), at);
+      const read = readSync(source, buffer, 0, wanted, at);
+      // A discarded range must not fill a hole of the copy.
+      if (isZero(buffer, read) && readSync(target, old, 0, read, at) === wanted && isZero(old, read)) continue;
+      const copied = writeSync(target, buffer, 0, read, at);
       if (copied !== wanted) throw new Error('only ' + copied + ' of ' + wanted + ' bytes were copied to ' + to);
     }
   closeSync(source);

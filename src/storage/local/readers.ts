@@ -1,4 +1,4 @@
-/** Backups that read a volume itself, without a snapshot. They give way to whatever else needs the volume. */
+/** Backups that read a volume itself, or copy it into a snapshot. They give way to whatever else needs the volume. */
 
 interface Reader {
   readonly abort: AbortController;
@@ -9,6 +9,27 @@ interface Reader {
 
 export class Readers {
   readonly #readers = new Map<string, Reader>();
+  readonly #copies = new Map<AbortController, string>();
+
+  /** `copy` takes the volume's turn, and must give it up when its signal is aborted. */
+  async copying(id: string, copy: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const abort = new AbortController();
+    this.#copies.set(abort, id);
+    try {
+      await copy(abort.signal);
+    } catch (error) {
+      abort.signal.throwIfAborted();
+      throw error;
+    } finally {
+      this.#copies.delete(abort);
+    }
+  }
+
+  /** Call it before waiting for the volume's turn. */
+  cancelCopies(id: string): void {
+    for (const [abort, copied] of this.#copies)
+      if (copied === id) abort.abort(new Error('the volume was unmounted during the snapshot'));
+  }
 
   /** Call it with the volume's turn. `read` goes on after the turn, and must not need it. Rejects if it is ended. */
   start<T>(id: string, isExclusive: boolean, read: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -2,9 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
+import type { Around } from './bounded-copy.ts';
 import { allocatedBytes, copyImage, writtenBytes } from './images.ts';
 import type { Pool } from './pool.ts';
 import type { SnapshotRecord } from './records.ts';
+import { NoRoomError, whileRoomLasts } from './temporary-snapshot.ts';
 import type { Volumes } from './volumes.ts';
 
 export class Snapshots {
@@ -55,8 +57,17 @@ export class Snapshots {
         createdMs: Date.now(),
       };
       return disk.snapshots.add(draft, async (image) => {
-        const isShared = await copyImage(source, image, mountPoint);
-        return isShared ? { ...draft, sharedBytes: await allocatedBytes(image) } : draft;
+        let { createdMs } = draft;
+        // The copy shows the volume as it is when the freeze ends, which can be long after the start.
+        const around: Around = async (take) => {
+          await take();
+          createdMs = Date.now();
+        };
+        const copy = (signal: AbortSignal) => copyImage(source, image, mountPoint, { around, signal });
+        const isShared = await whileRoomLasts(disk, undefined, copy).catch((error: unknown) => {
+          throw error instanceof NoRoomError ? new GrpcError(grpcStatus.resourceExhausted, error.message) : error;
+        });
+        return { ...draft, createdMs, sharedBytes: isShared ? await allocatedBytes(image) : 0 };
       });
     });
   }

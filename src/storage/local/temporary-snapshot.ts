@@ -18,6 +18,12 @@ const lookEveryMs = 250;
 
 export class NoRoomError extends Error {}
 
+/** The volume's file system has become read-only after an error, and can be neither flushed nor frozen. */
+export class ReadOnlyError extends Error {}
+
+/** An {@link Around} whose hooks end when `signal` is aborted. */
+export type AroundSnapshot = (take: () => Promise<void>, signal: AbortSignal) => Promise<void>;
+
 export interface SnapshotParts {
   readonly pool: Pool;
   readonly volumes: Volumes;
@@ -41,12 +47,12 @@ export interface TemporarySnapshot {
  * What `use` has read is valid only if the returned promise resolves. The snapshot never leaves the `unfinished`
  * directory, so the next start removes it and thaws the volume if the driver is killed.
  *
- * @throws NoRoomError, PauseError
+ * @throws NoRoomError, PauseError, ReadOnlyError
  */
 export async function withTemporarySnapshot<T>(
   parts: SnapshotParts,
   id: string,
-  options: SnapshotOptions & { readonly around: Around },
+  options: SnapshotOptions & { readonly around: AroundSnapshot },
   use: (snapshot: TemporarySnapshot) => Promise<T>,
 ): Promise<T> {
   const { pool, volumes, turns } = parts;
@@ -67,23 +73,24 @@ export async function withTemporarySnapshot<T>(
     reservation.usedBytes = await allocatedBytes(image);
     const least = isShared ? Math.min(bytes, leastRoomForChangesBytes) : bytes;
     if (!(await pool.reserve(disk, reservation, least, bytes))) throw noRoom(least, await disk.room());
-    if (reservation.promisedBytes < bytes) guard = await guardSpace(image, reservation.promisedBytes);
+    if (reservation.promisedBytes < bytes) guard ??= await guardSpace(image, reservation.promisedBytes);
   };
-  const take = async (image: string) => {
+  const take = async (image: string, unstaged: AbortSignal) => {
+    const canceled = options.signal ? AbortSignal.any([options.signal, unstaged]) : unstaged;
     const mountPoint = await volumes.frozenPlace(source, isBlock);
     if (!isShared) await reserve(image);
     // A pre hook may have written a dump, which needs room too.
-    const around: Around = (copy) => options.around(() => reserve(image).then(copy));
+    const around: Around = (copy) => options.around(() => reserve(image).then(copy), canceled);
     const limits = { ...options, around, hasRoomForCopy: () => guard === undefined, isDurable: false };
-    const copy = (signal: AbortSignal | undefined) => copyImage(source, image, mountPoint, { ...limits, signal });
+    const copy = (signal: AbortSignal) => copyImage(source, image, mountPoint, { ...limits, signal });
     // Shared blocks take space later, when the volume overwrites them.
-    if (!(await (isShared ? copy(options.signal) : whileRoomLasts(disk, options.signal, copy))))
+    if (!(await (isShared ? copy(canceled) : whileRoomLasts(disk, canceled, copy))))
       disk.reservations.delete(reservation);
   };
   try {
     return await disk.snapshots.withUnfinished(draft, async (image) => {
       try {
-        await turns.run(id, () => take(image));
+        await volumes.readers.copying(id, (unstaged) => turns.run(id, () => take(image, unstaged)));
         return await use({ image, record, signal: guard?.signal ?? new AbortController().signal });
       } finally {
         // Its error replaces the reader's, which is only a consequence.
@@ -106,7 +113,7 @@ export async function snapshotShortage(pool: Pool, found: Found<VolumeRecord>): 
 }
 
 /** The volume goes on taking data during the copy, which can so outgrow its reservation. */
-async function whileRoomLasts<T>(
+export async function whileRoomLasts<T>(
   disk: Disk,
   canceled: AbortSignal | undefined,
   copy: (signal: AbortSignal) => Promise<T>,
@@ -126,7 +133,11 @@ async function whileRoomLasts<T>(
 /** What a copy takes, including the data that is still in the volume's page cache. */
 async function dataBytes(image: string): Promise<number> {
   const mounted = await mountedVolume(image);
-  if (mounted) await run('sync', ['--file-system', mounted.mountPoint]);
+  if (mounted)
+    await run('env', ['LC_ALL=C', 'sync', '--file-system', mounted.mountPoint]).catch((cause: Error) => {
+      if (!cause.message.includes('Read-only file system')) throw cause;
+      throw new ReadOnlyError("the volume's file system is read-only after an error, and cannot be frozen", { cause });
+    });
   return writtenBytes(image);
 }
 

@@ -1,6 +1,5 @@
 /** What backups, restores and moves need from the node's disks beyond CSI. Every operation can be repeated. */
 import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
-import type { Around } from './bounded-copy.ts';
 import { whileUnchanged } from './copy-steps.ts';
 import { replayJournal } from './file-system.ts';
 import { allocateImage } from './images.ts';
@@ -9,6 +8,7 @@ import type { Pool } from './pool.ts';
 import type { VolumeRecord } from './records.ts';
 import { readSeal, refuseSealed, writeSeal } from './seal.ts';
 import {
+  type AroundSnapshot,
   type SnapshotOptions,
   snapshotShortage,
   type TemporarySnapshot,
@@ -92,7 +92,7 @@ export class Transfers {
   /** Runs `use` with a temporary snapshot of a moment during the call of `take`. See {@link withTemporarySnapshot}. */
   withSnapshot<T>(
     id: string,
-    around: Around,
+    around: AroundSnapshot,
     use: (snapshot: TemporarySnapshot) => Promise<T>,
     options: SnapshotOptions = {},
   ): Promise<T> {

@@ -94,6 +94,7 @@ export class TestDriver {
   async remove(): Promise<void> {
     this.#closeClients();
     this.#running?.stop();
+    this.#running = undefined;
     const mounts = (await readMounts()).filter(({ target }) => target.startsWith(this.folder));
     for (const { target } of mounts.reverse()) {
       await run('fsfreeze', ['--unfreeze', target]).catch(() => undefined);
