@@ -80,11 +80,32 @@ export function planRestores(
   return { restores, notes: [...notes, ...placement.notes], ...(unplaced.length > 0 && { unplaced }) };
 }
 
-/** A claim that was created again after a loss is soon backed up with next to nothing in it. */
-export function looksEmptied({ backup, rivals = [] }: Pick<PlannedRestore, 'backup' | 'rivals'>): boolean {
+/**
+ * A claim that was created again after a loss is soon backed up with next to nothing in it. `sizes` has the size of the
+ * data in unverified backups, by ID. A rival of unknown size may be the larger one.
+ */
+export function looksEmptied(
+  { backup, rivals = [] }: Pick<PlannedRestore, 'backup' | 'rivals'>,
+  sizes?: ReadonlyMap<string, number>,
+): boolean {
   const { dataBytes } = backup.record ?? {};
   if (dataBytes === undefined) return false;
-  return rivals.some(({ record }) => (record ? dataBytes < record.dataBytes / 2 : dataBytes === 0));
+  return rivals.some(({ id, record }) => dataBytes < (record?.dataBytes ?? sizes?.get(id) ?? Infinity) / 2);
+}
+
+/** The data of one claim also shrinks in normal use, so it counts as emptied only after a large fall. */
+const emptied = { factor: 10, leastBytes: 2 ** 20 };
+
+/** A backup of the same claim which suggests that the claim was emptied before `backup`. */
+export function fullerBackup({ uid, record }: StoredVolume, stored: readonly StoredVolume[]): StoredVolume | undefined {
+  if (!record) return undefined;
+  const leastBytes = Math.max(record.dataBytes * emptied.factor, emptied.leastBytes);
+  return stored.find(({ uid: otherUid, record: other }) => {
+    if (otherUid !== uid || !other) return false;
+    if (record.dataBytes === 0) return other.dataBytes > 0;
+    // One directory is always smaller than its volume.
+    return other.directory === record.directory && other.dataBytes >= leastBytes;
+  });
 }
 
 /** Whether an identity other than `cluster` wrote the backup. A recovery changes only the epoch, which is ignored. */

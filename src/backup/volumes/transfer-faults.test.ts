@@ -123,3 +123,15 @@ describe('a restore', () => {
     expect(await explore({ create, event: () => undefined, always, atEnd: always })).toEqual(['Skipped']);
   });
 });
+
+test("a restore holds the claim's backups before its volume appears, and leaves a claim with data alone", async () => {
+  for (const isLost of [true, false]) {
+    const world = new FakeTransfer({ ...restore, holdBackups: true });
+    if (isLost) world.disks.clear();
+    for (let pass = 0; pass < maxPasses && !world.isFinal; pass++) {
+      await world.pass();
+      if (world.bound === 'n2/new') expect(world.api.isSkipped).toBe(true);
+    }
+    expect([world.bound, world.api.isSkipped]).toEqual(isLost ? ['n2/new', true] : ['n1/id-a', undefined]);
+  }
+});

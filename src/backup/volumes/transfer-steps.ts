@@ -14,6 +14,7 @@ import { resources } from '../../api/types.ts';
 import { type TransferStatus, transferAnnotation } from '../../api/volume-backups/types.ts';
 import { volumeAnnotations } from '../../api/volume-binding/facts.ts';
 import { orMissing, type VolumeBackupContext } from './context.ts';
+import { holdAnnotations } from './hold.ts';
 import type { JobRequests, JobResults, JobType } from './jobs.ts';
 import { canHoldVolumes, hasController, localVolumeOf } from './local-volume.ts';
 import { restoreSource } from './restore-source.ts';
@@ -92,12 +93,15 @@ const copy: Step = async (context, facts) => {
   return failures + 1 < maxCopyAttempts ? { failures: failures + 1, message: `will retry: ${message}` } : undo(message);
 };
 
-const rebind: Step = async ({ client }, { transfer, claim, pods }) => {
+const rebind: Step = async (context, facts) => {
+  const { client } = context;
+  const { transfer, claim, pods } = facts;
   const { volume: wanted, source, claimUid } = transfer.status!;
   const key = { name: wanted!.metadata!.name! };
   const present = await orMissing(client.get<PersistentVolume>(resources.persistentVolumes, key));
   const handle = present?.spec?.csi?.volumeHandle;
   if (handle === transfer.metadata!.uid) return { phase: 'Cleaning', message: 'waiting for the claim to be bound' };
+  if (transfer.spec.restore?.holdBackups) await annotateClaim(context, facts, holdAnnotations);
   // These pods were placed for the old volume. Their successors wait in the scheduler.
   for (const { metadata } of claim?.metadata?.uid === claimUid ? pods.filter(hasController) : []) {
     const { namespace, name = '', uid } = metadata!;

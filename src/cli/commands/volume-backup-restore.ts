@@ -5,9 +5,11 @@ import { parseQuantity, unitValue } from '../../api/meta/quantity.ts';
 import { resources } from '../../api/types.ts';
 import { damageListName, type RestoreSpec, type VolumeTransfer } from '../../api/volume-backups/types.ts';
 import { makingFinalizer } from '../../api/volume-binding/facts.ts';
-import { readCatalog } from '../../backup/volumes/catalog.ts';
+import { readRestorable, type StoredVolume } from '../../backup/volumes/catalog.ts';
 import type { ClaimObjects } from '../../backup/volumes/claim-objects.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
+import { holdAdvice } from '../../backup/volumes/hold.ts';
+import type { Repository } from '../../backup/volumes/repository.ts';
 import { type PlannedRestore, planRestores } from '../../backup/volumes/restore-plan.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { parseKey } from '../../client/object-cache.ts';
@@ -15,9 +17,15 @@ import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { renderTable } from '../render-table.ts';
-import { confirmChoices } from '../volume-backups/confirm-choices.ts';
-import { printLine, runTransfers } from '../volume-backups/follow.ts';
-import { asCliError, readClusterVolumes, withRestic } from '../volume-backups/read-cluster.ts';
+import { confirmChoices, unrecordedWarnings } from '../volume-backups/confirm-choices.ts';
+import { printLine, printNote, runTransfers } from '../volume-backups/follow.ts';
+import {
+  asCliError,
+  measureBackups,
+  readClusterVolumes,
+  readPolicy,
+  withRestic,
+} from '../volume-backups/read-cluster.ts';
 import { claimToCreate, readObjects, restoreVolumeSettings } from '../volume-backups/saved-objects.ts';
 import { chooseSource, type SourceOptions, withSourceSecret } from '../volume-backups/source.ts';
 import { withSchedulerFit } from '../volumes/scheduler-fit.ts';
@@ -47,7 +55,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
   const leastBytes = unitValue(parseQuantity(size ?? '0'));
   await withSession(options, async ({ client, namespace }) => {
     const source = await chooseSource(client, options);
-    const stored = await withRestic(source.repository, readCatalog);
+    const stored = await readChoices(source.repository, claims, namespace, options);
     const cluster = await readClusterVolumes(client);
     // After a restore of the state, dead nodes are still Ready for a while.
     const answers = await Promise.all(cluster.nodes.map(({ metadata }) => isReachable(client, metadata!.name!)));
@@ -66,7 +74,12 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     const noFit =
       unplaced && `not restored: ${unplaced.join(', ')}. Make room for their pods, or name a node with --node`;
     if (noFit && planned.length === 0) throw new CliError(noFit);
-    const restores = await confirmChoices(planned, stored, options);
+    const unmeasured = planned.flatMap(({ backup, rivals = [] }) =>
+      rivals.filter((one) => backup.record && !one.record),
+    );
+    const sizes = await measureBackups(source.repository, unmeasured);
+    const identity = (await readPolicy(client))?.status?.cluster;
+    const restores = await confirmChoices(planned, stored, { ...options, sizes, cluster: identity });
     const unclear = planned.filter((one) => !restores.includes(one)).map(({ key }) => key);
     const leftOut = new CliError(
       `${unclear.join(', ')}: not restored. Name the claim, and its backup with --snapshot ID`,
@@ -88,7 +101,9 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
       const bytes = Math.max(restore.backup.bytes, leastBytes);
       const { metadata } = await prepareClaim(client, restore, bytes, objects.get(restore.key));
       const into = { namespace: metadata!.namespace!, claim: metadata!.name!, node: restore.node };
-      specs.push({ ...into, restore: { snapshot: restore.backup.id, bytes, allowDamaged: options.allowDamaged } });
+      const { id, record } = restore.backup;
+      const holdBackups = record?.directory === undefined ? undefined : true;
+      specs.push({ ...into, restore: { snapshot: id, bytes, allowDamaged: options.allowDamaged, holdBackups } });
     }
     const skipped = await withSourceSecret(client, source, (from, started) =>
       runTransfers(
@@ -98,6 +113,8 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
       ),
     );
     for (const [key, saved] of objects) if (!skipped.includes(key)) await restoreVolumeSettings(client, key, saved);
+    for (const { key, backup } of restores)
+      if (backup.record?.directory !== undefined && !skipped.includes(key)) printNote(`Warning: ${holdAdvice(key)}`);
     if (options.allowDamaged)
       printLine(
         `Files that could not be read are incomplete. If a volume has any, /${damageListName} in it lists them.`,
@@ -107,6 +124,22 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     if (claims.length > 0 && skipped.length > 0)
       throw new CliError(`${skipped.join(', ')}: data is never overwritten. Use --as NAME, or delete the claim first`);
   }).catch(asCliError);
+}
+
+/** The backups to choose from. Data without a record is among them only if the user names it and allows damage. */
+async function readChoices(
+  repository: Repository,
+  claims: readonly string[],
+  own: string,
+  { allNamespaces, snapshot, allowDamaged }: RestoreOptions,
+): Promise<StoredVolume[]> {
+  const found = await withRestic(repository, readRestorable);
+  for (const warning of found.warnings) printNote(`Warning: backups may be missing, because restic says: ${warning}`);
+  if (snapshot !== undefined && allowDamaged) return [...found.backups, ...found.unrecorded];
+  const isWanted = ({ namespace, name }: StoredVolume) =>
+    (allNamespaces === true || namespace === own) && (claims.length === 0 || claims.includes(name));
+  for (const warning of unrecordedWarnings(found, isWanted)) printNote(`Warning: ${warning}`);
+  return found.backups;
 }
 
 const takenAt = ({ backup }: PlannedRestore) => new Date(backup.takenMs).toISOString();

@@ -12,12 +12,18 @@ import { completionTags } from '../../backup/volumes/records.ts';
 import type { ResticOptions } from '../../backup/volumes/restic.ts';
 import { claim, hoursAgo, node, stored, volume } from '../../backup/volumes/testing/objects.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
-import { renderBackupHealth } from '../volume-backups/health.ts';
+import { readBackupHealth, renderBackupHealth } from '../volume-backups/health.ts';
 import { volumeBackupList } from './volume-backup.ts';
 import { volumeBackupRestore } from './volume-backup-restore.ts';
 
 vi.mock('../api/api-session.ts', () => ({
   withSession: async (_: unknown, run: (session: object) => unknown) => run({ client, namespace: 'shop' }),
+}));
+vi.mock('../../client/http-client.ts', () => ({
+  HttpClient: class {
+    list = client.list;
+    close = client.close;
+  },
 }));
 vi.mock('../recovery/confirm.ts', () => ({ confirmRecovery: vi.fn(async () => false) }));
 vi.mock('../volumes/scheduler-fit.ts', () => ({ withSchedulerFit: async (_: unknown, cluster: object) => cluster }));
@@ -134,4 +140,69 @@ test('at a terminal, a restore asks only about a doubtful backup, and never with
   expect(confirmRecovery).not.toHaveBeenCalled();
   await expect(volumeBackupRestore(['a'], {})).rejects.toThrow('--snapshot');
   expect(confirmRecovery).toHaveBeenCalledOnce();
+});
+
+test('a backup of a re-created claim is compared with the measured size of an unverified one', async () => {
+  const old = backUp(9, 'unverified', 'former');
+  const id = backUp(1, { dataBytes: 40 * mib });
+  await expect(volumeBackupRestore(['a'], {})).rejects.toThrow('--snapshot');
+  world.sizes[old] = 900 * mib;
+  await expect(volumeBackupRestore(['a'], {})).rejects.toThrow('--snapshot');
+  world.sizes[old] = 45 * mib;
+  await volumeBackupRestore(['a'], {});
+  expect(restored()).toEqual([id]);
+});
+
+test("another cluster's backup is no default while this cluster has its own", async () => {
+  const foreign = backUp(1, { cluster: 'prod#9/rehearsal' });
+  await volumeBackupRestore([], { allNamespaces: true });
+  const own = backUp(5);
+  await expect(volumeBackupRestore([], { allNamespaces: true, yes: true })).rejects.toThrow('--snapshot');
+  expect(world.err).toMatch(new RegExp(`restore rehearsal.*${own}`));
+  await volumeBackupRestore(['a'], { snapshot: foreign });
+  expect(restored()).toEqual([foreign, foreign]);
+});
+
+test('a claim that was emptied and kept its UID is restored only by an ID', async () => {
+  backUp(9);
+  const shrunk = backUp(8, { dataBytes: 30 * mib });
+  await volumeBackupRestore([], { allNamespaces: true });
+  for (const hours of [2, 1]) backUp(hours, { dataBytes: 900 });
+  await expect(volumeBackupRestore([], { allNamespaces: true })).rejects.toThrow('--snapshot');
+  expect(world.err).toContain(shrunk);
+  expect(restored()).toEqual([shrunk]);
+});
+
+test('data without a record is named, and restored by its ID with --allow-damaged', async () => {
+  const older = backUp(9);
+  const snapshot = backUp(1, 'unrecorded');
+  world.resticWarning = 'could not load snapshot 77';
+  await volumeBackupRestore(['a'], { allowDamaged: true });
+  expect(world.err).toMatch(new RegExp(`could not load snapshot 77\n.*--snapshot ${snapshot} --allow-damaged`));
+  await expect(volumeBackupRestore(['a'], { snapshot })).rejects.toThrow('no backup');
+  await volumeBackupRestore(['a'], { snapshot, allowDamaged: true });
+  expect(restored()).toEqual([older, snapshot]);
+});
+
+test('the restore of one directory says so, and holds the backups of the claim', async () => {
+  backUp(9);
+  await volumeBackupRestore(['a'], {});
+  backUp(1, { consistency: 'live', directory: 'dump', dataBytes: mib });
+  await volumeBackupRestore(['a'], {});
+  expect(world.transfers.map(({ restore }) => restore?.holdBackups)).toEqual([undefined, true]);
+  expect(world.err).toContain('only the directory /dump');
+  expect(world.err).toContain('kubectl annotate pvc a -n shop backup.trimast.io/skip- backup.trimast.io/held-');
+});
+
+test('status names a claim whose backups a restore holds, and none that the user skips', async () => {
+  const annotated = (name: string, annotations: Record<string, string>) => ({
+    metadata: { ...claim(name).metadata, annotations },
+  });
+  const skip = { 'backup.trimast.io/skip': 'true' };
+  const held = { 'backup.trimast.io/held': 'true' };
+  world.claims = [annotated('a', { ...skip, ...held }), annotated('b', skip), annotated('c', held)];
+  const health = await readBackupHealth({ api: async () => ({}) } as never);
+  expect(health?.problems.filter((text) => text.includes('not backed up'))).toEqual([
+    expect.stringContaining('shop/a'),
+  ]);
 });

@@ -1,40 +1,88 @@
-/** Says what is doubtful about the backups that a restore has chosen, and asks where a name is ambiguous. */
-import type { StoredVolume } from '../../backup/volumes/catalog.ts';
-import { looksEmptied, type PlannedRestore } from '../../backup/volumes/restore-plan.ts';
+/** Says what is doubtful about the backups that a restore has chosen, and holds back a default that looks wrong. */
+import type { Restorable, StoredVolume } from '../../backup/volumes/catalog.ts';
+import { describeCluster } from '../../backup/volumes/ownership.ts';
+import { fullerBackup, isForeign, looksEmptied, type PlannedRestore } from '../../backup/volumes/restore-plan.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { sizeText } from '../volumes/rows.ts';
 import { printNote } from './follow.ts';
+
+export interface ChoiceOptions {
+  readonly dryRun?: boolean | undefined;
+  readonly yes?: boolean | undefined;
+  /** The user has chosen the backup. */
+  readonly snapshot?: string | undefined;
+  /** This cluster's identity. */
+  readonly cluster?: string | undefined;
+  /** The size of the data in unverified backups, by ID. */
+  readonly sizes?: ReadonlyMap<string, number> | undefined;
+}
 
 const describe = ({ id, takenMs, uid, record }: StoredVolume) =>
   `${id.slice(0, 8)} (${new Date(takenMs).toISOString()}, claim UID ${uid.slice(0, 8)}, ` +
   `${record ? `${sizeText(record.dataBytes)} of data` : 'unverified'})`;
 
+const claimKey = ({ namespace, name }: StoredVolume) => `${namespace}/${name}`;
+const isText = (text: unknown) => typeof text === 'string';
+
 /** Pure. */
 export function warningsOf({ backup, rivals = [] }: PlannedRestore, stored: readonly StoredVolume[]): string[] {
   const { id, uid, takenMs, record } = backup;
+  const name = `backup ${id.slice(0, 8)}`;
   const later = stored.find((one) => one.uid === uid && !one.record && one.takenMs > takenMs);
   return [
-    !record && `backup ${id.slice(0, 8)} is unverified: it has no completion record, and may lack files`,
-    record?.consistency === 'live' && `backup ${id.slice(0, 8)} was read file by file while pods could write`,
+    !record && `${name} is unverified: it has no completion record, and may lack files`,
+    record?.consistency === 'live' && `${name} was read file by file while pods could write`,
+    record?.directory && `${name} holds only the directory /${record.directory}; the rest of the volume will be empty`,
     record && later && `there is a later backup without a completion record: ${describe(later)}`,
     rivals.length > 0 &&
       `several claims have had this name. The newest backup is ${describe(backup)}; ` +
         `the others have ${rivals.map(describe).join(', ')}`,
-  ].filter((text) => typeof text === 'string');
+  ].filter(isText);
+}
+
+/** Why the newest backup may not be the wanted one. Pure. */
+function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], options: ChoiceOptions): string[] {
+  const { backup } = restore;
+  const { snapshot, cluster, sizes } = options;
+  if (snapshot !== undefined) return [];
+  const series = stored.filter((one) => claimKey(one) === claimKey(backup));
+  const own = isForeign(backup, cluster) && series.find((one) => one.record?.cluster && !isForeign(one, cluster));
+  const fuller = fullerBackup(backup, series);
+  const newest = `the newest backup, ${describe(backup)},`;
+  return [
+    own && `${newest} is of ${describeCluster(backup.record!.cluster)}. This cluster's newest is ${describe(own)}`,
+    fuller && `${newest} has far less data than ${describe(fuller)}`,
+    looksEmptied(restore, sizes) && `${newest} may be of a claim that was created again empty`,
+  ].filter(isText);
+}
+
+/** Data that is newer than every backup of its claim, and whose record is missing or damaged. Pure. */
+export function unrecordedWarnings(
+  { backups, unrecorded }: Restorable,
+  isWanted: (data: StoredVolume) => boolean,
+): string[] {
+  const series = Map.groupBy(backups, claimKey);
+  return [...Map.groupBy(unrecorded.filter(isWanted), claimKey)].flatMap(([key, [data]]) => {
+    if (series.get(key)?.some(({ takenMs }) => takenMs >= data!.takenMs)) return [];
+    return [
+      `${key}: the newest data, ${describe(data!)}, is no backup: its attempt is running or was interrupted, or its ` +
+        `completion record is damaged. --snapshot ${data!.id.slice(0, 8)} --allow-damaged restores it`,
+    ];
+  });
 }
 
 /** Returns the restores that go ahead. A doubtful one needs a yes at a terminal, which `--yes` does not give. */
 export async function confirmChoices(
   planned: readonly PlannedRestore[],
   stored: readonly StoredVolume[],
-  { dryRun, yes }: { readonly dryRun?: boolean; readonly yes?: boolean },
+  options: ChoiceOptions,
 ): Promise<PlannedRestore[]> {
+  const ask = async () => process.stdin.isTTY && !options.yes && confirmRecovery('Restore the newest?');
   const confirmed = [];
   for (const restore of planned) {
-    for (const warning of warningsOf(restore, stored)) printNote(`Warning: ${restore.key}: ${warning}`);
-    const isClear = dryRun || !looksEmptied(restore);
-    const ask = async () => process.stdin.isTTY && !yes && confirmRecovery('Restore the newest?');
-    if (isClear || (await ask())) confirmed.push(restore);
+    const doubts = doubtsOf(restore, stored, options);
+    for (const warning of [...warningsOf(restore, stored), ...doubts]) printNote(`Warning: ${restore.key}: ${warning}`);
+    if (options.dryRun || doubts.length === 0 || (await ask())) confirmed.push(restore);
   }
   return confirmed;
 }

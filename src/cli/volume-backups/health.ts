@@ -1,7 +1,12 @@
 /** The lines of `trimast status` about volume backups. */
+
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
+import { resources } from '../../api/types.ts';
 import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { healthOf, type VolumeBackupHealth } from '../../backup/volumes/health.ts';
+import { holdAdvice, isHeld } from '../../backup/volumes/hold.ts';
 import { HttpClient } from '../../client/http-client.ts';
+import { keyOf } from '../../client/object-cache.ts';
 import type { ReachedCluster } from '../reach/index.ts';
 
 const timeoutMs = 3_000;
@@ -15,7 +20,14 @@ export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeB
     const options = { resourceVersion: '0', signal: AbortSignal.timeout(timeoutMs) };
     const [policy] = (await client.list<VolumeBackupPolicy>(backupResources.policies, options)).items;
     const backups = policy ? (await client.list<VolumeBackup>(backupResources.backups, options)).items : [];
-    return healthOf({ policy, backups }, Date.now());
+    const health = healthOf({ policy, backups }, Date.now());
+    if (!health) return undefined;
+    // A skipped claim has no VolumeBackup.
+    const held = await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, options).then(
+      ({ items }) => items.filter(isHeld).map((claim) => holdAdvice(keyOf(claim))),
+      ({ message }: Error) => [`claims whose backups a restore holds could not be listed: ${message}`],
+    );
+    return { ...health, problems: [...health.problems, ...held] };
   } catch {
     // The masters' lines explain an API that does not answer, and older masters lack these kinds.
     return undefined;

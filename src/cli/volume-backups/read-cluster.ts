@@ -9,7 +9,7 @@ import { readCatalog, type StoredVolume } from '../../backup/volumes/catalog.ts'
 import { orMissing } from '../../backup/volumes/context.ts';
 import type { ClusterVolumes } from '../../backup/volumes/placement.ts';
 import { type Repository, readRepository } from '../../backup/volumes/repository.ts';
-import type { ResticOptions } from '../../backup/volumes/restic.ts';
+import { type ResticOptions, runRestic, shortTimeoutMs } from '../../backup/volumes/restic.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { CliError } from '../cli-error.ts';
 
@@ -30,6 +30,20 @@ export function readPolicy(client: HttpClient): Promise<VolumeBackupPolicy | und
 /** Runs restic on this machine. */
 export async function readBackups(client: HttpClient): Promise<StoredVolume[]> {
   return withRestic(await readRepository(client).catch(asCliError), readCatalog);
+}
+
+/** The size of the data in each backup, by ID. A backup that restic cannot measure is left out. */
+export function measureBackups(repository: Repository, backups: readonly StoredVolume[]): Promise<Map<string, number>> {
+  return withRestic(repository, async (options) => {
+    const sizes = new Map<string, number>();
+    for (const { id } of backups) {
+      const args = ['stats', '--json', '--no-lock', id];
+      const output = await runRestic(args, { ...options, timeoutMs: shortTimeoutMs }).catch(() => '');
+      const [, bytes] = /"total_size":\s*(\d+)/.exec(output) ?? [];
+      if (bytes !== undefined) sizes.set(id, Number(bytes));
+    }
+    return sizes;
+  });
 }
 
 export async function withRestic<T>(repository: Repository, read: (options: ResticOptions) => Promise<T>): Promise<T> {

@@ -18,7 +18,7 @@ test('the backup of a claim that was created again empty is restored only by its
   const chosen = async (newBytes: number, snapshot?: string) => {
     const backups = [withData('new', 1, newBytes), withData('old', 9, 1000)];
     const { restores } = planRestores({ namespace: 'shop', claims: ['a'], snapshot }, backups, cluster);
-    return [(await confirmChoices(restores, backups, {})).length, warningsOf(restores[0]!, backups).length];
+    return [(await confirmChoices(restores, backups, { snapshot })).length, warningsOf(restores[0]!, backups).length];
   };
   expect([await chosen(0), await chosen(0, 'a-1'), await chosen(900)]).toEqual([
     [0, 1],

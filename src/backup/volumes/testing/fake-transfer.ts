@@ -4,7 +4,7 @@
  */
 import type { PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../../api/status.ts';
-import { isFinal, transferAnnotation, type VolumeTransfer } from '../../../api/volume-backups/types.ts';
+import { isFinal, skipAnnotation, transferAnnotation, type VolumeTransfer } from '../../../api/volume-backups/types.ts';
 import type { VolumeBackupContext } from '../context.ts';
 import type { Job, JobAnswer } from '../jobs.ts';
 import { localVolumeOf } from '../local-volume.ts';
@@ -25,6 +25,7 @@ interface ApiState {
   transfer: VolumeTransfer;
   volume: PersistentVolume | undefined;
   isHeld: boolean;
+  isSkipped?: boolean;
   podNode: string | undefined;
   nodes: string[];
 }
@@ -144,6 +145,7 @@ export class FakeTransfer {
       patch: ({ resource }: Resource, _key: object, _type: string, { metadata, spec }: PersistentVolume) =>
         this.#effect(() => {
           if (resource === 'persistentvolumes') api.volume = { ...present(), spec: { ...present().spec, ...spec } };
+          else if (metadata?.annotations?.[skipAnnotation]) api.isSkipped = true;
           else api.isHeld = Boolean(metadata?.annotations?.[transferAnnotation]);
         }),
     };
