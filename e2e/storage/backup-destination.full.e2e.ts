@@ -165,7 +165,8 @@ test(
     await waitFor('the data', async () => (await rehearsal.must('logs db-0')).includes('kept'), 180_000);
     await rehearsal.must('backup create');
     // Not even turning backups on writes to the bucket.
-    expect((await rehearsal.run('volume backup enable --keep 1')).text).toContain('only reads');
+    const enabled = await rehearsal.run('volume backup enable --keep 1');
+    expect(enabled).toEqual({ code: 1, text: expect.stringContaining('only reads') });
     expect((await rehearsal.run('volume backup create -A')).code).toBe(1);
     expect(await listBucket()).toEqual(before);
   },

@@ -79,7 +79,7 @@ test('a deleted claim returns from another, damaged repository, with its labels 
   expect(await app.sh('cat /data/small /data/TRIMAST-DAMAGED-FILES.txt')).toMatch(/^kept\n.*\/large/);
   expect(await cluster.kubectl('get secrets -n kube-system -o name')).not.toContain('volume-restore-');
   expect(filesIn(first)).toEqual(before);
-  await backup('enable', '--to', first);
-  await backup('take-over', '--yes');
+  expect(await refusal('enable', '--to', first)).toContain('previous settings are back');
+  await backup('enable', '--to', first, '--take-over');
   await inStatus('its data is damaged');
 }, 500_000);

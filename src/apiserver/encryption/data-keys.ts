@@ -3,7 +3,7 @@
  *
  *   { "format": 1, "active": "ID", "keys": [{ "id": "ID", "madeAt": "TIME", "sealed": { "WRAPPING KEY'S ID": "BASE64" } }],
  *     "files": { "WRAPPING KEY'S ID": "PATH" }, "firstUsedAt": { "WRAPPING KEY'S ID": "TIME" },
- *     "retired": ["WRAPPING KEY'S ID"] }
+ *     "retired": ["WRAPPING KEY'S ID"], "tracksExports": true }
  *
  * One key writes, the others are there until nothing needs them any more. plan-rotation.ts chooses its wrapping keys. A wrapping is
  * 12 bytes nonce, 32 bytes key, 16 bytes tag (AES-256-GCM, bound to the id). `files` helps who restores a backup to find the wrapping key. Pure but for
@@ -29,6 +29,8 @@ export interface DataKeysRecord {
   readonly firstUsedAt?: Readonly<Record<string, string>> | undefined;
   /** Wrapping keys that a rotation left out. They wrap nothing again, unless they are put first in their file. */
   readonly retired?: readonly string[] | undefined;
+  /** A version that records exports of the keys created this record. Earlier versions may drop the field. */
+  readonly tracksExports?: boolean | undefined;
 }
 
 const keyBytes = 32;
@@ -46,7 +48,14 @@ export function withNewKey(
   const keys = [...(record?.keys ?? []), entry];
   const used = new Set([...Object.keys(record?.files ?? {}), ...(record?.retired ?? [])]);
   const retired = [...used].filter((known) => !(known in entry.sealed));
-  return { ...record, format: 1, active: id, keys, files: withFiles(record, sealing), retired };
+  return {
+    ...(record ?? { tracksExports: true }),
+    format: 1,
+    active: id,
+    keys,
+    files: withFiles(record, sealing),
+    retired,
+  };
 }
 
 export function withoutRetired(record: DataKeysRecord | undefined, sealing: readonly WrappingKey[]): WrappingKey[] {

@@ -35,6 +35,11 @@ export function exportWarning(
   exported: ExportedKeys | undefined,
   lastBackupAt?: string,
 ): string | undefined {
+  if (!exported && record.tracksExports && lastBackupAt !== undefined)
+    return (
+      'no export of the keys is recorded, and the Secrets in state backups cannot be read without them. ' +
+      'Run "trimast backup keys FILE" on a master, and keep the file off the hosts'
+    );
   // Earlier versions recorded no export, so a missing record does not mean that there is no file.
   if (!exported)
     return record.retired?.length

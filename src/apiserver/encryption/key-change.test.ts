@@ -6,7 +6,7 @@ import { systemClock } from '../../lib/clock.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { dataKeysKey, decodeDataKeys, openDataKey, withWrappings } from './data-keys.ts';
-import { exportedKeysKey } from './exported-keys.ts';
+import { exportedKeysKey, exportWarning } from './exported-keys.ts';
 import { Encryption } from './index.ts';
 import { wrappingKeysOf } from './wrapping-keys.ts';
 
@@ -136,6 +136,16 @@ describe('the exported keys', () => {
     expect(start('a').exportWarning()).toBeUndefined();
     giveAll(newKey, oldKey);
     expect(await rotate()).toContain('backup keys');
+  });
+
+  it('are reported as missing once there is a backup, unless an earlier version may have exported them', async () => {
+    const { start, record } = await createCluster();
+    const lastBackupAt = '2026-01-02T00:00:00Z';
+    expect(start('a').exportWarning(lastBackupAt)).toContain('no export');
+    const { format, active, keys, files } = record();
+    expect(exportWarning({ format, active, keys, files }, undefined, lastBackupAt)).toBeUndefined();
+    await start('a').recordExport(idsOf(oldKey));
+    expect(start('a').exportWarning(lastBackupAt)).toBeUndefined();
   });
 
   it('are reported if they are newer than the newest backup', async () => {

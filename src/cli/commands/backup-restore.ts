@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import type { Manifest } from '../../backup/index.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
+import { storedSettingsOf } from '../../server/offline/edit-settings.ts';
 import { laterRevision } from '../../server/offline/later-than-all.ts';
 import { type OfflineState, seedFolders } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
@@ -18,9 +19,10 @@ import { Progress } from '../progress.ts';
 import { machineCluster } from '../reach/machine-cluster.ts';
 import type { MachineCluster } from '../reach/reached-cluster.ts';
 import { adoptKeys } from '../recovery/adopt-keys.ts';
-import { readBackupFile } from '../recovery/find-backup.ts';
+import { readBackupFile, volumeBackupsAdvice } from '../recovery/find-backup.ts';
 import { findBackupAndKeys, type SourceOptions } from '../recovery/from-backup.ts';
 import { placeKeys } from '../recovery/keys-file.ts';
+import { sharedBucketWarning } from '../recovery/restored-settings.ts';
 import { type PlaceOptions, s3Options } from './backup.ts';
 
 export interface RestoreOptions extends SourceOptions, ClusterRequest {
@@ -56,6 +58,8 @@ export async function backupRestore(source: string, options: RestoreOptions): Pr
     const { serviceAccountKeyFile } = pki;
     const { apiServer = {} } = before;
     adoptKeys(state, { serviceAccountKeyFile, apiServer }, file, options.key, progress);
+    const warning = isNew ? sharedBucketWarning(storedSettingsOf(state), undefined, {}) : undefined;
+    if (warning !== undefined) progress.line(warning);
     const aside = clearData(before, paths, options.replace ?? false);
     for (const folder of aside) progress.done(`moved the old data to ${folder}`);
     const epoch = nextEpoch(before, isNew, manifest);
@@ -76,6 +80,7 @@ export async function backupRestore(source: string, options: RestoreOptions): Pr
       `${masters.length} ${masters.length === 1 ? 'master' : 'masters'} of cluster ${cluster.id} begin at revision ${revision}, epoch ${epoch}`,
     );
   });
+  progress.line(volumeBackupsAdvice);
   progress.line('Restored. Start it with "trimast up".');
 }
 

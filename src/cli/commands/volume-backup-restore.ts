@@ -8,7 +8,7 @@ import { makingFinalizer } from '../../api/volume-binding/facts.ts';
 import { readRestorable, type StoredVolume } from '../../backup/volumes/catalog.ts';
 import type { ClaimObjects } from '../../backup/volumes/claim-objects.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
-import { holdAdvice } from '../../backup/volumes/hold.ts';
+import { holdAdvice, holdAnnotations } from '../../backup/volumes/hold.ts';
 import type { Repository } from '../../backup/volumes/repository.ts';
 import { type PlannedRestore, planRestores } from '../../backup/volumes/restore-plan.ts';
 import type { HttpClient } from '../../client/http-client.ts';
@@ -114,7 +114,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     );
     for (const [key, saved] of objects) if (!skipped.includes(key)) await restoreVolumeSettings(client, key, saved);
     for (const { key, backup } of restores)
-      if (backup.record?.directory !== undefined && !skipped.includes(key)) printNote(`Warning: ${holdAdvice(key)}`);
+      if (backup.record?.directory !== undefined && !skipped.includes(key)) await holdBackupsOf(client, key);
     if (options.allowDamaged)
       printLine(
         `Files that could not be read are incomplete. If a volume has any, /${damageListName} in it lists them.`,
@@ -140,6 +140,13 @@ async function readChoices(
     (allNamespaces === true || namespace === own) && (claims.length === 0 || claims.includes(name));
   for (const warning of unrecordedWarnings(found, isWanted)) printNote(`Warning: ${warning}`);
   return found.backups;
+}
+
+/** The transfer has done this already, unless its leader is of an earlier version. */
+async function holdBackupsOf(client: HttpClient, key: string): Promise<void> {
+  const change = { metadata: { annotations: holdAnnotations } };
+  await client.patch(resources.persistentVolumeClaims, parseKey(key), 'merge', change);
+  printNote(`Warning: ${holdAdvice(key)}`);
 }
 
 const takenAt = ({ backup }: PlannedRestore) => new Date(backup.takenMs).toISOString();

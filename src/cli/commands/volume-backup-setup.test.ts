@@ -10,6 +10,7 @@ import { TestS3Server } from '../../backup/testing/s3-server.ts';
 import { repositoryOf } from '../../backup/volumes/repository.ts';
 import { node } from '../../backup/volumes/testing/objects.ts';
 import { backupCreate } from './backup.ts';
+import { volumeBackupTakeOver } from './volume-backup.ts';
 import { volumeBackupEnable } from './volume-backup-setup.ts';
 
 vi.mock('../reach/index.ts', () => ({ reachCluster: () => ({ backup: scheduled() }) }));
@@ -17,7 +18,9 @@ vi.mock('../api/api-session.ts', () => ({
   withSession: (_: unknown, run: (session: object) => unknown) => run({ client }),
 }));
 vi.mock('./backup.ts', async (original) => ({ ...(await original()), backupCreate: vi.fn(async () => undefined) }));
+vi.mock('./volume-backup.ts', () => ({ volumeBackupTakeOver: vi.fn(async () => undefined) }));
 
+const foreignPlace = 's3://bucket/foreign';
 const server = new TestS3Server();
 const dir = mkdtempSync(join(tmpdir(), 'volume-backup-setup-'));
 const stored: { policy?: VolumeBackupPolicy | undefined; secret?: Secret | undefined } = {};
@@ -43,7 +46,13 @@ function savePolicy(spec: VolumeBackupPolicy['spec']): VolumeBackupPolicy {
   password ??= given;
   const outcome =
     given === password ? { readyGeneration: generation, problem: undefined } : { problem: 'wrong password' };
-  const status = { ...stored.policy?.status, ...outcome, observedGeneration: generation, owner, cluster: 'a#1/r' };
+  const status = {
+    ...stored.policy?.status,
+    ...outcome,
+    observedGeneration: generation,
+    owner: spec.to === foreignPlace ? 'b#1' : owner,
+    cluster: 'a#1/r',
+  };
   stored.policy = { metadata: { generation }, spec, status };
   return stored.policy;
 }
@@ -122,8 +131,17 @@ test("a cluster that does not own the repository writes nothing to the owner's b
   vi.mocked(backupCreate).mockClear();
   const methods = new Set<string>();
   server.otherKeys.state = (method) => Boolean(methods.add(method));
-  await volumeBackupEnable({ s3Credentials: keysOf('state') });
+  await expect(volumeBackupEnable({ s3Credentials: keysOf('state') })).rejects.toThrow('only reads');
   expect([...methods]).toEqual(['GET']);
   expect(backupCreate).not.toHaveBeenCalled();
-  expect(printed).toContain('only reads');
+});
+
+test("another cluster's repository replaces a working one only with --take-over", async () => {
+  const before = repository();
+  await expect(volumeBackupEnable({ to: foreignPlace })).rejects.toThrow(/--take-over.*previous settings are back/s);
+  expect(repository()).toEqual(before);
+  expect(volumeBackupTakeOver).not.toHaveBeenCalled();
+  await volumeBackupEnable({ to: foreignPlace, takeOver: true });
+  expect(stored.policy?.spec.to).toBe(foreignPlace);
+  expect(volumeBackupTakeOver).toHaveBeenCalledOnce();
 });

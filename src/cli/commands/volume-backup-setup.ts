@@ -13,7 +13,7 @@ import {
   repositorySecret,
   type VolumeBackupPolicy,
 } from '../../api/volume-backups/types.ts';
-import { BackupError, openTarget } from '../../backup/index.ts';
+import { openTarget } from '../../backup/index.ts';
 import type { S3Settings } from '../../backup/s3/credentials.ts';
 import { isDenied } from '../../backup/s3/s3-client.ts';
 import { readSchedule } from '../../backup/volumes/backup-plan.ts';
@@ -23,7 +23,6 @@ import { canHoldVolumes } from '../../backup/volumes/local-volume.ts';
 import { ownershipProblem } from '../../backup/volumes/ownership.ts';
 import { passwordKey, readRepository } from '../../backup/volumes/repository.ts';
 import type { HttpClient } from '../../client/http-client.ts';
-import { stateBucketOf } from '../../server/backup-destination/follow-state.ts';
 import { hasRepository, reachesStateBackups, tryWriting } from '../../server/backup-destination/probe.ts';
 import {
   type Bucket,
@@ -36,10 +35,11 @@ import type { BackupConfig } from '../../server/config.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { reachCluster } from '../reach/index.ts';
-import { volumeAccessFor } from '../recovery/volume-destination.ts';
+import { knownStateBucket, volumeAccessFor } from '../recovery/volume-destination.ts';
 import { printLine, printNote, watchUntil } from '../volume-backups/follow.ts';
 import { asCliError } from '../volume-backups/read-cluster.ts';
 import { backupCreate, type PlaceOptions, s3Options, s3OptionsFor } from './backup.ts';
+import { volumeBackupTakeOver } from './volume-backup.ts';
 
 interface EnableOptions extends ApiOptions, PlaceOptions {
   readonly schedule?: string;
@@ -48,6 +48,7 @@ interface EnableOptions extends ApiOptions, PlaceOptions {
   readonly keepWeekly?: number;
   readonly keepMonthly?: number;
   readonly passwordFile?: string;
+  readonly takeOver?: boolean;
 }
 
 type Spec = VolumeBackupPolicy['spec'];
@@ -89,6 +90,9 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
     try {
       await writeSecret(client, (now) => secretWith(now, password, s3, state));
       policy = await open(client, old, s3 ? { ...spec, s3: { endpoint: s3.endpoint, region: s3.region } } : spec);
+      const isLosingBackups = working && !ownershipProblem(working) && ownershipProblem(policy);
+      if (isLosingBackups && !options.takeOver) throw new CliError(foreignRefusal(to));
+      if (options.takeOver) await volumeBackupTakeOver({ ...options, yes: true });
     } catch (error) {
       if (!working || !oldSecret)
         throw error instanceof RepositoryError ? new CliError(`${error.message}\n${keepsTrying}`) : error;
@@ -105,8 +109,8 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
           `delete those.\n${sharedKeysRemedy(to)}.\n`,
       );
     // A state backup of a restored cluster must not land beside those of the original.
-    const readsOnly = ownershipProblem(policy);
-    if (readsOnly !== undefined) return printLine(`The settings are saved, but ${readsOnly}.`);
+    const readsOnly = options.takeOver ? undefined : ownershipProblem(policy);
+    if (readsOnly !== undefined) throw new CliError(`the settings are saved, but ${readsOnly}`);
     printLine(`Volume backups are on (schedule: ${spec.schedule}). "trimast volume backup env" prints the password.`);
     printNote(
       `Writes to a volume pause for at most ${defaultMaxPauseMs / 1000} s during its backup. A backup that needs a ` +
@@ -115,6 +119,10 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
     if (changesAccess) await backUpPassword(options, scheduled, to, s3 ?? saved?.s3, sharesKeys === false);
   });
 }
+
+const foreignRefusal = (to: string) =>
+  `the repository in ${to} belongs to another cluster. If this cluster replaces that one, add --take-over. ` +
+  `To read it, use "trimast volume backup restore --from ${to}".`;
 
 function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, scheduled?: BackupConfig): Spec {
   const place = options.to ?? old?.spec.to ?? (isBucket(scheduled?.to) ? scheduled.to : undefined);
@@ -133,16 +141,6 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
   if (keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
   const s3 = to === old?.spec.to ? old.spec.s3 : undefined;
   return { ...old?.spec, to, s3, schedule, keep, suspend: undefined, requestedAt: new Date().toISOString() };
-}
-
-/** The masters of a local cluster may have had their keys in an environment that this shell lacks. */
-function knownStateBucket(scheduled: BackupConfig | undefined): Bucket | undefined {
-  try {
-    return stateBucketOf(scheduled);
-  } catch (error) {
-    if (error instanceof BackupError) return undefined;
-    throw error;
-  }
 }
 
 /** Returns whether the keys also reach the state backups. Only a refusal is final: nodes may have another route. */

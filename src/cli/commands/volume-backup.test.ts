@@ -25,6 +25,7 @@ vi.mock('../../client/http-client.ts', () => ({
     close = client.close;
   },
 }));
+vi.mock('../reach/index.ts', () => ({ selectCluster: () => ({}) }));
 vi.mock('../recovery/confirm.ts', () => ({ confirmRecovery: vi.fn(async () => false) }));
 vi.mock('../volumes/scheduler-fit.ts', () => ({ withSchedulerFit: async (_: unknown, cluster: object) => cluster }));
 vi.mock('../volume-backups/follow.ts', async (original) => ({
@@ -47,6 +48,7 @@ vi.mock('../../backup/volumes/restic.ts', async (original) => ({
 const newWorld = () => ({
   ...{ out: '', err: '', url: '', resticWarning: '' },
   snapshots: [] as ResticSnapshot[],
+  patches: [] as object[],
   sizes: {} as Record<string, number>,
   transfers: [] as VolumeTransfer['spec'][],
   claims: [claim('a')] as PersistentVolumeClaim[],
@@ -69,6 +71,7 @@ type Resource = { readonly resource: keyof ReturnType<typeof objects> };
 const client = {
   raw: async () => '',
   close: () => undefined,
+  patch: async (_: Resource, _key: object, _type: string, change: object) => world.patches.push(change),
   get: async ({ resource }: Resource) => objects()[resource][0],
   list: async ({ resource }: Resource) => ({ items: objects()[resource] ?? [] }),
 };
@@ -190,6 +193,7 @@ test('the restore of one directory says so, and holds the backups of the claim',
   backUp(1, { consistency: 'live', directory: 'dump', dataBytes: mib });
   await volumeBackupRestore(['a'], {});
   expect(world.transfers.map(({ restore }) => restore?.holdBackups)).toEqual([undefined, true]);
+  expect(world.patches).toMatchObject([{ metadata: { annotations: { 'backup.trimast.io/skip': 'true' } } }]);
   expect(world.err).toContain('only the directory /dump');
   expect(world.err).toContain('kubectl annotate pvc a -n shop backup.trimast.io/skip- backup.trimast.io/held-');
 });
@@ -205,4 +209,11 @@ test('status names a claim whose backups a restore holds, and none that the user
   expect(health?.problems.filter((text) => text.includes('not backed up'))).toEqual([
     expect.stringContaining('shop/a'),
   ]);
+});
+
+test("--from in the cluster's bucket keeps that bucket's endpoint", async () => {
+  vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
+  await volumeBackupList([], { from: 's3://bucket/old' });
+  expect(world.url).toBe('s3:https://store.test/bucket/old/volumes');
 });

@@ -29,6 +29,7 @@ export function addVolumeBackupCommands(volume: Command): void {
     .option('--keep-weekly <n>', 'also keep the newest of each of n weeks', wholeNumber)
     .option('--keep-monthly <n>', 'also keep the newest of each of n months', wholeNumber)
     .option('--password-file <file>', 'password of an existing repository (default: generated once)')
+    .option('--take-over', 'if another cluster owns the repository, replace it: that cluster stops its backups')
     .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
     .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
     .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)')

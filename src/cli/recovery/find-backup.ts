@@ -26,6 +26,12 @@ export const afterRestoreAdvice =
   'Only the cluster state went back; volumes and images on the nodes are as they were. Once the nodes are Ready, ' +
   'compare them with "trimast volume list -A" and "trimast image check".';
 
+/** For a restore that ends before the API answers, and so does not look at the volume backups' settings. */
+export const volumeBackupsAdvice =
+  'If volume backups were on, the restored cluster only reads them and takes none. If it replaces the original, run ' +
+  '"trimast volume backup take-over" once it is up. If they were turned on after this backup, they are off, and ' +
+  'their password is only in later state backups.';
+
 /** To the end, with every checksum compared. */
 export async function readBackupFile(file: string, s3: S3Access): Promise<FoundBackup> {
   const { manifest, chunks } = await openBackup(basename(file), await openBackupSource(file, s3));

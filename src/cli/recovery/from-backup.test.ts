@@ -1,12 +1,13 @@
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type BackupTarget, backupName, encodeBackup, type Manifest, openTarget } from '../../backup/index.ts';
 import { TestS3Server } from '../../backup/testing/s3-server.ts';
 import { emptySnapshot } from '../../server/offline/testing/empty-snapshot.ts';
+import { backupRestore } from '../commands/backup-restore.ts';
 import { Progress } from '../progress.ts';
-import { findBackupAndKeys } from './from-backup.ts';
+import { findBackupAndKeys, readFromBackup } from './from-backup.ts';
 import { s3Access } from './s3-access.ts';
 
 const s3 = new TestS3Server();
@@ -94,4 +95,26 @@ test('the keys file alone opens the bucket; the environment overrides it', async
   vi.stubEnv('AWS_ACCESS_KEY_ID', s3.environment.AWS_ACCESS_KEY_ID);
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'wrong');
   await expect(revisionIn('s3://bucket/p', keys)).rejects.toThrow('SignatureDoesNotMatch');
+});
+
+test('a restore into a local cluster names the step that resumes volume backups', async () => {
+  const file = join(dir, await write(openTarget(dir), 'a', 5, 2020));
+  const line = vi.spyOn(Progress.prototype, 'line').mockImplementation((text) => void lines.push(text));
+  onTestFinished(() => line.mockRestore());
+  await backupRestore(file, { dir: join(dir, 'cluster'), masters: 1, workers: 0 });
+  expect(lines.join('\n')).toContain('trimast volume backup take-over');
+}, 60_000);
+
+test("a restore warns if its state backups will go to the original's bucket", async () => {
+  const file = join(dir, await write(openTarget(dir), 'a', 5, 2020));
+  const keys = join(dir, 'keys');
+  const config = { backup: { to: 's3://bucket/prod', schedule: '12h' } };
+  writeFileSync(keys, JSON.stringify({ format: 1, clusterId: 'a', config, files: [] }));
+  const warns = async (options: object) => {
+    lines = [];
+    await readFromBackup(file, undefined, progress, { keys, ...options });
+    return lines.some((text) => /Warning.*s3:\/\/bucket\/prod.*rehearsal/.test(text));
+  };
+  expect([await warns({}), await warns({ backupTo: 's3://bucket/prod/' })]).toEqual([true, true]);
+  expect([await warns({ backup: false }), await warns({ backupTo: 's3://bucket/test' })]).toEqual([false, false]);
 });

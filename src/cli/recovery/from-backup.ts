@@ -17,7 +17,7 @@ import { adoptKeys, requireKeys } from './adopt-keys.ts';
 import { isBucket, type ScheduleOptions } from './backup-schedule.ts';
 import { type FoundBackup, findBackup } from './find-backup.ts';
 import { contentIn, type KeysFile, placeKeys, readKeys, readKeysFile } from './keys-file.ts';
-import { planRestoredSettings } from './restored-settings.ts';
+import { planRestoredSettings, sharedBucketWarning } from './restored-settings.ts';
 import { adaptVolumeBackups } from './restored-volume-backups.ts';
 import { s3Access } from './s3-access.ts';
 
@@ -83,6 +83,8 @@ export async function readFromBackup(
   );
   const stored = storedSettingsOf(state);
   const settings = planRestoredSettings(stored, keys?.config, options);
+  const warning = keys && sharedBucketWarning(stored, keys.config, options);
+  if (warning !== undefined) progress.line(warning);
   return {
     keys,
     clusterId: keys?.clusterId,

@@ -11,7 +11,7 @@ import { MasterQuestions } from '../reach/master-questions.ts';
 import type { MachineCluster } from '../reach/reached-cluster.ts';
 import { adoptKeys } from './adopt-keys.ts';
 import { beginOnMachine, sayHowOthersJoin } from './begin-on-machine.ts';
-import { afterRestoreAdvice, findBackup } from './find-backup.ts';
+import { afterRestoreAdvice, findBackup, volumeBackupsAdvice } from './find-backup.ts';
 import type { SourceOptions } from './from-backup.ts';
 
 export async function restoreOnMachine(
@@ -37,6 +37,7 @@ export async function restoreOnMachine(
   });
   await sayHowOthersJoin(machineCluster(paths), progress);
   progress.line(afterRestoreAdvice);
+  progress.line(volumeBackupsAdvice);
 }
 
 async function refuseRunning(reached: MachineCluster): Promise<void> {

@@ -1,7 +1,7 @@
 /** What becomes of a backup's stored settings in `trimast init --from-backup`. Pure. */
 import type { MasterConfig } from '../../server/config.ts';
 import type { SettingValues } from '../../server/settings/types.ts';
-import { asksForSchedule, type ScheduleOptions } from './backup-schedule.ts';
+import { asksForSchedule, isBucket, type ScheduleOptions } from './backup-schedule.ts';
 
 export interface RestoredSettings {
   /** The old masters' file, with the stored values that `init` must check or put into certificates. */
@@ -38,4 +38,21 @@ export function planRestoredSettings(
     } as Partial<MasterConfig>,
     unset: Object.keys(stored).filter(isOverridden),
   };
+}
+
+/** State backups have no owner, so a restored cluster that keeps the original's bucket writes there. */
+export function sharedBucketWarning(
+  stored: SettingValues,
+  old: Partial<MasterConfig> | undefined,
+  options: ScheduleOptions,
+): string | undefined {
+  const original = (stored['backup.to'] as string | null | undefined) ?? old?.backup?.to;
+  const isOff = options.backup === false || (stored['backup.schedule'] === null && !asksForSchedule(options));
+  if (isOff || original === undefined || !isBucket(original)) return undefined;
+  if ((options.backupTo ?? original).replace(/\/+$/, '') !== original.replace(/\/+$/, '')) return undefined;
+  return (
+    `  Warning: this cluster will write state backups to ${original}, as the original does. They can expire the ` +
+    "original's, and be chosen by its next restore. In a rehearsal, run " +
+    '"trimast config set backup.schedule=" as soon as this cluster is up, and delete those that it has written.'
+  );
 }

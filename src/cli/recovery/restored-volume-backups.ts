@@ -47,7 +47,7 @@ export async function adaptVolumeBackups(
   source: RestoreSource,
 ): Promise<string[]> {
   const policy = await orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, policyKey));
-  if (!policy) return [];
+  if (!policy) return unknownRepository(source);
   const patchSpec = (spec: object) => client.patch(backupResources.policies, policyKey, 'merge', { spec });
   if (source.isOff) await patchSpec({ suspend: true });
   const saved = volumeBucketOf(policy, await orMissing(client.get<Secret>(resources.secrets, repositorySecret)));
@@ -64,6 +64,17 @@ export async function adaptVolumeBackups(
     source.isOff || policy.spec.suspend
       ? `Volume backups are off. "trimast volume backup restore" reads those in ${to}.`
       : `Volume backups in ${to} are read-only. If this cluster replaces the original, run "trimast volume backup take-over".`,
+  ];
+}
+
+/** The state is older than the volume backups, so it has neither their settings nor their password. */
+async function unknownRepository({ bucket }: RestoreSource): Promise<string[]> {
+  const { found } = await firstWithRepository(bucket ? [bucket] : []);
+  if (!found) return [];
+  return [
+    `Warning: ${found.to} holds volume backups, but this state has neither their settings nor their password, so ` +
+      `they are off. Read them with "trimast volume backup restore --from ${found.to} --password-file FILE". ` +
+      '"trimast volume backup env" prints the password in a cluster restored from a later state backup.',
   ];
 }
 

@@ -1,7 +1,20 @@
-/** The S3 settings that `trimast volume backup enable` saves. */
+/** The S3 settings that `trimast volume backup enable` saves, and that `--from` reads with. */
+import { BackupError } from '../../backup/index.ts';
 import type { S3Options, S3Settings } from '../../backup/s3/credentials.ts';
 import { isSameBucket, mergeS3Settings } from '../../backup/s3/merge-settings.ts';
+import { stateBucketOf } from '../../server/backup-destination/follow-state.ts';
 import type { Bucket } from '../../server/backup-destination/volume-access.ts';
+import type { BackupConfig } from '../../server/config.ts';
+
+/** The masters of a local cluster may have had their keys in an environment that this shell lacks. */
+export function knownStateBucket(scheduled: BackupConfig | undefined): Bucket | undefined {
+  try {
+    return stateBucketOf(scheduled);
+  } catch (error) {
+    if (error instanceof BackupError) return undefined;
+    throw error;
+  }
+}
 
 /**
  * Fields that are not given come from the first of `known` that is in the same bucket. The endpoint and region of the

@@ -13,13 +13,17 @@ import {
   type VolumeBackupPolicy,
   type VolumeTransfer,
 } from '../../api/volume-backups/types.ts';
-import { resolveS3Settings } from '../../backup/s3/credentials.ts';
+import type { S3Options, S3Settings } from '../../backup/s3/credentials.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { caKey, passwordKey, type Repository, readRepository } from '../../backup/volumes/repository.ts';
 import { foreignRepository } from '../../backup/volumes/restore-source.ts';
 import type { HttpClient } from '../../client/http-client.ts';
+import { volumeBucketOf } from '../../server/backup-destination/volume-access.ts';
+import type { ApiOptions } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
-import { asCliError } from './read-cluster.ts';
+import { selectCluster } from '../reach/index.ts';
+import { knownStateBucket, volumeAccessFor } from '../recovery/volume-destination.ts';
+import { asCliError, readPolicy } from './read-cluster.ts';
 
 export interface SourceOptions {
   readonly from?: string | undefined;
@@ -35,14 +39,16 @@ export interface Source {
   readonly foreign?: Pick<VolumeBackupPolicy['spec'], 'to' | 's3'> & { readonly data: Record<string, string> };
 }
 
-export async function chooseSource(client: HttpClient, options: SourceOptions): Promise<Source> {
+export async function chooseSource(client: HttpClient, options: SourceOptions & ApiOptions): Promise<Source> {
   const { from, passwordFile, s3Endpoint: endpoint, s3Region: region, s3Credentials: credentialsFile } = options;
   if (from === undefined) {
     if ((passwordFile ?? endpoint ?? region ?? credentialsFile) !== undefined)
       throw new CliError('--password-file and the --s3 options need --from', { exitCode: 2 });
     return { repository: await readRepository(client).catch(asCliError) };
   }
-  const access = from.startsWith('s3://') ? resolveS3Settings({ endpoint, region, credentialsFile }) : undefined;
+  const access = from.startsWith('s3://')
+    ? await accessFor(client, from, { endpoint, region, credentialsFile }, options)
+    : undefined;
   const values = {
     [passwordKey]: passwordFile === undefined ? await ownPassword(client) : readPassword(passwordFile),
     AWS_ACCESS_KEY_ID: access?.credentials.accessKeyId,
@@ -55,6 +61,12 @@ export async function chooseSource(client: HttpClient, options: SourceOptions): 
   );
   const place = access ? { to: from, s3: { endpoint: access.endpoint, region: access.region } } : { to: resolve(from) };
   return { repository: foreignRepository(place, { data }), foreign: { ...place, data } };
+}
+
+async function accessFor(client: HttpClient, from: string, given: S3Options, options: ApiOptions): Promise<S3Settings> {
+  const secret = await orMissing(client.get<Secret>(resources.secrets, repositorySecret));
+  const saved = volumeBucketOf(await readPolicy(client), secret);
+  return volumeAccessFor(from, given, saved, [saved, knownStateBucket(selectCluster(options).backup)]);
 }
 
 async function ownPassword(client: HttpClient): Promise<Buffer> {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
+import { ApiError } from '../../api/status.ts';
 import { sharedKeysAnnotation } from '../../api/volume-backups/shared-keys.ts';
 import type { VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { resolveS3Settings, type S3Settings } from '../../backup/s3/credentials.ts';
@@ -202,6 +203,14 @@ describe('init --from-backup', () => {
   test('a source without a repository changes nothing, and says so', async () => {
     const { saved, said } = await restore(bucket('old'), { bucket: bucket('old', 's3://empty/prod') });
     expect([saved(), said]).toEqual([bucket('old'), expect.stringContaining('has no repository')]);
+  });
+
+  test('a state from before volume backups were turned on names the repository beside it', async () => {
+    const client = { get: () => Promise.reject(new ApiError('NotFound', 'no policy')) } as never;
+    const source = { credentials: undefined, scheduledTo: to, isOff: false };
+    const said = (place: string) => adaptVolumeBackups(client, { ...source, bucket: bucket('old', place) });
+    expect(await said(to)).toEqual([expect.stringContaining(`--from ${to} --password-file`)]);
+    expect(await said('s3://empty/prod')).toEqual([]);
   });
 
   test('volume backups that had a place of their own stay there', async () => {
