@@ -174,6 +174,7 @@ const transfer: Kind = {
             { required: ['to', 'secret'] },
           ),
           allowDamaged: { type: 'boolean', description: 'Keeps the volume even if some data cannot be read.' },
+          holdBackups: { type: 'boolean', description: "Turns the claim's backups off until a user turns them on." },
         },
         { required: ['snapshot', 'bytes'] },
       ),

@@ -142,6 +142,8 @@ export interface RestoreSpec {
   /** Another repository than the policy's. `secret` names the Secret in kube-system that has its credentials. */
   readonly from?: (Pick<VolumeBackupPolicy['spec'], 'to' | 's3'> & { readonly secret: string }) | undefined;
   readonly allowDamaged?: boolean | undefined;
+  /** Turns the claim's backups off before the restored volume appears. */
+  readonly holdBackups?: boolean | undefined;
 }
 
 export const finalPhases = ['Succeeded', 'Skipped', 'Failed'] as const;

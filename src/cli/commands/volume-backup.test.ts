@@ -119,6 +119,11 @@ test('status has the times of checks on a line of their own', () => {
   ]);
 });
 
+test('status prints notes', () => {
+  const health = { to: '/b', schedule: '24h', claims: 0, backedUp: 0, problems: [], notes: ['inherited'] };
+  expect(renderBackupHealth(health)).toContain('\ninherited\n');
+});
+
 test('list keeps its columns, notes doubtful backups on standard error, and has more with -o wide', async () => {
   const ids = [backUp(4, 'unverified'), backUp(3, { consistency: 'live' }), backUp(2, { cluster: 'prod#9/r' })];
   const plain = backUp(1);

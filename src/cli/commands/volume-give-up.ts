@@ -21,7 +21,7 @@ export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: b
           : `no volume lies on the disk of a node "${node}": see "trimast volume list -A"`,
       );
     print(describeLoss(loss, facts));
-    for (const claim of loss.claims) print(`${backupAdvice(claim, facts.backups)}\n`);
+    for (const claim of loss.claims) print(`${backupAdvice(claim, facts.backups, facts.policy)}\n`);
     if (loss.claims.some((claim) => lastBackupOf(claim, facts.backups)))
       print('Restore those first: this command recreates the claims EMPTY, and their pods start without the data.\n');
     const question = loss.isReachable

@@ -45,6 +45,7 @@ export function renderBackupHealth(health: VolumeBackupHealth | undefined): stri
     `last good check: ${checkedAt}, last good trial restore: ${verifiedAt}`,
     ...problems.slice(0, maxPrintedProblems),
     ...(more > 0 ? [`and ${more} more: see "kubectl get volumebackups -A"`] : []),
+    ...(health.notes ?? []),
     '',
   ].join('\n');
 }

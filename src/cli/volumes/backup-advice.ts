@@ -1,6 +1,7 @@
 /** What a message about a lost volume says about its backup. Pure. */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
-import type { VolumeBackup } from '../../api/volume-backups/types.ts';
+import type { VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import { isInRepository } from '../../backup/volumes/ownership.ts';
 import { keyOf } from '../../client/object-cache.ts';
 
 /** The VolumeBackup of an earlier claim of the same name does not count. */
@@ -13,10 +14,19 @@ export function lastBackupOf(claim: PersistentVolumeClaim, backups: readonly Vol
 }
 
 /** The cluster records no backups while they are off, but the repository may still hold some. */
-export function backupAdvice(claim: PersistentVolumeClaim, backups?: readonly VolumeBackup[]): string {
+export function backupAdvice(
+  claim: PersistentVolumeClaim,
+  backups?: readonly VolumeBackup[],
+  policy?: VolumeBackupPolicy,
+): string {
   const { namespace, name } = claim.metadata!;
   const backup = lastBackupOf(claim, backups);
   const restore = `"trimast volume backup restore ${name} -n ${namespace}"`;
+  if (backup && policy && !backups?.some((one) => keyOf(one) === keyOf(claim) && isInRepository(one, policy)))
+    return (
+      `The last backup of claim ${keyOf(claim)}, ${backup.id} of ${backup.takenAt}, is not in ${policy.spec.to}. ` +
+      `${restore} restores another one if there is any, and with --from PLACE reads an earlier repository.`
+    );
   return backup
     ? `Claim ${keyOf(claim)} has backup ${backup.id}, taken ${backup.takenAt}: ${restore} restores it.`
     : `No backup of claim ${keyOf(claim)} is recorded. If "trimast volume backup list -n ${namespace}" shows one, ${restore} restores it.`;

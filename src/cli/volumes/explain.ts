@@ -92,7 +92,7 @@ function boundProblems(
   facts: VolumeFacts,
 ): string[] {
   const home = homeOf(volume, facts.nodes);
-  const backup = localNodeOf(volume) === undefined ? [] : [backupAdvice(claim, facts.backups)];
+  const backup = localNodeOf(volume) === undefined ? [] : [backupAdvice(claim, facts.backups, facts.policy)];
   if (home?.problem) return [unreachable(home, backup.length > 0), ...backup];
   const problem = dataProblemOf(volume);
   if (home && problem) return [describeDataProblem(problem, home.node, claim), ...backup];
@@ -125,7 +125,7 @@ function whyItWaits(claim: PersistentVolumeClaim, users: readonly Pod[], facts: 
   if (findOrphans(facts).some(({ name }) => name === claim.spec?.volumeName))
     return `Its PersistentVolume is gone, but the data is not: run "trimast volume adopt ${claim.spec?.volumeName} ${claim.metadata?.name} -n ${claim.metadata?.namespace}".`;
   if (claim.status?.phase === 'Lost')
-    return `Its volume ${claim.spec?.volumeName} is gone, and the data with it. ${backupAdvice(claim, facts.backups)} Without a backup, delete the claim and make it anew.`;
+    return `Its volume ${claim.spec?.volumeName} is gone, and the data with it. ${backupAdvice(claim, facts.backups, facts.policy)} Without a backup, delete the claim and make it anew.`;
   if (claim.spec?.volumeName) return `It waits for volume ${claim.spec.volumeName}: see "kubectl describe pvc".`;
   const className = claimClass(claim);
   const storageClass = facts.classes.find(({ metadata }) => metadata?.name === className);

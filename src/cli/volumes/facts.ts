@@ -4,7 +4,7 @@ import type { CSINode, StorageClass } from '../../api/generated/types/storage-v1
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
-import { backupResources, type VolumeBackup } from '../../api/volume-backups/types.ts';
+import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import {
   snapshotResources,
   type VolumeSnapshot,
@@ -35,6 +35,7 @@ export interface VolumeFacts {
   readonly snapshotClasses: readonly VolumeSnapshotClass[];
   readonly events: readonly Event[];
   readonly backups?: readonly VolumeBackup[];
+  readonly policy?: VolumeBackupPolicy | undefined;
   /** By `namespace/claim`, of volumes that pods have. */
   readonly usage: ReadonlyMap<string, Usage>;
   readonly nowMs: number;
@@ -63,8 +64,15 @@ export async function readFacts(client: HttpClient, namespace?: string, hasUsage
       visible<Event>(resources.events, namespace),
       visible<VolumeBackup>(backupResources.backups, namespace),
     ]);
+  const [policy] = backups.length > 0 ? await visible<VolumeBackupPolicy>(backupResources.policies) : [];
   const objects = { claims, pods, volumes, nodes, csiNodes, classes, snapshots, contents, snapshotClasses, events };
-  return { ...objects, backups, usage: hasUsage ? await readUsage(client, pods) : new Map(), nowMs: Date.now() };
+  return {
+    ...objects,
+    backups,
+    policy,
+    usage: hasUsage ? await readUsage(client, pods) : new Map(),
+    nowMs: Date.now(),
+  };
 }
 
 async function listWithin<T extends TypedObject>(

@@ -17,7 +17,7 @@ export async function removedNodeAdvice(node: string, options: ApiOptions): Prom
     if (claims.length === 0) return;
     lines.push(
       'Its disks hold the data of these claims, whose pods wait:',
-      ...claims.map((claim) => `  ${backupAdvice(claim, facts.backups)}`),
+      ...claims.map((claim) => `  ${backupAdvice(claim, facts.backups, facts.policy)}`),
       `After those are restored, "trimast volume give-up ${node}" recreates the others empty.`,
     );
   }).catch(({ message }: Error) => lines.push(`Check its volumes with "trimast volume list -A": ${message}`));

@@ -241,5 +241,7 @@ it('names the backup and the restore command wherever a volume is lost', () => {
     const text = (uid: string) => explainClaim(one, facts({ ...more, backups: [backupOf(uid)] })).join(' ');
     expect(text('c1')).toContain('4f1c09ab, taken 2030-01-01T11:00:00Z: "trimast volume backup restore data -n shop"');
     expect(text('an earlier claim')).toContain('No backup of claim shop/data is recorded');
+    const policy = { spec: { to: '/new', schedule: '24h', keep: { last: 1 } }, status: { to: '/old' } };
+    expect(explainClaim(one, facts({ ...more, backups: [backupOf('c1')], policy })).join(' ')).toContain('not in /new');
   }
 });
