@@ -39,7 +39,9 @@ vi.mock('../../backup/volumes/restic.ts', async (original) => ({
   ...(await original()),
   runRestic: async ([command, ...args]: string[], { onError, repository }: ResticOptions) => {
     world.url = repository.url;
-    if (command === 'stats') return JSON.stringify({ total_size: world.sizes[args.at(-1)!] });
+    // For a snapshot that it cannot read, restic succeeds and counts nothing.
+    const size = world.sizes[args.at(-1)!];
+    if (command === 'stats') return JSON.stringify({ total_size: size ?? 0, total_file_count: size ? 1 : 0 });
     if (world.resticWarning) onError?.(world.resticWarning);
     return JSON.stringify(command === 'snapshots' ? world.snapshots : {});
   },

@@ -40,7 +40,8 @@ export function measureBackups(repository: Repository, backups: readonly StoredV
       const args = ['stats', '--json', '--no-lock', id];
       const output = await runRestic(args, { ...options, timeoutMs: shortTimeoutMs }).catch(() => '');
       const [, bytes] = /"total_size":\s*(\d+)/.exec(output) ?? [];
-      if (bytes !== undefined) sizes.set(id, Number(bytes));
+      // restic succeeds and counts no files if it cannot read the snapshot.
+      if (bytes !== undefined && /"total_file_count":\s*[1-9]/.test(output)) sizes.set(id, Number(bytes));
     }
     return sizes;
   });
