@@ -64,6 +64,7 @@ const policy: Kind = {
         },
         { required: ['last'] },
       ),
+      limitPause: { type: 'boolean', description: 'Fails a backup that would pause writes for more than 5 s.' },
       suspend: { type: 'boolean', description: 'Stops backups and their expiry. Restores still work.' },
       requestedAt: time('Any change of the spec has the repository checked, and created if it is missing.'),
       takeOver: record(

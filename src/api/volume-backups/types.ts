@@ -39,6 +39,8 @@ export interface VolumeBackupPolicy extends TypedObject {
     readonly s3?: { readonly endpoint: string; readonly region?: string | undefined } | undefined;
     readonly schedule: string;
     readonly keep: Retention;
+    /** A backup that needs more than the default pause fails. Otherwise it is repeated with a longer pause. */
+    readonly limitPause?: boolean | undefined;
     readonly suspend?: boolean | undefined;
     /** Any change of the spec has the repository checked, and created if it is missing. */
     readonly requestedAt?: string | undefined;

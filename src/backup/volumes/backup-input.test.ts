@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { backupInputOf } from './backup-input.ts';
 import { sourceAnnotations } from './consistency.ts';
+import { healthOf } from './health.ts';
 import { hookVariables } from './hooks.ts';
 
 const claimWith = (annotations: Record<string, string>) => ({ metadata: { annotations } });
@@ -44,4 +45,15 @@ test('a live directory needs a pre hook', () => {
 
 test('without a pod the whole volume is backed up, and never live, even if it is still mounted', () => {
   expect(backupInputOf(dumped, []).source).toMatchObject({ consistency: undefined, directory: undefined });
+});
+
+test('only a policy without limitPause allows a longer pause, which status notes and a claim can forbid', () => {
+  const released = { spec: { to: '/backups', schedule: '24h', keep: { last: 7 } } };
+  const strict = { spec: { ...released.spec, limitPause: true } };
+  const limited = claimWith({ [sourceAnnotations.maxPause]: '2s' });
+  expect(backupInputOf(claimWith({}), [], released).source).toMatchObject({ maxPauseMs: 5_000, mayPauseLonger: true });
+  expect(backupInputOf(claimWith({}), [], strict).source.mayPauseLonger).toBe(false);
+  expect(backupInputOf(limited, [], released).source.mayPauseLonger).toBe(false);
+  const notes = (policy: typeof released) => healthOf({ policy, backups: [] }, 0)?.notes;
+  expect([notes(released), notes(strict)]).toEqual([[expect.stringContaining('enable --limit-pause')], undefined]);
 });

@@ -1,5 +1,6 @@
 /** The hooks and the way of reading that a backup job gets. Pure. */
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+import type { VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { type SourceOptions, sourceAnnotations, sourceOptionsOf } from './consistency.ts';
 import { type Hook, hooksOf, hookVariables, stoppedHooksOf } from './hooks.ts';
 
@@ -13,8 +14,14 @@ export interface BackupInput {
  *
  * @throws Error for invalid settings, or for a `live` backup that would miss a hook
  */
-export function backupInputOf(claim: PersistentVolumeClaim, pods: readonly Pod[]): BackupInput {
-  const [hooks, source] = [hooksOf(pods), sourceOptionsOf(claim)];
+export function backupInputOf(
+  claim: PersistentVolumeClaim,
+  pods: readonly Pod[],
+  policy?: VolumeBackupPolicy,
+): BackupInput {
+  const hasOwnLimit = claim.metadata?.annotations?.[sourceAnnotations.maxPause] !== undefined;
+  const source = { ...sourceOptionsOf(claim), mayPauseLonger: !hasOwnLimit && !policy?.spec.limitPause };
+  const hooks = hooksOf(pods);
   if (source.consistency !== 'live') return { hooks, source };
   // The volume may still be mounted, and the node would then read it live without a hook.
   if (pods.length === 0) return { hooks, source: { ...source, consistency: undefined, directory: undefined } };

@@ -10,7 +10,7 @@ import { claim, hoursAgo, node, nowMs, volume } from './testing/objects.ts';
 const ready = { observedGeneration: 1, readyGeneration: 1, finishedAt: hoursAgo(1), prunedAt: hoursAgo(1) };
 const policy: VolumeBackupPolicy = {
   metadata: { generation: 1 },
-  spec: { to: '/backups', schedule: '24h', keep: { last: 7 } },
+  spec: { to: '/backups', schedule: '24h', keep: { last: 7 }, limitPause: true },
   status: ready,
 };
 const backup = (name: string, status: BackupStatus = {}): VolumeBackup => ({

@@ -68,7 +68,7 @@ export async function runBackup(
       repository,
       volumeId,
       claim: facts,
-      ...backupInputOf(claim, here),
+      ...backupInputOf(claim, here, policy),
     };
   };
   const id = `backup-${uid}-${Date.parse(startedAt)}`;

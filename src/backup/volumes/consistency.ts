@@ -19,6 +19,10 @@ export const sourceAnnotations = {
 } as const;
 
 export const defaultMaxPauseMs = 5_000;
+/** For a policy without `limitPause`. */
+export const longPauseNote: string =
+  `a backup pauses a volume's writes for longer if ${defaultMaxPauseMs / 1000} s are not enough. ` +
+  'To have such a backup fail instead, run "trimast volume backup enable --limit-pause"';
 const maxPauseRangeMs = { least: 1_000, most: 3_600_000 };
 
 export interface SourceOptions {

@@ -2,6 +2,7 @@
 import { isStale, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
+import { longPauseNote } from './consistency.ts';
 import { isInRepository, mayWrite, ownershipProblem } from './ownership.ts';
 import { hourMs } from './times.ts';
 
@@ -48,10 +49,14 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
   );
   const here = backups.filter((backup) => isInRepository(backup, policy));
   const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
+  const notes = [
+    ...(isOwner(policy) && policy.status?.isInherited ? [inheritedNote] : []),
+    ...(policy.spec.limitPause ? [] : [longPauseNote]),
+  ];
   return {
     ...{ to: policy.spec.to, schedule: policy.spec.schedule, claims: backups.length, backedUp: here.length, problems },
     ...{ checkedAt: policy.status?.checkedAt, verifiedAt: verifiedAt.at(-1) },
-    ...(isOwner(policy) && policy.status?.isInherited && { notes: [inheritedNote] }),
+    ...(notes.length > 0 && { notes }),
   };
 }
 

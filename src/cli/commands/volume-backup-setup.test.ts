@@ -145,3 +145,15 @@ test("another cluster's repository replaces a working one only with --take-over"
   expect(stored.policy?.spec.to).toBe(foreignPlace);
   expect(volumeBackupTakeOver).toHaveBeenCalledOnce();
 });
+
+test('a new policy limits the pause, and an existing one only on request', async () => {
+  expect(stored.policy?.spec.limitPause).toBe(true);
+  savePolicy({ ...stored.policy!.spec, limitPause: undefined });
+  printed = '';
+  await volumeBackupEnable({ keep: 3 });
+  expect(stored.policy?.spec.limitPause).toBeUndefined();
+  expect(printed).toContain('--limit-pause');
+  await volumeBackupEnable({ limitPause: true });
+  await volumeBackupEnable({});
+  expect(stored.policy?.spec.limitPause).toBe(true);
+});

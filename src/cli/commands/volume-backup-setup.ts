@@ -17,7 +17,7 @@ import { openTarget } from '../../backup/index.ts';
 import type { S3Settings } from '../../backup/s3/credentials.ts';
 import { isDenied } from '../../backup/s3/s3-client.ts';
 import { readSchedule } from '../../backup/volumes/backup-plan.ts';
-import { defaultMaxPauseMs } from '../../backup/volumes/consistency.ts';
+import { defaultMaxPauseMs, longPauseNote } from '../../backup/volumes/consistency.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { canHoldVolumes } from '../../backup/volumes/local-volume.ts';
 import { ownershipProblem } from '../../backup/volumes/ownership.ts';
@@ -48,6 +48,7 @@ interface EnableOptions extends ApiOptions, PlaceOptions {
   readonly keepWeekly?: number;
   readonly keepMonthly?: number;
   readonly passwordFile?: string;
+  readonly limitPause?: boolean;
   readonly takeOver?: boolean;
 }
 
@@ -59,6 +60,9 @@ const maxWriteAttempts = 5;
 const policyKey = { name: policyName };
 const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const keepsTrying = 'The settings are saved, and the cluster keeps trying.';
+const strictPauseNote =
+  `Writes to a volume pause for at most ${defaultMaxPauseMs / 1000} s during its backup. A backup that needs a ` +
+  'longer pause, or room that the disk lacks, fails and says what to set on the claim.';
 const encode = (text: string) => Buffer.from(text).toString('base64');
 const isBucket = (place: string | undefined): place is string => place?.startsWith('s3://') === true;
 
@@ -112,10 +116,7 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
     const readsOnly = options.takeOver ? undefined : ownershipProblem(policy);
     if (readsOnly !== undefined) throw new CliError(`the settings are saved, but ${readsOnly}`);
     printLine(`Volume backups are on (schedule: ${spec.schedule}). "trimast volume backup env" prints the password.`);
-    printNote(
-      `Writes to a volume pause for at most ${defaultMaxPauseMs / 1000} s during its backup. A backup that needs a ` +
-        'longer pause, or room that the disk lacks, fails and says what to set on the claim.',
-    );
+    printNote(policy.spec.limitPause ? strictPauseNote : `Note: ${longPauseNote}.`);
     if (changesAccess) await backUpPassword(options, scheduled, to, s3 ?? saved?.s3, sharesKeys === false);
   });
 }
@@ -140,7 +141,18 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
   };
   if (keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
   const s3 = to === old?.spec.to ? old.spec.s3 : undefined;
-  return { ...old?.spec, to, s3, schedule, keep, suspend: undefined, requestedAt: new Date().toISOString() };
+  // The limit would end the working backups of a busy volume, so an existing policy gets it only on request.
+  const limitPause = options.limitPause || !old || old.spec.limitPause;
+  return {
+    ...old?.spec,
+    to,
+    s3,
+    schedule,
+    keep,
+    limitPause,
+    suspend: undefined,
+    requestedAt: new Date().toISOString(),
+  };
 }
 
 /** Returns whether the keys also reach the state backups. Only a refusal is final: nodes may have another route. */

@@ -28,6 +28,7 @@ export function addVolumeBackupCommands(volume: Command): void {
     .option('--keep-daily <n>', 'also keep the newest of each of n days', wholeNumber)
     .option('--keep-weekly <n>', 'also keep the newest of each of n weeks', wholeNumber)
     .option('--keep-monthly <n>', 'also keep the newest of each of n months', wholeNumber)
+    .option('--limit-pause', 'fail a backup that would pause writes for more than 5 s (default for a new policy)')
     .option('--password-file <file>', 'password of an existing repository (default: generated once)')
     .option('--take-over', 'if another cluster owns the repository, replace it: that cluster stops its backups')
     .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
