@@ -48,7 +48,7 @@ export function addVolumeBackupCommands(volume: Command): void {
     );
   reading('list [claims...]', 'list the backups in the repository')
     .option(...everywhere)
-    .option('-o, --output <format>', 'json, or wide: also the size of the data, its consistency and its writer')
+    .option('-o, --output <format>', 'json or wide')
     .action(async (claims: string[], _, command: Command) =>
       (await load()).volumeBackupList(claims, command.optsWithGlobals()),
     );
