@@ -20,7 +20,7 @@ export async function checkIgnoredKubeconfig(command: Command): Promise<void> {
   if (!selectsCluster) return;
   const isDryRun = Boolean(dryRun) && dryRun !== 'none';
   const { confirmCluster } = await import('../reach/confirm-cluster.ts');
-  await confirmCluster(variable, !yes && !isDryRun && !onlyReads(name, command.args));
+  await confirmCluster(variable, !yes && !isDryRun && !onlyReads(name, command.args), name === 'kubectl');
 }
 
 /** Arguments after `--` belong to a command in a container. */

@@ -9,13 +9,14 @@ import { selectCluster } from './index.ts';
 import { kubeconfigConflict } from './kubeconfig-conflict.ts';
 
 /** @throws CliError if the user declines */
-export async function confirmCluster(variable: string, needsConfirmation: boolean): Promise<void> {
+export async function confirmCluster(variable: string, needsConfirmation: boolean, isKubectl: boolean): Promise<void> {
   const selected = selectedCluster();
   const conflict = selected && conflictWith(variable, selected.access);
   if (!selected || conflict === undefined) return;
+  const follow = isKubectl ? 'run kubectl itself' : 'pass --kubeconfig "$KUBECONFIG"';
   process.stderr.write(
     `warning: KUBECONFIG names ${conflict}, but this command uses ${selected.description} as administrator. ` +
-      `To follow KUBECONFIG, pass --kubeconfig "$KUBECONFIG"; to keep this cluster, pass ${selected.option}.\n`,
+      `To follow KUBECONFIG, ${follow}; to keep this cluster, pass ${selected.option}.\n`,
   );
   if (!needsConfirmation || !process.stdin.isTTY || !process.stderr.isTTY) return;
   using reader = createInterface({ input: process.stdin, output: process.stderr });
