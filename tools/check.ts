@@ -17,7 +17,9 @@ const checks: [name: string, command: string, args: string[]][] = [
 ];
 
 /** The protobuf contracts of these commits must keep working. */
-const releases = ['faf274d', '8b724f9'];
+const releases = ['faf274d', '8b724f9', '21eb6bf'];
+/** Some exports of the first release are missing, so only the later ones are checked for them. */
+const releasesWithExports = releases.slice(1);
 const cache = join(root, 'node_modules/.cache');
 mkdirSync(cache, { recursive: true });
 for (const release of releases) {
@@ -29,7 +31,7 @@ for (const release of releases) {
     continue;
   }
   checks.push([name, bin('buf'), ['breaking', '--against', archive]]);
-  if (release !== releases.at(-1)) continue;
+  if (!releasesWithExports.includes(release)) continue;
   checks.push([`exports of release ${release}`, process.execPath, ['tools/check-released-exports.ts', release]]);
 }
 
