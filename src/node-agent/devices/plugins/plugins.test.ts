@@ -147,7 +147,8 @@ describe('allocation', () => {
 
   it('gives out nothing that is not on disk', async () => {
     await register(both);
-    mkdirSync(join(node.stateDir, 'plugins.json.tmp'));
+    rmSync(join(node.stateDir, 'plugins.json'), { force: true });
+    mkdirSync(join(node.stateDir, 'plugins.json'));
     await expect(run(podWith('one'))).rejects.toThrow('EISDIR');
     await expect(editsOf(podWith('one'))).rejects.toThrow('EISDIR');
   });
