@@ -107,7 +107,7 @@ test('hooks surround the snapshot, and failures show in status and metrics until
   await backup('create', files.claim, '-n', 'shop');
   await backup('create', device.claim);
   expect(await files.sh('ls /data')).not.toContain('dump');
-  expect(await cluster.must('status')).toMatch(/2 of 2 claims have a backup.*\n\nkubeconfig/);
+  expect(await cluster.must('status')).toMatch(/2 of 2 claims have a backup.*\nlast good check: .*\n\nkubeconfig/);
   expect(await cluster.kubectl('get --raw /metrics')).toContain(`${failed} 0`);
 }, 300_000);
 
