@@ -1,5 +1,5 @@
 /** The audit log keeps its events when a sync fails or another program moves the file. */
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -10,11 +10,11 @@ import { AuditLogFile } from './log-file.ts';
 vi.mock('../../lib/fs/durable-file.ts', { spy: true });
 
 /** Each event fills a file. */
-function setUp() {
+function setUp(config = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'trimast-audit-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'audit.log');
-  const log = new AuditLogFile({ path, maxSizeMb: 0.001 }, silentLogger);
+  const log = new AuditLogFile({ path, maxSizeMb: 0.001, ...config }, silentLogger);
   const write = (n: number) => {
     log.write({ n, text: 'x'.repeat(1_000) });
     return log.flush();
@@ -40,4 +40,22 @@ test('the log continues after another program has moved the file', async () => {
   await write(2);
   await log.close();
   expect(logged().sort()).toEqual([1, 2]);
+});
+
+test('rotation deletes only files that it has rotated', async () => {
+  const { directory, log, write, logged } = setUp({ maxBackups: 1 });
+  for (const name of ['audit-1.log', 'audit-master-2.log']) writeFileSync(join(directory, name), '{"n":0}');
+  await write(1);
+  await write(2);
+  await log.close();
+  expect(logged().sort()).toEqual([0, 0, 1, 2]);
+});
+
+test('events go to a new file after another program has deleted the log', async () => {
+  const { path, log, write, logged } = setUp({ maxSizeMb: 100 });
+  await write(1);
+  rmSync(path);
+  await write(2);
+  await log.close();
+  expect(logged()).toEqual([2]);
 });

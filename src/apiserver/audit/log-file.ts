@@ -3,7 +3,7 @@
  * are written in batches, in order; what does not fit into the buffer is dropped and counted.
  */
 
-import { createWriteStream, type WriteStream } from 'node:fs';
+import { createWriteStream, fstatSync, type WriteStream } from 'node:fs';
 import { mkdir, readdir, rename, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { syncPath } from '../../lib/fs/durable-file.ts';
@@ -26,6 +26,7 @@ const defaultBackups = 10;
 /** Lines that wait for the disk. */
 const maxBufferedBytes = 32 * 1024 * 1024;
 const dayMs = 24 * 3600 * 1000;
+const rotationTime = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z$/;
 
 export interface AuditSink {
   write(event: object): void;
@@ -83,6 +84,7 @@ export class AuditLogFile implements AuditSink {
       this.#lines = [];
       this.#bufferedBytes = 0;
       try {
+        await this.#closeIfRemoved();
         await this.#append(lines);
         if (synced) await this.#sync();
       } catch (error) {
@@ -93,6 +95,17 @@ export class AuditLogFile implements AuditSink {
       synced?.resolve();
     }
     this.#writing = undefined;
+  }
+
+  /** Another program, such as logrotate, may have moved or deleted the file. The next write then opens the path again. */
+  async #closeIfRemoved(): Promise<void> {
+    const stream = this.#stream as (WriteStream & { readonly fd: number }) | undefined;
+    if (!stream || this.#config.path === '-') return;
+    const present = await stat(this.#config.path).catch(() => undefined);
+    if (present?.ino === fstatSync(stream.fd).ino) return;
+    await new Promise<void>((resolve) => stream.end(resolve));
+    this.#stream = undefined;
+    this.#fileBytes = 0;
   }
 
   async #append(lines: readonly string[]): Promise<void> {
@@ -164,6 +177,7 @@ export class AuditLogFile implements AuditSink {
     this.#fileBytes = 0;
     const backups = (await readdir(folder))
       .filter((name) => name.startsWith(prefix) && name.endsWith(extension))
+      .filter((name) => rotationTime.test(name.slice(prefix.length, name.length - extension.length)))
       .sort();
     const tooMany = backups.slice(0, Math.max(0, backups.length - maxBackups));
     const oldest = maxAgeDays === undefined ? undefined : Date.now() - maxAgeDays * dayMs;
