@@ -25,13 +25,13 @@ test('a .skip file prunes nothing that its manifest has installed', { timeout: 6
   expect(await enable()).toEqual(['a', 'b', 'c']);
 
   write('a.yaml.skip', '');
-  write('a.yaml', `${secret('a')}\n---\n${secret('new')}`);
-  rmSync(join(directory, 'b.yaml'));
-  expect(await enable()).toEqual(['a', 'c']);
+  write('a.yaml', secret('renamed'));
+  expect(await enable()).toEqual(['a', 'b', 'c']);
 
   write('a.yaml', 'not: [valid');
-  expect(await enable()).toEqual(['a', 'c']);
+  expect(await enable()).toEqual(['a', 'b', 'c']);
 
+  rmSync(join(directory, 'b.yaml'));
   rmSync(join(directory, 'a.yaml'));
   expect(await enable()).toEqual(['c']);
 });

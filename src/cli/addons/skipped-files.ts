@@ -1,25 +1,14 @@
 /** As in k3s, a `.skip` file stops a manifest from being applied, but deletes nothing that it has installed. */
 import { identityOf, referenceTo } from '../../addons/plan.ts';
 import type { Manifest } from '../../addons/types.ts';
-import { readManifests } from '../api/read-manifests.ts';
-import { CliError } from '../cli-error.ts';
 
 const identify = (manifest: Manifest) => identityOf(referenceTo(manifest, true));
 
-/** The installed manifests that `wanted` lacks because their file is skipped. They stay in the add-on as they are. */
-export function keptManifests(
-  installed: readonly Manifest[],
-  wanted: readonly Manifest[],
-  skippedFiles: readonly string[],
-): Manifest[] {
+/**
+ * The installed manifests that `wanted` lacks. They all stay in the add-on while a file is skipped: that file may have
+ * been edited since it was applied, so any of them may have come from it.
+ */
+export function keptManifests(installed: readonly Manifest[], wanted: readonly Manifest[]): Manifest[] {
   const present = new Set(wanted.map(identify));
-  const missing = installed.filter((manifest) => !present.has(identify(manifest)));
-  try {
-    const skipped = new Set((readManifests(skippedFiles) as Manifest[]).map(identify));
-    return missing.filter((manifest) => skipped.has(identify(manifest)));
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error;
-    // Any of them may have come from the file that cannot be read.
-    return missing;
-  }
+  return installed.filter((manifest) => !present.has(identify(manifest)));
 }

@@ -94,7 +94,7 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
     if (manifests && builtIn && !old?.spec.manifests)
       throw usageError(`"${name}" is a built-in add-on; choose another name for your manifests`);
     if (!manifests && old?.spec.manifests) throw usageError(`"${name}" has your own manifests; give them with -f`);
-    if (manifests && old && skipped.length > 0) manifests.push(...(await keepSkipped(client, old, manifests, skipped)));
+    if (manifests && old && skipped.length > 0) manifests.push(...(await keepSkipped(client, old, manifests)));
     const merged = { ...old?.spec.options, ...Object.fromEntries(given) };
     if (builtIn && !manifests) resolveOptions(builtIn, merged);
     const references = (manifests ?? []).map((one) => referenceTo(one, true));
@@ -111,18 +111,15 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
   });
 }
 
-async function keepSkipped(
-  client: HttpClient,
-  old: Addon,
-  wanted: readonly Manifest[],
-  files: readonly string[],
-): Promise<Manifest[]> {
+async function keepSkipped(client: HttpClient, old: Addon, wanted: readonly Manifest[]): Promise<Manifest[]> {
   const { manifests } = await render(client, [], old).catch((error: unknown) => {
     throw error instanceof AddonError ? new CliError(`${error.message}, without .skip files`) : error;
   });
-  const kept = keptManifests(manifests, wanted, files);
+  const kept = keptManifests(manifests, wanted);
   for (const manifest of kept)
-    process.stderr.write(`${manifest.kind} ${manifest.metadata.name} stays installed until its file is deleted\n`);
+    process.stderr.write(
+      `${manifest.kind} ${manifest.metadata.name} stays installed while a .skip file leaves out a manifest\n`,
+    );
   return kept;
 }
 
