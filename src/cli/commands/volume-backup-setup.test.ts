@@ -112,7 +112,9 @@ test('a bucket that only the nodes can reach is tried by a node', async () => {
   await closed.listen();
   const { endpoint } = closed;
   await closed.close();
-  await volumeBackupEnable({ s3Endpoint: endpoint });
+  printed = '';
+  await volumeBackupEnable({ s3Endpoint: endpoint, s3Credentials: keysOf('limited') });
+  expect(printed).not.toContain('also reach the state backups');
   expect(stored.policy?.spec.s3?.endpoint).toBe(endpoint);
   expect(printed).toContain('from this machine');
 }, 60_000);
@@ -131,7 +133,10 @@ test("a cluster that does not own the repository writes nothing to the owner's b
   vi.mocked(backupCreate).mockClear();
   const methods = new Set<string>();
   server.otherKeys.state = (method) => Boolean(methods.add(method));
-  await expect(volumeBackupEnable({ s3Credentials: keysOf('state') })).rejects.toThrow('only reads');
+  printed = '';
+  await volumeBackupEnable({ s3Credentials: keysOf('state') });
+  expect(printed).toMatch(/Warning: the settings are saved, but .*only reads/);
+  expect(printed).not.toContain('backups are on');
   expect([...methods]).toEqual(['GET']);
   expect(backupCreate).not.toHaveBeenCalled();
 });

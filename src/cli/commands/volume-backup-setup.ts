@@ -103,8 +103,8 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
       await rollBack(client, working, oldSecret);
       throw new CliError(`${(error as Error).message}\nThe previous settings are back in use.`);
     }
-    if (sharesKeys !== undefined) {
-      const annotations = { [sharedKeysAnnotation]: String(sharesKeys) };
+    if (s3) {
+      const annotations = { [sharedKeysAnnotation]: sharesKeys === undefined ? null : String(sharesKeys) };
       await client.patch(backupResources.policies, policyKey, 'merge', { metadata: { annotations } });
     }
     if (sharesKeys)
@@ -114,7 +114,7 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
       );
     // A state backup of a restored cluster must not land beside those of the original.
     const readsOnly = options.takeOver ? undefined : ownershipProblem(policy);
-    if (readsOnly !== undefined) throw new CliError(`the settings are saved, but ${readsOnly}`);
+    if (readsOnly !== undefined) return printNote(`Warning: the settings are saved, but ${readsOnly}`);
     printLine(`Volume backups are on (schedule: ${spec.schedule}). "trimast volume backup env" prints the password.`);
     printNote(policy.spec.limitPause ? strictPauseNote : `Note: ${longPauseNote}.`);
     if (changesAccess) await backUpPassword(options, scheduled, to, s3 ?? saved?.s3, sharesKeys === false);
@@ -155,15 +155,18 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
   };
 }
 
-/** Returns whether the keys also reach the state backups. Only a refusal is final: nodes may have another route. */
-async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: boolean): Promise<boolean> {
+/**
+ * Returns whether the keys also reach the state backups, or undefined if that is unknown. Only a refusal is final:
+ * nodes may have another route.
+ */
+async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: boolean): Promise<boolean | undefined> {
   const place = `${bucket.to} at ${bucket.s3.endpoint}`;
   try {
     await (onlyReads ? hasRepository(bucket) : tryWriting(bucket));
   } catch (cause) {
     if (isDenied(cause)) throw new CliError(`nothing was changed: cannot use ${place}`, { cause });
     printNote(`Warning: cannot use ${place} from this machine, so only a node tries it: ${(cause as Error).message}`);
-    return true;
+    return state?.s3.credentials.accessKeyId === bucket.s3.credentials.accessKeyId || undefined;
   }
   // In doubt, the user is warned.
   return reachesStateBackups(bucket, state).catch(() => true);
