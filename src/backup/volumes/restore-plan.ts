@@ -2,6 +2,7 @@
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { StoredVolume } from './catalog.ts';
+import { isEarlierEpoch } from './ownership.ts';
 import { type ClusterVolumes, localVolumes } from './placement.ts';
 import { placeRestores } from './restore-placement.ts';
 
@@ -94,7 +95,7 @@ export function looksEmptied(
 }
 
 /** The data of one claim also shrinks in normal use, so it counts as emptied only after a large fall. */
-const emptied = { factor: 10, leastBytes: 2 ** 20 };
+const emptied = { factor: 10, leastBytes: 2 ** 20, emptyBytes: 4096, recentBackups: 2 };
 
 /** A backup of the same claim which suggests that the claim was emptied before `backup`. */
 export function fullerBackup({ uid, record }: StoredVolume, stored: readonly StoredVolume[]): StoredVolume | undefined {
@@ -108,8 +109,15 @@ export function fullerBackup({ uid, record }: StoredVolume, stored: readonly Sto
   });
 }
 
-/** Whether an identity other than `cluster` wrote the backup. A recovery changes only the epoch, which is ignored. */
+/** Whether a `live` or nearly empty backup has far less data than one just before it. `stored` is newest first. */
+export function wasJustEmptied(backup: StoredVolume, stored: readonly StoredVolume[]): boolean {
+  const { uid, record } = backup;
+  if (!record || (record.consistency !== 'live' && record.dataBytes > emptied.emptyBytes)) return false;
+  const recent = stored.filter((one) => one.uid === uid && one !== backup).slice(0, emptied.recentBackups);
+  return fullerBackup(backup, recent) !== undefined;
+}
+
+/** Whether neither `cluster` nor an earlier epoch of it wrote the backup. A later epoch is a recovered copy. */
 export function isForeign({ record }: StoredVolume, cluster: string | undefined): boolean {
-  const withoutEpoch = (identity: string) => identity.replace(/#\d+/, '');
-  return Boolean(record?.cluster && cluster && withoutEpoch(record.cluster) !== withoutEpoch(cluster));
+  return Boolean(record?.cluster && cluster && record.cluster !== cluster && !isEarlierEpoch(record.cluster, cluster));
 }

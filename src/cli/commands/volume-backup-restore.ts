@@ -7,6 +7,7 @@ import { damageListName, type RestoreSpec, type VolumeTransfer } from '../../api
 import { makingFinalizer } from '../../api/volume-binding/facts.ts';
 import { readRestorable, type StoredVolume } from '../../backup/volumes/catalog.ts';
 import type { ClaimObjects } from '../../backup/volumes/claim-objects.ts';
+import { sourceAnnotations } from '../../backup/volumes/consistency.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { holdAdvice, holdAnnotations } from '../../backup/volumes/hold.ts';
 import type { Repository } from '../../backup/volumes/repository.ts';
@@ -101,8 +102,8 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
       const bytes = Math.max(restore.backup.bytes, leastBytes);
       const { metadata } = await prepareClaim(client, restore, bytes, objects.get(restore.key));
       const into = { namespace: metadata!.namespace!, claim: metadata!.name!, node: restore.node };
-      const { id, record } = restore.backup;
-      const holdBackups = record?.directory === undefined ? undefined : true;
+      const { id } = restore.backup;
+      const holdBackups = mayBeOneDirectory(restore, stored) || undefined;
       specs.push({ ...into, restore: { snapshot: id, bytes, allowDamaged: options.allowDamaged, holdBackups } });
     }
     const skipped = await withSourceSecret(client, source, (from, started) =>
@@ -113,8 +114,8 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
       ),
     );
     for (const [key, saved] of objects) if (!skipped.includes(key)) await restoreVolumeSettings(client, key, saved);
-    for (const { key, backup } of restores)
-      if (backup.record?.directory !== undefined && !skipped.includes(key)) await holdBackupsOf(client, key);
+    for (const one of restores)
+      if (mayBeOneDirectory(one, stored) && !skipped.includes(one.key)) await holdBackupsOf(client, one.key);
     if (options.allowDamaged)
       printLine(
         `Files that could not be read are incomplete. If a volume has any, /${damageListName} in it lists them.`,
@@ -140,6 +141,15 @@ async function readChoices(
     (allNamespaces === true || namespace === own) && (claims.length === 0 || claims.includes(name));
   for (const warning of unrecordedWarnings(found, isWanted)) printNote(`Warning: ${warning}`);
   return found.backups;
+}
+
+/** For data whose record is lost, the claim and its other backups tell. An unverified backup has no `attempt`. */
+function mayBeOneDirectory({ backup, claim }: PlannedRestore, stored: readonly StoredVolume[]): boolean {
+  if (!('attempt' in backup)) return backup.record?.directory !== undefined;
+  return (
+    claim?.metadata?.annotations?.[sourceAnnotations.directory] !== undefined ||
+    stored.some(({ uid, record }) => uid === backup.uid && record?.directory !== undefined)
+  );
 }
 
 /** The transfer has done this already, unless its leader is of an earlier version. */

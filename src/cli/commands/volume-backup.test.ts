@@ -224,3 +224,45 @@ test("--from in the cluster's bucket keeps that bucket's endpoint", async () => 
   await volumeBackupList([], { from: 's3://bucket/old' });
   expect(world.url).toBe('s3:https://store.test/bucket/old/volumes');
 });
+
+test('a claim whose data shrank is restored with a warning, unless its backup is live and the fall is recent', async () => {
+  const large = backUp(9);
+  const small = backUp(8, { dataBytes: 100_000 });
+  await volumeBackupRestore([], { allNamespaces: true, yes: true });
+  expect(world.err).toMatch(new RegExp(`far less data than ${large}`));
+  backUp(7, { dataBytes: 100_000, consistency: 'live' });
+  await expect(volumeBackupRestore([], { allNamespaces: true, yes: true })).rejects.toThrow('--snapshot');
+  const later = backUp(6, { dataBytes: 100_000, consistency: 'live' });
+  await volumeBackupRestore([], { allNamespaces: true, yes: true });
+  expect(restored()).toEqual([small, later]);
+});
+
+test('the backup of a recovered copy of this cluster is no default', async () => {
+  backUp(5, { cluster: 'prod#2' });
+  const copy = backUp(1, { cluster: 'prod#3' });
+  await expect(volumeBackupRestore(['a'], { yes: true })).rejects.toThrow('--snapshot');
+  await volumeBackupList([], {});
+  expect(world.err).toMatch(new RegExp(`another cluster.*${copy}`));
+});
+
+test('a cluster without a backup of its own warns when several clusters wrote the backups', async () => {
+  const original = backUp(5, { cluster: 'old#1' });
+  await volumeBackupRestore(['a'], { yes: true });
+  expect(world.err).toBe('');
+  const rehearsal = backUp(1, { cluster: 'old#1/rehearsal' });
+  await volumeBackupRestore(['a'], { yes: true });
+  expect(world.err).toMatch(new RegExp(`restore rehearsal.*${original}`));
+  expect(restored()).toEqual([original, rehearsal]);
+});
+
+test.each(['annotation', 'other backup'])('data without a record is held if an %s names a directory', async (sign) => {
+  const options = { snapshot: backUp(1, 'unrecorded'), allowDamaged: true };
+  await volumeBackupRestore(['a'], options);
+  const annotations = { 'backup.trimast.io/live-directory': 'dump' };
+  if (sign === 'annotation') world.claims = [{ ...claim('a'), metadata: { ...claim('a').metadata, annotations } }];
+  else backUp(5, { consistency: 'live', directory: 'dump' });
+  await volumeBackupRestore(['a'], options);
+  await volumeBackupRestore(['a'], { snapshot: backUp(9, 'unverified'), allowDamaged: true });
+  expect(world.transfers.map(({ restore }) => restore?.holdBackups)).toEqual([undefined, true, undefined]);
+  expect(world.patches).toHaveLength(1);
+});

@@ -1,7 +1,13 @@
 /** Says what is doubtful about the backups that a restore has chosen, and holds back a default that looks wrong. */
 import type { Restorable, StoredVolume } from '../../backup/volumes/catalog.ts';
 import { describeCluster } from '../../backup/volumes/ownership.ts';
-import { fullerBackup, isForeign, looksEmptied, type PlannedRestore } from '../../backup/volumes/restore-plan.ts';
+import {
+  fullerBackup,
+  isForeign,
+  looksEmptied,
+  type PlannedRestore,
+  wasJustEmptied,
+} from '../../backup/volumes/restore-plan.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { sizeText } from '../volumes/rows.ts';
 import { printNote } from './follow.ts';
@@ -40,20 +46,33 @@ export function warningsOf({ backup, rivals = [] }: PlannedRestore, stored: read
   ].filter(isText);
 }
 
+interface Doubt {
+  readonly text: string;
+  /** False: it is only a warning. */
+  readonly holdsBack: boolean;
+}
+
 /** Why the newest backup may not be the wanted one. Pure. */
-function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], options: ChoiceOptions): string[] {
+function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], options: ChoiceOptions): Doubt[] {
   const { backup } = restore;
   const { snapshot, cluster, sizes } = options;
   if (snapshot !== undefined) return [];
   const series = stored.filter((one) => claimKey(one) === claimKey(backup));
-  const own = isForeign(backup, cluster) && series.find((one) => one.record?.cluster && !isForeign(one, cluster));
+  const doubts: Doubt[] = [];
+  const add = (text: string, holdsBack: boolean) =>
+    doubts.push({ text: `the newest backup, ${describe(backup)}, ${text}`, holdsBack });
+  const writerOf = ({ record }: StoredVolume) => describeCluster(record!.cluster);
+  const signed = series.filter(({ record }) => record?.cluster);
+  const own = signed.find((one) => cluster !== undefined && !isForeign(one, cluster));
+  const other = signed.find(({ record }) => record!.cluster !== backup.record?.cluster);
+  if (own && isForeign(backup, cluster))
+    add(`is of ${writerOf(backup)}. This cluster's newest is ${describe(own)}`, true);
+  if (!own && other && signed.includes(backup))
+    add(`is of ${writerOf(backup)}, but ${describe(other)} is of ${writerOf(other)}`, false);
   const fuller = fullerBackup(backup, series);
-  const newest = `the newest backup, ${describe(backup)},`;
-  return [
-    own && `${newest} is of ${describeCluster(backup.record!.cluster)}. This cluster's newest is ${describe(own)}`,
-    fuller && `${newest} has far less data than ${describe(fuller)}`,
-    looksEmptied(restore, sizes) && `${newest} may be of a claim that was created again empty`,
-  ].filter(isText);
+  if (fuller) add(`has far less data than ${describe(fuller)}`, wasJustEmptied(backup, series));
+  if (looksEmptied(restore, sizes)) add('may be of a claim that was created again empty', true);
+  return doubts;
 }
 
 /** Data that is newer than every backup of its claim, and whose record is missing or damaged. Pure. */
@@ -81,8 +100,9 @@ export async function confirmChoices(
   const confirmed = [];
   for (const restore of planned) {
     const doubts = doubtsOf(restore, stored, options);
-    for (const warning of [...warningsOf(restore, stored), ...doubts]) printNote(`Warning: ${restore.key}: ${warning}`);
-    if (options.dryRun || doubts.length === 0 || (await ask())) confirmed.push(restore);
+    for (const warning of [...warningsOf(restore, stored), ...doubts.map(({ text }) => text)])
+      printNote(`Warning: ${restore.key}: ${warning}`);
+    if (options.dryRun || !doubts.some(({ holdsBack }) => holdsBack) || (await ask())) confirmed.push(restore);
   }
   return confirmed;
 }
