@@ -99,6 +99,8 @@ const policy: Kind = {
     damage: text('What a check has found. It stays until a check of all data finds no error.'),
     damageSeenAt: time('When a check last found it.'),
     lostSnapshots: { type: 'array', description: 'Backups whose data has vanished.', items: text('The ID of one.') },
+    missingSnapshots: { type: 'array', description: 'Those without a record.', items: text('The ID of one.') },
+    removed: text('Backups of deleted or skipped claims whose data is gone while their records remain.'),
     outdatedNode: text('The node whose agent was too old for the last maintenance.'),
     outdatedAnswers: count('How often an agent was too old. It selects the next node.'),
   },

@@ -84,6 +84,10 @@ export interface PolicyStatus {
   readonly damageSeenAt?: string | undefined;
   /** The short IDs of backups whose data has vanished. */
   readonly lostSnapshots?: readonly string[] | undefined;
+  /** Those of them without a record. They count as damage until the settings are saved again. */
+  readonly missingSnapshots?: readonly string[] | undefined;
+  /** Names the backups of deleted or skipped claims whose data is gone while their records remain. */
+  readonly removed?: string | undefined;
   /** The agent of the last maintenance was too old for it, and how often that has happened. */
   readonly outdatedNode?: string | undefined;
   readonly outdatedAnswers?: number | undefined;

@@ -228,3 +228,26 @@ test.each([
   expect(status.phase).toBe(answer.state === 'done' ? 'Succeeded' : 'Failed');
   expect(started([backup('a', status)], world)).toEqual([]);
 });
+
+test('the node is told to expect the newest backups that this owner took', () => {
+  const taken = (name: string, term: number) => backup(name, { ...succeeded(name, 2).status, snapshot: name, term });
+  const backups = [taken('a', 2), taken('b', 1)];
+  const { policy: owned } = afterReport({ term: 2 });
+  expect(maintenanceOrder(owned, expiring, backups, 'c#1').expected).toEqual(['a']);
+  expect(maintenanceOrder(owned, expiring, backups, 'c#2').expected).toEqual([]);
+});
+
+test('a backup that is gone with its record stays expected until the settings are saved again', () => {
+  const { policy: damaged } = afterReport({ damage: 'gone', lostSnapshots: ['a'], missingSnapshots: ['a'] });
+  const expected = (of: typeof policy) => maintenanceOrder(of, expiring, [], 'c#1').expected;
+  const saved = { ...damaged, metadata: { generation: damaged.metadata!.generation! + 1 } };
+  const checked = afterReport({ damage: '' }, saved).policy;
+  expect([damaged, saved, checked].map(expected)).toEqual([['a'], [], []]);
+});
+
+test('removed backups of deleted claims are a note until their records are gone', () => {
+  const noted = afterReport({}, afterReport({ removed: '4f1c09ab of shop/a' }).policy);
+  const health = (world: typeof noted) => healthOf({ ...world, backups: [] }, nowMs);
+  expect(health(noted)).toMatchObject({ problems: [], notes: [expect.stringContaining('4f1c09ab')] });
+  expect(health(afterReport({ removed: '' }, noted.policy))?.notes).toBeUndefined();
+});

@@ -1,8 +1,10 @@
 /** Failed and stale volume backups, for `trimast status` and for metrics. */
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { isStale, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
 import { longPauseNote } from './consistency.ts';
+import { isHeld } from './hold.ts';
 import { isInRepository, mayWrite, ownershipProblem } from './ownership.ts';
 import { hourMs } from './times.ts';
 
@@ -11,10 +13,15 @@ const checkOverdueMs = 72 * hourMs;
 const inheritedNote =
   'this cluster inherited the repository by a recovery, so backups from before it do not expire. ' +
   'If the original cluster is gone, run "trimast volume backup take-over"';
+const removedNote =
+  'the data of these backups of deleted or skipped claims is gone. If you removed it, run "restic forget" with the ' +
+  'IDs of their records';
 
 export interface BackupObjects {
   readonly policy: VolumeBackupPolicy | undefined;
   readonly backups: readonly VolumeBackup[];
+  /** A claim whose backups a restore holds has no VolumeBackup. */
+  readonly claims?: readonly PersistentVolumeClaim[] | undefined;
 }
 
 export interface VolumeBackupHealth {
@@ -51,6 +58,7 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
   const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
   const notes = [
     ...(isOwner(policy) && policy.status?.isInherited ? [inheritedNote] : []),
+    ...(policy.status?.removed ? [`${removedNote}: ${policy.status.removed}`] : []),
     ...(policy.spec.limitPause ? [] : [longPauseNote]),
   ];
   return {
@@ -93,6 +101,12 @@ export function addBackupMetrics(metrics: MetricsRegistry, read: () => BackupObj
     'When the last successful backup of the claim began; 0 if there is none.',
     ({ status }) => (Date.parse(status?.lastSuccessAt ?? '') || 0) / 1000,
   );
+  const heldHelp = 'Claims that are not backed up since the restore of one directory.';
+  metrics.sampled({ name: 'trimast_volume_backup_held', help: heldHelp, type: 'gauge', labels }, () => {
+    const { policy, claims = [] } = read();
+    const held = policy && !policy.spec.suspend ? claims.filter(isHeld) : [];
+    return held.map(({ metadata }) => [[metadata!.namespace!, metadata!.name!], 1] as const);
+  });
   const help = 'Whether the repository could not be opened or maintained, is damaged, or has another owner.';
   metrics.sampled({ name: 'trimast_volume_backup_repository_failed', help, type: 'gauge' }, () => {
     const { policy, backups } = read();

@@ -2,14 +2,14 @@
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import type { PolicyStatus, Retention, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { canHoldVolumes } from './local-volume.ts';
-import { isRestored, mayWrite, type OwnershipRequest, saysNotOwner } from './ownership.ts';
+import { isInRepository, isRestored, mayWrite, type OwnershipRequest, saysNotOwner } from './ownership.ts';
 import { saysFull } from './restic.ts';
 import type { ExpiryRules } from './retention.ts';
 import { hourMs, pastMs, retryMs } from './times.ts';
 
 const checkEveryMs = 24 * hourMs;
 /** Keeps a job below the agent's limit for a request. */
-const maxClaimsInOrder = 10_000;
+export const maxClaimsInOrder = 10_000;
 const masterLabel = 'node-role.kubernetes.io/control-plane';
 
 export interface Maintenance {
@@ -25,6 +25,8 @@ export interface MaintenanceOrder extends OwnershipRequest, ExpiryRules {
   readonly prune: boolean;
   /** The number of earlier checks, which selects the part to read, or `all`. Absent: no check. */
   readonly check?: number | 'all' | undefined;
+  /** The short IDs of backups that the repository must have. */
+  readonly expected?: readonly string[] | undefined;
 }
 
 /** An agent that knows no records reports nothing. */
@@ -40,6 +42,10 @@ export interface MaintenanceReport {
   readonly damage?: string | undefined;
   /** The short IDs of the newest backups whose data has vanished. */
   readonly lostSnapshots?: readonly string[] | undefined;
+  /** Those of them that have no record either, so that only the cluster knows of them. */
+  readonly missingSnapshots?: readonly string[] | undefined;
+  /** Names the backups of other claims than the order's whose data is gone. Empty: there are none. */
+  readonly removed?: string | undefined;
   readonly isPruned?: boolean | undefined;
   readonly problem?: string | undefined;
 }
@@ -137,7 +143,18 @@ export function maintenanceOrder(
     spared: mayExpire ? spared : [],
     prune: prune && mayRemove,
     check: check && (status.damage ? 'all' : (status.checks ?? 0)),
+    expected: mayWrite(policy, cluster) ? expectedSnapshots(policy, backups).slice(0, maxClaimsInOrder) : [],
   };
+}
+
+/** Each claim's newest backup, and those found missing until an administrator saves the settings again. */
+function expectedSnapshots(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[]): string[] {
+  const { term, checkedGeneration, missingSnapshots = [] } = policy.status ?? {};
+  // Another owner may have expired a backup of an earlier term. A failed attempt changes the term and keeps the ID.
+  const newest = backups
+    .filter((one) => one.status?.phase === 'Succeeded' && isInRepository(one, policy))
+    .flatMap(({ status }) => (term !== undefined && status?.term === term && status.snapshot) || []);
+  return [...(checkedGeneration === policy.metadata?.generation ? missingSnapshots : []), ...newest];
 }
 
 type StatusPatch = { readonly [K in keyof PolicyStatus]?: PolicyStatus[K] | null };
@@ -151,7 +168,7 @@ export function statusAfterMaintenance(
   now: string,
 ): StatusPatch {
   const { metadata, spec, status = {} } = policy;
-  const { problem, damage, isPruned, lostSnapshots } = report;
+  const { problem, damage, isPruned, lostSnapshots, missingSnapshots, removed } = report;
   const end = {
     ...{ observedGeneration: metadata?.generation, node: null, finishedAt: now },
     ...{ problem: problem ?? null, failures: problem ? (status.failures ?? 0) + 1 : null },
@@ -169,6 +186,8 @@ export function statusAfterMaintenance(
     // It times the daily check, which a prune for room must not put off.
     prunedAt: isPruned && damage === '' ? now : (status.prunedAt ?? now),
     ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null, lostSnapshots: null }),
+    ...((isOther || damage !== undefined) && { missingSnapshots: missingSnapshots ?? null }),
+    ...((isOther || removed !== undefined) && { removed: removed || null }),
     // They outlast the report of damage, because a claim has no backup until it gets a new one.
     ...(lostSnapshots && { lostSnapshots }),
     ...(damage === '' && { damage: null, damageSeenAt: null, checkedAt: now, checks: (status.checks ?? 0) + 1 }),

@@ -31,11 +31,11 @@ function history() {
     const request = { cluster, takeOver, wasWriting: false, claims: [] };
     if (becomesOwner(catalog(), request, false)) repository.add(clock(), ownerTags(catalog(), cluster, takeOver));
   };
-  const backUp = (consistency: Consistency = 'snapshot') => {
+  const backUp = (consistency: Consistency = 'snapshot', dataBytes = 1) => {
     const [facts, attempt] = [stored('a', 0), `attempt${clock()}`];
     const [host, ...tags] = attemptArguments(facts, attempt).map((one) => one.replace(/^--\w+=/, ''));
     const id = repository.add(clock(), tags, host);
-    const record = { cluster: catalog().owner!.cluster, counter: catalog().lastCounter + 1, dataBytes: 1, inodes: 1 };
+    const record = { cluster: catalog().owner!.cluster, counter: catalog().lastCounter + 1, dataBytes, inodes: 1 };
     repository.add(clock(), completionTags({ ...facts, id, attempt, tree: `tree-${id}` }, { ...record, consistency }));
     return id;
   };
@@ -98,4 +98,12 @@ test('vanished data is lost unless the retention would have expired it', () => {
   expect([lost(4), lost(5)]).toEqual([[], [ids[0]]]);
   repository.forget([ids[2]!]);
   expect(lost(1)).toEqual([ids[2]]);
+});
+
+test('small live backups never expire the newest one with far more data', () => {
+  const { backUp, expiry } = history();
+  const ids = [5e8, 5e8, 900, 900, 0, 0].map((dataBytes) => backUp('live', dataBytes));
+  expect(expiry(1).data).toEqual([ids[4], ids[2], ids[0]]);
+  backUp('live', 4e8);
+  expect(expiry(1).data).toEqual(ids.toReversed());
 });

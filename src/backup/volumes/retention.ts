@@ -3,6 +3,7 @@ import type { Retention } from '../../api/volume-backups/types.ts';
 import { isFromFuture } from '../../lib/clock.ts';
 import type { Catalog, Orphan, StoredVolume } from './catalog.ts';
 import { isEarlierEpoch } from './ownership.ts';
+import { fullerBackup } from './restore-plan.ts';
 
 const dayMs = 86_400_000;
 
@@ -114,9 +115,13 @@ export function lostBackups({ orphans, backups }: Catalog, keep: Retention | und
   });
 }
 
-/** A `live` backup may be torn or hold one directory, so the newest backup of another kind stays beside them. */
+/**
+ * A `live` backup may be torn or hold one directory, so the newest backup of another kind stays beside them. It may
+ * also be of an emptied volume, so the newest backup with far more data stays too.
+ */
 function keptOf(series: readonly StoredVolume[], keep: Retention): Set<StoredVolume> {
   const expired = new Set(expiredInOrder(series, keep));
+  for (let one = series[0]; one; one = isLive(one) ? fullerBackup(one, series) : undefined) expired.delete(one);
   const newestWhole = series.find((one) => !isLive(one));
   return new Set(series.filter((one) => one === newestWhole || !expired.has(one)));
 }

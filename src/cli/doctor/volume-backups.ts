@@ -1,4 +1,6 @@
+import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
+import { resources } from '../../api/types.ts';
 import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
@@ -15,7 +17,9 @@ export async function examineVolumeBackups(access: ClusterAccess): Promise<Findi
     const options = { resourceVersion: '0', signal: AbortSignal.timeout(timeoutMs) };
     const [policy] = (await client.list<VolumeBackupPolicy>(backupResources.policies, options)).items;
     const backups = policy ? (await client.list<VolumeBackup>(backupResources.backups, options)).items : [];
-    return checkVolumeBackups({ policy, backups }, Date.now());
+    const claims =
+      policy && (await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, options)).items;
+    return checkVolumeBackups({ policy, backups, claims }, Date.now());
   } catch (error) {
     // Older masters lack these kinds.
     if (isReason(error, 'NotFound')) return [];

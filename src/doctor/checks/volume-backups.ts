@@ -1,6 +1,7 @@
 /** Failed and stale volume backups, and keys on the nodes that reach the state backups. Pure. */
 import { sharedKeysAnnotation, sharedKeysRemedy } from '../../api/volume-backups/shared-keys.ts';
 import { type BackupObjects, healthOf } from '../../backup/volumes/health.ts';
+import { holdAdvice, isHeld } from '../../backup/volumes/hold.ts';
 import { withoutHookOutput } from '../../backup/volumes/hooks.ts';
 import { findingsOf } from '../findings.ts';
 import type { Finding } from '../types.ts';
@@ -18,7 +19,12 @@ export function checkVolumeBackups(objects: BackupObjects, nowMs: number): Findi
   const findings = problems.slice(0, maxProblems).map((problem) => warning(withoutHookOutput(problem), remedy));
   if (problems.length > maxProblems)
     findings.push(warning(`volume backups have ${problems.length - maxProblems} more problems`, remedy));
-  if (problems.length === 0) findings.push(ok(`${backedUp} of ${claims} claims have a volume backup in ${to}`));
+  const held = objects.claims?.filter(isHeld) ?? [];
+  for (const { metadata } of held.slice(0, maxProblems))
+    findings.push(
+      warning(holdAdvice(`${metadata!.namespace}/${metadata!.name}`), 'Until then, the claim gets no backups'),
+    );
+  if (findings.length === 0) findings.push(ok(`${backedUp} of ${claims} claims have a volume backup in ${to}`));
   if (to.startsWith('s3://') && objects.policy?.metadata?.annotations?.[sharedKeysAnnotation] === 'true')
     findings.push(warning('nodes get bucket keys that also reach the state backups', sharedKeysRemedy(to)));
   return findings;

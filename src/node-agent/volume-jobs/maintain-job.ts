@@ -5,7 +5,7 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type Catalog, catalogOf, type Orphan, readSnapshots } from '../../backup/volumes/catalog.ts';
 import type { JobRequests, JobResults } from '../../backup/volumes/jobs.ts';
-import type { MaintenanceOrder } from '../../backup/volumes/maintenance-plan.ts';
+import { type MaintenanceOrder, maxClaimsInOrder } from '../../backup/volumes/maintenance-plan.ts';
 import { becomesOwner, requireOwner } from '../../backup/volumes/ownership.ts';
 import { ownerTags, writeRecord } from '../../backup/volumes/records.ts';
 import { type ResticOptions, runLocking, runRestic, saysFull, shortTimeoutMs } from '../../backup/volumes/restic.ts';
@@ -45,6 +45,7 @@ export async function maintain(
   const opened = { repositoryId, owner, term, isInherited };
   if (opened.owner !== order.cluster) return opened;
   let damage: string | undefined;
+  let removed: string | undefined;
   try {
     const { check } = order;
     if (check !== undefined) damage = await withReserve(options, () => findDamage(check, options));
@@ -52,17 +53,18 @@ export async function maintain(
       // The check may have taken hours.
       if (check !== undefined && !damage) catalog = catalogOf(await readSnapshots(options));
       requireOwner(catalog, order.cluster);
+      const { lost, missing, others } = findLosses(catalog, order);
+      removed = listOf(others.map(describeOrphan));
       // A prune would delete the data that "restic recover" can still find.
-      const lost = lostBackups(catalog, order.keep);
-      if (lost.length > 0) return { ...opened, ...lossReport(lost, damage) };
+      if (lost.length + missing.length > 0) return { ...opened, removed, ...lossReport(lost, missing, damage) };
     }
-    if (damage) return { ...opened, damage };
+    if (damage) return { ...opened, removed, damage };
     if (order.keep) await withReserve(options, () => expire(catalog, order, options));
     if (order.prune) await prune(options);
     await keepReserve(options);
-    return { ...opened, damage, isPruned: order.prune };
+    return { ...opened, removed, damage, isPruned: order.prune };
   } catch (error) {
-    return { ...opened, damage, problem: (error as Error).message };
+    return { ...opened, removed, damage, problem: (error as Error).message };
   }
 }
 
@@ -107,17 +109,34 @@ async function findDamage(turn: number | 'all', options: ResticOptions): Promise
 
 const shortId = (id: string) => id.slice(0, 8);
 
-function lossReport(lost: readonly Orphan[], otherDamage: string | undefined) {
-  const named = lost
-    .slice(0, maxLostNamed)
-    .map(
-      ({ dataId, namespace, name, record }) =>
-        `${shortId(dataId)} of ${namespace}/${name} (record ${shortId(record.id)})`,
-    );
-  const more = lost.length > named.length ? `, and ${lost.length - named.length} more` : '';
+/** `others` are of deleted or skipped claims. Users remove such backups by hand, and no later backup outdates them. */
+function findLosses(catalog: Catalog, { keep, claims, expected = [] }: MaintenanceOrder) {
+  const uids = new Set(claims);
+  // A full list may lack claims.
+  const isProtected = ({ uid }: Orphan) => uids.has(uid) || claims.length >= maxClaimsInOrder;
+  const gone = lostBackups(catalog, keep);
+  const known = new Set([...catalog.backups.map(({ id }) => id), ...gone.map(({ dataId }) => dataId)].map(shortId));
   return {
-    damage: [`backups have vanished: ${named.join(', ')}${more}`, otherDamage].filter(Boolean).join('; '),
-    lostSnapshots: lost.slice(0, maxLostReported).map(({ dataId }) => shortId(dataId)),
+    lost: gone.filter(isProtected),
+    missing: expected.filter((id) => !known.has(shortId(id))),
+    others: gone.filter((one) => !isProtected(one)),
+  };
+}
+
+const describeOrphan = ({ dataId, namespace, name, record }: Orphan) =>
+  `${shortId(dataId)} of ${namespace}/${name} (record ${shortId(record.id)})`;
+
+function listOf(names: readonly string[]): string {
+  const more = names.length > maxLostNamed ? `, and ${names.length - maxLostNamed} more` : '';
+  return `${names.slice(0, maxLostNamed).join(', ')}${more}`;
+}
+
+function lossReport(lost: readonly Orphan[], missing: readonly string[], otherDamage: string | undefined) {
+  const named = listOf([...missing.map((id) => `${id} (no record)`), ...lost.map(describeOrphan)]);
+  return {
+    damage: [`backups have vanished: ${named}`, otherDamage].filter(Boolean).join('; '),
+    lostSnapshots: [...missing, ...lost.map(({ dataId }) => shortId(dataId))].slice(0, maxLostReported),
+    missingSnapshots: missing.slice(0, maxLostReported),
   };
 }
 

@@ -181,16 +181,45 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect(record?.directory).toBe('a,b');
       rmSync(snapshotFile(snapshot));
       const files = repo.files();
-      const report = await repo.maintain({ keep, prune: true });
+      const claims = ['uid-a'];
+      const report = await repo.maintain({ keep, prune: true, claims });
       expect(report).toMatchObject({ lostSnapshots: [snapshot], damage: expect.stringContaining('shop/a') });
       expect(report.damage).toContain(record!.id.slice(0, 8));
-      expect((await repo.maintain({ check: 'all', keep, prune: true })).damage).toBe(report.damage);
+      expect((await repo.maintain({ check: 'all', keep, prune: true, claims })).damage).toBe(report.damage);
       expect(repo.files()).toEqual(files);
       expect(repo.restic('snapshots', '--tag', 'uid=uid-a')).toContain(record!.id.slice(0, 8));
       repo.restic('recover');
       expect(repo.restic('ls', '--tag', 'recovered', 'latest')).toContain('/volume/file');
       repo.restic('forget', record!.id);
-      expect(await repo.maintain({ check: 'all', keep, prune: true })).toMatchObject({ damage: '', isPruned: true });
+      const repaired = await repo.maintain({ check: 'all', keep, prune: true, claims });
+      expect(repaired).toMatchObject({ damage: '', isPruned: true });
+    });
+
+    test("a deleted claim's forgotten backup is noted, and stops no prune", async () => {
+      await repo.create().maintain();
+      const { snapshot } = await repo.backUp();
+      repo.restic('forget', snapshot);
+      const report = await repo.maintain({ keep, prune: true });
+      expect(report).toMatchObject({ damage: undefined, isPruned: true, removed: expect.stringContaining(snapshot) });
+      expect((await repo.catalog()).orphans).toHaveLength(1);
+    });
+
+    test('an expected backup that is gone with its record is damage', async () => {
+      await repo.create().maintain();
+      const { snapshot } = await repo.backUp();
+      const order = { keep, prune: true, claims: ['uid-a'], expected: [snapshot] };
+      expect((await repo.maintain({ ...order, prune: false })).damage).toBeUndefined();
+      const lost = {
+        lostSnapshots: [snapshot],
+        missingSnapshots: [snapshot],
+        damage: expect.stringContaining(snapshot),
+      };
+      for (const id of [(await repo.catalog()).backups[0]!.record!.id, snapshot]) {
+        rmSync(snapshotFile(id));
+        const files = repo.files();
+        expect(await repo.maintain(order)).toMatchObject(lost);
+        expect(repo.files()).toEqual(files);
+      }
     });
 
     test('a damaged record is reported, and its data restores when damage is allowed', async ({ skip }) => {

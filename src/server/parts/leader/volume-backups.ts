@@ -2,7 +2,9 @@
 import { json } from 'node:stream/consumers';
 import { canonicalJson } from '../../../api/canonical-json.ts';
 import type { CustomResourceDefinition } from '../../../api/generated/types/apiextensions-v1.ts';
+import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { isReason } from '../../../api/status.ts';
+import { resources } from '../../../api/types.ts';
 import { volumeBackupDefinitions } from '../../../api/volume-backups/definitions.ts';
 import {
   backupResources,
@@ -43,6 +45,7 @@ export function volumeBackups(
   const read = () => ({
     policy: leading?.of<VolumeBackupPolicy>(backupResources.policies).get(policyName),
     backups: leading?.of<VolumeBackup>(backupResources.backups).list() ?? [],
+    claims: leading?.of<PersistentVolumeClaim>(resources.persistentVolumeClaims).list(),
   });
   addBackupMetrics(metrics, read, () => clock.nowMs());
   return {

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { addBackupMetrics } from '../../backup/volumes/health.ts';
+import { holdAnnotations } from '../../backup/volumes/hold.ts';
+import { checkVolumeBackups } from './volume-backups.ts';
+
+const objects = {
+  policy: { spec: { to: '/backups', schedule: '24h', keep: { last: 7 } } },
+  backups: [],
+  claims: [
+    { metadata: { namespace: 'shop', name: 'a', annotations: holdAnnotations } },
+    { metadata: { namespace: 'shop', name: 'b' } },
+  ],
+};
+
+test('doctor warns of a claim whose backups a restore holds', () => {
+  expect(checkVolumeBackups(objects, 0)).toMatchObject([
+    { severity: 'warning', message: expect.stringContaining('shop/a is not backed up') },
+  ]);
+});
+
+test('a gauge names the held claims', () => {
+  const samples = new Map<string, unknown>();
+  const sampled = ({ name }: { name: string }, read: () => unknown) => samples.set(name, read());
+  addBackupMetrics(
+    { sampled } as never,
+    () => objects,
+    () => 0,
+  );
+  expect(samples.get('trimast_volume_backup_held')).toEqual([[['shop', 'a'], 1]]);
+});
