@@ -84,8 +84,9 @@ export interface PolicyStatus {
   readonly damageSeenAt?: string | undefined;
   /** The short IDs of backups whose data has vanished. */
   readonly lostSnapshots?: readonly string[] | undefined;
-  /** Those of them without a record. They count as damage until the settings are saved again. */
+  /** Those of them without a record. They count as damage while `spec.requestedAt` equals `checkedRequest`. */
   readonly missingSnapshots?: readonly string[] | undefined;
+  readonly checkedRequest?: string | undefined;
   /** Names the backups of deleted or skipped claims whose data is gone while their records remain. */
   readonly removed?: string | undefined;
   /** The agent of the last maintenance was too old for it, and how often that has happened. */
@@ -110,8 +111,9 @@ export interface BackupStatus {
   readonly startedAt?: string | undefined;
   readonly finishedAt?: string | undefined;
   readonly progress?: string | undefined;
-  /** The term of the repository's owner at the last attempt that ended. */
+  /** The term of the repository's owner at the last attempt that ended, and at the last success. */
   readonly term?: number | undefined;
+  readonly successTerm?: number | undefined;
   /** Stays from a failure until the next success. */
   readonly problem?: string | undefined;
   readonly failures?: number | undefined;

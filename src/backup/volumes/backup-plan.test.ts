@@ -230,19 +230,21 @@ test.each([
 });
 
 test('the node is told to expect the newest backups that this owner took', () => {
-  const taken = (name: string, term: number) => backup(name, { ...succeeded(name, 2).status, snapshot: name, term });
-  const backups = [taken('a', 2), taken('b', 1)];
+  const taken = (name: string, successTerm: number, phase: 'Succeeded' | 'Failed') =>
+    backup(name, { ...succeeded(name, 2).status, snapshot: name, successTerm, term: 2, phase });
+  const backups = [taken('a', 2, 'Succeeded'), taken('b', 1, 'Failed'), taken('c', 2, 'Failed')];
   const { policy: owned } = afterReport({ term: 2 });
-  expect(maintenanceOrder(owned, expiring, backups, 'c#1').expected).toEqual(['a']);
+  expect(maintenanceOrder(owned, expiring, backups, 'c#1').expected).toEqual(['a', 'c']);
   expect(maintenanceOrder(owned, expiring, backups, 'c#2').expected).toEqual([]);
 });
 
-test('a backup that is gone with its record stays expected until the settings are saved again', () => {
+test('a backup that is gone with its record stays expected until enable is run again', () => {
   const { policy: damaged } = afterReport({ damage: 'gone', lostSnapshots: ['a'], missingSnapshots: ['a'] });
   const expected = (of: typeof policy) => maintenanceOrder(of, expiring, [], 'c#1').expected;
-  const saved = { ...damaged, metadata: { generation: damaged.metadata!.generation! + 1 } };
+  const changed = { ...damaged, metadata: { generation: damaged.metadata!.generation! + 1 } };
+  const saved = { ...changed, spec: { ...changed.spec, requestedAt: hoursAgo(0) } };
   const checked = afterReport({ damage: '' }, saved).policy;
-  expect([damaged, saved, checked].map(expected)).toEqual([['a'], [], []]);
+  expect([damaged, changed, saved, checked].map(expected)).toEqual([['a'], ['a'], [], []]);
 });
 
 test('removed backups of deleted claims are a note until their records are gone', () => {

@@ -76,6 +76,7 @@ export async function runBackup(
     (result) => ({
       ...{ phase: 'Succeeded', consistency: null, ...result, lastSuccessAt: startedAt, problem: null, failures: null },
       repository: policy?.status?.repository,
+      successTerm: policy?.status?.term ?? null,
       // The trial restores were of another repository.
       ...(policy && !isInRepository(backup, policy) && { verifiedAt: null, verifyProblem: null }),
     }),

@@ -147,14 +147,14 @@ export function maintenanceOrder(
   };
 }
 
-/** Each claim's newest backup, and those found missing until an administrator saves the settings again. */
+/** Each claim's newest backup, and those found missing until an administrator runs `enable` again. */
 function expectedSnapshots(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[]): string[] {
-  const { term, checkedGeneration, missingSnapshots = [] } = policy.status ?? {};
-  // Another owner may have expired a backup of an earlier term. A failed attempt changes the term and keeps the ID.
+  const { term, checkedRequest, missingSnapshots = [] } = policy.status ?? {};
+  // Another owner may have expired a backup of an earlier term.
   const newest = backups
-    .filter((one) => one.status?.phase === 'Succeeded' && isInRepository(one, policy))
-    .flatMap(({ status }) => (term !== undefined && status?.term === term && status.snapshot) || []);
-  return [...(checkedGeneration === policy.metadata?.generation ? missingSnapshots : []), ...newest];
+    .filter((one) => one.status?.phase !== 'Running' && isInRepository(one, policy))
+    .flatMap(({ status }) => (term !== undefined && status?.successTerm === term && status.snapshot) || []);
+  return [...(checkedRequest === policy.spec.requestedAt ? missingSnapshots : []), ...newest];
 }
 
 type StatusPatch = { readonly [K in keyof PolicyStatus]?: PolicyStatus[K] | null };
@@ -186,7 +186,10 @@ export function statusAfterMaintenance(
     // It times the daily check, which a prune for room must not put off.
     prunedAt: isPruned && damage === '' ? now : (status.prunedAt ?? now),
     ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null, lostSnapshots: null }),
-    ...((isOther || damage !== undefined) && { missingSnapshots: missingSnapshots ?? null }),
+    ...((isOther || damage !== undefined) && {
+      missingSnapshots: missingSnapshots ?? null,
+      checkedRequest: spec.requestedAt ?? null,
+    }),
     ...((isOther || removed !== undefined) && { removed: removed || null }),
     // They outlast the report of damage, because a claim has no backup until it gets a new one.
     ...(lostSnapshots && { lostSnapshots }),

@@ -107,3 +107,11 @@ test('small live backups never expire the newest one with far more data', () => 
   backUp('live', 4e8);
   expect(expiry(1).data).toEqual(ids.toReversed());
 });
+
+test('a large live backup that small ones keep counts as lost when its data vanishes', () => {
+  const { repository, catalog, backUp } = history();
+  const [large] = [5e8, 900, 900].map((dataBytes) => backUp('live', dataBytes));
+  const left = catalogOf(repository.snapshots.filter(({ id }) => id !== large));
+  expect(lostBackups(catalog(), { last: 1 })).toEqual([]);
+  expect(lostBackups(left, { last: 1 }).map(({ dataId }) => dataId)).toEqual([large]);
+});

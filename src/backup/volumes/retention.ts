@@ -111,7 +111,9 @@ export function lostBackups({ orphans, backups }: Catalog, keep: Retention | und
       one.record ? one.record.counter > own.counter : one.takenMs > takenMs,
     );
     const isNewestWhole = !isLive(orphan) && later.every(isLive);
-    return !keep || isNewestWhole || !expiresAfter(later, { id, uid, takenMs }, keep);
+    const isFuller =
+      later[0] !== undefined && withFuller([...later, { ...later[0], id, record: own }]).some((one) => one.id === id);
+    return !keep || isNewestWhole || isFuller || !expiresAfter(later, { id, uid, takenMs }, keep);
   });
 }
 
@@ -121,9 +123,16 @@ export function lostBackups({ orphans, backups }: Catalog, keep: Retention | und
  */
 function keptOf(series: readonly StoredVolume[], keep: Retention): Set<StoredVolume> {
   const expired = new Set(expiredInOrder(series, keep));
-  for (let one = series[0]; one; one = isLive(one) ? fullerBackup(one, series) : undefined) expired.delete(one);
+  for (const one of withFuller(series)) expired.delete(one);
   const newestWhole = series.find((one) => !isLive(one));
   return new Set(series.filter((one) => one === newestWhole || !expired.has(one)));
+}
+
+/** The newest backup, followed by the next one with far more data for as long as they are `live`. */
+function withFuller(series: readonly StoredVolume[]): StoredVolume[] {
+  const chain: StoredVolume[] = [];
+  for (let one = series[0]; one; one = isLive(one) ? fullerBackup(one, series) : undefined) chain.push(one);
+  return chain;
 }
 
 /** The order is trusted, so a backup with a wrong date takes one place in each rule and expires like any other. */

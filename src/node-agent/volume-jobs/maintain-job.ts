@@ -64,6 +64,8 @@ export async function maintain(
     await keepReserve(options);
     return { ...opened, removed, damage, isPruned: order.prune };
   } catch (error) {
+    // A check that found nothing clears an earlier report only if the search for vanished backups ended too.
+    if (removed === undefined) damage ||= undefined;
     return { ...opened, removed, damage, problem: (error as Error).message };
   }
 }

@@ -6,13 +6,15 @@ import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { damageListName } from '../../api/volume-backups/types.ts';
-import { readRestorable } from '../../backup/volumes/catalog.ts';
+import { readRestorable, readSnapshots } from '../../backup/volumes/catalog.ts';
 import { readClaimObjects } from '../../backup/volumes/records.ts';
 import { resticMinor } from '../../backup/volumes/restic.ts';
 import { inodeCount } from '../../storage/local/file-system.ts';
 import { maintain } from './maintain-job.ts';
 import { restore, restoreImage, verify } from './restore-job.ts';
 import { production, TestRepository } from './testing/test-repository.ts';
+
+vi.mock('../../backup/volumes/catalog.ts', { spy: true });
 
 const programs = ['restic', process.env.TRIMAST_NEW_RESTIC].filter((one) => one !== undefined);
 const isRoot = process.getuid?.() === 0;
@@ -202,6 +204,16 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       const report = await repo.maintain({ keep, prune: true });
       expect(report).toMatchObject({ damage: undefined, isPruned: true, removed: expect.stringContaining(snapshot) });
       expect((await repo.catalog()).orphans).toHaveLength(1);
+    });
+
+    test('a check does not report a healthy repository if the listing after it fails', async () => {
+      await repo.create().maintain();
+      const listing = vi.mocked(readSnapshots);
+      listing
+        .mockResolvedValueOnce(await listing.mock.results.at(-1)!.value)
+        .mockRejectedValueOnce(new Error('timeout'));
+      const { damage, problem } = await repo.maintain({ check: 'all' });
+      expect({ damage, problem }).toEqual({ damage: undefined, problem: 'timeout' });
     });
 
     test('an expected backup that is gone with its record is damage', async () => {
