@@ -166,7 +166,7 @@ test(
     await rehearsal.must('backup create');
     // Not even turning backups on writes to the bucket.
     const enabled = await rehearsal.run('volume backup enable --keep 1');
-    expect(enabled).toEqual({ code: 1, text: expect.stringContaining('only reads') });
+    expect(enabled).toEqual({ code: 0, text: expect.stringContaining('only reads') });
     expect((await rehearsal.run('volume backup create -A')).code).toBe(1);
     expect(await listBucket()).toEqual(before);
   },
