@@ -1,6 +1,6 @@
 /**
- * The state's only way forward: one committed command after the other. Pure but for the state it is given: no I/O, no time, no
- * randomness, and the same on every replica. A refusal is a value, not an exception, and leaves the state as it was.
+ * Applies committed commands to the store's state, one at a time. Apply uses no I/O, time or randomness, so every
+ * replica computes the same result. A refused command returns an error value and leaves the state unchanged.
  */
 import type { Command } from './command.ts';
 import { applyLeaseCommand, type LeaseChange } from './lease-commands.ts';
@@ -14,25 +14,25 @@ export type ApplyResult =
   | { readonly type: 'transaction'; readonly result: TransactionResult }
   | {
       readonly type: 'compact';
-      /** Where the next command of this compaction goes on; undefined when it is done. */
+      /** The key at which the next command of this compaction continues; undefined when the compaction is complete. */
       readonly nextKey: string | undefined;
     }
   | { readonly type: 'lease-grant'; readonly id: bigint; readonly ttlSeconds: number; readonly revision: number }
   | { readonly type: 'lease-revoke'; readonly revision: number }
-  /** What each has again; undefined for one that is not there. */
+  /** The renewed TTL of each lease; undefined for a lease that does not exist. */
   | { readonly type: 'lease-keep-alive'; readonly ttlSeconds: readonly (number | undefined)[] }
   | { readonly type: 'lease-expire'; readonly revoked: readonly bigint[] }
   | { readonly type: 'lease-checkpoint' }
   | { readonly type: 'hash-mark'; readonly mark: HashMark }
-  /** Of each command of a batch. */
+  /** Holds the result of each command in the batch. */
   | { readonly type: 'batch'; readonly results: readonly ApplyResult[] }
   | { readonly type: 'error'; readonly error: StoreError }
-  /** An entry of Raft's own. */
+  /** The entry is internal to Raft and carries no command. */
   | { readonly type: 'none' };
 
-/** What came of a command beside its result. */
+/** Receives the side effects of a command. */
 export interface Observer {
-  /** A key changed; in the order of the operations. */
+  /** Called for each changed key, in the order of the operations. */
   onEvent(event: AppliedEvent): void;
   onLease(change: LeaseChange): void;
   onHashMark(mark: HashMark): void;
@@ -62,7 +62,7 @@ export function applyCommand(
         return applyLeaseCommand(state, command, observer);
     }
   } catch (error) {
-    // Thrown before anything was written.
+    // Commands throw a StoreError only before they change the state.
     if (error instanceof StoreError) return { type: 'error', error };
     throw error;
   }

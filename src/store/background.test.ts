@@ -22,7 +22,7 @@ describe('the hash of all that is readable at a revision', () => {
       1,
     );
     await store.compact(store.revision);
-    // Only made unreadable here, and one version of it freed.
+    // This compaction command makes the history unreadable on the copy, but frees only one version.
     await copy.proposer.propose(Buffer.from([2, 2, 0, store.revision, 0, 1]));
     expect(copy.store.usage().versions).toBeGreaterThan(store.usage().versions);
     expect(await copy.store.hashKv()).toEqual(await store.hashKv());

@@ -1,14 +1,18 @@
-/** Long readings of the state in slices, between which the event loop goes on. */
+/** Scans the whole state in slices, and yields to the event loop between them. */
 import type { State } from './state.ts';
 import { StateHash } from './state-hash.ts';
 import { type RevisionHash, StoreError, type Verification } from './types.ts';
 import { isTombstone, type Version } from './version.ts';
 
-/** Of one slice: about a millisecond of hashing. */
+/** The size of one slice: about a millisecond of hashing. */
 const sliceVersions = 1_024;
 const sliceBytes = 512 * 1024;
 
-/** Over what can be read at `compactedRevision` or later, and was written up to `revision`. @throws StoreError compacted, future-revision */
+/**
+ * Hashes the versions that are readable at `compactedRevision` or later and were written up to `revision`.
+ *
+ * @throws StoreError compacted, future-revision
+ */
 export async function hashUpTo(state: State, revision: number): Promise<RevisionHash> {
   state.checkReadable(revision);
   const compactRevision = state.compactedRevision;
@@ -23,13 +27,20 @@ export async function hashUpTo(state: State, revision: number): Promise<Revision
   return { hash: hash.word(), compactRevision, revision };
 }
 
-/** Was it there at `revision`, or written later? Replicas free what was not at different times. */
+/**
+ * Whether the version was current at `revision` or written later. Replicas free the other versions at different times,
+ * so those must not be hashed.
+ */
 function isReadable(version: Version, next: Version | undefined, revision: number): boolean {
   if (version.modRevision > revision) return true;
   return !isTombstone(version) && (next?.key !== version.key || next.modRevision > revision);
 }
 
-/** @throws StoreError unavailable when the state was replaced meanwhile or the caller gave up */
+/**
+ * Recomputes the state hash and compares it with the incrementally maintained one.
+ *
+ * @throws StoreError unavailable if the state is replaced or the caller aborts meanwhile
+ */
 export async function verify(
   current: () => State,
   options: { readonly signal?: AbortSignal | undefined; readonly pauseMs?: number | undefined },

@@ -1,11 +1,11 @@
 /**
- * Many commands in one entry of the log: an entry costs every member more than a command does, so writes of one turn of the event loop
- * travel together. Each is decided by itself, in order, as if it had an entry of its own.
+ * Packs several commands into one log entry. An entry costs each member more than a command does, so the writes of one
+ * event loop turn are replicated together. Each command is applied separately and in order, as if it had its own entry.
  *
- *   batch      = 0x80 (length command)*      a command begins with its format, which is below 0x80; at least two commands
- *   compressed = 0x81 length frame           a batch of that length, as a frame of Zstandard (RFC 8878)
+ *   batch      = 0x80 (length command)*   at least two commands; each starts with its format, which is below 0x80
+ *   compressed = 0x81 length frame        a batch of that length, as a Zstandard frame (RFC 8878)
  *
- * Objects that are written together are much alike: a hundred pods take a fiftieth, on the network and in each member's log.
+ * Objects that are written together are similar: a hundred pods compress to a fiftieth, on the network and in the log.
  */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -34,12 +34,16 @@ export function compressBatch(batch: Uint8Array): Uint8Array {
   return Buffer.concat([head.finish(), zstdCompressSync(batch, { params: quickly, pledgedSrcSize: batch.length })]);
 }
 
-/** Of an entry of any kind, as if it were not compressed. */
+/** Returns the uncompressed length of any entry. */
 export function plainLength(bytes: Uint8Array): number {
   return bytes[0] === compressedMarker ? readHead(bytes).length : bytes.length;
 }
 
-/** The commands, as parts of `bytes` or of what they stand for. @throws StoreError invalid */
+/**
+ * Returns the commands of a batch as views into `bytes`, or into its decompressed form.
+ *
+ * @throws StoreError invalid
+ */
 export function splitBatch(bytes: Uint8Array): Uint8Array[] {
   const reader = new ByteReader(bytes[0] === compressedMarker ? decompress(bytes) : bytes);
   if (reader.byte() !== marker) reader.fail('no batch');
@@ -61,7 +65,7 @@ function readHead(bytes: Uint8Array): { readonly length: number; readonly reader
 
 function decompress(bytes: Uint8Array): Uint8Array {
   const { length, reader } = readHead(bytes);
-  // With room to spare all comes in one piece.
+  // A chunk larger than the output lets zlib return it as a single buffer.
   const options = { chunkSize: length + constants.Z_MIN_CHUNK, maxOutputLength: length };
   let batch: Uint8Array;
   try {

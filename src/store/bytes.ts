@@ -28,7 +28,7 @@ export class ByteWriter {
     this.#buffer[this.#length++] = value;
   }
 
-  /** A string whose code units are bytes. */
+  /** Writes a string in which each code unit is one byte. */
   string(value: string): void {
     this.number(value.length);
     this.#reserve(value.length);
@@ -100,7 +100,7 @@ export class ByteReader {
     }
   }
 
-  /** A number of items that follow, each of at least one byte. */
+  /** Reads the number of items that follow. Each item takes at least one byte. */
   count(limit: number): number {
     const count = this.number();
     if (count > limit || count > this.#buffer.length - this.#position) this.fail(`a count of ${count}`);
@@ -113,7 +113,7 @@ export class ByteReader {
     return this.#buffer.toString('latin1', start, start + length);
   }
 
-  /** A copy in memory of its own: what is kept must not keep the whole message alive. */
+  /** Returns a copy in its own memory, so that a retained value does not keep the whole message alive. */
   bytes(): Uint8Array {
     const length = this.number();
     const start = this.#take(length);
@@ -122,7 +122,7 @@ export class ByteReader {
     return copy;
   }
 
-  /** Like {@link bytes}, but a part of what is read. */
+  /** Like {@link bytes}, but returns a view into the input without copying. */
   view(): Uint8Array {
     const length = this.number();
     const start = this.#take(length);

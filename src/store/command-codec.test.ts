@@ -62,7 +62,7 @@ it('what is new has a format of its own, and what is not stays readable to membe
     '0201000104030001618000000000000000040503017001760000000000000005050c01710006970001016100030400010407000102000' +
       '16e01040000017200',
   );
-  // The same as in format 1, where format 1 would do.
+  // A command that claims format 2 but needs only format 1 is rejected.
   expect(() => decodeCommand(Uint8Array.from([2, ...sample.subarray(1)]))).toThrow(StoreError);
   expect(() => decodeCommand(Uint8Array.from([1, ...newer.subarray(1)]))).toThrow(StoreError);
   expect(() => decodeCommand(Uint8Array.from([4, ...newer.subarray(1)]))).toThrow(/upgrade this member/);

@@ -1,28 +1,30 @@
 /**
- * Commands as bytes. Every replica reads what any other wrote, so the first byte is the format's version: the lowest that has all that the command
- * needs, so that members that were not upgraded yet can read what they have always been able to do.
+ * The binary encoding of commands. The first byte is the format version. The writer uses the lowest version that can
+ * express the command, so members that are not upgraded yet can read every command that they support.
  *
  *   command      = 0x01 | 0x02 | 0x03  kind fence body
  *   kind         = 0x01 transaction | 0x02 compaction
- *                | since format 2: 0x03 grant | 0x04 revoke | 0x05 keep-alive | 0x06 expiry | 0x07 checkpoint | 0x08 hash mark
+ *                | since format 2: 0x03 grant | 0x04 revoke | 0x05 keep-alive | 0x06 expiry | 0x07 checkpoint
+ *                | since format 2: 0x08 hash mark
  *   fence        = 0x00 | 0x01 term
- *   transaction  = count compare* count operation* count operation*          (compares, success, failure)
- *   compare      = target operator range operand                             target: 0 version 1 createRevision 2 modRevision 3 value
- *                                                                              since format 2: 4 lease
- *                                                                            operator: 0 =  1 !=  2 <  3 >
+ *   transaction  = count compare* count operation* count operation*     (compares, success, failure)
+ *   compare      = target operator range operand
+ *                      target: 0 version, 1 createRevision, 2 modRevision, 3 value; since format 2: 4 lease
+ *                      operator: 0 =  1 !=  2 <  3 >
  *   operand      = number; bytes when the target is value, id when it is lease
- *   operation    = 0x00 | 0x01 (with previous)  key value                    put
- *                | 0x02 | 0x03 (with previous)  range                        delete
- *                | 0x04 limit range                                          range
+ *   operation    = 0x00 | 0x01 (with previous)  key value               put
+ *                | 0x02 | 0x03 (with previous)  range                   delete
+ *                | 0x04 limit range                                     range
  *                | since format 2:
- *                  0x05 flags key value [id]                                 put; flags: 1 previous, 2 has a lease, 4 ignoreValue, 8 ignoreLease
+ *                  0x05 flags key value [id]                            put
+ *                      flags: 1 previous, 2 has a lease, 4 ignoreValue, 8 ignoreLease
  *                | 0x06 flags limit range [revision] [target order] [minMod] [maxMod] [minCreate] [maxCreate]
- *                                                                            range; flags: 1 revision, 2 sort, 4 keysOnly, 8 countOnly,
- *                                                                            16 to 128 the bounds in this order
- *                | 0x07 transaction                                          nested
+ *                      range; flags: 1 revision, 2 sort, 4 keysOnly, 8 countOnly, 16 to 128 the bounds in this order
+ *                | 0x07 transaction                                     nested
  *   range        = 0x00 key | 0x01 key end
- *   compaction   = revision key [units] [keeps]                              (key: where to go on; units: since format 2; keeps: since format 3,
- *                                                                            0x01: the deletions of that very revision stay)
+ *   compaction   = revision key [units] [keeps]
+ *                      key: where to continue; units: since format 2
+ *                      keeps: since format 3; 0x01 keeps the tombstones of that revision
  *   grant        = id seconds
  *   revoke       = id
  *   keep-alive   = count id*
@@ -31,9 +33,8 @@
  *   hash mark    = nothing
  *   id           = 8 bytes, two's complement, big-endian
  *
- * Since format 3 keys may have more than 4 KiB.
- *
- * Numbers, keys and byte strings as in `bytes.ts`. There is one encoding of a command: a reader refuses every other.
+ * Since format 3, keys may exceed 4 KiB. Numbers, keys and byte strings are encoded as in `bytes.ts`. Each command has
+ * exactly one encoding, and the reader rejects any other.
  */
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { type Command, checkTransaction } from './command.ts';
@@ -56,7 +57,7 @@ import type {
 } from './types.ts';
 import { StoreError } from './types.ts';
 
-/** Of which members of earlier versions know less: what needs it is written once all of them know it. */
+/** The newest command format. A command that needs it is written only once all members support it. */
 export const newestFormat = 3;
 const kinds = [
   'transaction',
@@ -88,7 +89,7 @@ class CommandWriter extends ByteWriter {
 }
 
 class CommandReader extends ByteReader {
-  /** What the command says, and what it was found to need. */
+  /** `format` is the version that the command declares; `needed` is the lowest version that its content requires. */
   format = 0;
   needed = 1;
   depth = 0;
@@ -120,7 +121,11 @@ export function encodeCommand(command: Command): Uint8Array {
   return bytes;
 }
 
-/** Values are parts of `bytes`: who keeps one copies it. @throws StoreError invalid, too-large, too-many-operations, duplicate-key */
+/**
+ * The returned values are views into `bytes`; a caller that retains one must copy it.
+ *
+ * @throws StoreError invalid, too-large, too-many-operations, duplicate-key
+ */
 export function decodeCommand(bytes: Uint8Array): Command {
   if (bytes.length > maxCommandBytes) throw new StoreError('too-large', `a command of ${bytes.length} bytes`);
   const reader = new CommandReader(bytes);
@@ -217,7 +222,7 @@ function readBody(reader: CommandReader, type: Command['type'], fenceTerm: numbe
   }
 }
 
-/** Says that what was just read exists since `format`. */
+/** Records that the element just read requires `format`, and fails if the command declares a lower one. */
 function need(reader: CommandReader, format: number): void {
   if (format > reader.format) reader.fail(`something of format ${format} in a command of format ${reader.format}`);
   reader.needed = Math.max(reader.needed, format);
@@ -391,7 +396,7 @@ function readSort(reader: CommandReader): SortOrder {
   return { target, order };
 }
 
-/** A number that is only there because it is not 0. */
+/** Reads an optional number. The writer omits zero, so zero is malformed. */
 function present(reader: CommandReader): number {
   return reader.number() || reader.fail('a 0 that stands for nothing');
 }

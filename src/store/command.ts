@@ -1,40 +1,43 @@
-/** What the log carries for the store, and which transactions are well-formed. */
+/** The commands that the log carries for the store, and the validation of transactions. */
 import { maxKeyBytes, maxTransactionDepth, maxTransactionItems, maxValueBytes } from './limits.ts';
 import type { KeyRange, Operation, PutOperation, Transaction } from './types.ts';
 import { StoreError } from './types.ts';
 
-/** A lease as somebody saw it: renewed so many times. What was decided on it counts only while that is still so. */
+/**
+ * A lease with the renewal count that the leader observed. A decision based on it applies only while the count is
+ * unchanged.
+ */
 export interface SeenLease {
   readonly id: bigint;
   readonly renewals: number;
 }
 
 export type Command = {
-  /** The only Raft term under which it may run. */
+  /** If set, the command is rejected unless its log entry has this Raft term. */
   readonly fenceTerm?: number | undefined;
 } & (
   | { readonly type: 'transaction'; readonly transaction: Transaction }
   | {
-      /** Makes everything before `revision` unreadable, and frees it for some keys from `fromKey` on. */
+      /** Makes history before `revision` unreadable, and frees it for a bounded number of keys from `fromKey` on. */
       readonly type: 'compact';
       readonly revision: number;
       readonly fromKey: string;
-      /** How much work it may be: `State.compactUnits`. Absent in commands of format 1, which go by keys. */
+      /** The work budget, see `State.compactUnits`. Absent in commands of format 1, which are bounded by key count. */
       readonly maxUnits?: number | undefined;
-      /** What `revision` itself deleted can be watched from there on, as what it put. */
+      /** Keeps the tombstones of `revision` itself, so that a watch from that revision sees its deletions too. */
       readonly keepsDeletions?: boolean | undefined;
     }
   | { readonly type: 'lease-grant'; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly type: 'lease-revoke'; readonly id: bigint }
   | { readonly type: 'lease-keep-alive'; readonly ids: readonly bigint[] }
-  /** Revokes those that nobody renewed since the leader found their time to be over. */
+  /** Revokes the leases that were not renewed after the leader found them expired. */
   | { readonly type: 'lease-expire'; readonly leases: readonly SeenLease[] }
-  /** How much time they have left, so that a restart of every member does not give them their whole time again. */
+  /** Records the remaining time of leases, so that restarting all members does not reset them to their full TTL. */
   | {
       readonly type: 'lease-checkpoint';
       readonly leases: readonly (SeenLease & { readonly remainingMs: number })[];
     }
-  /** Every replica notes its state hash here. */
+  /** Every replica records its state hash at this log position. */
   | { readonly type: 'hash-mark' }
 );
 
@@ -45,7 +48,7 @@ export function checkTransaction(transaction: Transaction): void {
   const left = { items: 3 * maxTransactionItems };
   checkItems(transaction, left, 1);
   for (const branch of [transaction.success, transaction.failure ?? []]) {
-    // One operation cannot be at odds with another.
+    // A branch with a single plain operation cannot have a conflict.
     if (branch.length > 1 || branch[0]?.type === 'transaction') checkIntervals(branch);
   }
 }
@@ -88,8 +91,9 @@ interface Writes {
 }
 
 /**
- * No key may be put twice, nor put where the branch deletes. Both branches of a nested transaction count, but against each other only
- * as far as the one's puts and the other's deletes go: just as etcd decides it, so that what it accepts is accepted here.
+ * Rejects a branch that puts a key twice, or puts a key in a range that it deletes. The two branches of a nested
+ * transaction may put the same key, but one may not put what the other deletes. These are etcd's rules, so the store
+ * accepts the same transactions.
  */
 function checkIntervals(operations: readonly Operation[]): Writes {
   const puts = new Set<string>();
@@ -143,7 +147,7 @@ function checkValue(key: string, value: Uint8Array): void {
     );
 }
 
-/** Would it write, and so take space, in either branch? */
+/** Whether either branch of the transaction contains a put, and thus needs space. */
 export function puts(transaction: Transaction): boolean {
   return [transaction.success, transaction.failure ?? []].some((branch) =>
     branch.some((one) => one.type === 'put' || (one.type === 'transaction' && puts(one.transaction))),

@@ -16,7 +16,7 @@ export function holds(state: State, compare: Compare): boolean {
 function holdsFor(item: KeyValue | undefined, compare: Compare): boolean {
   switch (compare.target) {
     case 'value':
-      // A missing key has no value, so that nothing is true of it.
+      // A missing key has no value, so every comparison of its value is false.
       return item !== undefined && decide(compare.operator, Buffer.compare(item.value, compare.operand));
     case 'lease': {
       const lease = item?.leaseId ?? 0n;

@@ -1,4 +1,4 @@
-/** What earlier releases wrote must be readable for ever: `testdata/` is never changed, only added to. */
+/** Data written by released versions must stay readable. Fixtures in `testdata/` are added, but never changed. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { createMemoryStore } from './testing/memory-proposer.ts';

@@ -1,4 +1,4 @@
-/** The store's border: `types.ts` says what it is, this makes one. */
+/** The store's entry point. `types.ts` defines its interface, and `createStore` builds one. */
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '../lib/clock.ts';
 import type { Proposer, StateMachine } from '../raft/types.ts';
@@ -16,15 +16,15 @@ export type { LeaseKeeperOptions } from './lease-keeper.ts';
 export type { Quota } from './quota.ts';
 
 export interface StoreOptions {
-  /** Default: the system's. Leases and progress notifications go by its monotonic time. */
+  /** Times leases and progress notifications with its monotonic time. Default: the system clock. */
   readonly clock?: Clock | undefined;
-  /** Default: half of the machine's memory, up to 8 GiB, and as much as fits the heap. */
+  /** Default: a quarter of the memory beyond 512 MiB, between 32 MiB and 8 GiB; see `defaultQuota`. */
   readonly quota?: Quota | undefined;
-  /** Where values go for which there is no room in memory. Default: nowhere, all stay in memory. */
+  /** Where to spill values that do not fit in memory. By default all values stay in memory. */
   readonly values?: ValueMemoryOptions | undefined;
-  /** Of commands: the newest format that all members know. Default: all that this program knows. */
+  /** Returns the newest command format that all members support. Default: the newest that this version supports. */
   readonly knownFormat?: (() => number) | undefined;
-  /** All members know compressed batches of commands. Default: not. */
+  /** Whether all members support compressed batches of commands. Default: false. */
   readonly mayCompress?: (() => boolean) | undefined;
   /** 64 random bits. */
   readonly randomId?: (() => bigint) | undefined;
@@ -32,11 +32,11 @@ export interface StoreOptions {
 
 export interface CreatedStore {
   readonly store: Store;
-  /** For the Raft node, which applies the log to it. */
+  /** The state machine to which the Raft node applies the log. */
   readonly stateMachine: StateMachine<ApplyResult>;
-  /** Gives the store its way to write. Until then writes and linearizable reads fail with `unavailable`. */
+  /** Connects the store to Raft. Until then, writes and linearizable reads fail with `unavailable`. */
   attach(proposer: Proposer<ApplyResult>): void;
-  /** To be called when this replica begins to lead: ends leases whose time is over, until the signal aborts. */
+  /** Revokes expired leases until the signal aborts. Call it when this replica becomes the leader. */
   startLeaseKeeper(options: LeaseKeeperOptions): void;
 }
 

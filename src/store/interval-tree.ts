@@ -1,6 +1,6 @@
 /**
- * Which of many ranges contain a key: a treap ordered by the start of the ranges, each node with the furthest end below it. A key finds its
- * ranges in O(log n + found). Ranges are known by an id; `end` '' means no end.
+ * Finds the ranges that contain a key in O(log n + found). The tree is a treap ordered by range start, in which each
+ * node holds the largest end of its subtree. Each range has an ID; an `end` of '' means unbounded.
  */
 import { assert } from '../lib/assert.ts';
 
@@ -45,7 +45,7 @@ export class IntervalTree<V> {
   }
 }
 
-/** Balances the tree as random numbers would, and the same in every run. */
+/** Hashes a sequence number to a priority, which balances the tree like a random number but is deterministic. */
 function scatter(number: number): number {
   let hash = Math.imul(number, 0x9e3779b1);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -80,7 +80,7 @@ function insert<V>(root: Node<V> | undefined, node: Node<V>): Node<V> {
   return updated(root);
 }
 
-/** What is before `node`, and what is after it. */
+/** Splits a tree into the nodes that sort before `node` and those that sort after it. */
 function split<V>(root: Node<V> | undefined, node: Node<V>): [Node<V> | undefined, Node<V> | undefined] {
   if (!root) return [undefined, undefined];
   if (isBefore(root, node)) {

@@ -1,4 +1,7 @@
-/** Renewals of one turn of the event loop become one command: there may be thousands of clients, each with its own lease. */
+/**
+ * Combines the lease renewals of one event loop turn into one command, since thousands of clients may each hold a
+ * lease.
+ */
 import { maxLeasesPerCommand } from './limits.ts';
 import { StoreError, type WriteOptions } from './types.ts';
 
@@ -19,13 +22,16 @@ export class KeepAliveBatcher {
     this.#propose = propose;
   }
 
-  /** What each id has again. A call waits for its batch as long as any proposal may take, unless it is fenced. */
+  /**
+   * Returns the renewed TTL of each lease. A batched call uses the default proposal timeout; only a fenced call uses
+   * `options`.
+   */
   keepAlive(ids: readonly bigint[], options: WriteOptions): Promise<(number | undefined)[]> {
     if (ids.length > maxLeasesPerCommand)
       return Promise.reject(
         new StoreError('too-many-operations', `${ids.length} leases in a call; the limit is ${maxLeasesPerCommand}`),
       );
-    // What is fenced travels alone: others must not be refused with it.
+    // A fenced renewal is proposed alone, so that its rejection does not affect other callers.
     if (options.fenceTerm !== undefined) return this.#propose(ids, options).then((ttlSeconds) => [...ttlSeconds]);
     if (this.#leases + ids.length > maxLeasesPerCommand) this.#flush();
     this.#leases += ids.length;

@@ -1,6 +1,7 @@
 /**
- * One key and its versions. Invariant: versions are in order of `modRevision`, and a tombstone stands first only where compaction keeps the deletions of
- * its revision. (A transaction may put a key and then delete it: both versions have its revision, and the later one counts.)
+ * One key and its versions, ordered by `modRevision`. The first version is a tombstone only if compaction kept the
+ * deletions of its revision. A transaction may put a key and then delete it; both versions then have the same revision,
+ * and the later one wins.
  */
 import { forgetView } from './value-memory.ts';
 import { isTombstone, type Version } from './version.ts';
@@ -21,27 +22,28 @@ export class KeyHistory {
     return this.#newest;
   }
 
-  /** What the key is now. */
+  /** The current version; undefined if the key is deleted. */
   get current(): Version | undefined {
     return isTombstone(this.#newest) ? undefined : this.#newest;
   }
 
   push(version: Version): void {
     if (this.#older) {
-      // Who is told of a change reads the version before it, too. What is older still is hardly read again, and objects that were made of it can go.
+      // Watchers read a change and the version before it. Older versions are rarely read again, so their cached views
+      // are dropped.
       forgetView(this.#older.at(-1)!);
       this.#older.push(this.#newest);
     } else this.#older = [this.#newest];
     this.#newest = version;
   }
 
-  /** What the key was at `revision`. */
+  /** Returns the version that was current at `revision`. */
   at(revision: number): Version | undefined {
     const version = this.#newest.modRevision <= revision ? this.#newest : this.#olderAt(revision);
     return version === undefined || isTombstone(version) ? undefined : version;
   }
 
-  /** The version before this one, if it was not forgotten. */
+  /** Returns the version before this one, unless it was compacted. */
   before(version: Version): Version | undefined {
     if (version === this.#newest) return this.#older?.at(-1);
     const older = this.#older ?? [];
@@ -60,17 +62,20 @@ export class KeyHistory {
     visit(this.#newest, previous);
   }
 
-  /** How many versions, oldest first, cannot be read at `revision` or later; a deletion of that very revision counts as readable if it is to be kept. */
+  /**
+   * Counts the oldest versions that cannot be read at `revision` or later. With `keepsDeletion`, a tombstone of exactly
+   * that revision counts as readable.
+   */
   unneeded(revision: number, keepsDeletion: boolean): number {
     const isNeeded = (last: Version) => !isTombstone(last) || (keepsDeletion && last.modRevision === revision);
     if (this.#newest.modRevision <= revision) return (this.#older?.length ?? 0) + (isNeeded(this.#newest) ? 0 : 1);
     if (!this.#older) return 0;
     const first = this.#countUntil(revision);
-    // The last of these is what the key was at `revision`, unless it was deleted then.
+    // The last of these versions was current at `revision`, so it is needed unless it is a tombstone.
     return first > 0 && isNeeded(this.#older[first - 1]!) ? first - 1 : first;
   }
 
-  /** How many of the `count` oldest versions cost no more than `budget` together; at least one. */
+  /** Returns how many of the `count` oldest versions to take until their total cost reaches `budget`; at least one. */
   affordable(count: number, budget: number, cost: (version: Version) => number): number {
     let spent = 0;
     for (let i = 0; i < count; i++) {
@@ -80,7 +85,7 @@ export class KeyHistory {
     return count;
   }
 
-  /** Forgets the `count` oldest versions and tells `forgotten`. Returns true if nothing is left of the key. */
+  /** Drops the `count` oldest versions and calls `forgotten` for each. Returns true if no version is left. */
   forget(count: number, forgotten: (version: Version) => void): boolean {
     const older = this.#older ?? [];
     const fromOlder = Math.min(count, older.length);
@@ -95,7 +100,7 @@ export class KeyHistory {
     return this.#older?.[this.#countUntil(revision) - 1];
   }
 
-  /** How many of the older versions are of `revision` or before. */
+  /** Counts the older versions that were written at or before `revision`. */
   #countUntil(revision: number): number {
     const older = this.#older!;
     let low = 0;

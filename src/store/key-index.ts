@@ -80,7 +80,7 @@ export class KeyIndex<V> {
     }
   }
 
-  /** Position of the leaf that holds `key` if any does: the last one whose first key is not after it. */
+  /** Returns the position of the only leaf that can hold `key`: the last one whose first key is not greater. */
   #leafOf(key: string): number {
     let low = 0;
     let high = this.#leaves.length;

@@ -1,9 +1,11 @@
 /**
- * When this replica takes leases to be over. Beside the state, because clocks differ: only the leader's view counts, and only through the log.
+ * Tracks when leases expire on this replica. Deadlines are not replicated, because clocks differ. Only the leader acts
+ * on them, by proposing an expiry to the log.
  *
- * A deadline runs from the moment at which this replica applied the grant or the last renewal, which is after the client asked for it, so whoever
- * leads next does not cut it short. It is measured on a monotonic clock, and time in which this process did not run (`delay`) or nobody led
- * (`extend`) does not count, for clients could not renew then. After a restart deadlines run from what the last checkpoint said was left.
+ * A deadline starts when this replica applies the grant or renewal. That is after the client's request, so a new leader
+ * never shortens a lease. Deadlines use a monotonic clock, and exclude time in which clients could not renew: pauses of
+ * this process (`delay`) and elections (`extend`). After a restart, a deadline starts from the remaining time of the
+ * last checkpoint.
  */
 import type { Clock } from '../lib/clock.ts';
 import type { SeenLease } from './command.ts';
@@ -12,16 +14,16 @@ import type { LeaseRecord, LeaseTable } from './lease-table.ts';
 
 interface Deadline {
   atMs: number;
-  /** Of the last renewal or checkpoint. */
+  /** The time of the last renewal or checkpoint. */
   knownAtMs: number;
 }
 
 export class LeaseClock {
   readonly #clock: Clock;
   readonly #deadlines = new Map<LeaseRecord, Deadline>();
-  /** Time that does not count. */
+  /** The total time for which this process was paused. It does not count against leases. */
   #lostMs = 0;
-  /** None is due before. */
+  /** No lease expires before this time. */
   #earliestMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -42,19 +44,19 @@ export class LeaseClock {
     return (this.#deadlines.get(lease)?.atMs ?? 0) - this.#nowMs();
   }
 
-  /** No deadline is sooner than this from now, or than the lease's whole time if that is less. */
+  /** Gives every lease at least `graceMs` from now, or its full TTL if that is shorter. */
   extend(graceMs: number): void {
     const nowMs = this.#nowMs();
     for (const [lease, deadline] of this.#deadlines)
       deadline.atMs = Math.max(deadline.atMs, nowMs + Math.min(graceMs, lease.ttlSeconds * 1000));
   }
 
-  /** All deadlines are so much later. */
+  /** Postpones all deadlines by `lostMs`. */
   delay(lostMs: number): void {
     this.#lostMs += lostMs;
   }
 
-  /** Some of the leases whose time is over: up to `maxLeases`, or as soon as `maxKeys` keys hang on them. */
+  /** Returns expired leases, until there are `maxLeases` of them or they hold `maxKeys` keys. */
   expired(maxLeases: number, maxKeys: number): SeenLease[] {
     const nowMs = this.#nowMs();
     if (nowMs < this.#earliestMs) return [];
@@ -66,14 +68,14 @@ export class LeaseClock {
         expired.push({ id: lease.id, renewals: lease.renewals });
         keys += lease.keys.size;
       }
-      // Those found stay due until they are revoked.
+      // Expired leases count too, because they stay due until they are revoked.
       if (atMs < earliestMs) earliestMs = atMs;
     }
     this.#earliestMs = earliestMs;
     return expired;
   }
 
-  /** Leases of which the log knows nothing newer than `ageMs`, with what is left of them. */
+  /** Returns the leases that had no renewal or checkpoint for `ageMs`, with their remaining time. */
   unrecorded(ageMs: number, maxLeases: number): (SeenLease & { readonly remainingMs: number })[] {
     const nowMs = this.#nowMs();
     const leases: (SeenLease & { readonly remainingMs: number })[] = [];
@@ -85,7 +87,7 @@ export class LeaseClock {
     return leases;
   }
 
-  /** What is recorded as left counts from now: that is never less than when it was recorded. */
+  /** Starts the deadline from now with the recorded remaining time, which can only lengthen the lease. */
   #start(lease: LeaseRecord): void {
     const nowMs = this.#nowMs();
     const atMs = nowMs + lease.remainingMs;

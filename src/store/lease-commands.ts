@@ -1,4 +1,4 @@
-/** Carries out what the log says of leases. Pure, as everything that `apply.ts` calls. */
+/** Applies lease commands. Like everything that `apply.ts` calls, it is deterministic. */
 import type { ApplyResult, Observer } from './apply.ts';
 import type { Command } from './command.ts';
 import type { LeaseRecord } from './lease-table.ts';
@@ -6,7 +6,7 @@ import { maxLeases, maxLeaseTtlSeconds, minLeaseTtlSeconds } from './limits.ts';
 import type { State } from './state.ts';
 import { StoreError } from './types.ts';
 
-/** After the change; of a revoked lease, what it was. */
+/** A change to a lease. `lease` is the state after the change, or the last state if it was revoked. */
 export interface LeaseChange {
   readonly type: 'granted' | 'renewed' | 'checkpointed' | 'revoked';
   readonly lease: LeaseRecord;
@@ -14,7 +14,9 @@ export interface LeaseChange {
 
 type LeaseCommand = Extract<Command, { readonly type: `lease-${string}` }>;
 
-/** @throws StoreError lease-exists, lease-ttl-too-large, lease-not-found, invalid, no-space; the state is as it was then */
+/**
+ * @throws StoreError lease-exists, lease-ttl-too-large, lease-not-found, invalid, no-space; the state is then unchanged
+ */
 export function applyLeaseCommand(state: State, command: LeaseCommand, observer: Observer): ApplyResult {
   const { leases } = state;
   switch (command.type) {
@@ -43,7 +45,7 @@ export function applyLeaseCommand(state: State, command: LeaseCommand, observer:
       const revoked: bigint[] = [];
       for (const { id, renewals } of command.leases) {
         const lease = leases.get(id);
-        // Renewed before this stood in the log: then whoever renewed it was told that it lives.
+        // A renewal precedes this expiry in the log. Its client was promised that the lease is alive, so it stays.
         if (lease?.renewals !== renewals) continue;
         revoke(state, lease, observer);
         revoked.push(id);
@@ -70,7 +72,7 @@ function grant(state: State, id: bigint, ttlSeconds: number): LeaseRecord {
   return state.leases.add(id, Math.max(ttlSeconds, minLeaseTtlSeconds));
 }
 
-/** Deletes its keys in one revision, in their order. */
+/** Removes the lease and deletes its keys in one revision, in key order. */
 function revoke(state: State, lease: LeaseRecord, observer: Observer): void {
   const keys = [...lease.keys].sort();
   if (keys.length > 0) {

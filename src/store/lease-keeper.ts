@@ -1,6 +1,6 @@
 /**
- * Runs while this replica leads: proposes the end of leases whose time is over, and records what is left of the others. Everything it proposes
- * is fenced to its term, and an end counts only if nobody renewed the lease before it stood in the log.
+ * Runs on the leader. It proposes the expiry of overdue leases, and checkpoints the remaining time of the others. Each
+ * proposal is fenced to the leader's term, and an expiry has no effect if a renewal precedes it in the log.
  */
 import type { Clock } from '../lib/clock.ts';
 import type { Command } from './command.ts';
@@ -8,20 +8,20 @@ import type { LeaseClock } from './lease-clock.ts';
 import { maxLeasesPerCommand } from './limits.ts';
 
 export const leaseTickMs = 200;
-/** How often what is left of a lease is put into the log, unless it was renewed meanwhile. */
+/** How often the remaining time of a lease is written to the log, unless the lease was renewed meanwhile. */
 export const leaseCheckpointMs = 60_000;
-/** A new leader gives every lease at least this, so that clients can renew what they could not while nobody led. */
+/** A new leader gives every lease at least this much time, because clients could not renew during the election. */
 export const leaseGraceMs = 5_000;
-/** A tick that is later than this tells that the process stood still: renewals may lie unread in its sockets. */
+/** A tick that is later than this means that the process was paused, so renewals may be waiting in its sockets. */
 const maxTickDelayMs = 300;
 /** Keys that one command deletes, unless a single lease has more. */
 const maxKeysPerCommand = 1_000;
 
 export interface LeaseKeeperOptions {
   readonly term: number;
-  /** Ends the keeper. */
+  /** Stops the keeper. */
   readonly signal: AbortSignal;
-  /** Tells why a proposal failed; it is repeated at the next tick. */
+  /** Called when a proposal fails. The keeper retries at the next tick. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 

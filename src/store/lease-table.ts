@@ -1,6 +1,6 @@
 /**
- * Leases as replicated state: what was granted, how often it was renewed, which keys end with it. When a lease is over is not decided here but by
- * a command in the log; clocks are beside the state (`lease-clock.ts`).
+ * The replicated state of leases: their TTL, renewal count and attached keys. A lease expires only through a command in
+ * the log; the deadlines are local to each replica (`lease-clock.ts`).
  */
 import type { StateHash } from './state-hash.ts';
 import type { Version } from './version.ts';
@@ -9,12 +9,12 @@ export interface LeaseRecord {
   readonly id: bigint;
   readonly ttlSeconds: number;
   renewals: number;
-  /** What was left at the last renewal or checkpoint. */
+  /** The remaining time at the last renewal or checkpoint. */
   remainingMs: number;
   readonly keys: Set<string>;
 }
 
-/** Of a lease, in the accounting of memory; an attached key counts with the key. */
+/** The memory that is accounted for each lease. Attached keys are accounted separately. */
 export const leaseOverheadBytes = 250;
 
 export class LeaseTable {
@@ -33,7 +33,7 @@ export class LeaseTable {
     return this.#leases.get(id);
   }
 
-  /** In the order of their grants. */
+  /** Returns the leases in the order in which they were granted. */
   values(): Iterable<LeaseRecord> {
     return this.#leases.values();
   }
@@ -58,7 +58,7 @@ export class LeaseTable {
     this.#change(lease, lease.renewals, Math.min(remainingMs, lease.ttlSeconds * 1000));
   }
 
-  /** The key of `version` ends with its lease now, and no more with that of `before`. */
+  /** Detaches the key from the lease of `before`, and attaches it to the lease of `version`. */
   moveKey(before: Version | undefined, version: Version): void {
     if (before?.leaseId === version.leaseId) return;
     if (before?.leaseId !== undefined) this.#leases.get(before.leaseId)?.keys.delete(before.key);

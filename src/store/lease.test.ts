@@ -12,7 +12,7 @@ const turns = async () => {
   for (let i = 0; i < 6; i++) await new Promise((resolve) => setImmediate(resolve));
 };
 
-/** A replica whose clock moves in ticks, so that what a keeper proposes is committed in between. */
+/** Creates a replica whose clock advances tick by tick, so that the lease keeper's proposals commit in between. */
 function leading(randomId?: () => bigint) {
   const clock = new ManualClock();
   const made = createMemoryStore({ clock, randomId });

@@ -1,47 +1,50 @@
-/** Every bound of the store, in one place. */
+/** All limits of the store. */
 
-/** Of one value. */
+/** The maximum size of a value. */
 export const maxValueBytes = 1.5 * 1024 * 1024;
-/** Of one key: as in etcd, whatever a request may take. */
+/** The maximum size of a key. As in etcd, a key may be as large as a request. */
 export const maxKeyBytes = maxValueBytes;
-/** The limit before commands of format 3. Never to be changed: logs are read again. */
+/** The key limit of command formats 1 and 2. It must never change, because stored logs are replayed. */
 export const maxKeyBytesOfFormat2 = 4 * 1024;
-/** Of one encoded command, as it travels through consensus. */
+/** The maximum size of an encoded command. */
 export const maxCommandBytes = 8 * 1024 * 1024;
-/** Compares, and operations of each branch, of one transaction; with those nested in it 3 times as many in all. */
+/**
+ * The maximum number of compares, and of operations per branch, in a transaction. Including nested transactions, the
+ * total may be three times this.
+ */
 export const maxTransactionItems = 4_096;
-/** Of transactions within transactions. */
+/** The maximum nesting depth of transactions. */
 export const maxTransactionDepth = 128;
 /** Leases that one command renews, revokes or checkpoints. */
 export const maxLeasesPerCommand = 1_000;
-/** Leases at a time. */
+/** The maximum number of leases that exist at once. */
 export const maxLeases = 1_000_000;
-/** A shorter time to live is raised to this, as etcd does it with its default election timeout. */
+/** A shorter TTL is raised to this, as in etcd with its default election timeout. */
 export const minLeaseTtlSeconds = 2;
 export const maxLeaseTtlSeconds = 9_000_000_000;
-/** Of one chunk of a snapshot. */
+/** The maximum size of a snapshot chunk. */
 export const maxSnapshotChunkBytes = 1024 * 1024;
 /** Events per call while a watch catches up with history; a revision is never cut in two. */
 export const maxCatchUpEvents = 1_000;
-/** Keys that one compaction command of format 1 visits. Never to be changed: logs are read again. */
+/** Keys that one compaction command of format 1 visits. It must never change, because stored logs are replayed. */
 export const maxCompactionKeys = 4_096;
-/** Work of one compaction command, so that it does not hold up the commands behind it: about 2 ms of a processor. */
+/** The work budget of one compaction command: about 2 ms of CPU, so that it does not delay the commands behind it. */
 export const compactionUnits = 500;
 /** Versions that a watch looks at per turn of the event loop while it catches up. */
 export const maxCatchUpVersions = 10_000;
 /**
- * Time without an event after which a watch that wants it is told how far it is. etcd takes 10 minutes; but here history goes after 5, and a client has to hear
- * of a newer revision before that, or it could not go on where it was.
+ * How long an idle watch waits for a progress notification, if it requested them. etcd waits 10 minutes, but history is
+ * compacted here after 5, and a client needs a newer revision before then to be able to resume.
  */
 export const progressIntervalMs = 60_000;
-/** Hash marks that are remembered. */
+/** The number of recent hash marks that a replica keeps. */
 export const maxHashMarks = 64;
-/** Watches at a time. */
+/** The maximum number of open watches. */
 export const maxWatches = 100_000;
-/** Callers of `waitForRevision` at a time. */
+/** The maximum number of concurrent `waitForRevision` calls. */
 export const maxRevisionWaiters = 10_000;
-/** How long `waitForRevision` waits when its caller does not say. */
+/** The default timeout of `waitForRevision`. */
 export const defaultRevisionWaitMs = 3_000;
-/** Commands, and bytes, that travel in one entry of the log. */
+/** The maximum number of commands and bytes in one log entry. */
 export const maxBatchCommands = 1_024;
 export const maxBatchBytes = 512 * 1024;

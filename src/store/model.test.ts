@@ -98,7 +98,7 @@ const { transaction } = fc.letrec<{ operation: Operation; transaction: Transacti
 }));
 type Step =
   | { type: 'transaction'; transaction: Transaction }
-  /** At that fraction of the revisions so far. */
+  /** Compacts at the fraction `at` of the revisions so far. */
   | { type: 'compact'; at: number }
   | { type: 'grant'; id: bigint; ttlSeconds: number }
   | { type: 'revoke' | 'keep-alive'; id: bigint };
@@ -144,7 +144,9 @@ function plainFound(found: Found): unknown {
   return found.map(plain);
 }
 
-/** Carries one step out on the store and on the model. What the store refuses before it is proposed is left out of both. */
+/**
+ * Runs one step on the store and on the model. A step that the store rejects before proposing it is skipped in both.
+ */
 async function play1(store: Store, model: NaiveStore, step: Step): Promise<void> {
   const outcome = async (work: Promise<unknown>) =>
     work.then(

@@ -1,6 +1,7 @@
 /**
- * How much a replica may hold. Whoever proposes a put looks at its own state first: sizes are the same on every replica, quotas need not be, and
- * a few writes more than the quota do no harm. So nothing has to be switched off again: once there is space, there is no alarm.
+ * Limits the size of a replica. The member that proposes a put checks its own usage first. Quotas may differ between
+ * replicas, and a few writes over the quota do no harm. The alarm is derived from the usage, so it clears once there is
+ * space.
  */
 
 import { getHeapStatistics } from 'node:v8';
@@ -10,27 +11,27 @@ import type { State } from './state.ts';
 import type { StoreUsage, Transaction } from './types.ts';
 
 export interface Quota {
-  /** Of all that is kept, as `StoreUsage.bytes` counts it. */
+  /** The limit for `StoreUsage.bytes`, which counts all retained data. */
   readonly bytes: number;
-  /** Of what lies in the JavaScript heap: keys and the records of versions. */
+  /** The limit for data in the JavaScript heap: keys and version records. */
   readonly heapBytes: number;
   /**
-   * Decides on every transaction that puts a value: returns why it is refused, or undefined. Default: all are refused
-   * during the alarm.
+   * Returns the reason to refuse a transaction that puts a value, or undefined to admit it. By default, all of them are
+   * refused while the alarm is on.
    */
   readonly refusal?: ((transaction: Transaction, usage: StoreUsage) => string | undefined) | undefined;
 }
 
 const maxDefaultQuotaBytes = 8 * 1024 ** 3;
 const minDefaultQuotaBytes = 32 * 1024 ** 2;
-/** What a busy leader needs besides its store: heaps, the log's buffers, and queues for a follower that is behind. */
+/** The memory that a busy leader needs besides its store: heaps, log buffers, and queues for a lagging follower. */
 export const reservedBytes = 512 * 1024 ** 2;
 /**
- * Of the remaining memory. Large values stay in memory, a follower that installs a snapshot holds two states at once,
- * and garbage adds up to half of that. The rest is for requests.
+ * The store's share of the remaining memory. Large values stay in memory, a follower that installs a snapshot holds two
+ * states at once, and garbage adds up to half of that. The rest is for requests.
  */
 export const memoryPart = 0.25;
-/** Of the heap's limit. */
+/** The store's share of the heap limit. */
 const heapPart = 0.6;
 
 const heapBytesPerVersion = 130;
