@@ -9,8 +9,8 @@ const put = (store: Store, key: string, value = key) =>
   store.transact({ compare: [], success: [{ type: 'put', key, value: Buffer.from(value) }] });
 const remove = (store: Store, key: string) => store.transact({ compare: [], success: [{ type: 'delete', key }] });
 
-describe('the hash of all that is readable at a revision', () => {
-  it('is the same however far replicas are in freeing what was compacted', async () => {
+describe('hashKv', () => {
+  it('is equal on replicas that have freed different amounts of compacted history', async () => {
     const { store, stateMachine } = createMemoryStore();
     for (const value of ['1', '2', '3']) for (const key of ['a', 'b', 'gone']) await put(store, key, value);
     await remove(store, 'gone');
@@ -29,7 +29,7 @@ describe('the hash of all that is readable at a revision', () => {
     expect(copy.store.stateHash().hash).not.toBe(store.stateHash().hash);
   });
 
-  it('does not regard what was written later, and refuses what is not there', async () => {
+  it('ignores later writes, and rejects compacted and future revisions', async () => {
     const { store } = createMemoryStore();
     for (const key of ['a', 'b', 'c']) await put(store, key);
     const before = await store.hashKv();
@@ -43,8 +43,8 @@ describe('the hash of all that is readable at a revision', () => {
   });
 });
 
-describe('verification', () => {
-  it('finds the state as its hash says while writes and compactions go on', async () => {
+describe('verifyHash', () => {
+  it('succeeds during concurrent writes and compactions', async () => {
     const { store } = createMemoryStore();
     await store.grantLease({ id: 1n, ttlSeconds: 60 });
     for (let i = 0; i < 3_000; i++) void put(store, `k${i % 1_500}`, `value ${i}`);
@@ -59,14 +59,14 @@ describe('verification', () => {
     expect([ok, versions]).toEqual([true, store.usage().versions]);
   });
 
-  it('finds one bit that has flipped', async () => {
+  it('detects a single flipped bit', async () => {
     const { store } = createMemoryStore();
     for (let i = 0; i < 100; i++) await put(store, `k${i}`);
     store.get('k50')!.value[1]! ^= 4;
     expect(await store.verifyHash()).toMatchObject({ ok: false });
   });
 
-  it('ends when it is told to, or when the state was replaced', async () => {
+  it('fails when it is aborted or the state is replaced', async () => {
     const { store, stateMachine } = createMemoryStore();
     for (let i = 0; i < 3_000; i++) void put(store, `k${i}`);
     await put(store, 'last');
@@ -84,7 +84,7 @@ describe('verification', () => {
   });
 });
 
-it('a hash mark tells every replica its hash at the same place', async () => {
+it('a hash mark records the same hash at the same log index on every replica', async () => {
   const { store, proposer } = createMemoryStore();
   await put(store, 'a');
   const before = store.stateHash();
@@ -98,7 +98,7 @@ it('a hash mark tells every replica its hash at the same place', async () => {
   expect(store.hashMarks()[0]!.index).toBeGreaterThan(mark.index);
 });
 
-it('a stream of the state is that of its beginning, whatever is written and compacted meanwhile', async () => {
+it('a snapshot stream holds the state at its start, despite concurrent writes and compactions', async () => {
   const { store } = createMemoryStore();
   const large = 'x'.repeat(50_000);
   for (let i = 0; i < 100; i++) await put(store, `k${i % 60}`, large);
@@ -123,7 +123,7 @@ it('a stream of the state is that of its beginning, whatever is written and comp
 });
 
 describe('compaction in slices', () => {
-  it('does only so much at a time, also with a key of many versions, and ends where a single one would', async () => {
+  it('bounds the work per slice, also for a key with many versions, and gives the same result as one compaction', async () => {
     await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(5), fc.nat(4), fc.nat(9_000)), { maxLength: 60 }),

@@ -56,7 +56,7 @@ const newer = encodeCommand({
   },
 });
 
-it('what is new has a format of its own, and what is not stays readable to members that were not upgraded', () => {
+it('uses format 2 only for commands that need it, so that older members can read the others', () => {
   expect([sample[0], newer[0]]).toEqual([1, 2]);
   expect(Buffer.from(newer).toString('hex')).toBe(
     '0201000104030001618000000000000000040503017001760000000000000005050c01710006970001016100030400010407000102000' +
@@ -83,19 +83,19 @@ it.each<Command>([
   for (let i = 0; i < bytes.length; i++) expect(() => decodeCommand(bytes.subarray(0, i))).toThrow(StoreError);
 });
 
-it('too many leases, and ids that do not fit, are refused', () => {
+it('rejects too many leases, and lease IDs over 64 bits', () => {
   const ids = Array.from({ length: maxLeasesPerCommand + 1 }, (_, i) => BigInt(i));
   expect(() => encodeCommand({ type: 'lease-keep-alive', ids })).toThrow(StoreError);
   expect(() => encodeCommand({ type: 'lease-revoke', id: 2n ** 63n })).toThrow(StoreError);
 });
 
-it('the bytes of a command stay as they are: a log of today must be readable tomorrow', () => {
+it('the encoding of a command is stable, so that stored logs stay readable', () => {
   expect(Buffer.from(sample).toString('hex')).toBe(
     '010101ac02020200000161808080808020030201016101620200ff030102ff000176020101780179040500017100',
   );
 });
 
-it('a command that is cut short, has bytes too many or a bit changed is refused or is another well-formed command', async () => {
+it('a truncated, extended or bit-flipped command is rejected or decodes as another well-formed command', async () => {
   for (let i = 0; i < sample.length; i++) expect(() => decodeCommand(sample.subarray(0, i))).toThrow(StoreError);
   expect(() => decodeCommand(Buffer.concat([sample, Buffer.from([0])]))).toThrow(StoreError);
   await fc.assert(

@@ -16,7 +16,7 @@ interface Fixture {
 const fixture = (name: string): Fixture =>
   JSON.parse(readFileSync(new URL(`./testdata/${name}.json`, import.meta.url), 'utf8')) as Fixture;
 
-it.each(['format-1', 'format-2', 'format-3', 'compressed-batch'])('log and snapshot of %s are read', async (name) => {
+it.each(['format-1', 'format-2', 'format-3', 'compressed-batch'])('reads the log and snapshot of %s', async (name) => {
   const { log, snapshot, revision, compactedRevision, hash, keys, leases = {} } = fixture(name);
   const fromLog = createMemoryStore();
   for (const { index, term, command } of log)

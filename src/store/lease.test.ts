@@ -30,7 +30,7 @@ function leading(randomId?: () => bigint) {
 }
 
 describe('a lease', () => {
-  it('ends with its keys in one revision, when its time is over and not before', async () => {
+  it('expires at its deadline and not earlier, deleting its keys in one revision', async () => {
     const { store, lead, pass } = leading();
     lead(1);
     await store.grantLease({ id: 7n, ttlSeconds: 10 });
@@ -64,7 +64,7 @@ describe('a lease', () => {
     expect(await store.keepAlive([7n])).toEqual([undefined]);
   });
 
-  it('that is over but not yet revoked cannot be renewed on the leader', async () => {
+  it('cannot be renewed on the leader once it is overdue', async () => {
     const { store, clock, proposer } = leading();
     await store.grantLease({ id: 7n, ttlSeconds: 2 });
     clock.advance(2_001);
@@ -74,7 +74,7 @@ describe('a lease', () => {
     expect(proposer.log.length).toBe(before);
   });
 
-  it('that was renewed before its end stands in the log is not ended', async () => {
+  it('survives an expiry that follows its renewal in the log', async () => {
     const { store, proposer } = leading();
     await store.grantLease({ id: 7n, ttlSeconds: 6 });
     await store.grantLease({ id: 8n, ttlSeconds: 6 });
@@ -88,7 +88,7 @@ describe('a lease', () => {
     expect(store.leases().map(({ id }) => id)).toEqual([7n]);
   });
 
-  it('is not shortened when another replica takes over, and gets time to be renewed', async () => {
+  it('is not shortened by a leader change, and gets a grace period', async () => {
     const clock = new ManualClock();
     const old = createMemoryStore({ clock });
     const next = createMemoryStore({ clock });
@@ -103,7 +103,7 @@ describe('a lease', () => {
     expect(next.store.timeToLive(8n)?.remainingSeconds).toBe(2);
   });
 
-  it('is not shortened by time in which the process stood still', async () => {
+  it('is not shortened by a pause of the process', async () => {
     const { store, lead, pass, clock } = leading();
     await store.grantLease({ id: 7n, ttlSeconds: 10 });
     lead(1);
@@ -118,7 +118,7 @@ describe('a lease', () => {
     expect(store.timeToLive(7n)?.remainingSeconds).toBeGreaterThanOrEqual(7);
   });
 
-  it('does not begin anew when everything restarts, if it was recorded what was left', async () => {
+  it('keeps its checkpointed remaining time when all members restart', async () => {
     const { store, proposer, stateMachine, lead, pass } = leading();
     lead(1);
     await store.grantLease({ id: 7n, ttlSeconds: 100 });
@@ -141,7 +141,7 @@ describe('a lease', () => {
     expect(store.timeToLive(7n)?.remainingSeconds).toBe(100);
   });
 
-  it('is not ended by one who led in an earlier term', async () => {
+  it('is not expired by the leader of an earlier term', async () => {
     const { store, proposer, lead, pass, errors } = leading();
     lead(1);
     await store.grantLease({ id: 7n, ttlSeconds: 2 });
@@ -151,7 +151,7 @@ describe('a lease', () => {
     expect(errors[0]).toMatchObject({ code: 'fenced' });
   });
 
-  it('is left alone once the keeper was told to end', async () => {
+  it('does not expire after the lease keeper has stopped', async () => {
     const { store, lead, pass, controller } = leading();
     lead(1);
     await store.grantLease({ id: 7n, ttlSeconds: 2 });
@@ -160,7 +160,7 @@ describe('a lease', () => {
     expect(store.timeToLive(7n)).toBeDefined();
   });
 
-  it('loses a key that is put without it or with another, and keeps it if told to', async () => {
+  it('detaches a key that is put with no lease or another one, unless ignoreLease is set', async () => {
     const { store } = createMemoryStore();
     await store.grantLease({ id: 1n, ttlSeconds: 60 });
     await store.grantLease({ id: -2n, ttlSeconds: 60 });
@@ -179,8 +179,8 @@ describe('a lease', () => {
   });
 });
 
-describe('leases are refused', () => {
-  it('with an id that is taken, and a free one is found if any will do', async () => {
+describe('lease requests', () => {
+  it('fail for an ID that is taken, and get a free ID if they name none', async () => {
     const ids = [5n, 5n, -1n];
     const { store } = leading(() => ids.shift()!);
     expect(await store.grantLease({ ttlSeconds: 60 })).toEqual({ id: 5n, ttlSeconds: 60, revision: 1 });
@@ -188,7 +188,7 @@ describe('leases are refused', () => {
     expect((await store.grantLease({ id: 0n, ttlSeconds: 60 })).id).toBe(2n ** 63n - 1n);
   });
 
-  it('with too long a time; too short a time is raised', async () => {
+  it('fail for a TTL over the limit, and have a short TTL raised to the minimum', async () => {
     const { store } = leading();
     const tooLong = store.grantLease({ ttlSeconds: maxLeaseTtlSeconds + 1 });
     await expect(tooLong).rejects.toMatchObject({ code: 'lease-ttl-too-large' });
@@ -196,7 +196,7 @@ describe('leases are refused', () => {
     for (const ttlSeconds of [-5, 0, 1]) expect((await store.grantLease({ ttlSeconds })).ttlSeconds).toBe(2);
   });
 
-  it('when they are not there', async () => {
+  it('fail or return nothing for a lease that does not exist', async () => {
     const { store } = leading();
     await expect(put(store, 'k', 9n)).rejects.toMatchObject({ code: 'lease-not-found' });
     await expect(store.revokeLease(9n)).rejects.toMatchObject({ code: 'lease-not-found' });
@@ -205,7 +205,7 @@ describe('leases are refused', () => {
     expect(store.revision).toBe(1);
   });
 
-  it('when one call renews too many', async () => {
+  it('fail if one call renews too many leases', async () => {
     const { store, proposer } = leading();
     proposer.leadership = () => ({ term: 1, leaderId: 2, isLeader: false });
     const ids = Array.from({ length: maxLeasesPerCommand + 1 }, (_, i) => BigInt(i + 1));
@@ -213,7 +213,7 @@ describe('leases are refused', () => {
   });
 });
 
-it('renewals of one turn travel together and each gets its own answer', async () => {
+it('renewals of one event loop turn share a log entry, and each caller gets its own result', async () => {
   const { store, proposer } = leading();
   await store.grantLease({ id: 1n, ttlSeconds: 10 });
   await store.grantLease({ id: 2n, ttlSeconds: 20 });

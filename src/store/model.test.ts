@@ -270,7 +270,7 @@ describe('the store agrees with a model that copies the whole map at every revis
   });
 });
 
-it('the state hash tells apart states that differ in one value, revision or key', async () => {
+it('the state hash differs between states that differ in one value, revision or key', async () => {
   const hashes = new Set<string>();
   const variants: [string, string, number][] = [
     ['k', 'v', 1],
