@@ -53,7 +53,7 @@ export async function verify(
     if (scan.done) break;
     await nextTurn(options.pauseMs ?? 0);
     if (options.signal?.aborted || current() !== state)
-      throw new StoreError('unavailable', 'the verification ended before it was through', {
+      throw new StoreError('unavailable', 'the verification was interrupted', {
         cause: options.signal?.reason,
       });
   }

@@ -224,7 +224,7 @@ function readBody(reader: CommandReader, type: Command['type'], fenceTerm: numbe
 
 /** Records that the element just read requires `format`, and fails if the command declares a lower one. */
 function need(reader: CommandReader, format: number): void {
-  if (format > reader.format) reader.fail(`something of format ${format} in a command of format ${reader.format}`);
+  if (format > reader.format) reader.fail(`an element of format ${format} in a command of format ${reader.format}`);
   reader.needed = Math.max(reader.needed, format);
 }
 
@@ -398,7 +398,7 @@ function readSort(reader: CommandReader): SortOrder {
 
 /** Reads an optional number. The writer omits zero, so zero is malformed. */
 function present(reader: CommandReader): number {
-  return reader.number() || reader.fail('a 0 that stands for nothing');
+  return reader.number() || reader.fail('an optional number with the value 0');
 }
 
 function writeRange(writer: ByteWriter, range: KeyRange): void {

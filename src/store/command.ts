@@ -81,8 +81,9 @@ function checkItems(transaction: Transaction, left: { items: number }, depth: nu
 function checkPut(put: PutOperation): void {
   checkKey(put.key);
   checkValue(put.key, put.value);
-  if (put.ignoreValue && put.value.length > 0) throw new StoreError('invalid', 'a value is given and to be ignored');
-  if (put.ignoreLease && put.leaseId) throw new StoreError('invalid', 'a lease is given and to be ignored');
+  if (put.ignoreValue && put.value.length > 0)
+    throw new StoreError('invalid', 'a put has both a value and ignoreValue');
+  if (put.ignoreLease && put.leaseId) throw new StoreError('invalid', 'a put has both a lease and ignoreLease');
 }
 
 interface Writes {
@@ -136,7 +137,7 @@ function checkKey(key: string, mayBeEmpty = false): void {
     throw new StoreError('too-large', `a key of ${key.length} bytes; the limit is ${maxKeyBytes}`);
   if (key === '' && !mayBeEmpty) throw new StoreError('invalid', 'an empty key');
   if (notBytes.test(key))
-    throw new StoreError('invalid', `key ${JSON.stringify(key)} has characters that are no bytes`);
+    throw new StoreError('invalid', `key ${JSON.stringify(key)} has characters that are not bytes`);
 }
 
 function checkValue(key: string, value: Uint8Array): void {

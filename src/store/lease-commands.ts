@@ -27,7 +27,7 @@ export function applyLeaseCommand(state: State, command: LeaseCommand, observer:
     }
     case 'lease-revoke': {
       const lease = leases.get(command.id);
-      if (!lease) throw new StoreError('lease-not-found', `lease ${command.id} is not there`);
+      if (!lease) throw new StoreError('lease-not-found', `lease ${command.id} does not exist`);
       revoke(state, lease, observer);
       return { type: 'lease-revoke', revision: state.revision };
     }
