@@ -2,6 +2,9 @@
 import type { PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
+import type { Informer } from '../../../client/informer.ts';
+import type { ApiClient } from '../../../client/types.ts';
+import type { ReconcileResult } from '../../../client/work-queue.ts';
 import { Controller } from '../../../gen/csi/v1/csi_pb.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
@@ -20,104 +23,124 @@ const lookAgainMs = 60_000;
 const nodeIdAnnotation = 'csi.alpha.kubernetes.io/node-id';
 
 export function volumeAttacherController(context: ControllerContext, call: CallDriver): Runnable {
-  const { client, clock } = context;
-  const loop = new ControlLoop<VolumeAttachment>(context, {
-    resource: resources.volumeAttachments,
-    kind: 'VolumeAttachment',
-    component: 'attachdetach-controller',
-  });
-  loop.objects.addIndexer('driver', ({ spec }) => [spec.attacher]);
-  const drivers = new Drivers(loop, call, (driver) => loop.objects.byIndex('driver', driver));
-  loop.objects.addIndexer('volume', ({ spec }) => [spec.source.persistentVolumeName ?? '']);
-  const volumes = loop.watches<PersistentVolume>(resources.persistentVolumes, ({ object, old }) =>
-    old ? [] : loop.objects.byIndex('volume', object.metadata!.name!),
-  );
-  const pods = loop.watches<Pod>(resources.pods);
-  pods.addIndexer('claim', claimsOf);
-  const errands = new Errands(loop);
-  const writes = new PendingWrites(loop.objects);
-  loop.awaits(writes);
+  return new Attacher(context, call).runs();
+}
 
-  return loop.runs(workers, async (attachment) => {
+class Attacher {
+  readonly #context: ControllerContext;
+  readonly #client: ApiClient;
+  readonly #loop: ControlLoop<VolumeAttachment>;
+  readonly #drivers: Drivers;
+  readonly #volumes: Informer<PersistentVolume>;
+  readonly #pods: Informer<Pod>;
+  readonly #errands: Errands;
+  readonly #writes: PendingWrites<VolumeAttachment>;
+
+  constructor(context: ControllerContext, call: CallDriver) {
+    this.#context = context;
+    this.#client = context.client;
+    this.#loop = new ControlLoop<VolumeAttachment>(context, {
+      resource: resources.volumeAttachments,
+      kind: 'VolumeAttachment',
+      component: 'attachdetach-controller',
+    });
+    this.#loop.objects.addIndexer('driver', ({ spec }) => [spec.attacher]);
+    this.#drivers = new Drivers(this.#loop, call, (driver) => this.#loop.objects.byIndex('driver', driver));
+    this.#loop.objects.addIndexer('volume', ({ spec }) => [spec.source.persistentVolumeName ?? '']);
+    this.#volumes = this.#loop.watches<PersistentVolume>(resources.persistentVolumes, ({ object, old }) =>
+      old ? [] : this.#loop.objects.byIndex('volume', object.metadata!.name!),
+    );
+    this.#pods = this.#loop.watches<Pod>(resources.pods);
+    this.#pods.addIndexer('claim', claimsOf);
+    this.#errands = new Errands(this.#loop);
+    this.#writes = new PendingWrites(this.#loop.objects);
+    this.#loop.awaits(this.#writes);
+  }
+
+  runs(): Runnable {
+    return this.#loop.runs(workers, (attachment) => this.#reconcile(attachment));
+  }
+
+  async #reconcile(attachment: VolumeAttachment): Promise<ReconcileResult | undefined> {
     const { deletionTimestamp } = attachment.metadata!;
     const { attacher, source } = attachment.spec;
-    const volume = volumes.get(source.persistentVolumeName ?? '');
+    const volume = this.#volumes.get(source.persistentVolumeName ?? '');
     if (deletionTimestamp ? !isOurs(attachment) : attachment.status?.attached || !volume) return undefined;
-    return errands.begin(attachment, {
+    return this.#errands.begin(attachment, {
       driver: attacher,
       work: async () => {
-        if (!(await drivers.isOurs(attacher, 'attach'))) return { requeueAfterMs: lookAgainMs };
-        if (deletionTimestamp) await detach(attachment, volume);
-        else if (volume) await attach(attachment, volume);
+        if (!(await this.#drivers.isOurs(attacher, 'attach'))) return { requeueAfterMs: lookAgainMs };
+        if (deletionTimestamp) await this.#detach(attachment, volume);
+        else if (volume) await this.#attach(attachment, volume);
         return undefined;
       },
-      failed: (error) => tellFailure(attachment, volume, error.message),
+      failed: (error) => this.#tellFailure(attachment, volume, error.message),
     });
-  });
+  }
 
-  async function attach(attachment: VolumeAttachment, volume: PersistentVolume): Promise<void> {
+  async #attach(attachment: VolumeAttachment, volume: PersistentVolume): Promise<void> {
     const { attacher: driver, nodeName } = attachment.spec;
     const { csi, accessModes, volumeMode, mountOptions } = volume.spec!;
-    const { controller } = (await drivers.abilities(driver))!;
+    const { controller } = (await this.#drivers.abilities(driver))!;
     let attachmentMetadata: Record<string, string> = {};
     if (controller.has(ControllerCan.PUBLISH_UNPUBLISH_VOLUME)) {
-      const nodeId = drivers.nodeId(driver, nodeName);
+      const nodeId = this.#drivers.nodeId(driver, nodeName);
       if (nodeId === undefined) throw new Error(`driver "${driver}" is not on node "${nodeName}"`);
       // Before the driver is asked: what may be attached has to be detached.
-      await mark(attachment, nodeId);
+      await this.#mark(attachment, nodeId);
       const { name, namespace } = csi!.controllerPublishSecretRef ?? {};
-      const answer = await drivers.ask(
+      const answer = await this.#drivers.ask(
         driver,
-        places(driver, nodeName, volume),
+        this.#places(driver, nodeName, volume),
         Controller.method.controllerPublishVolume,
         {
           volumeId: csi!.volumeHandle,
           nodeId,
           volumeCapability: capability(accessModes?.[0], volumeMode, csi!.fsType ?? '', mountOptions ?? []),
           readonly: csi!.readOnly === true && controller.has(ControllerCan.PUBLISH_READONLY),
-          secrets: await drivers.secret(name, namespace),
+          secrets: await this.#drivers.secret(name, namespace),
           volumeContext: csi!.volumeAttributes ?? {},
         },
       );
       attachmentMetadata = answer.publishContext;
     }
-    await writeStatus(attachment, () => ({
+    await this.#writeStatus(attachment, () => ({
       attached: true,
       ...(Object.keys(attachmentMetadata).length > 0 && { attachmentMetadata }),
     }));
     const message = `AttachVolume.Attach succeeded for volume "${volume.metadata?.name}"`;
-    for (const pod of podsOf(attachment, volume))
-      loop.recorder.record(pod, 'Normal', 'SuccessfulAttachVolume', message);
+    for (const pod of this.#podsOf(attachment, volume))
+      this.#loop.recorder.record(pod, 'Normal', 'SuccessfulAttachVolume', message);
   }
 
-  async function detach(attachment: VolumeAttachment, volume: PersistentVolume | undefined): Promise<void> {
+  async #detach(attachment: VolumeAttachment, volume: PersistentVolume | undefined): Promise<void> {
     const { attacher: driver, nodeName } = attachment.spec;
     const nodeId = attachment.metadata?.annotations?.[nodeIdAnnotation];
     if (volume && nodeId !== undefined) {
       const { volumeHandle, controllerPublishSecretRef: ref } = volume.spec!.csi!;
-      const secrets = await drivers.secret(ref?.name, ref?.namespace);
+      const secrets = await this.#drivers.secret(ref?.name, ref?.namespace);
       const request = { volumeId: volumeHandle, nodeId, secrets };
-      const where = places(driver, nodeName, volume);
-      await drivers.ask(driver, where, Controller.method.controllerUnpublishVolume, request);
+      const where = this.#places(driver, nodeName, volume);
+      await this.#drivers.ask(driver, where, Controller.method.controllerUnpublishVolume, request);
     }
     const finalizer = finalizerOf(attachment);
-    await change(attachment, (current) => {
+    await this.#change(attachment, (current) => {
       const finalizers = current.metadata?.finalizers?.filter((one) => one !== finalizer);
       return { ...current, metadata: { ...current.metadata, finalizers } };
     });
   }
 
   /** The node itself first; one that is away is asked last. */
-  function places(driver: string, nodeName: string, volume: PersistentVolume): DriverPlace[] {
-    const able = drivers.placesOf(volume);
-    const all = able.length > 0 ? able : drivers.places(driver);
+  #places(driver: string, nodeName: string, volume: PersistentVolume): DriverPlace[] {
+    const able = this.#drivers.placesOf(volume);
+    const all = able.length > 0 ? able : this.#drivers.places(driver);
     const own = all.filter(({ node, isReady }) => node === nodeName && isReady);
     return [...own, ...all.filter((place) => !own.includes(place))];
   }
 
-  async function mark(attachment: VolumeAttachment, nodeId: string): Promise<void> {
+  async #mark(attachment: VolumeAttachment, nodeId: string): Promise<void> {
     if (isOurs(attachment)) return;
-    await change(attachment, (current) => {
+    await this.#change(attachment, (current) => {
       const { finalizers = [], annotations } = current.metadata!;
       const metadata = {
         ...current.metadata,
@@ -128,43 +151,40 @@ export function volumeAttacherController(context: ControllerContext, call: CallD
     });
   }
 
-  async function tellFailure(
-    attachment: VolumeAttachment,
-    volume: PersistentVolume | undefined,
-    why: string,
-  ): Promise<void> {
-    const error = { message: why.slice(0, 1024), time: new Date(clock.nowMs()).toISOString() };
+  async #tellFailure(attachment: VolumeAttachment, volume: PersistentVolume | undefined, why: string): Promise<void> {
+    const error = { message: why.slice(0, 1024), time: new Date(this.#context.clock.nowMs()).toISOString() };
     const isDetaching = attachment.metadata?.deletionTimestamp !== undefined;
-    await writeStatus(attachment, (status) => ({
+    await this.#writeStatus(attachment, (status) => ({
       ...status,
       attached: status?.attached ?? false,
       ...(isDetaching ? { detachError: error } : { attachError: error }),
     }));
     if (isDetaching || !volume) return;
     const message = `AttachVolume.Attach failed for volume "${volume.metadata?.name}" : ${why}`;
-    for (const pod of podsOf(attachment, volume)) loop.recorder.record(pod, 'Warning', 'FailedAttachVolume', message);
+    for (const pod of this.#podsOf(attachment, volume))
+      this.#loop.recorder.record(pod, 'Warning', 'FailedAttachVolume', message);
   }
 
-  async function writeStatus(
+  async #writeStatus(
     attachment: VolumeAttachment,
     next: (status: VolumeAttachment['status']) => VolumeAttachment['status'],
   ): Promise<void> {
-    await change(attachment, (current) => ({ ...current, status: next(current.status) }), 'status');
+    await this.#change(attachment, (current) => ({ ...current, status: next(current.status) }), 'status');
   }
 
   /** The next pass waits until the cache shows it. */
-  async function change(
+  async #change(
     { metadata }: VolumeAttachment,
     next: (current: VolumeAttachment) => VolumeAttachment,
     subresource?: string,
   ): Promise<void> {
     const name = metadata!.name!;
-    const written = await rewrite(client, resources.volumeAttachments, { name }, next, subresource);
-    if (written) writes.created(name, written);
+    const written = await rewrite(this.#client, resources.volumeAttachments, { name }, next, subresource);
+    if (written) this.#writes.created(name, written);
   }
 
-  function podsOf({ spec: { nodeName } }: VolumeAttachment, { spec }: PersistentVolume): Pod[] {
-    const users = pods.byIndex('claim', `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`);
+  #podsOf({ spec: { nodeName } }: VolumeAttachment, { spec }: PersistentVolume): Pod[] {
+    const users = this.#pods.byIndex('claim', `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`);
     return users.filter((pod) => pod.spec?.nodeName === nodeName);
   }
 }

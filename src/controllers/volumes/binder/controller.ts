@@ -9,7 +9,10 @@ import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { boundStatus, claimWith, unboundStatus, volumeFor } from '../../../api/volume-binding/bind.ts';
 import { claimClass, isBindCompleted, volumeAnnotations, volumeClass } from '../../../api/volume-binding/facts.ts';
+import type { Informer } from '../../../client/informer.ts';
 import { keyOf } from '../../../client/object-cache.ts';
+import type { ApiClient } from '../../../client/types.ts';
+import type { ReconcileResult } from '../../../client/work-queue.ts';
 import { nodeLossAnnotation } from '../../../volume-lease/terms.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
@@ -29,135 +32,160 @@ const component = 'persistentvolume-controller';
 const repeatMs = 15 * 60_000;
 
 export function volumeBinderController(context: ControllerContext): Runnable {
-  const { client } = context;
-  const claimLoop = new ControlLoop<PersistentVolumeClaim>(context, {
-    resource: resources.persistentVolumeClaims,
-    kind: 'PersistentVolumeClaim',
-    component,
-  });
-  const volumeLoop = new ControlLoop<PersistentVolume>(context, {
-    resource: resources.persistentVolumes,
-    kind: 'PersistentVolume',
-    component,
-  });
-  claimLoop.objects.addIndexer('unboundOfClass', (claim) => (isBindCompleted(claim) ? [] : [claimClass(claim)]));
-  claimLoop.objects.addIndexer('volume', ({ spec }) => (spec?.volumeName ? [spec.volumeName] : []));
+  return new Binder(context).runs();
+}
 
-  const volumes = claimLoop.watches<PersistentVolume>(resources.persistentVolumes, ({ object }) => {
-    const { claimRef } = object.spec ?? {};
-    if (claimRef?.name) return [`${claimRef.namespace}/${claimRef.name}`];
-    const named = claimLoop.objects.byIndex('volume', object.metadata!.name!);
-    return [...named, ...claimLoop.objects.byIndex('unboundOfClass', volumeClass(object))];
-  });
-  const classes = claimLoop.watches<StorageClass>(resources.storageClasses, ({ object }) => [
-    ...claimLoop.objects.byIndex('unboundOfClass', object.metadata!.name!),
-    ...claimLoop.objects.byIndex('unboundOfClass', ''),
-  ]);
-  const pods = claimLoop.watches<Pod>(resources.pods, ({ object, old, isGone }) =>
-    isGone || (old && old.spec?.nodeName === object.spec?.nodeName) ? [] : claimsOf(object),
-  );
-  const nodes = claimLoop.watches<Node>(resources.nodes);
-  pods.addIndexer('claim', claimsOf);
-  const claimWrites = new PendingWrites(claimLoop.objects);
-  const volumeWrites = new PendingWrites(volumes);
-  for (const writes of [claimWrites, volumeWrites]) claimLoop.awaits(writes);
-  const given = new GivenVolumes(volumes);
+class Binder {
+  readonly #client: ApiClient;
+  readonly #claimLoop: ControlLoop<PersistentVolumeClaim>;
+  readonly #volumeLoop: ControlLoop<PersistentVolume>;
+  readonly #volumes: Informer<PersistentVolume>;
+  readonly #classes: Informer<StorageClass>;
+  readonly #pods: Informer<Pod>;
+  readonly #nodes: Informer<Node>;
+  readonly #claimWrites: PendingWrites<PersistentVolumeClaim>;
+  readonly #volumeWrites: PendingWrites<PersistentVolume>;
+  readonly #given: GivenVolumes;
 
-  volumes.addIndexer('claimRef', ({ spec }) =>
-    spec?.claimRef ? [`${spec.claimRef.namespace}/${spec.claimRef.name}`] : [],
-  );
-  volumeLoop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims, ({ object }) => [
-    ...volumes.byIndex('claimRef', keyOf(object)),
-    object.spec?.volumeName,
-  ]);
+  constructor(context: ControllerContext) {
+    this.#client = context.client;
+    this.#claimLoop = new ControlLoop<PersistentVolumeClaim>(context, {
+      resource: resources.persistentVolumeClaims,
+      kind: 'PersistentVolumeClaim',
+      component,
+    });
+    this.#volumeLoop = new ControlLoop<PersistentVolume>(context, {
+      resource: resources.persistentVolumes,
+      kind: 'PersistentVolume',
+      component,
+    });
+    this.#claimLoop.objects.addIndexer('unboundOfClass', (claim) =>
+      isBindCompleted(claim) ? [] : [claimClass(claim)],
+    );
+    this.#claimLoop.objects.addIndexer('volume', ({ spec }) => (spec?.volumeName ? [spec.volumeName] : []));
 
-  volumeLoop.objects.addIndexer('inUseAs', ({ spec }) => (spec?.csi ? [volumeInUse(spec.csi)] : []));
-  volumeLoop.watches<Node>(resources.nodes, (change) =>
-    releasedBy(change).flatMap((name) => volumeLoop.objects.byIndex('inUseAs', name)),
-  );
-  nodes.addIndexer('volumesInUse', volumesInUse);
+    this.#volumes = this.#claimLoop.watches<PersistentVolume>(resources.persistentVolumes, ({ object }) => {
+      const { claimRef } = object.spec ?? {};
+      if (claimRef?.name) return [`${claimRef.namespace}/${claimRef.name}`];
+      const named = this.#claimLoop.objects.byIndex('volume', object.metadata!.name!);
+      return [...named, ...this.#claimLoop.objects.byIndex('unboundOfClass', volumeClass(object))];
+    });
+    this.#classes = this.#claimLoop.watches<StorageClass>(resources.storageClasses, ({ object }) => [
+      ...this.#claimLoop.objects.byIndex('unboundOfClass', object.metadata!.name!),
+      ...this.#claimLoop.objects.byIndex('unboundOfClass', ''),
+    ]);
+    this.#pods = this.#claimLoop.watches<Pod>(resources.pods, ({ object, old, isGone }) =>
+      isGone || (old && old.spec?.nodeName === object.spec?.nodeName) ? [] : claimsOf(object),
+    );
+    this.#nodes = this.#claimLoop.watches<Node>(resources.nodes);
+    this.#pods.addIndexer('claim', claimsOf);
+    this.#claimWrites = new PendingWrites(this.#claimLoop.objects);
+    this.#volumeWrites = new PendingWrites(this.#volumes);
+    for (const writes of [this.#claimWrites, this.#volumeWrites]) this.#claimLoop.awaits(writes);
+    this.#given = new GivenVolumes(this.#volumes);
 
-  const claimsRun = claimLoop.runs(workers, async (claim) => {
-    const users = pods.byIndex('claim', keyOf(claim)).filter((pod) => !isFinished(pod));
+    this.#volumes.addIndexer('claimRef', ({ spec }) =>
+      spec?.claimRef ? [`${spec.claimRef.namespace}/${spec.claimRef.name}`] : [],
+    );
+    this.#volumeLoop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims, ({ object }) => [
+      ...this.#volumes.byIndex('claimRef', keyOf(object)),
+      object.spec?.volumeName,
+    ]);
+
+    this.#volumeLoop.objects.addIndexer('inUseAs', ({ spec }) => (spec?.csi ? [volumeInUse(spec.csi)] : []));
+    this.#volumeLoop.watches<Node>(resources.nodes, (change) =>
+      releasedBy(change).flatMap((name) => this.#volumeLoop.objects.byIndex('inUseAs', name)),
+    );
+    this.#nodes.addIndexer('volumesInUse', volumesInUse);
+  }
+
+  runs(): Runnable {
+    const claimsRun = this.#claimLoop.runs(workers, (claim) => this.#reconcileClaim(claim));
+    const volumesRun = this.#volumeLoop.runs(workers, (volume) => this.#reconcileVolume(volume));
+    return { run: async () => void (await Promise.all([claimsRun.run(), volumesRun.run()])) };
+  }
+
+  async #reconcileClaim(claim: PersistentVolumeClaim): Promise<ReconcileResult | undefined> {
+    const users = this.#pods.byIndex('claim', keyOf(claim)).filter((pod) => !isFinished(pod));
     const user = users.find(({ spec }) => spec?.nodeName !== undefined);
-    const node = nodes.get(user?.spec?.nodeName ?? '');
+    const node = this.#nodes.get(user?.spec?.nodeName ?? '');
     const plan = planClaim(claim, {
-      volumes: volumes.list(),
-      classes: classes.list(),
-      defaultClass: defaultStorageClassOf(classes.list()),
+      volumes: this.#volumes.list(),
+      classes: this.#classes.list(),
+      defaultClass: defaultStorageClassOf(this.#classes.list()),
       waitingPods: users.filter(({ spec }) => !spec?.nodeName).map(({ metadata }) => metadata!.name!),
       consumerNode: node && { name: node.metadata!.name!, labels: node.metadata?.labels ?? {} },
-      isTaken: (volume) => given.isTaken(volume, claim),
+      isTaken: (volume) => this.#given.isTaken(volume, claim),
     });
     if (plan.do === 'bind') {
-      await bind(claim, plan.volume);
+      await this.#bind(claim, plan.volume);
       return undefined;
     }
     if (plan.do === 'take-class') {
-      await writeClaim(claim, { ...claim, spec: { ...claim.spec, storageClassName: plan.name } });
+      await this.#writeClaim(claim, { ...claim, spec: { ...claim.spec, storageClassName: plan.name } });
       return undefined;
     }
     // A volume that has just been made may not be in the cache yet.
-    if (plan.do === 'lose' && (await hasItsVolume(claim))) return { requeueAfterMs: 1_000 };
+    if (plan.do === 'lose' && (await this.#hasItsVolume(claim))) return { requeueAfterMs: 1_000 };
     if (plan.do === 'lose') {
-      if (claim.status?.phase !== 'Lost') tell(claimLoop, claim, plan.event);
-      await claimLoop.writeStatus(claim, unboundStatus(claim, 'Lost'));
+      if (claim.status?.phase !== 'Lost') tell(this.#claimLoop, claim, plan.event);
+      await this.#claimLoop.writeStatus(claim, unboundStatus(claim, 'Lost'));
       return undefined;
     }
-    const asked = plan.provisioner === undefined ? claim : await askProvisioner(claim, plan.provisioner, plan.node);
-    if (plan.event) tell(claimLoop, claim, plan.event);
-    await claimLoop.writeStatus(asked, unboundStatus(asked, 'Pending'));
+    const asked =
+      plan.provisioner === undefined ? claim : await this.#askProvisioner(claim, plan.provisioner, plan.node);
+    if (plan.event) tell(this.#claimLoop, claim, plan.event);
+    await this.#claimLoop.writeStatus(asked, unboundStatus(asked, 'Pending'));
     return { requeueAfterMs: repeatMs };
-  });
+  }
 
-  const volumesRun = volumeLoop.runs(workers, async (volume) => {
-    const claim = await claimOf(volume);
+  async #reconcileVolume(volume: PersistentVolume): Promise<undefined> {
+    const claim = await this.#claimOf(volume);
     const { csi } = volume.spec ?? {};
-    const isMounted = csi !== undefined && nodes.byIndex('volumesInUse', volumeInUse(csi)).some(isReady);
+    const isMounted = csi !== undefined && this.#nodes.byIndex('volumesInUse', volumeInUse(csi)).some(isReady);
     const plan = planVolume(volume, claim, isMounted);
     if (plan.unbound) {
-      await gone(client.update(resources.persistentVolumes, plan.unbound));
+      await gone(this.#client.update(resources.persistentVolumes, plan.unbound));
       return undefined;
     }
     const { phase = volume.status?.phase, event } = plan;
     if (phase === volume.status?.phase) return undefined;
-    if (event) tell(volumeLoop, volume, event);
+    if (event) tell(this.#volumeLoop, volume, event);
     const { reason: _, message: __, ...status } = volume.status ?? {};
-    await volumeLoop.writeStatus(volume, { ...status, phase, ...(event && { message: event.message }) });
+    await this.#volumeLoop.writeStatus(volume, { ...status, phase, ...(event && { message: event.message }) });
     return undefined;
-  });
-  return { run: async () => void (await Promise.all([claimsRun.run(), volumesRun.run()])) };
+  }
 
-  async function bind(claim: PersistentVolumeClaim, volume: PersistentVolume): Promise<void> {
-    const wanted = withNodeLoss(volumeFor(claim, volume), claim);
+  async #bind(claim: PersistentVolumeClaim, volume: PersistentVolume): Promise<void> {
+    const wanted = this.#withNodeLoss(volumeFor(claim, volume), claim);
     if (wanted !== volume)
-      volumeWrites.created(
+      this.#volumeWrites.created(
         keyOf(claim),
-        await given.give(wanted, claim, () => client.update(resources.persistentVolumes, wanted)),
+        await this.#given.give(wanted, claim, () => this.#client.update(resources.persistentVolumes, wanted)),
       );
     const owner = claimWith(volume, claim);
-    const written = owner === claim ? claim : await writeClaim(claim, owner);
-    if (written) await claimLoop.writeStatus(written, boundStatus(volume, written));
+    const written = owner === claim ? claim : await this.#writeClaim(claim, owner);
+    if (written) await this.#claimLoop.writeStatus(written, boundStatus(volume, written));
   }
 
   /** Its class says what becomes of it when its node is lost; whoever has made the volume may not know of that. */
-  function withNodeLoss(volume: PersistentVolume, claim: PersistentVolumeClaim): PersistentVolume {
-    const word = classes.get(volumeClass(volume))?.metadata?.annotations?.[nodeLossAnnotation];
+  #withNodeLoss(volume: PersistentVolume, claim: PersistentVolumeClaim): PersistentVolume {
+    const word = this.#classes.get(volumeClass(volume))?.metadata?.annotations?.[nodeLossAnnotation];
     const { annotations } = volume.metadata!;
     if (word === undefined || isBindCompleted(claim) || annotations?.[nodeLossAnnotation] !== undefined) return volume;
     return { ...volume, metadata: { ...volume.metadata, annotations: { ...annotations, [nodeLossAnnotation]: word } } };
   }
 
-  async function writeClaim(
+  async #writeClaim(
     claim: PersistentVolumeClaim,
     next: PersistentVolumeClaim,
   ): Promise<PersistentVolumeClaim | undefined> {
-    const written = await gone(client.update(resources.persistentVolumeClaims, next));
-    if (written) claimWrites.created(keyOf(claim), written);
+    const written = await gone(this.#client.update(resources.persistentVolumeClaims, next));
+    if (written) this.#claimWrites.created(keyOf(claim), written);
     return written;
   }
 
-  async function askProvisioner(
+  async #askProvisioner(
     claim: PersistentVolumeClaim,
     provisioner: string,
     node: string | undefined,
@@ -169,24 +197,26 @@ export function volumeBinderController(context: ControllerContext): Runnable {
     if (annotations[name] === provisioner && isNodeTold) return claim;
     const where = node === undefined ? {} : { [selectedNode]: node };
     const asked = { ...annotations, ...where, [name]: provisioner, [betaProvisioner]: provisioner };
-    return (await writeClaim(claim, { ...claim, metadata: { ...claim.metadata, annotations: asked } })) ?? claim;
+    return (await this.#writeClaim(claim, { ...claim, metadata: { ...claim.metadata, annotations: asked } })) ?? claim;
   }
 
-  async function hasItsVolume({ spec }: PersistentVolumeClaim): Promise<boolean> {
+  async #hasItsVolume({ spec }: PersistentVolumeClaim): Promise<boolean> {
     const name = spec?.volumeName;
-    if (!name || volumes.get(name)) return false;
-    return (await gone(client.get(resources.persistentVolumes, { name }))) !== undefined;
+    if (!name || this.#volumes.get(name)) return false;
+    return (await gone(this.#client.get(resources.persistentVolumes, { name }))) !== undefined;
   }
 
   /** The one that the volume names by its uid. The cache of claims may be behind: before a volume is released, the API decides. */
-  async function claimOf({ spec, status }: PersistentVolume): Promise<PersistentVolumeClaim | undefined> {
+  async #claimOf({ spec, status }: PersistentVolume): Promise<PersistentVolumeClaim | undefined> {
     const { namespace, name = '', uid } = spec?.claimRef ?? {};
     if (!uid) return undefined;
     const isOurs = (claim: PersistentVolumeClaim | undefined) => claim?.metadata?.uid === uid;
-    const known = claimLoop.objects.get(`${namespace}/${name}`);
+    const known = this.#claimLoop.objects.get(`${namespace}/${name}`);
     if (isOurs(known) || status?.phase === 'Released' || status?.phase === 'Failed')
       return isOurs(known) ? known : undefined;
-    const found = await gone(client.get<PersistentVolumeClaim>(resources.persistentVolumeClaims, { namespace, name }));
+    const found = await gone(
+      this.#client.get<PersistentVolumeClaim>(resources.persistentVolumeClaims, { namespace, name }),
+    );
     return isOurs(found) ? found : undefined;
   }
 }

@@ -19,6 +19,9 @@ import {
   orphansOf,
   provisioningName,
 } from '../../../api/volume-binding/inventory.ts';
+import type { Informer } from '../../../client/informer.ts';
+import type { ApiClient } from '../../../client/types.ts';
+import type { ReconcileResult } from '../../../client/work-queue.ts';
 import { Controller } from '../../../gen/csi/v1/csi_pb.ts';
 import { RpcError } from '../../../lib/grpc/rpc-error.ts';
 import { grpcStatus } from '../../../lib/lean-grpc/status.ts';
@@ -39,49 +42,69 @@ const maxPages = 100;
 const anyNode = '';
 
 export function volumeInventoryController(context: ControllerContext, call: CallDriver): Runnable {
-  const { client, logger } = context;
-  const loop = new ControlLoop<CSINode>(context, {
-    resource: resources.csiNodes,
-    kind: 'CSINode',
-    component: 'volume-inventory',
-  });
-  const volumes = loop.watches<PersistentVolume>(resources.persistentVolumes, ({ object, old, isGone }) =>
-    isGone || old?.status?.phase !== object.status?.phase ? [localNodeOf(object)] : [],
-  );
-  volumes.addIndexer('localNode', (one) =>
-    one.spec?.csi?.driver === localDriver ? [localNodeOf(one) ?? anyNode] : [],
-  );
-  const claims = loop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims);
-  claims.addIndexer('provisioningName', (claim) => {
-    // While a volume is moved or restored, one of its two copies has no PersistentVolume.
-    const isMoving = claim.metadata?.annotations?.[transferAnnotation] !== undefined;
-    return [provisioningName(claim) ?? (isMoving ? claim.spec?.volumeName : undefined) ?? []].flat();
-  });
-  const errands = new Errands(loop);
+  return new Inventory(context, call).runs();
+}
 
-  return loop.runs(
-    workers,
-    async (csiNode) => {
-      if (!hasLocalDriver(csiNode)) return undefined;
-      const node = csiNode.metadata!.name!;
-      return errands.begin(csiNode, {
-        driver: localDriver,
-        node,
-        work: async () => {
-          await compare(csiNode, node);
-          return { requeueAfterMs: lookAgainMs };
-        },
-        failed: async (err) => logger.debug({ err, node }, 'volumes of a node not listed, will be tried again'),
-      });
-    },
-    { concerns: hasLocalDriver, restMs: () => restMs },
-  );
+class Inventory {
+  readonly #context: ControllerContext;
+  readonly #client: ApiClient;
+  readonly #call: CallDriver;
+  readonly #loop: ControlLoop<CSINode>;
+  readonly #volumes: Informer<PersistentVolume>;
+  readonly #claims: Informer<PersistentVolumeClaim>;
+  readonly #errands: Errands;
 
-  async function compare(csiNode: CSINode, node: string): Promise<void> {
-    const known = () => [node, anyNode].flatMap((key) => volumes.byIndex('localNode', key));
+  constructor(context: ControllerContext, call: CallDriver) {
+    this.#context = context;
+    this.#client = context.client;
+    this.#call = call;
+    this.#loop = new ControlLoop<CSINode>(context, {
+      resource: resources.csiNodes,
+      kind: 'CSINode',
+      component: 'volume-inventory',
+    });
+    this.#volumes = this.#loop.watches<PersistentVolume>(resources.persistentVolumes, ({ object, old, isGone }) =>
+      isGone || old?.status?.phase !== object.status?.phase ? [localNodeOf(object)] : [],
+    );
+    this.#volumes.addIndexer('localNode', (one) =>
+      one.spec?.csi?.driver === localDriver ? [localNodeOf(one) ?? anyNode] : [],
+    );
+    this.#claims = this.#loop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims);
+    this.#claims.addIndexer('provisioningName', (claim) => {
+      // While a volume is moved or restored, one of its two copies has no PersistentVolume.
+      const isMoving = claim.metadata?.annotations?.[transferAnnotation] !== undefined;
+      return [provisioningName(claim) ?? (isMoving ? claim.spec?.volumeName : undefined) ?? []].flat();
+    });
+    this.#errands = new Errands(this.#loop);
+  }
+
+  runs(): Runnable {
+    return this.#loop.runs(workers, (csiNode) => this.#reconcile(csiNode), {
+      concerns: hasLocalDriver,
+      restMs: () => restMs,
+    });
+  }
+
+  async #reconcile(csiNode: CSINode): Promise<ReconcileResult | undefined> {
+    if (!hasLocalDriver(csiNode)) return undefined;
+    const node = csiNode.metadata!.name!;
+    return this.#errands.begin(csiNode, {
+      driver: localDriver,
+      node,
+      work: async () => {
+        await this.#compare(csiNode, node);
+        return { requeueAfterMs: lookAgainMs };
+      },
+      failed: async (err) =>
+        this.#context.logger.debug({ err, node }, 'volumes of a node not listed, will be tried again'),
+    });
+  }
+
+  async #compare(csiNode: CSINode, node: string): Promise<void> {
+    const known = () => [node, anyNode].flatMap((key) => this.#volumes.byIndex('localNode', key));
     const before = known();
-    const onDisk = await list(node);
-    const isProvisioning = (name: string) => claims.byIndex('provisioningName', name).length > 0;
+    const onDisk = await this.#list(node);
+    const isProvisioning = (name: string) => this.#claims.byIndex('provisioningName', name).length > 0;
     const { orphans, present, absent, relabel } = planInventory({
       node,
       onDisk,
@@ -89,19 +112,23 @@ export function volumeInventoryController(context: ControllerContext, call: Call
       after: known(),
       isProvisioning,
     });
-    await reportOrphans(csiNode, orphans);
-    for (const volume of present) await reportData(volume, node, undefined);
-    for (const volume of absent) await reportData(volume, node, await problemOf(volume, node));
+    await this.#reportOrphans(csiNode, orphans);
+    for (const volume of present) await this.#reportData(volume, node, undefined);
+    for (const volume of absent) await this.#reportData(volume, node, await this.#problemOf(volume, node));
     for (const request of relabel)
-      await call({ node, driver: localDriver }, Controller.method.controllerModifyVolume, request);
+      await this.#call({ node, driver: localDriver }, Controller.method.controllerModifyVolume, request);
   }
 
-  async function list(node: string): Promise<DiskVolume[]> {
+  async #list(node: string): Promise<DiskVolume[]> {
     const found: DiskVolume[] = [];
     let startingToken = '';
     for (let page = 0; page < maxPages; page++) {
       const request = { maxEntries: pageSize, startingToken };
-      const { entries, nextToken } = await call({ node, driver: localDriver }, Controller.method.listVolumes, request);
+      const { entries, nextToken } = await this.#call(
+        { node, driver: localDriver },
+        Controller.method.listVolumes,
+        request,
+      );
       found.push(...entries.flatMap(({ volume }) => volume ?? []));
       if (nextToken === '') return found;
       startingToken = nextToken;
@@ -110,10 +137,10 @@ export function volumeInventoryController(context: ControllerContext, call: Call
   }
 
   /** Absence from a list is no proof: the driver has to say so of this volume. @throws Error when it does not answer */
-  async function problemOf({ spec }: PersistentVolume, node: string): Promise<DataProblem | undefined> {
+  async #problemOf({ spec }: PersistentVolume, node: string): Promise<DataProblem | undefined> {
     try {
       const request = { volumeId: spec!.csi!.volumeHandle };
-      await call({ node, driver: localDriver }, Controller.method.controllerGetVolume, request);
+      await this.#call({ node, driver: localDriver }, Controller.method.controllerGetVolume, request);
       return undefined;
     } catch (error) {
       if (error instanceof RpcError && error.code === grpcStatus.notFound) return 'DataMissing';
@@ -122,26 +149,26 @@ export function volumeInventoryController(context: ControllerContext, call: Call
     }
   }
 
-  async function reportOrphans(csiNode: CSINode, orphans: readonly OrphanedVolume[]): Promise<void> {
+  async #reportOrphans(csiNode: CSINode, orphans: readonly OrphanedVolume[]): Promise<void> {
     const value = orphans.length > 0 ? JSON.stringify(orphans) : null;
     if (value === (csiNode.metadata?.annotations?.[orphansAnnotation] ?? null)) return;
-    await loop.patch(csiNode, { metadata: { annotations: { [orphansAnnotation]: value } } });
+    await this.#loop.patch(csiNode, { metadata: { annotations: { [orphansAnnotation]: value } } });
     if (orphans.length <= orphansOf(csiNode).length) return;
     const message = `Volumes on this node without a PersistentVolume: ${orphans.length}. See "trimast volume list -A"`;
-    loop.recorder.record(csiNode, 'Warning', 'OrphanedVolumes', message);
+    this.#loop.recorder.record(csiNode, 'Warning', 'OrphanedVolumes', message);
   }
 
-  async function reportData(volume: PersistentVolume, node: string, problem: DataProblem | undefined): Promise<void> {
+  async #reportData(volume: PersistentVolume, node: string, problem: DataProblem | undefined): Promise<void> {
     if (dataProblemOf(volume) === problem) return;
     const { name = '', uid } = volume.metadata!;
     const patch = { metadata: { uid, annotations: { [dataProblemAnnotation]: problem ?? null } } };
-    if (!(await gone(client.patch(resources.persistentVolumes, { name }, 'merge', patch)))) return;
+    if (!(await gone(this.#client.patch(resources.persistentVolumes, { name }, 'merge', patch)))) return;
     const { claimRef } = volume.spec!;
-    const claim = claims.get(`${claimRef?.namespace}/${claimRef?.name}`);
+    const claim = this.#claims.get(`${claimRef?.namespace}/${claimRef?.name}`);
     const subject = claim && claim.metadata?.uid === claimRef?.uid ? claim : volume;
     const message = problem && describeDataProblem(problem, node, subject === claim ? claim : undefined);
-    if (message) loop.recorder.record(subject, 'Warning', `Volume${problem}`, message);
-    else loop.recorder.record(subject, 'Normal', 'VolumeDataFound', `Its data is on node ${node} again.`);
+    if (message) this.#loop.recorder.record(subject, 'Warning', `Volume${problem}`, message);
+    else this.#loop.recorder.record(subject, 'Normal', 'VolumeDataFound', `Its data is on node ${node} again.`);
   }
 }
 

@@ -12,7 +12,10 @@ import {
   type VolumeSnapshotClass,
   type VolumeSnapshotContent,
 } from '../../../api/volume-snapshots/types.ts';
+import type { Informer } from '../../../client/informer.ts';
 import { keyOf } from '../../../client/object-cache.ts';
+import type { ApiClient } from '../../../client/types.ts';
+import type { ReconcileResult } from '../../../client/work-queue.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
@@ -41,83 +44,112 @@ const othersLease = 'snapshot-controller-leader';
 const lookAgainMs = 60_000;
 
 export function volumeSnapshotController(context: ControllerContext, call: CallDriver): Runnable {
-  const { client, clock } = context;
-  const loop = new ControlLoop<VolumeSnapshot>(context, {
-    resource: snapshotResources.snapshots,
-    kind: 'VolumeSnapshot',
-    component: 'snapshot-controller',
-  });
-  loop.objects.addIndexer('takenOf', takenOf);
-  loop.objects.addIndexer('content', (snapshot) => [contentNameOf(snapshot)]);
-  const drivers = new Drivers(loop, call, () => []);
-  const volumes = loop.watches<PersistentVolume>(resources.persistentVolumes);
-  const contents = loop.watches<VolumeSnapshotContent>(snapshotResources.contents, ({ object }) =>
-    loop.objects.byIndex('content', object.metadata!.name!),
-  );
-  const classes = loop.watches<VolumeSnapshotClass>(snapshotResources.classes, () =>
-    loop.objects.list().filter((snapshot) => !snapshot.status?.boundVolumeSnapshotContentName),
-  );
-  const claims = loop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims, ({ object, old }) => [
-    ...loop.objects.byIndex('takenOf', keyOf(object)),
-    ...restoredBy(old ?? object),
-  ]);
-  claims.addIndexer('restoredSnapshot', restoredBy);
-  const writes = new PendingWrites(loop.objects);
-  const madeContents = new PendingWrites(contents);
-  const heldClaims = new PendingWrites(claims);
-  loop.awaits(writes);
-  loop.awaits(madeContents);
-  loop.awaits(heldClaims);
-  let others = { untilMs: 0, areAtWork: false };
+  return new SnapshotController(context, call).runs();
+}
 
-  return loop.runs(workers, async (snapshot) => {
-    if (await areOthersAtWork()) return { requeueAfterMs: lookAgainMs };
+class SnapshotController {
+  readonly #context: ControllerContext;
+  readonly #client: ApiClient;
+  readonly #loop: ControlLoop<VolumeSnapshot>;
+  readonly #drivers: Drivers;
+  readonly #volumes: Informer<PersistentVolume>;
+  readonly #contents: Informer<VolumeSnapshotContent>;
+  readonly #classes: Informer<VolumeSnapshotClass>;
+  readonly #claims: Informer<PersistentVolumeClaim>;
+  readonly #writes: PendingWrites<VolumeSnapshot>;
+  readonly #madeContents: PendingWrites<VolumeSnapshotContent>;
+  readonly #heldClaims: PendingWrites<PersistentVolumeClaim>;
+  #others = { untilMs: 0, areAtWork: false };
+
+  constructor(context: ControllerContext, call: CallDriver) {
+    this.#context = context;
+    this.#client = context.client;
+    this.#loop = new ControlLoop<VolumeSnapshot>(context, {
+      resource: snapshotResources.snapshots,
+      kind: 'VolumeSnapshot',
+      component: 'snapshot-controller',
+    });
+    this.#loop.objects.addIndexer('takenOf', takenOf);
+    this.#loop.objects.addIndexer('content', (snapshot) => [contentNameOf(snapshot)]);
+    this.#drivers = new Drivers(this.#loop, call, () => []);
+    this.#volumes = this.#loop.watches<PersistentVolume>(resources.persistentVolumes);
+    this.#contents = this.#loop.watches<VolumeSnapshotContent>(snapshotResources.contents, ({ object }) =>
+      this.#loop.objects.byIndex('content', object.metadata!.name!),
+    );
+    this.#classes = this.#loop.watches<VolumeSnapshotClass>(snapshotResources.classes, () =>
+      this.#loop.objects.list().filter((snapshot) => !snapshot.status?.boundVolumeSnapshotContentName),
+    );
+    this.#claims = this.#loop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims, ({ object, old }) => [
+      ...this.#loop.objects.byIndex('takenOf', keyOf(object)),
+      ...restoredBy(old ?? object),
+    ]);
+    this.#claims.addIndexer('restoredSnapshot', restoredBy);
+    this.#writes = new PendingWrites(this.#loop.objects);
+    this.#madeContents = new PendingWrites(this.#contents);
+    this.#heldClaims = new PendingWrites(this.#claims);
+    this.#loop.awaits(this.#writes);
+    this.#loop.awaits(this.#madeContents);
+    this.#loop.awaits(this.#heldClaims);
+  }
+
+  runs(): Runnable {
+    return this.#loop.runs(workers, (snapshot) => this.#reconcile(snapshot));
+  }
+
+  async #reconcile(snapshot: VolumeSnapshot): Promise<ReconcileResult | undefined> {
+    if (await this.#areOthersAtWork()) return { requeueAfterMs: lookAgainMs };
     if (isDeleting(snapshot)) {
-      await end(snapshot);
+      await this.#end(snapshot);
       return undefined;
     }
     try {
-      await (snapshot.spec.source.volumeSnapshotContentName === undefined ? take(snapshot) : adopt(snapshot));
+      await (snapshot.spec.source.volumeSnapshotContentName === undefined
+        ? this.#take(snapshot)
+        : this.#adopt(snapshot));
     } catch (error) {
       // Whatever puts it right wakes the snapshot.
       if (!(error instanceof SnapshotProblem)) throw error;
-      const status = withError(snapshot.status, error.message, clock.nowMs());
+      const status = withError(snapshot.status, error.message, this.#context.clock.nowMs());
       if (status === snapshot.status) return undefined;
-      loop.recorder.record(snapshot, 'Warning', error.reason, error.message);
-      await loop.writeStatus(snapshot, status);
+      this.#loop.recorder.record(snapshot, 'Warning', error.reason, error.message);
+      await this.#loop.writeStatus(snapshot, status);
     }
     return undefined;
-  });
-
-  async function areOthersAtWork(): Promise<boolean> {
-    const nowMs = clock.monotonicMs();
-    if (others.untilMs <= nowMs)
-      others = { untilMs: nowMs + lookAgainMs / 2, areAtWork: await isLeaseHeld(context, othersLease) };
-    return others.areAtWork;
   }
 
-  async function take(snapshot: VolumeSnapshot): Promise<void> {
-    const content = contents.get(contentNameOf(snapshot));
-    if (content) return follow(snapshot, content);
+  async #areOthersAtWork(): Promise<boolean> {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (this.#others.untilMs <= nowMs)
+      this.#others = { untilMs: nowMs + lookAgainMs / 2, areAtWork: await isLeaseHeld(this.#context, othersLease) };
+    return this.#others.areAtWork;
+  }
+
+  async #take(snapshot: VolumeSnapshot): Promise<void> {
+    const content = this.#contents.get(contentNameOf(snapshot));
+    if (content) return this.#follow(snapshot, content);
     if (isReady(snapshot)) throw new SnapshotProblem('SnapshotContentMissing', 'VolumeSnapshotContent is missing');
     const { namespace, name } = snapshot.metadata!;
-    const volume = volumeOf(snapshot);
-    const snapshotClass = classOf(snapshot, volume.spec!.csi!.driver);
-    const prepared = await prepare(snapshot, [snapshotFinalizers.source, snapshotFinalizers.bound], snapshotClass);
+    const volume = this.#volumeOf(snapshot);
+    const snapshotClass = this.#classOf(snapshot, volume.spec!.csi!.driver);
+    const prepared = await this.#prepare(
+      snapshot,
+      [snapshotFinalizers.source, snapshotFinalizers.bound],
+      snapshotClass,
+    );
     if (!prepared) return;
     // From now on the snapshot does not go without releasing it.
-    await protectClaim(prepared);
-    const made = newContent(prepared, snapshotClass, volume, nodeOfDisk(drivers.placesOf(volume)));
-    madeContents.created(keyOf(snapshot), await client.create(snapshotResources.contents, made));
+    await this.#protectClaim(prepared);
+    const made = newContent(prepared, snapshotClass, volume, nodeOfDisk(this.#drivers.placesOf(volume)));
+    this.#madeContents.created(keyOf(snapshot), await this.#client.create(snapshotResources.contents, made));
     const message = `Waiting for a snapshot ${namespace}/${name} to be created by the CSI driver.`;
-    loop.recorder.record(snapshot, 'Normal', 'CreatingSnapshot', message);
-    await loop.writeStatus(prepared, statusOf(prepared, made));
+    this.#loop.recorder.record(snapshot, 'Normal', 'CreatingSnapshot', message);
+    await this.#loop.writeStatus(prepared, statusOf(prepared, made));
   }
 
   /** A snapshot that exists, and that somebody has made a content for. */
-  async function adopt(snapshot: VolumeSnapshot): Promise<void> {
+  async #adopt(snapshot: VolumeSnapshot): Promise<void> {
     const name = contentNameOf(snapshot);
-    const content = contents.get(name);
+    const content = this.#contents.get(name);
     if (!content) throw new SnapshotProblem('SnapshotContentMissing', 'VolumeSnapshotContent is missing');
     if (content.spec.source.snapshotHandle === undefined)
       throw new SnapshotProblem(
@@ -138,42 +170,47 @@ export function volumeSnapshotController(context: ControllerContext, call: CallD
       );
     const isKept = content.spec.deletionPolicy === 'Retain';
     const finalizers = isKept ? [snapshotFinalizers.source] : [snapshotFinalizers.source, snapshotFinalizers.bound];
-    const prepared = await prepare(snapshot, finalizers);
+    const prepared = await this.#prepare(snapshot, finalizers);
     if (!prepared) return;
-    if (ref.uid) return follow(prepared, content);
-    const bound = await rewrite<VolumeSnapshotContent>(client, snapshotResources.contents, { name }, (current) => {
-      const { metadata, spec } = current;
-      const { volumeSnapshotClassName = spec.volumeSnapshotClassName } = snapshot.spec;
-      return {
-        ...current,
-        metadata: { ...metadata, finalizers: [...(metadata?.finalizers ?? []), snapshotFinalizers.content] },
-        spec: {
-          ...spec,
-          volumeSnapshotRef: { ...spec.volumeSnapshotRef, namespace, uid },
-          ...(volumeSnapshotClassName !== undefined && { volumeSnapshotClassName }),
-        },
-      };
-    });
-    if (bound) madeContents.created(keyOf(snapshot), bound);
+    if (ref.uid) return this.#follow(prepared, content);
+    const bound = await rewrite<VolumeSnapshotContent>(
+      this.#client,
+      snapshotResources.contents,
+      { name },
+      (current) => {
+        const { metadata, spec } = current;
+        const { volumeSnapshotClassName = spec.volumeSnapshotClassName } = snapshot.spec;
+        return {
+          ...current,
+          metadata: { ...metadata, finalizers: [...(metadata?.finalizers ?? []), snapshotFinalizers.content] },
+          spec: {
+            ...spec,
+            volumeSnapshotRef: { ...spec.volumeSnapshotRef, namespace, uid },
+            ...(volumeSnapshotClassName !== undefined && { volumeSnapshotClassName }),
+          },
+        };
+      },
+    );
+    if (bound) this.#madeContents.created(keyOf(snapshot), bound);
   }
 
-  async function follow(snapshot: VolumeSnapshot, content: VolumeSnapshotContent): Promise<void> {
+  async #follow(snapshot: VolumeSnapshot, content: VolumeSnapshotContent): Promise<void> {
     if (!isBoundTo(content, snapshot))
       throw new SnapshotProblem(
         'SnapshotMisbound',
         'VolumeSnapshotContent is not bound to the VolumeSnapshot correctly',
       );
     const status = statusOf(snapshot, content);
-    if (isReady(snapshot) && status.readyToUse) await releaseClaim(snapshot);
+    if (isReady(snapshot) && status.readyToUse) await this.#releaseClaim(snapshot);
     else if (status.readyToUse) {
       const { namespace, name } = snapshot.metadata!;
-      loop.recorder.record(snapshot, 'Normal', 'SnapshotReady', `Snapshot ${namespace}/${name} is ready to use.`);
+      this.#loop.recorder.record(snapshot, 'Normal', 'SnapshotReady', `Snapshot ${namespace}/${name} is ready to use.`);
     }
-    await loop.writeStatus(snapshot, status);
+    await this.#loop.writeStatus(snapshot, status);
   }
 
   /** Finalizers and class in one write. Undefined: it is gone. */
-  async function prepare(
+  async #prepare(
     snapshot: VolumeSnapshot,
     wanted: readonly string[],
     snapshotClass?: VolumeSnapshotClass,
@@ -187,31 +224,31 @@ export function volumeSnapshotController(context: ControllerContext, call: CallD
       metadata: { ...snapshot.metadata, finalizers: [...finalizers, ...missing] },
       spec: { ...snapshot.spec, ...(volumeSnapshotClassName !== undefined && { volumeSnapshotClassName }) },
     };
-    const written = await gone(client.update(snapshotResources.snapshots, next));
-    if (written) writes.created(keyOf(snapshot), written);
+    const written = await gone(this.#client.update(snapshotResources.snapshots, next));
+    if (written) this.#writes.created(keyOf(snapshot), written);
     return written;
   }
 
-  function volumeOf({ metadata, spec }: VolumeSnapshot): PersistentVolume {
+  #volumeOf({ metadata, spec }: VolumeSnapshot): PersistentVolume {
     const failure = (why: string) =>
       new SnapshotProblem('SnapshotContentCreationFailed', `Failed to create snapshot content with error ${why}`);
     const name = spec.source.persistentVolumeClaimName!;
-    const claim = claims.get(`${metadata?.namespace}/${name}`);
+    const claim = this.#claims.get(`${metadata?.namespace}/${name}`);
     if (!claim) throw failure(`persistentvolumeclaim "${name}" not found`);
     if (isDeleting(claim) && !claim.metadata?.finalizers?.includes(snapshotFinalizers.claim))
       throw failure(`cannot add finalizer on claim because it is being deleted`);
     if (claim.status?.phase !== 'Bound')
       throw failure(`the PVC ${name} is not yet bound to a PV, will not attempt to take a snapshot`);
-    const volume = volumes.get(claim.spec?.volumeName ?? '');
+    const volume = this.#volumes.get(claim.spec?.volumeName ?? '');
     if (!volume) throw failure(`failed to retrieve PV ${claim.spec?.volumeName} from the API server`);
     if (!volume.spec?.csi) throw failure(`cannot find CSI PersistentVolumeSource for volume ${volume.metadata?.name}`);
     return volume;
   }
 
-  function classOf({ spec }: VolumeSnapshot, driver: string): VolumeSnapshotClass {
+  #classOf({ spec }: VolumeSnapshot, driver: string): VolumeSnapshotClass {
     const name = spec.volumeSnapshotClassName;
-    if (name === undefined) return defaultClass(classes.list(), driver);
-    const found = classes.get(name);
+    if (name === undefined) return defaultClass(this.#classes.list(), driver);
+    const found = this.#classes.get(name);
     const failure = (why: string) =>
       new SnapshotProblem('GetSnapshotClassFailed', `Failed to get snapshot class with error ${why}`);
     if (!found) throw failure(`volumesnapshotclass.snapshot.storage.k8s.io "${name}" not found`);
@@ -220,34 +257,39 @@ export function volumeSnapshotController(context: ControllerContext, call: CallD
     return found;
   }
 
-  async function end(snapshot: VolumeSnapshot): Promise<void> {
+  async #end(snapshot: VolumeSnapshot): Promise<void> {
     const name = contentNameOf(snapshot);
-    const found = contents.get(name);
+    const found = this.#contents.get(name);
     const content = found && isBoundTo(found, snapshot) ? found : undefined;
-    if (content && (await isBeingRestored(snapshot))) {
+    if (content && (await this.#isBeingRestored(snapshot))) {
       const why = 'Snapshot is being used to restore a PVC';
-      loop.recorder.record(snapshot, 'Warning', 'SnapshotDeletePending', why);
+      this.#loop.recorder.record(snapshot, 'Warning', 'SnapshotDeletePending', why);
       return;
     }
     if (content) {
       const { uid } = content.metadata!;
-      const marked = await rewrite<VolumeSnapshotContent>(client, snapshotResources.contents, { name }, (current) => {
-        const { annotations = {} } = current.metadata!;
-        if (current.metadata?.uid !== uid || annotations[snapshotAnnotations.beingDeleted]) return undefined;
-        const next = { ...annotations, [snapshotAnnotations.beingDeleted]: 'yes' };
-        return { ...current, metadata: { ...current.metadata, annotations: next } };
-      });
+      const marked = await rewrite<VolumeSnapshotContent>(
+        this.#client,
+        snapshotResources.contents,
+        { name },
+        (current) => {
+          const { annotations = {} } = current.metadata!;
+          if (current.metadata?.uid !== uid || annotations[snapshotAnnotations.beingDeleted]) return undefined;
+          const next = { ...annotations, [snapshotAnnotations.beingDeleted]: 'yes' };
+          return { ...current, metadata: { ...current.metadata, annotations: next } };
+        },
+      );
       if (marked && marked.metadata?.uid === uid && marked.spec.deletionPolicy === 'Delete') {
         if (!isDeleting(marked))
-          await gone(client.delete(snapshotResources.contents, { name }, { preconditions: { uid } }));
+          await gone(this.#client.delete(snapshotResources.contents, { name }, { preconditions: { uid } }));
         // Once that is gone, this is looked at again.
         return;
       }
     }
-    await releaseClaim(snapshot);
+    await this.#releaseClaim(snapshot);
     const own: readonly string[] = [snapshotFinalizers.source, snapshotFinalizers.bound];
     const key = { namespace: snapshot.metadata?.namespace, name: snapshot.metadata!.name! };
-    await rewrite<VolumeSnapshot>(client, snapshotResources.snapshots, key, (current) => {
+    await rewrite<VolumeSnapshot>(this.#client, snapshotResources.snapshots, key, (current) => {
       const { finalizers = [] } = current.metadata!;
       const left = finalizers.filter((one) => !own.includes(one));
       if (left.length === finalizers.length) return undefined;
@@ -256,38 +298,44 @@ export function volumeSnapshotController(context: ControllerContext, call: CallD
   }
 
   /** The cache may lack a claim that was created just before the snapshot was deleted. */
-  async function isBeingRestored(snapshot: VolumeSnapshot): Promise<boolean> {
+  async #isBeingRestored(snapshot: VolumeSnapshot): Promise<boolean> {
     const key = keyOf(snapshot);
-    if (claims.countByIndex('restoredSnapshot', key) > 0) return true;
+    if (this.#claims.countByIndex('restoredSnapshot', key) > 0) return true;
     const { namespace } = snapshot.metadata!;
-    const { items } = await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, { namespace });
+    const { items } = await this.#client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, { namespace });
     return items.some((claim) => restoredBy(claim).includes(key));
   }
 
   /** Its volume stays until the snapshot is there. */
-  async function protectClaim(snapshot: VolumeSnapshot): Promise<void> {
+  async #protectClaim(snapshot: VolumeSnapshot): Promise<void> {
     const { metadata, spec } = snapshot;
     const key = { namespace: metadata?.namespace, name: spec.source.persistentVolumeClaimName! };
-    const held = await rewrite<PersistentVolumeClaim>(client, resources.persistentVolumeClaims, key, (claim) => {
+    const held = await rewrite<PersistentVolumeClaim>(this.#client, resources.persistentVolumeClaims, key, (claim) => {
       const { finalizers = [] } = claim.metadata!;
       if (finalizers.includes(snapshotFinalizers.claim)) return undefined;
       return { ...claim, metadata: { ...claim.metadata, finalizers: [...finalizers, snapshotFinalizers.claim] } };
     });
-    if (held) heldClaims.created(keyOf(snapshot), held);
+    if (held) this.#heldClaims.created(keyOf(snapshot), held);
   }
 
-  async function releaseClaim({ metadata, spec }: VolumeSnapshot): Promise<void> {
+  async #releaseClaim({ metadata, spec }: VolumeSnapshot): Promise<void> {
     const { persistentVolumeClaimName: name } = spec.source;
     const { namespace, uid } = metadata!;
     const claimKey = `${namespace}/${name}`;
-    if (name === undefined || !claims.get(claimKey)?.metadata?.finalizers?.includes(snapshotFinalizers.claim)) return;
-    if (loop.objects.byIndex('takenOf', claimKey).some((other) => other.metadata?.uid !== uid)) return;
-    await rewrite<PersistentVolumeClaim>(client, resources.persistentVolumeClaims, { namespace, name }, (claim) => {
-      const { finalizers = [] } = claim.metadata!;
-      const left = finalizers.filter((one) => one !== snapshotFinalizers.claim);
-      return left.length === finalizers.length
-        ? undefined
-        : { ...claim, metadata: { ...claim.metadata, finalizers: left } };
-    });
+    if (name === undefined || !this.#claims.get(claimKey)?.metadata?.finalizers?.includes(snapshotFinalizers.claim))
+      return;
+    if (this.#loop.objects.byIndex('takenOf', claimKey).some((other) => other.metadata?.uid !== uid)) return;
+    await rewrite<PersistentVolumeClaim>(
+      this.#client,
+      resources.persistentVolumeClaims,
+      { namespace, name },
+      (claim) => {
+        const { finalizers = [] } = claim.metadata!;
+        const left = finalizers.filter((one) => one !== snapshotFinalizers.claim);
+        return left.length === finalizers.length
+          ? undefined
+          : { ...claim, metadata: { ...claim.metadata, finalizers: left } };
+      },
+    );
   }
 }

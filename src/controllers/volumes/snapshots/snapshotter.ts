@@ -15,6 +15,9 @@ import {
   type VolumeSnapshotClass,
   type VolumeSnapshotContent,
 } from '../../../api/volume-snapshots/types.ts';
+import type { Informer } from '../../../client/informer.ts';
+import type { ApiClient } from '../../../client/types.ts';
+import type { ReconcileResult } from '../../../client/work-queue.ts';
 import { Controller, type Snapshot, SnapshotSchema } from '../../../gen/csi/v1/csi_pb.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
@@ -33,77 +36,96 @@ const workers = 4;
 const lookAgainMs = 60_000;
 
 export function snapshotterController(context: ControllerContext, call: CallDriver): Runnable {
-  const { client, clock } = context;
-  const loop = new ControlLoop<VolumeSnapshotContent>(context, {
-    resource: snapshotResources.contents,
-    kind: 'VolumeSnapshotContent',
-    component: 'csi-snapshotter',
-  });
-  loop.objects.addIndexer('openOfDriver', (content) => (isOpen(content) ? [content.spec.driver] : []));
-  const drivers = new Drivers(loop, call, (driver) => loop.objects.byIndex('openOfDriver', driver));
-  const classes = loop.watches<VolumeSnapshotClass>(snapshotResources.classes);
-  const volumes = loop.watches<PersistentVolume>(resources.persistentVolumes);
-  volumes.addIndexer('handle', ({ spec }) => (spec?.csi ? [`${spec.csi.driver}/${spec.csi.volumeHandle}`] : []));
-  const errands = new Errands(loop);
-  const writes = new PendingWrites(loop.objects);
-  loop.awaits(writes);
+  return new Snapshotter(context, call).runs();
+}
 
-  return loop.runs(
-    workers,
-    async (content) => {
-      if (!isOpen(content)) return undefined;
-      const { driver } = content.spec;
-      return errands.begin(content, {
-        driver,
-        node: content.metadata?.labels?.[snapshotNodeLabel],
-        work: async () => {
-          if (!(await drivers.isOurs(driver, 'snapshot'))) return { requeueAfterMs: lookAgainMs };
-          const isDone = await (isDeleting(content) ? remove(content) : bring(content));
-          return isDone ? undefined : 'not yet';
-        },
-        failed: (error) => tellFailure(content, error),
-      });
-    },
-    { concerns: isOpen },
-  );
+class Snapshotter {
+  readonly #context: ControllerContext;
+  readonly #client: ApiClient;
+  readonly #loop: ControlLoop<VolumeSnapshotContent>;
+  readonly #drivers: Drivers;
+  readonly #classes: Informer<VolumeSnapshotClass>;
+  readonly #volumes: Informer<PersistentVolume>;
+  readonly #errands: Errands;
+  readonly #writes: PendingWrites<VolumeSnapshotContent>;
+
+  constructor(context: ControllerContext, call: CallDriver) {
+    this.#context = context;
+    this.#client = context.client;
+    this.#loop = new ControlLoop<VolumeSnapshotContent>(context, {
+      resource: snapshotResources.contents,
+      kind: 'VolumeSnapshotContent',
+      component: 'csi-snapshotter',
+    });
+    this.#loop.objects.addIndexer('openOfDriver', (content) => (isOpen(content) ? [content.spec.driver] : []));
+    this.#drivers = new Drivers(this.#loop, call, (driver) => this.#loop.objects.byIndex('openOfDriver', driver));
+    this.#classes = this.#loop.watches<VolumeSnapshotClass>(snapshotResources.classes);
+    this.#volumes = this.#loop.watches<PersistentVolume>(resources.persistentVolumes);
+    this.#volumes.addIndexer('handle', ({ spec }) =>
+      spec?.csi ? [`${spec.csi.driver}/${spec.csi.volumeHandle}`] : [],
+    );
+    this.#errands = new Errands(this.#loop);
+    this.#writes = new PendingWrites(this.#loop.objects);
+    this.#loop.awaits(this.#writes);
+  }
+
+  runs(): Runnable {
+    return this.#loop.runs(workers, (content) => this.#reconcile(content), { concerns: isOpen });
+  }
+
+  async #reconcile(content: VolumeSnapshotContent): Promise<ReconcileResult | undefined> {
+    if (!isOpen(content)) return undefined;
+    const { driver } = content.spec;
+    return this.#errands.begin(content, {
+      driver,
+      node: content.metadata?.labels?.[snapshotNodeLabel],
+      work: async () => {
+        if (!(await this.#drivers.isOurs(driver, 'snapshot'))) return { requeueAfterMs: lookAgainMs };
+        const isDone = await (isDeleting(content) ? this.#remove(content) : this.#bring(content));
+        return isDone ? undefined : 'not yet';
+      },
+      failed: (error) => this.#tellFailure(content, error),
+    });
+  }
 
   /** Resolves with whether the snapshot can be used. */
-  async function bring(content: VolumeSnapshotContent): Promise<boolean> {
+  async #bring(content: VolumeSnapshotContent): Promise<boolean> {
     let isUsable = isReady(content);
     if (!isUsable) {
       const isTaken = content.spec.source.snapshotHandle === undefined;
-      const snapshot = isTaken ? await take(content) : await look(content);
+      const snapshot = isTaken ? await this.#take(content) : await this.#look(content);
       const { snapshotId, creationTime, sizeBytes, readyToUse } = snapshot;
-      await writeStatus(content, (status) => {
+      await this.#writeStatus(content, (status) => {
         const { error: _, ...before } = status ?? {};
         return {
           ...before,
           snapshotHandle: snapshotId,
           readyToUse,
-          creationTime: before.creationTime ?? (creationTime ? timestampMs(creationTime) : clock.nowMs()) * 1e6,
+          creationTime:
+            before.creationTime ?? (creationTime ? timestampMs(creationTime) : this.#context.clock.nowMs()) * 1e6,
           ...(sizeBytes > 0n && { restoreSize: Number(sizeBytes) }),
         };
       });
       isUsable = readyToUse;
     }
     // Only now: until then nobody else knew what the driver has been asked for.
-    await annotate(content, false);
+    await this.#annotate(content, false);
     return isUsable;
   }
 
-  async function take(content: VolumeSnapshotContent): Promise<Snapshot> {
+  async #take(content: VolumeSnapshotContent): Promise<Snapshot> {
     const { driver, source, volumeSnapshotRef, volumeSnapshotClassName = '' } = content.spec;
-    const abilities = await drivers.abilities(driver);
+    const abilities = await this.#drivers.abilities(driver);
     if (!abilities?.controller.has(ControllerCan.CREATE_DELETE_SNAPSHOT))
       throw new Error(`driver "${driver}" cannot take snapshots`);
-    const snapshotClass = classes.get(volumeSnapshotClassName);
+    const snapshotClass = this.#classes.get(volumeSnapshotClassName);
     if (!snapshotClass && !isDeleting(content))
       throw new Error(`volumesnapshotclass.snapshot.storage.k8s.io "${volumeSnapshotClassName}" not found`);
     // Until its first answer is written, nobody else knows that the driver was asked.
-    if (content.status?.snapshotHandle === undefined) await annotate(content, true);
-    const [volume] = volumes.byIndex('handle', `${driver}/${source.volumeHandle}`);
-    const places = volume ? drivers.placesOf(volume) : placesOf(content);
-    const { snapshot } = await drivers.ask(driver, places, Controller.method.createSnapshot, {
+    if (content.status?.snapshotHandle === undefined) await this.#annotate(content, true);
+    const [volume] = this.#volumes.byIndex('handle', `${driver}/${source.volumeHandle}`);
+    const places = volume ? this.#drivers.placesOf(volume) : this.#placesOf(content);
+    const { snapshot } = await this.#drivers.ask(driver, places, Controller.method.createSnapshot, {
       sourceVolumeId: source.volumeHandle ?? '',
       name: `snapshot-${volumeSnapshotRef.uid}`,
       parameters: {
@@ -112,31 +134,31 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
         'csi.storage.k8s.io/volumesnapshot/namespace': volumeSnapshotRef.namespace ?? '',
         'csi.storage.k8s.io/volumesnapshotcontent/name': content.metadata?.name ?? '',
       },
-      secrets: await secretOf(content),
+      secrets: await this.#secretOf(content),
     });
     if (!snapshot?.snapshotId) throw new Error(`driver "${driver}" has answered without a snapshot`);
     return snapshot;
   }
 
   /** One that was there before its object. */
-  async function look(content: VolumeSnapshotContent): Promise<Snapshot> {
+  async #look(content: VolumeSnapshotContent): Promise<Snapshot> {
     const { driver, source, volumeSnapshotClassName = '' } = content.spec;
     const snapshotId = source.snapshotHandle!;
-    const abilities = await drivers.abilities(driver);
+    const abilities = await this.#drivers.abilities(driver);
     if (!abilities?.controller.has(ControllerCan.LIST_SNAPSHOTS))
       return create(SnapshotSchema, { snapshotId, readyToUse: true });
     const name = (place: string) => (place === 'volumesnapshotcontent.name' ? content.metadata?.name : undefined);
-    const parameters = classes.get(volumeSnapshotClassName)?.parameters ?? {};
+    const parameters = this.#classes.get(volumeSnapshotClassName)?.parameters ?? {};
     const secret = filledSecretRef(parameters, 'snapshotter-list', name);
-    const secrets = await drivers.secret(secret?.name, secret?.namespace);
-    for (const alike of groupsOf(placesOf(content))) {
+    const secrets = await this.#drivers.secret(secret?.name, secret?.namespace);
+    for (const alike of groupsOf(this.#placesOf(content))) {
       const request = { snapshotId, secrets };
-      const { entries } = await drivers.ask(driver, alike, Controller.method.listSnapshots, request);
+      const { entries } = await this.#drivers.ask(driver, alike, Controller.method.listSnapshots, request);
       const snapshot = entries[0]?.snapshot;
       if (!snapshot) continue;
       const node = nodeOfDisk(alike);
       if (node !== undefined)
-        await change(content, ({ labels, ...metadata }) =>
+        await this.#change(content, ({ labels, ...metadata }) =>
           labels?.[snapshotNodeLabel] === node
             ? undefined
             : { ...metadata, labels: { ...labels, [snapshotNodeLabel]: node } },
@@ -147,28 +169,28 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
   }
 
   /** Resolves with whether there is nothing left. */
-  async function remove(content: VolumeSnapshotContent): Promise<boolean> {
+  async #remove(content: VolumeSnapshotContent): Promise<boolean> {
     const { driver, deletionPolicy } = content.spec;
     const { annotations = {} } = content.metadata!;
     if (deletionPolicy === 'Delete') {
       let snapshotId = content.status?.snapshotHandle;
       if (!snapshotId && annotations[snapshotAnnotations.beingCreated]) {
         // Asked again, it says which one that was.
-        const taken = await take(content).catch((error: unknown) => {
+        const taken = await this.#take(content).catch((error: unknown) => {
           if (isRefusal(error)) return undefined;
           throw error;
         });
         snapshotId = taken?.snapshotId;
       }
       if (snapshotId) {
-        const request = { snapshotId, secrets: await secretOf(content) };
+        const request = { snapshotId, secrets: await this.#secretOf(content) };
         // The cache may be late, and the errand may have waited for a slow driver.
         const isUnwanted = ({ spec }: VolumeSnapshotContent) => spec.deletionPolicy === 'Delete';
-        if (!(await confirm(client, snapshotResources.contents, content, isUnwanted))) return false;
-        await drivers.ask(driver, placesOf(content), Controller.method.deleteSnapshot, request);
+        if (!(await confirm(this.#client, snapshotResources.contents, content, isUnwanted))) return false;
+        await this.#drivers.ask(driver, this.#placesOf(content), Controller.method.deleteSnapshot, request);
       }
     }
-    await change(content, ({ finalizers = [], ...metadata }) => {
+    await this.#change(content, ({ finalizers = [], ...metadata }) => {
       const left = finalizers.filter((one) => one !== snapshotFinalizers.content);
       return left.length === finalizers.length ? undefined : { ...metadata, finalizers: left };
     });
@@ -176,40 +198,40 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
   }
 
   /** Nodes that can be asked for it. */
-  function placesOf({ metadata, spec }: VolumeSnapshotContent): DriverPlace[] {
+  #placesOf({ metadata, spec }: VolumeSnapshotContent): DriverPlace[] {
     const owner = metadata?.labels?.[snapshotNodeLabel];
-    const places = drivers.places(spec.driver);
+    const places = this.#drivers.places(spec.driver);
     return owner === undefined ? places : places.filter(({ node }) => node === owner);
   }
 
-  function secretOf({ metadata }: VolumeSnapshotContent): Promise<Record<string, string>> {
+  #secretOf({ metadata }: VolumeSnapshotContent): Promise<Record<string, string>> {
     const { annotations = {} } = metadata!;
     const { deletionSecretName, deletionSecretNamespace } = snapshotAnnotations;
-    return drivers.secret(annotations[deletionSecretName], annotations[deletionSecretNamespace]);
+    return this.#drivers.secret(annotations[deletionSecretName], annotations[deletionSecretNamespace]);
   }
 
-  async function annotate(content: VolumeSnapshotContent, isAsked: boolean): Promise<void> {
+  async #annotate(content: VolumeSnapshotContent, isAsked: boolean): Promise<void> {
     const { beingCreated } = snapshotAnnotations;
-    await change(content, ({ annotations = {}, ...metadata }) => {
+    await this.#change(content, ({ annotations = {}, ...metadata }) => {
       const { [beingCreated]: before, ...others } = annotations;
       if ((before !== undefined) === isAsked) return undefined;
       return { ...metadata, annotations: isAsked ? { ...others, [beingCreated]: 'yes' } : others };
     });
   }
 
-  async function change(
+  async #change(
     { metadata: known }: VolumeSnapshotContent,
     next: (metadata: ObjectMeta) => ObjectMeta | undefined,
   ): Promise<void> {
     const key = { name: known!.name! };
-    const written = await rewrite<VolumeSnapshotContent>(client, snapshotResources.contents, key, (current) => {
+    const written = await rewrite<VolumeSnapshotContent>(this.#client, snapshotResources.contents, key, (current) => {
       const metadata = current.metadata?.uid === known?.uid ? next(current.metadata!) : undefined;
       return metadata && { ...current, metadata };
     });
-    if (written) writes.created(key.name, written);
+    if (written) this.#writes.created(key.name, written);
   }
 
-  async function writeStatus(
+  async #writeStatus(
     { metadata }: VolumeSnapshotContent,
     next: (status: VolumeSnapshotContent['status']) => VolumeSnapshotContent['status'],
   ): Promise<void> {
@@ -218,13 +240,18 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
       const status = next(current.status);
       return status === current.status ? undefined : { ...current, status };
     };
-    const written = await rewrite(client, snapshotResources.contents, key, change, 'status');
-    if (written) writes.created(key.name, written);
+    const written = await rewrite(this.#client, snapshotResources.contents, key, change, 'status');
+    if (written) this.#writes.created(key.name, written);
   }
 
-  async function tellFailure(content: VolumeSnapshotContent, error: Error): Promise<void> {
+  async #tellFailure(content: VolumeSnapshotContent, error: Error): Promise<void> {
     if (isDeleting(content)) {
-      loop.recorder.record(content, 'Warning', 'SnapshotDeleteError', `Failed to delete snapshot: ${error.message}`);
+      this.#loop.recorder.record(
+        content,
+        'Warning',
+        'SnapshotDeleteError',
+        `Failed to delete snapshot: ${error.message}`,
+      );
       return;
     }
     const { volumeHandle } = content.spec.source;
@@ -233,9 +260,9 @@ export function snapshotterController(context: ControllerContext, call: CallDriv
       ? `Failed to create snapshot: failed to take snapshot of the volume ${volumeHandle}: ${JSON.stringify(error.message)}`
       : `Failed to check and update snapshot content: ${error.message}`;
     const reason = isTaken ? 'SnapshotCreationFailed' : 'SnapshotContentCheckandUpdateFailed';
-    loop.recorder.record(content, 'Warning', reason, message);
-    if (isRefusal(error)) await annotate(content, false);
-    await writeStatus(content, (status) => withError(status, message, clock.nowMs()));
+    this.#loop.recorder.record(content, 'Warning', reason, message);
+    if (isRefusal(error)) await this.#annotate(content, false);
+    await this.#writeStatus(content, (status) => withError(status, message, this.#context.clock.nowMs()));
   }
 }
 

@@ -6,7 +6,9 @@ import { randomUUID } from 'node:crypto';
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
+import type { Informer } from '../../../client/informer.ts';
 import { keyOf } from '../../../client/object-cache.ts';
+import type { ApiClient } from '../../../client/types.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
 import { type LeaseRecord, recordAnnotation, recordOf } from '../../../volume-lease/record.ts';
 import { type LeasedPod, planTakeover } from '../../../volume-lease/takeover.ts';
@@ -27,158 +29,181 @@ interface Leased extends LeasedPod {
 }
 
 export function volumeTakeoverController(context: ControllerContext): Runnable {
-  const { client, clock, logger } = context;
-  const loop = new ControlLoop<Node>(context, {
-    resource: resources.nodes,
-    kind: 'Node',
-    component: 'attachdetach-controller',
-  });
-  loop.objects.addIndexer('readiness', (node) => [readinessOf(node) ?? '']);
-  // One that comes back, or the last that is lost, matters to all others.
-  loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
-    isGone || readinessOf(object) !== (old && readinessOf(old)) ? loop.objects.byIndex('readiness', 'Unknown') : [],
-  );
-  const pods = loop.watches<Pod>(resources.pods, ({ object }) => (isLeased(object) ? [object.spec?.nodeName] : []));
-  pods.addIndexer('withClaimsOn', (pod) => (pod.spec?.nodeName && claimsOf(pod).length > 0 ? [pod.spec.nodeName] : []));
-  const volumes = loop.watches<PersistentVolume>(resources.persistentVolumes);
-  volumes.addIndexer('ofClaim', ({ spec }) =>
-    spec?.claimRef ? [`${spec.claimRef.namespace}/${spec.claimRef.name}`] : [],
-  );
-  const attachments = loop.watches<VolumeAttachment>(resources.volumeAttachments, ({ object, isGone }) =>
-    isGone ? [object.spec.nodeName] : [],
-  );
-  attachments.addIndexer('on', ({ spec }) => [spec.nodeName]);
+  return new Takeover(context).runs();
+}
+
+class Takeover {
+  readonly #context: ControllerContext;
+  readonly #client: ApiClient;
+  readonly #loop: ControlLoop<Node>;
+  readonly #pods: Informer<Pod>;
+  readonly #volumes: Informer<PersistentVolume>;
+  readonly #attachments: Informer<VolumeAttachment>;
   /** By node: the revocation that this leader knows of, and since when. */
-  const known = new Map<string, { readonly epoch: string; readonly sinceMs: number }>();
+  readonly #known = new Map<string, { readonly epoch: string; readonly sinceMs: number }>();
   /** Nodes of whose staying volumes people have been told. */
-  const told = new Set<string>();
+  readonly #told = new Set<string>();
 
-  return loop.runs(workers, reconcile, {
-    bury: async (name) => {
-      known.delete(name);
-      told.delete(name);
-    },
-  });
+  constructor(context: ControllerContext) {
+    this.#context = context;
+    this.#client = context.client;
+    this.#loop = new ControlLoop<Node>(context, {
+      resource: resources.nodes,
+      kind: 'Node',
+      component: 'attachdetach-controller',
+    });
+    this.#loop.objects.addIndexer('readiness', (node) => [readinessOf(node) ?? '']);
+    // One that comes back, or the last that is lost, matters to all others.
+    this.#loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
+      isGone || readinessOf(object) !== (old && readinessOf(old))
+        ? this.#loop.objects.byIndex('readiness', 'Unknown')
+        : [],
+    );
+    this.#pods = this.#loop.watches<Pod>(resources.pods, ({ object }) =>
+      isLeased(object) ? [object.spec?.nodeName] : [],
+    );
+    this.#pods.addIndexer('withClaimsOn', (pod) =>
+      pod.spec?.nodeName && claimsOf(pod).length > 0 ? [pod.spec.nodeName] : [],
+    );
+    this.#volumes = this.#loop.watches<PersistentVolume>(resources.persistentVolumes);
+    this.#volumes.addIndexer('ofClaim', ({ spec }) =>
+      spec?.claimRef ? [`${spec.claimRef.namespace}/${spec.claimRef.name}`] : [],
+    );
+    this.#attachments = this.#loop.watches<VolumeAttachment>(resources.volumeAttachments, ({ object, isGone }) =>
+      isGone ? [object.spec.nodeName] : [],
+    );
+    this.#attachments.addIndexer('on', ({ spec }) => [spec.nodeName]);
+  }
 
-  async function reconcile(cached: Node): Promise<ReconcileResult | undefined> {
+  runs(): Runnable {
+    return this.#loop.runs(workers, (node) => this.#reconcile(node), {
+      bury: async (name) => {
+        this.#known.delete(name);
+        this.#told.delete(name);
+      },
+    });
+  }
+
+  async #reconcile(cached: Node): Promise<ReconcileResult | undefined> {
     const name = keyOf(cached);
-    const users = pods.byIndex('withClaimsOn', name);
-    tellOfStaying(cached, users);
-    if (recordOf(cached).state === 'open' && !(isLost(cached) && users.some(isLeased))) return undefined;
+    const users = this.#pods.byIndex('withClaimsOn', name);
+    this.#tellOfStaying(cached, users);
+    if (recordOf(cached).state === 'open' && !(this.#isLost(cached) && users.some(isLeased))) return undefined;
     // The cache may show a record that has been replaced.
-    const node = await gone(client.get<Node>(resources.nodes, { name }));
+    const node = await gone(this.#client.get<Node>(resources.nodes, { name }));
     if (!node) return undefined;
     const record = recordOf(node);
     const leased = users
       .filter(isLeased)
-      .map((pod): Leased => ({ pod, isOver: isFinished(pod), volumes: volumesOf(pod).map(keyOf) }));
-    const own = attachments.byIndex('on', name);
+      .map((pod): Leased => ({ pod, isOver: isFinished(pod), volumes: this.#volumesOf(pod).map(keyOf) }));
+    const own = this.#attachments.byIndex('on', name);
     const step = planTakeover({
       record,
-      isLost: isLost(node),
-      knownForMs: knownForMs(node, record, leased),
+      isLost: this.#isLost(node),
+      knownForMs: this.#knownForMs(node, record, leased),
       pods: leased,
       attached: own.map(({ spec }) => spec.source.persistentVolumeName ?? ''),
     });
     if (step.do !== 'nothing' && step.do !== 'wait')
-      logger.info({ node: name, step: step.do }, 'volumes of a lost node');
+      this.#context.logger.info({ node: name, step: step.do }, 'volumes of a lost node');
     switch (step.do) {
       case 'nothing':
         return undefined;
       case 'wait':
         return { requeueAfterMs: step.leftMs };
       case 'revoke': {
-        const until = new Date(clock.nowMs() + leaseMs + marginMs).toISOString();
-        return write(node, { epoch: randomUUID(), state: 'revoked', until });
+        const until = new Date(this.#context.clock.nowMs() + leaseMs + marginMs).toISOString();
+        return this.#write(node, { epoch: randomUUID(), state: 'revoked', until });
       }
       case 'free':
-        return write(node, { epoch: record.epoch, state: 'free', volumes: step.volumes });
+        return this.#write(node, { epoch: record.epoch, state: 'free', volumes: step.volumes });
       case 'open':
-        return write(node, { epoch: record.epoch, state: 'open' });
+        return this.#write(node, { epoch: record.epoch, state: 'open' });
       case 'take':
-        await Promise.all(step.pods.map(({ pod }) => remove(pod)));
+        await Promise.all(step.pods.map(({ pod }) => this.#remove(pod)));
         // Others on the node may have the volume for good: they are not held to the lease.
         await Promise.all(
           own
             .filter(({ spec }) => step.volumes.includes(spec.source.persistentVolumeName ?? ''))
-            .filter(({ spec }) => !isKept(spec.source.persistentVolumeName, users))
-            .map(detach),
+            .filter(({ spec }) => !this.#isKept(spec.source.persistentVolumeName, users))
+            .map((attachment) => this.#detach(attachment)),
         );
         return { requeueAfterMs: lookAgainMs };
     }
   }
 
   /** Only if nobody has written the Node since; the next step comes at once. */
-  async function write({ metadata }: Node, record: LeaseRecord): Promise<ReconcileResult> {
+  async #write({ metadata }: Node, record: LeaseRecord): Promise<ReconcileResult> {
     const { name = '', resourceVersion } = metadata!;
     const patch = { metadata: { resourceVersion, annotations: { [recordAnnotation]: JSON.stringify(record) } } };
-    await client.patch(resources.nodes, { name }, 'merge', patch);
+    await this.#client.patch(resources.nodes, { name }, 'merge', patch);
     return { requeueAfterMs: 0 };
   }
 
   /** By the monotonic clock of this leader: whatever an earlier one has waited does not count. */
-  function knownForMs(node: Node, { epoch, state }: LeaseRecord, leased: readonly Leased[]): number {
+  #knownForMs(node: Node, { epoch, state }: LeaseRecord, leased: readonly Leased[]): number {
     const name = keyOf(node);
     if (state !== 'revoked') {
-      known.delete(name);
+      this.#known.delete(name);
       return 0;
     }
-    let revocation = known.get(name);
+    let revocation = this.#known.get(name);
     if (revocation?.epoch !== epoch) {
-      revocation = { epoch, sinceMs: clock.monotonicMs() };
-      known.set(name, revocation);
-      tellOfMoving(node, leased);
+      revocation = { epoch, sinceMs: this.#context.clock.monotonicMs() };
+      this.#known.set(name, revocation);
+      this.#tellOfMoving(node, leased);
     }
-    return clock.monotonicMs() - revocation.sinceMs;
+    return this.#context.clock.monotonicMs() - revocation.sinceMs;
   }
 
-  function tellOfMoving(node: Node, leased: readonly Leased[]): void {
-    const atMs = clock.nowMs() + leaseMs + marginMs;
-    const moving = leased.flatMap(({ pod }) => volumesOf(pod));
+  #tellOfMoving(node: Node, leased: readonly Leased[]): void {
+    const atMs = this.#context.clock.nowMs() + leaseMs + marginMs;
+    const moving = leased.flatMap(({ pod }) => this.#volumesOf(pod));
     const message = becauseLost(keyOf(node), moving.map(keyOf), atMs);
     for (const about of [node, ...leased.map(({ pod }) => pod), ...moving])
-      loop.recorder.record(about, 'Warning', 'VolumeMoves', message);
+      this.#loop.recorder.record(about, 'Warning', 'VolumeMoves', message);
   }
 
   /** Once for each time that the node is lost. */
-  function tellOfStaying(node: Node, users: readonly Pod[]): void {
+  #tellOfStaying(node: Node, users: readonly Pod[]): void {
     const name = keyOf(node);
-    if (!isSilent(node)) told.delete(name);
-    else if (!told.has(name)) {
-      told.add(name);
+    if (!isSilent(node)) this.#told.delete(name);
+    else if (!this.#told.has(name)) {
+      this.#told.add(name);
       const staying = users.filter((pod) => !isLeased(pod) && !isFinished(pod));
-      const kept = staying.flatMap(volumesOf);
+      const kept = staying.flatMap((pod) => this.#volumesOf(pod));
       if (kept.length === 0) return;
       const message = becauseStaying(name, kept.map(keyOf));
-      for (const about of [node, ...staying, ...kept]) loop.recorder.record(about, 'Warning', 'VolumeStays', message);
+      for (const about of [node, ...staying, ...kept])
+        this.#loop.recorder.record(about, 'Warning', 'VolumeStays', message);
     }
   }
 
-  function volumesOf(pod: Pod): PersistentVolume[] {
-    return claimsOf(pod).flatMap((claim) => volumes.byIndex('ofClaim', claim));
+  #volumesOf(pod: Pod): PersistentVolume[] {
+    return claimsOf(pod).flatMap((claim) => this.#volumes.byIndex('ofClaim', claim));
   }
 
-  function isKept(volume: string | undefined, users: readonly Pod[]): boolean {
+  #isKept(volume: string | undefined, users: readonly Pod[]): boolean {
     return users.some(
-      (pod) => !isLeased(pod) && !isFinished(pod) && volumesOf(pod).some((one) => keyOf(one) === volume),
+      (pod) => !isLeased(pod) && !isFinished(pod) && this.#volumesOf(pod).some((one) => keyOf(one) === volume),
     );
   }
 
-  async function remove({ metadata }: Pod): Promise<void> {
+  async #remove({ metadata }: Pod): Promise<void> {
     const { namespace, name = '', uid } = metadata!;
     const deletion = { gracePeriodSeconds: 0, preconditions: { uid } };
-    await gone(client.delete(resources.pods, { namespace, name }, deletion));
+    await gone(this.#client.delete(resources.pods, { namespace, name }, deletion));
   }
 
-  async function detach({ metadata }: VolumeAttachment): Promise<void> {
+  async #detach({ metadata }: VolumeAttachment): Promise<void> {
     const { name = '', uid = '', deletionTimestamp } = metadata!;
     if (deletionTimestamp) return;
-    await gone(client.delete(resources.volumeAttachments, { name }, { preconditions: { uid } }));
+    await gone(this.#client.delete(resources.volumeAttachments, { name }, { preconditions: { uid } }));
   }
 
   /** If nobody hears any node, the fault is ours, and there is nowhere to go. */
-  function isLost(node: Node): boolean {
-    return isSilent(node) && loop.objects.countByIndex('readiness', 'True') > 0;
+  #isLost(node: Node): boolean {
+    return isSilent(node) && this.#loop.objects.countByIndex('readiness', 'True') > 0;
   }
 }
 
