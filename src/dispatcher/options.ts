@@ -1,0 +1,43 @@
+import type { UserInfo } from '../apiserver/types.ts';
+import type { ApiClient } from '../client/types.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { RevocationSource } from '../lib/cluster-protocol/revoked-identity.ts';
+import type { Logger } from '../lib/logger.ts';
+import type { FindObject } from './assignment-source.ts';
+import type { LastSeenPeer } from './last-seen-peer.ts';
+import type { PodToken, PodTokenRequest } from './pod-token.ts';
+
+export interface DispatcherOptions {
+  readonly masterName: string;
+  /** Used for the dispatcher's own reads and for node Leases. */
+  readonly systemClient: ApiClient;
+  readonly find: FindObject;
+  /** Returns a client for writes on behalf of a node. */
+  clientFor(user: UserInfo): ApiClient;
+  /** Issues a token on behalf of a node. @throws ApiError */
+  issueToken(user: UserInfo, request: PodTokenRequest): Promise<PodToken>;
+  /** Returns the other masters, and is called each time they are needed. The caller closes them. */
+  readonly peers?: (() => readonly LastSeenPeer[]) | undefined;
+  /** The masters' addresses. Agents are notified of each change; without this option they use their configuration. */
+  readonly masters?: MasterAddresses | undefined;
+  /** Agents are notified of each change; without this option they keep the list that they have. */
+  readonly revocations?: RevocationSource | undefined;
+  /** Whether this master is too busy to write events. Defaults to false. */
+  readonly isBusy?: (() => boolean) | undefined;
+  /**
+   * A node is NotReady after this long without a heartbeat. It bounds the heartbeat interval of a large cluster;
+   * without this option the interval never grows.
+   */
+  readonly nodeGraceMs?: number | undefined;
+  /** `network.bgp` of the configuration as JSON, sent to every agent. */
+  readonly bgp?: string | undefined;
+  /** Sent to every agent if `network.encryption` is set. */
+  readonly encryption?: { readonly mode: string; readonly clusterRanges: string[] } | undefined;
+  readonly logger: Logger;
+  readonly clock?: Clock | undefined;
+}
+
+export interface MasterAddresses {
+  current(): readonly string[];
+  onChange(listener: () => void): void;
+}
