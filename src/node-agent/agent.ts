@@ -1,4 +1,4 @@
-/** `trimast agent`: puts the parts of a node together by its configuration. */
+/** `trimast agent`: assembles the parts of a node from its configuration. */
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -60,21 +60,21 @@ import { Projections } from './volumes/projections/index.ts';
 import { detectSeLinux } from './volumes/selinux/host.ts';
 import { readVolumeSecret } from './volumes/volume-secret.ts';
 
-/** Of one pod: enough for every honest one, and few beside what the kernel has. */
+/** The default PID limit per pod: enough for normal workloads, and far below the kernel's limit. */
 const DEFAULT_POD_PIDS = 4096;
 
 export interface Agent {
-  /** Ends the agent. Pods go on running; the next agent adopts them. */
+  /** Stops the agent. Pods keep running, and the next agent process adopts them. */
   stop(): Promise<void>;
-  /** The configuration names other masters than before. */
+  /** Replaces the configured master addresses. */
   setMasters(addresses: readonly string[]): void;
 }
 
 /**
- * Resolves once the node runs; masters need not be there. `restart` ends this agent and begins it again, a moment later, when an administrator wants that,
- * or throws what would keep it from starting.
+ * Resolves once the node is running, even if no master is reachable. `restart` is called when an administrator requests
+ * a restart: it restarts the agent a moment later, or throws the error that would prevent the new agent from starting.
  *
- * @throws Error when a file or port of the configuration cannot be used
+ * @throws Error when a configured file or port cannot be used
  */
 export async function startAgent(config: AgentConfig, logger: Logger, restart?: () => void): Promise<Agent> {
   const addressProblem = missingAddressProblem(config.address);
@@ -86,9 +86,12 @@ export async function startAgent(config: AgentConfig, logger: Logger, restart?: 
   return { stop, setMasters: (addresses) => masters.configure(addresses) };
 }
 
-/** Containers reach their volumes through mounts, not through these folders: they are closed to all other users of the machine. */
+/**
+ * Denies other users of the host access to the data directory. Containers reach their volumes through mounts, so they
+ * are not affected.
+ */
 function closeData(dataDir: string, logger: Logger): void {
-  // What pods see has the modes that they expect, also where a service manager gives processes stricter ones.
+  // Gives files in pods the modes that they expect, even if the service manager set a stricter umask.
   process.umask(0o022);
   const { pods, kubelet, secrets: _, ...files } = dataPaths(dataDir);
   for (const folder of [dataDir, pods, kubelet]) closeFolder(folder);
@@ -356,7 +359,7 @@ async function startReal(
   return {
     async stop() {
       let isShutdown = false;
-      // First: pods keep their volume leases, DNS and logs while they stop.
+      // Pods stop first, so that they keep their volume leases, DNS and logs while they terminate.
       await stopPodsOnHostShutdown({
         socket,
         podsRoot: paths.pods,
@@ -376,18 +379,18 @@ async function startReal(
       images.stop();
       registry?.stop();
       await started.stop();
-      // Before the unmount, or a renewed token or key would be written to the disk below its tmpfs.
+      // Stops before the unmount; otherwise a renewed token or key would be written to the disk under its tmpfs.
       await projections.stop();
       if (isShutdown) await unmountVolumes([paths.pods, paths.kubelet], logger);
       await logReceiver?.close();
       await logs.stop();
-      // Last: names are answered as long as possible.
+      // Networking stops last, so that DNS is served for as long as possible.
       await networking.stop();
     },
   };
 }
 
-/** What there is of it under the names of kubelet's configuration. */
+/** Returns the agent's settings in the form of a KubeletConfiguration. */
 function kubeletConfiguration(config: AgentConfig, podPidsLimit: number): object {
   return {
     kind: 'KubeletConfiguration',
@@ -426,7 +429,10 @@ function policiesOf({ policies, guarded }: Networking, nodeName: string): NonNul
   };
 }
 
-/** Many nodes in one process share one streaming port, which only the first of them answers for: there is nothing to stream anyway. */
+/**
+ * Starts the hollow nodes of this process. They share one streaming port, which serves only the first node, because
+ * hollow pods have nothing to stream.
+ */
 async function startHollow(config: AgentConfig, masters: MasterList, logger: Logger): Promise<Running> {
   if (config.runtime.kind !== 'hollow') throw new Error('not a hollow node');
   const { nodes: count, certDir } = config.runtime;
@@ -446,7 +452,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
       count === 1 || certDir === undefined
         ? config.tls
         : { ...config.tls, certFile: join(certDir, `${name}.crt`), keyFile: join(certDir, `${name}.key`) };
-    // Thousands of nodes do not look at their files by themselves: whoever renews them tells.
+    // With many nodes, the certificate files are not watched. The renewer triggers the reload instead.
     const own = new ReloadingCertificates(tls, (problem) => logger.error({ problem, node: name }, 'certificates'), {
       watches: count === 1,
     });
@@ -483,7 +489,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
   const { address, port } = config;
   const certificates = reloading(config.tls, logger);
   const first = nodes[0];
-  // The port has the certificate of one node: only alone it can be asked for blobs.
+  // The port presents one node's certificate, so it serves registry blobs only if the process runs a single node.
   const registry =
     count === 1
       ? await startRegistryBlobs(config.registry ?? {}, config.dataDir, certificates, clock, logger)

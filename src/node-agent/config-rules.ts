@@ -5,7 +5,7 @@ import type { AgentSettings } from './config.ts';
 import { SIGNAL_NAMES, type SignalName, thresholdOf } from './eviction/thresholds.ts';
 import { parseTaints } from './node/registration.ts';
 
-/** Names the field and what is wrong with it. Undefined when all is well. */
+/** Returns the invalid field and what is wrong with it, or undefined if the settings are valid. */
 export function settingsProblem({ taints, reservedSystemCPUs, housekeeping = {} }: AgentSettings): string | undefined {
   const { evictionSoft = {}, evictionSoftGracePeriodSeconds: grace = {}, evictionMinimumReclaim = {} } = housekeeping;
   const withoutGrace = Object.keys(evictionSoft).find((signal) => !(signal in grace));

@@ -1,13 +1,16 @@
-/** `trimast agent --config F`: the file, as JSON. Relative paths are relative to the file. */
+/** The JSON configuration file of `trimast agent --config FILE`. Relative paths are relative to that file. */
 import type { TlsPolicy } from '../lib/tls/server-policy.ts';
 import type { HousekeepingSettings } from './housekeeping/housekeeping.ts';
 import type { VerificationPolicy } from './images/image-access.ts';
 import type { ReservationSettings } from './node/reserved.ts';
 import type { PolicySettings } from './pod/node-policy.ts';
 
-/** Under kubelet's names. */
+/** The fields have the same names as in kubelet's configuration. */
 export interface ImageSettings {
-  /** A file of kind CredentialProviderConfig, and the folder of the programs that it names. Absent: the node has no credentials of its own. */
+  /**
+   * A CredentialProviderConfig file, and the directory of the plugins that it names. If absent, the node has no
+   * registry credentials of its own.
+   */
   readonly imageCredentialProviderConfig?: string;
   readonly imageCredentialProviderBinDir?: string;
   /** Default NeverVerifyPreloadedImages. */
@@ -20,29 +23,29 @@ export interface ImageSettings {
 export interface RegistrySettings {
   /** Default `registry` in `dataDir`. */
   readonly folder?: string;
-  /** Default: as much as fits while a fifth of the disk stays free; 0: this node keeps none. */
+  /** Default: as much as fits while a fifth of the disk stays free. With 0, this node stores no registry blobs. */
   readonly maxBytes?: number;
 }
 
-/** Takes events of others' agents: Fluentd, Fluent Bit, Docker's log driver. */
+/** Receives log events from other agents, such as Fluentd, Fluent Bit and Docker's log driver. */
 export interface LogReceiverSettings {
   /** host:port; the usual port is 24224. */
   readonly listen: string;
-  /** The file that holds the key which senders have to know. Absent: whoever reaches the address may send. */
+  /** The file with the shared key that senders must know. If absent, senders need no key. */
   readonly sharedKeyFile?: string;
-  /** Absent: without TLS. */
+  /** If absent, the receiver does not use TLS. */
   readonly tls?: {
     readonly certFile: string;
     readonly keyFile: string;
-    /** Senders must have a certificate of this authority. */
+    /** Senders must present a certificate signed by this CA. */
     readonly caFile?: string;
   };
 }
 
-/** What of a node's configuration is not about where things are: the same for every worker. */
+/** The part of an agent's configuration that does not depend on the node, and can be the same for every worker. */
 export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly labels?: Readonly<Record<string, string>>;
-  /** Each `KEY[=VALUE]:EFFECT`. They count only when the Node is created. */
+  /** Each is `KEY[=VALUE]:EFFECT`. They are applied only when the Node is created. */
   readonly taints?: readonly string[];
   /** For the commands that write containerd's configuration. Default false. */
   readonly seLinux?: boolean;
@@ -55,19 +58,19 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly systemLogDir?: string;
   /** Default 110. */
   readonly maxPods?: number;
-  /** Sysctls that pods may set beyond those that are safe; `kernel.msg*` stands for all that begin so. */
+  /** Sysctls that pods may set in addition to the safe ones. A trailing `*`, as in `kernel.msg*`, matches a prefix. */
   readonly allowedUnsafeSysctls?: readonly string[];
   /** Processes and threads that one pod may have; 0 = no limit. Default 4096. */
   readonly podPidsLimit?: number;
   readonly housekeeping?: HousekeepingSettings;
   readonly images?: ImageSettings;
-  /** Absent: nobody is listened to. */
+  /** If absent, the log receiver is disabled. */
   readonly logReceiver?: LogReceiverSettings;
-  /** What this node keeps for the cluster's image registry. */
+  /** This node's storage for the built-in image registry. */
   readonly registry?: RegistrySettings;
   /**
-   * Packets to other nodes' pods: in a tunnel only to nodes that are no neighbours on a shared link (`auto`, the default), in a tunnel to all
-   * (`always`, for networks that drop addresses which they do not know), or never.
+   * When traffic to other nodes' pods is tunneled. `auto` (the default): only to nodes that are not on the same link.
+   * `always`: to all nodes, for networks that drop unknown addresses. `never`: to none.
    */
   readonly overlay?: 'auto' | 'always' | 'never';
   /** False leaves pod addresses, routes and masquerading to another CNI plugin. Default true. */
@@ -78,9 +81,12 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly networkPolicy?: boolean;
   /** Whether the agent adds rules for pods to iptables, ufw and firewalld where they drop by default. Default `auto`. */
   readonly hostFirewall?: 'auto' | 'never';
-  /** `external`: the machine is of a cloud, whose provider says what it is before any pod comes to it. */
+  /** `external`: a cloud provider initializes the Node before pods are scheduled to it. */
   readonly cloudProvider?: 'external';
-  /** Folders for volumes of the class `local`, one for each disk. Absent: one below `dataDir`; none: no such volumes here. */
+  /**
+   * Directories for volumes of the `local` class, one per disk. Default: one under `dataDir`. An empty list disables
+   * these volumes on the node.
+   */
   readonly disks?: readonly string[];
 }
 
@@ -97,7 +103,7 @@ export interface AgentConfig extends AgentSettings {
   };
   /** The node's own address (InternalIP); the agent's HTTPS server listens there on `port`. */
   readonly address: string;
-  /** The node's addresses of the other family (InternalIPs too). */
+  /** The node's addresses of the other IP family, also published as InternalIPs. */
   readonly moreAddresses?: readonly string[];
   /** Default 10250. */
   readonly port: number;
@@ -105,39 +111,52 @@ export interface AgentConfig extends AgentSettings {
     | {
         readonly kind: 'containerd';
         readonly socket: string;
-        /** Where containerd reads its CNI configuration; the agent writes the pod network there once it knows the node's range. */
+        /**
+         * containerd's CNI configuration directory. The agent writes the pod network there once it knows the node's pod
+         * CIDR.
+         */
         readonly cniConfDir: string;
         /** containerd's `bin_dir`, for `podNetwork: false`. Default /opt/cni/bin. */
         readonly cniBinDir?: string;
         /** Root of pod logs: `<dir>/<namespace>_<name>_<uid>/<container>/<n>.log`. Default /var/log/pods. */
         readonly podLogsDir: string;
-        /** Gets a link to each container's log. Default: `containers` beside `podLogsDir`. */
+        /** The directory for the symlinks to container logs. Default: `containers` beside `podLogsDir`. */
         readonly containerLogsDir?: string;
         /** Parent cgroup of all pods, e.g. `/trimast-1a2b3c-worker-1`. */
         readonly cgroupParent: string;
         /**
-         * How registries are reached: `HOST/hosts.toml`, in containerd's own form. containerd itself reads `dataDir/registries` (its `config_path`), where the
-         * agent writes the same with the cluster's other nodes before it. Absent: containerd does not ask other nodes.
+         * The registry configuration, as `HOST/hosts.toml` in containerd's format. The agent copies it to
+         * `dataDir/registries` (containerd's `config_path`) and adds the cluster's other nodes as the first mirror. If
+         * absent, containerd does not pull from other nodes.
          */
         readonly registriesDir?: string;
       }
     | {
         readonly kind: 'hollow';
-        /** How many nodes this process plays: NAME-1 to NAME-N, or just NAME for 1. Certificates: `hollowCertDir/NAME-i.{crt,key}` when N > 1. */
+        /**
+         * The number of nodes that this process simulates: NAME-1 to NAME-N, or just NAME for 1. When N > 1, their
+         * certificates are `certDir/NAME-i.{crt,key}`.
+         */
         readonly nodes: number;
         readonly certDir?: string;
       };
-  /** A folder of manifests of pods that the node runs by itself, without any master. Absent: none. */
+  /**
+   * A directory of static pod manifests, which the node runs even without a master. If absent, there are no static
+   * pods.
+   */
   readonly staticPodPath?: string;
-  /** Where this node answers for the cluster's names; its pods ask there. Absent: no DNS of the cluster's. */
+  /** The addresses on which this node serves cluster DNS to its pods. If absent, there is no cluster DNS. */
   readonly clusterDns?: readonly string[];
-  /** What the node asks for names, for pods that ask the same; default /etc/resolv.conf, or what systemd-resolved asks where that stands in between. */
+  /**
+   * The node's resolver configuration, for pods that inherit it. Default: /etc/resolv.conf, or systemd-resolved's
+   * upstream configuration if the host uses its stub resolver.
+   */
   readonly resolvConf?: string;
-  /** For names that are not the cluster's. */
+  /** The upstream servers for names outside the cluster domain. */
   readonly dns?: {
-    /** `address` or `address:port`; default what the node itself asks. */
+    /** `address` or `address:port`. Default: the node's own nameservers. */
     readonly servers?: readonly string[];
-    /** By domain: who is asked for what ends with it. */
+    /** Maps a domain to the servers that resolve the names in it. */
     readonly stubDomains?: Readonly<Record<string, readonly string[]>>;
   };
   readonly clusterDomain: string;

@@ -1,18 +1,18 @@
 /**
- * Where pods stand in the cgroup tree, and with which limits, as kubelet has it. Pure.
+ * Computes each pod's cgroup path and limits, with the same layout as kubelet. Pure.
  *
  *   PARENT/kubepods                      all pods
  *   PARENT/kubepods/podUID               Guaranteed
- *   PARENT/kubepods/burstable/podUID     shares of the class: the sum of its pods' requests
- *   PARENT/kubepods/besteffort/podUID    what is left over
+ *   PARENT/kubepods/burstable/podUID     the class's CPU shares are the sum of its pods' requests
+ *   PARENT/kubepods/besteffort/podUID    the class has the minimum CPU shares
  *
- * Containers stand below their pod, named by their ids; the runtime makes those.
+ * The runtime creates a cgroup for each container below its pod's, named after the container ID.
  */
 import { podLimits, podRequests } from '../../api/meta/pod-resources.ts';
 import { cpuQuotaUs, cpuShares, podQos } from '../pod/qos.ts';
 import type { WantedPod } from '../pod/types.ts';
 
-/** What one cgroup is held to. */
+/** The limits of one cgroup. */
 export interface CgroupLimits {
   readonly cpuShares: number;
   /** Microseconds per 100 ms; 0 = no limit. */
@@ -40,12 +40,15 @@ export function podCgroup(parent: string, pod: WantedPod): string {
   return `${above}/${POD_PREFIX}${pod.metadata.uid}`;
 }
 
-/** The pod's uid of a folder in the tree; undefined for another folder. */
+/** Returns the pod UID in a cgroup directory's name, or undefined if the directory is not a pod's. */
 export function podOfCgroup(folderName: string): string | undefined {
   return folderName.startsWith(POD_PREFIX) ? folderName.slice(POD_PREFIX.length) : undefined;
 }
 
-/** CPU and memory are limited for the pod only where every container is: the others may use what the node has. */
+/**
+ * The pod gets a CPU or memory limit only if it has a pod-level limit or all its containers have one. Otherwise it may
+ * use the whole node.
+ */
 export function podLimitsOf(pod: WantedPod, maxPids: number): CgroupLimits {
   const requests = podRequests(pod.spec);
   const limits = podLimits(pod.spec);
@@ -62,7 +65,7 @@ export function podLimitsOf(pod: WantedPod, maxPids: number): CgroupLimits {
   };
 }
 
-/** Enough for both: while containers are resized one after the other. */
+/** Returns limits that satisfy both `a` and `b`, for use while containers are resized one at a time. */
 export function largerLimits(a: CgroupLimits, b: CgroupLimits): CgroupLimits {
   const larger = (one: number, other: number) => (one === 0 || other === 0 ? 0 : Math.max(one, other));
   return {
@@ -74,8 +77,8 @@ export function largerLimits(a: CgroupLimits, b: CgroupLimits): CgroupLimits {
 }
 
 /**
- * cgroup v2 weighs from 1 to 10000 what v1 weighs from 2 to 262144, and what is usual in one, 1024, is usual in the other, 100. As runc does since 1.3.2:
- * pods stand beside the system's own services.
+ * Converts cgroup v1 CPU shares (2 to 262144) to a v2 weight (1 to 10000), as runc does since 1.3.2. The default of
+ * 1024 maps to the default of 100, which matters because pods compete with system services.
  */
 export function cpuWeight(shares: number): number {
   if (shares <= 2) return 1;

@@ -41,7 +41,7 @@ describe('createCgroups', () => {
     await rm(root, { recursive: true });
   });
 
-  /** A kernel makes these files with a folder; here they must be there before. */
+  /** The kernel creates these files with each cgroup directory; the test has to create them in advance. */
   async function folder(path: string, files: readonly string[]): Promise<void> {
     await mkdir(join(root, path), { recursive: true });
     for (const name of files) await writeFile(join(root, path, name), '');
@@ -114,7 +114,7 @@ describe('createCgroups', () => {
     expect(await read('p/kubepods/poda/cgroup.subtree_control')).toBe('+cpu +memory +pids');
     expect(await readdir(dirname(join(root, 'p/kubepods/poda')))).toContain('poda');
 
-    // Another agent, which has not made this cgroup.
+    // A new agent process, which did not create this cgroup.
     const next = await createCgroups(options());
     await next.widen(pod('a', amounts('1', '050')));
     expect(await read('p/kubepods/poda/memory.max')).toBe('100');

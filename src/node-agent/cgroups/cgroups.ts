@@ -1,6 +1,6 @@
 /**
- * Makes and removes the cgroups of pods, v1 and v2. What the runtime makes below them is its own; what is left over when a pod is gone is removed
- * here, leftovers of its containers included.
+ * Creates and removes pod cgroups, in v1 and v2. The runtime manages the container cgroups below them. When a pod is
+ * removed, any leftover container cgroups are removed with it.
  */
 import { mkdir, readdir, readFile, rmdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -22,45 +22,47 @@ import {
 import { type CgroupUsage, readCgroupUsage, readMachineCpuNs } from './usage.ts';
 
 export interface PodCgroups {
-  /** What the runtime is told as the parent of the pod's sandbox. */
+  /** Returns the cgroup parent to pass to the runtime for the pod's sandbox. */
   parentOf(pod: WantedPod): string;
-  /** Makes the pod's cgroup and holds it to what the pod has been given. @throws Error */
+  /** Creates the pod's cgroup and sets its limits from the pod's allocated resources. @throws Error */
   apply(pod: WantedPod): Promise<void>;
-  /** The same, but never less than before: until {@link apply}. @throws Error */
+  /** Like {@link apply}, but only raises limits. A later `apply` lowers them. @throws Error */
   widen(pod: WantedPod): Promise<void>;
-  /** Ends what still runs in it and removes it. @throws Error when it cannot be removed yet. */
+  /** Kills the remaining processes in the pod's cgroup and removes it. @throws Error when it cannot be removed yet. */
   remove(podUid: string): Promise<void>;
-  /** Uids of pods that have a cgroup. */
+  /** Returns the UIDs of the pods that have a cgroup. */
   list(): Promise<string[]>;
-  /** Of the pod, or of one of its containers or its sandbox. Undefined when it has no cgroup. */
+  /**
+   * Returns the usage of the pod, or of one of its containers or its sandbox. Undefined if the cgroup does not exist.
+   */
   usage(pod: WantedPod, containerId?: string): Promise<CgroupUsage | undefined>;
-  /** Processes and threads of the pod, and how many it may have. Undefined when it has no limit or no cgroup. */
+  /** Returns the pod's number of processes and threads, and their limit. Undefined if it has no limit or no cgroup. */
   processes(pod: WantedPod): Promise<{ readonly current: number; readonly limit: number } | undefined>;
-  /** Of the pod, or of one of its containers, as the kernel has it. Undefined: as much as the machine has. */
+  /** Returns the kernel's memory limit for the pod or one of its containers. Undefined means unlimited. */
   memoryLimit(pod: WantedPod, containerId?: string): Promise<number | undefined>;
-  /** Where the kernel lists all processes of the pod. */
+  /** Returns the cgroup directory under which all processes of the pod are listed. */
   folderOf(pod: WantedPod): string;
   firstProcess(pod: WantedPod, containerId: string): Promise<number | undefined>;
   machineCpuNs(): Promise<number>;
 }
 
 export interface CgroupsOptions {
-  /** Of all pods of this node, beginning with a slash. */
+  /** The parent cgroup of all pods on this node. Begins with a slash. */
   readonly parent: string;
-  /** Processes that one pod may have. */
+  /** The maximum number of processes per pod. */
   readonly podPidsLimit: number;
   readonly nodeCpuMilli: number;
   readonly hugePages?: readonly HugePagePool[];
-  /** Such a pod has no CPU quota. */
+  /** A pod with exclusive CPUs gets no CPU quota. */
   readonly hasExclusiveCpus?: (podUid: string) => boolean;
-  /** Default: the machine's. */
+  /** The mount point of the cgroup file system. Default /sys/fs/cgroup. */
   readonly root?: string;
 }
 
-/** Those in which a v1 tree gets our limits; the runtime makes folders in more of them. */
+/** The v1 hierarchies in which the agent sets limits. The runtime also creates directories in others. */
 const LIMITED = ['cpu', 'memory', 'pids', 'hugetlb'] as const;
 const V2_CONTROLLERS = ['cpuset', 'cpu', 'io', 'memory', 'pids', 'hugetlb'];
-/** A process that was killed needs a moment until its cgroup is empty. */
+/** A killed process takes a moment to leave its cgroup, so removal is retried. */
 const REMOVE_TRIES = 20;
 const REMOVE_PAUSE_MS = 25;
 
@@ -107,7 +109,7 @@ class Cgroups implements PodCgroups {
 
   async widen(pod: WantedPod): Promise<void> {
     const wanted = this.#limitsOf(pod);
-    // Of a pod that an earlier agent has started only the kernel knows.
+    // If a previous agent process started the pod, its current memory limit has to be read from the kernel.
     const before = this.#applied.get(pod.metadata.uid)?.limits ?? {
       ...wanted,
       memoryBytes: (await this.memoryLimit(pod)) ?? 0,
@@ -184,7 +186,10 @@ class Cgroups implements PodCgroups {
     await this.#shareBurstable();
   }
 
-  /** A running pod that asks for none is left alone: an agent without such limits may have let it take some. */
+  /**
+   * Skips a running pod that requests no huge pages: an agent version without these limits may have let it allocate
+   * some.
+   */
   async #limitHugePages(pod: WantedPod, isNew: boolean): Promise<void> {
     const limits = Object.entries(hugePageLimits(this.#options.hugePages ?? [], podRequests(pod.spec)));
     if (!isNew && limits.every(([, bytes]) => bytes === 0)) return;
@@ -247,7 +252,7 @@ class Cgroups implements PodCgroups {
     if (await exists(join(this.#root, folder))) await this.#delegate(join(this.#root, folder));
   }
 
-  /** Lets the folders below have controllers of their own. */
+  /** Enables the controllers for the child cgroups of `path`. */
   async #delegate(path: string): Promise<void> {
     const there = (await readFile(join(path, 'cgroup.controllers'), 'utf8')).trim().split(' ');
     const enabled = V2_CONTROLLERS.filter((name) => there.includes(name)).map((name) => `+${name}`);
@@ -259,7 +264,7 @@ class Cgroups implements PodCgroups {
     else await write(join(this.#root, 'cpu', folder, 'cpu.shares'), shares);
   }
 
-  /** Folders in which those of pods lie, in every tree. */
+  /** Yields the directories that contain pod cgroups, in every hierarchy. */
   *#bases(): Iterable<string> {
     const { parent } = this.#options;
     const roots = this.#isV2 ? [this.#root] : V1_TREES.map((name) => join(this.#root, name));
@@ -295,7 +300,7 @@ class Cgroups implements PodCgroups {
   }
 }
 
-/** Every tree in which the runtime makes folders. */
+/** All v1 hierarchies in which the runtime creates directories. */
 const V1_TREES = [
   'cpu',
   'cpuacct',
@@ -322,7 +327,7 @@ async function killAll(folder: string): Promise<void> {
     try {
       process.kill(Number(pid), 'SIGKILL');
     } catch {
-      // It ended by itself.
+      // The process has already exited.
     }
   }
 }
@@ -331,7 +336,7 @@ async function write(path: string, value: number | string): Promise<void> {
   try {
     await writeFile(path, String(value), { flag: 'r+' });
   } catch (error) {
-    // A kernel or machine without this controller limits nothing of the kind.
+    // The file is missing if the host lacks this controller. The limit is then skipped.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
 }

@@ -1,20 +1,20 @@
-/** What a cgroup uses, from the kernel's files of either version. */
+/** A cgroup's resource usage, read from the cgroup v1 or v2 files. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export interface CgroupUsage {
   readonly cpuNs: number;
   readonly memoryBytes: number;
-  /** Without what the kernel could take back at once: what evictions and `kubectl top` go by. */
+  /** Memory usage minus inactive file pages. Eviction and `kubectl top` use this figure. */
   readonly workingSetBytes: number;
   readonly rssBytes: number;
   readonly swapBytes: number;
   readonly pageFaults: number;
   readonly majorPageFaults: number;
   readonly processes: number;
-  /** Of files, which the kernel could drop. */
+  /** The page cache, which the kernel can reclaim. */
   readonly cacheBytes: number;
-  /** Periods in which there was work, and those of them in which the CPU limit held it up. Zero without a limit. */
+  /** The number of CFS periods with runnable tasks, and the number that were throttled. Zero without a CPU limit. */
   readonly cpuPeriods: number;
   readonly throttledPeriods: number;
   readonly throttledNs: number;
@@ -30,13 +30,13 @@ export interface DiskTraffic {
   readonly writes: number;
 }
 
-/** Undefined when there is no such cgroup. `root`: where the trees are mounted. */
+/** Returns undefined if the cgroup does not exist. `root` is the mount point of the cgroup hierarchies. */
 export async function readCgroupUsage(root: string, isV2: boolean, folder: string): Promise<CgroupUsage | undefined> {
   try {
     return isV2 ? await readV2(join(root, folder)) : await readV1(root, folder);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // Removed while it was read.
+    // The cgroup does not exist, or was removed during the read.
     if (code === 'ENOENT' || code === 'ENODEV') return undefined;
     throw error;
   }
@@ -97,7 +97,7 @@ async function readV2(folder: string): Promise<CgroupUsage> {
   };
 }
 
-/** Two files with lines as `8:0 Read 4096`. */
+/** Parses two blkio files, whose lines look like `8:0 Read 4096`. */
 function diskTrafficV1(bytes: string, operations: string): DiskTraffic[] {
   const found = new Map<string, { -readonly [K in keyof DiskTraffic]: DiskTraffic[K] }>();
   const note = (text: string, read: 'readBytes' | 'reads', write: 'writtenBytes' | 'writes') => {
@@ -112,7 +112,7 @@ function diskTrafficV1(bytes: string, operations: string): DiskTraffic[] {
   return [...found.values()];
 }
 
-/** Lines as `8:0 rbytes=1 wbytes=2 rios=3 wios=4 dbytes=0 dios=0`. */
+/** Parses `io.stat`, whose lines look like `8:0 rbytes=1 wbytes=2 rios=3 wios=4 dbytes=0 dios=0`. */
 function diskTrafficV2(text: string): DiskTraffic[] {
   return text.split('\n').flatMap((line) => {
     const [device = '', ...pairs] = line.split(' ');
@@ -125,7 +125,7 @@ function diskTrafficV2(text: string): DiskTraffic[] {
 
 const none = () => new Map<string, number>();
 
-/** CPU of the whole machine. */
+/** Returns the cumulative CPU time of the whole host. */
 export async function readMachineCpuNs(root: string, isV2: boolean): Promise<number> {
   if (isV2) return ((await readFields(join(root, 'cpu.stat'))).get('usage_usec') ?? 0) * 1000;
   return readNumber(join(root, 'cpuacct/cpuacct.usage'));
@@ -135,7 +135,7 @@ async function readNumber(path: string): Promise<number> {
   return Number((await readFile(path, 'utf8')).trim());
 }
 
-/** Lines of a name and a number. */
+/** Parses a file with a name and a number on each line. */
 async function readFields(path: string): Promise<Map<string, number>> {
   const lines = (await readFile(path, 'utf8')).trim().split('\n');
   return new Map(lines.map((line) => [line.slice(0, line.indexOf(' ')), Number(line.slice(line.indexOf(' ') + 1))]));

@@ -13,11 +13,11 @@ import type { WantedPod } from '../pod/types.ts';
 import { exclusiveCount, type PodCpus, pickCpus, pickForPod } from './pick.ts';
 import { type Cpu, readTopology } from './topology.ts';
 
-/** Under kubelet's names. */
+/** The fields have the same names as in kubelet's configuration. */
 export interface CpuSettings {
   readonly cpuManagerPolicy?: 'none' | 'static';
   readonly cpuManagerPolicyOptions?: readonly ('full-pcpus-only' | 'strict-cpu-reservation')[];
-  /** As `0-1`: never given to a container exclusively, and not allocatable. */
+  /** A CPU list such as `0-1`. These CPUs are not allocatable and are never assigned exclusively. */
   readonly reservedSystemCPUs?: string;
 }
 
@@ -28,10 +28,10 @@ export interface CpuManagerOptions extends CpuSettings {
 }
 
 /**
- * Undefined on a node that has never had the static policy. A node that has had it keeps a manager, which gives all
- * CPUs back to the containers that still run.
+ * Returns undefined on a node that has never used the static policy. A node that has used it keeps a manager, which
+ * returns all CPUs to the containers that are still running.
  *
- * @throws Error when the reserved CPUs do not fit the machine
+ * @throws Error when a reserved CPU is not online
  */
 export async function createCpuManager(options: CpuManagerOptions): Promise<CpuManager | undefined> {
   if (options.cpuManagerPolicy !== 'static' && !existsSync(options.file)) return undefined;
@@ -40,7 +40,7 @@ export async function createCpuManager(options: CpuManagerOptions): Promise<CpuM
 
 export class CpuManager {
   readonly #topology: readonly Cpu[];
-  /** Those that a container can get exclusively. */
+  /** The CPUs that can be assigned exclusively. */
   readonly #assignable: readonly Cpu[];
   readonly #file: string;
   readonly #options: NonNullable<CpuSettings['cpuManagerPolicyOptions']>;
@@ -77,12 +77,12 @@ export class CpuManager {
     return this.#assigned.has(podUid);
   }
 
-  /** Where the container is to run, as `0-3,8`. */
+  /** Returns the container's cpuset, such as `0-3,8`. */
   cpusOf(podUid: string, container: string): string {
     return formatCpuList(this.ofContainer(podUid, container)) || this.#shared;
   }
 
-  /** Gives the pod its CPUs unless it has them. */
+  /** Assigns exclusive CPUs to the pod, unless it already has them. */
   assign(pod: WantedPod): Rejection | undefined {
     const { initContainers = [], containers } = pod.spec;
     if (!this.isStatic || this.#assigned.has(pod.metadata.uid)) return undefined;
@@ -110,7 +110,10 @@ export class CpuManager {
     return undefined;
   }
 
-  /** Before a container of the pod runs on its CPUs. @throws Error when the file cannot be written */
+  /**
+   * Persists the pod's assignment. Call it before a container runs on these CPUs. @throws Error when the file cannot be
+   * written
+   */
   save(podUid: string): void {
     if (this.#saved.has(podUid) || !this.#assigned.has(podUid)) return;
     this.#write([...this.#saved, podUid]);
@@ -124,7 +127,7 @@ export class CpuManager {
     if (this.#assigned.delete(podUid)) this.#updateShared();
   }
 
-  /** `listener` is called when the shared pool changes. Returns what ends the subscription. */
+  /** Calls `listener` when the shared pool changes. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -164,7 +167,7 @@ function coresOf(cpus: readonly Cpu[]): Cpu[][] {
   return [...Map.groupBy(cpus, ({ core }) => core).values()];
 }
 
-/** At least one, so that the shared pool is never empty. */
+/** Reserves at least one CPU, so that the shared pool is never empty. */
 function reservedCpus(topology: readonly Cpu[], { reservedSystemCPUs, reservedMilli }: CpuManagerOptions): number[] {
   const online = topology.map(({ id }) => id);
   if (reservedSystemCPUs === undefined) {

@@ -1,4 +1,4 @@
-/** Which of the machine's CPUs share a core, a socket and a NUMA node. */
+/** Reads which of the host's CPUs share a core, a socket and a NUMA node. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseCpuList } from '../../lib/cpu-list.ts';

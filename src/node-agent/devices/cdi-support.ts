@@ -1,10 +1,12 @@
-/** Whether containerd injects CDI devices. One that does not ignores them without an error. */
+/** Checks whether containerd injects CDI devices. Without CDI support, containerd ignores them silently. */
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
 import { containerdClient } from '../runtime/containerd-client.ts';
 
 const QUERY_TIMEOUT_MS = 10_000;
 
-/** Asks each time, so that an upgrade or a change of configuration is noticed. @throws Error that says what to do */
+/**
+ * Queries containerd on every call, to notice an upgrade or a configuration change. @throws Error that says what to do
+ */
 export async function requireCdi(socket: string): Promise<void> {
   const client = containerdClient(RuntimeService, socket);
   try {

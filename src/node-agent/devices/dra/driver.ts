@@ -8,7 +8,7 @@ import type { Clock } from '../../../lib/clock.ts';
 import { PluginClient } from '../plugin-client.ts';
 import { DeviceHealth } from './health.ts';
 
-/** Drivers are written for kubelet's limit. */
+/** Matches kubelet's timeout, which drivers are written for. */
 const CALL_TIMEOUT_MS = 45_000;
 const HEALTH_RETRY_MS = 5_000;
 
@@ -23,7 +23,7 @@ export interface PreparedDevice {
   readonly pool: string;
   readonly device: string;
   readonly shareId?: string | undefined;
-  /** The claim's requests that it belongs to. Empty means all. */
+  /** The claim's requests that this device belongs to. Empty means all. */
   readonly requests: readonly string[];
   readonly cdiDevices: readonly string[];
 }
@@ -37,9 +37,9 @@ export class Driver {
   #cancelRetry: (() => void) | undefined;
 
   /**
-   * `onChange` is called when it loses or regains its connection, and when the health of a device changes.
+   * `onChange` is called when the driver disconnects or reconnects, and when the health of a device changes.
    *
-   * @throws Error when it has no API version in common with the agent, or does not answer
+   * @throws Error when the driver has no API version in common with the agent, or does not respond
    */
   static async connect(
     name: string,

@@ -40,7 +40,7 @@ export class Drivers {
     this.#planCleanups();
   }
 
-  /** Returns the function that deregisters the instance. @throws Error why it is refused */
+  /** Returns a function that deregisters the instance. @throws Error when the registration is refused */
   async register(name: string, services: readonly string[], socket: string): Promise<() => void> {
     if (!DRIVER_NAME.test(name)) throw new Error(`"${name}" is not a valid driver name, such as gpu.example.com`);
     const driver = await Driver.connect(name, services, socket, this.#options.clock, () => this.#changed());
@@ -65,7 +65,7 @@ export class Drivers {
     return this.#instances.findLast((one) => one.name === name && one.isConnected);
   }
 
-  /** @throws Error when it is not connected */
+  /** @throws Error when the driver is not connected */
   get(name: string): Driver {
     const driver = this.find(name);
     if (driver) return driver;

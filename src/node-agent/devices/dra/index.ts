@@ -1,7 +1,7 @@
 /**
- * Has DRA drivers prepare the ResourceClaims of pods, and unprepare them after the last pod.
+ * Calls DRA drivers to prepare the ResourceClaims of pods, and to unprepare a claim after its last pod.
  *
- * Invariants: a claim is on disk before its driver is asked to prepare it, and stays there until the driver has
+ * Invariants: a claim is on disk before its driver is called to prepare it, and stays there until the driver has
  * unprepared it; calls for one claim never overlap; a claim that any pod holds is not unprepared.
  */
 import type { Container, ResourceHealth, ResourceStatus } from '../../../api/generated/types/core-v1.ts';
@@ -39,7 +39,7 @@ export class DynamicResources {
   readonly #checkpoint: Checkpoint<State>;
   readonly #claims = new Map<string, Claim>();
   readonly #pods = new Map<string, PodClaims>();
-  /** Claims that this process has had prepared. What a driver did for an earlier one may have been lost in a reboot. */
+  /** The claims prepared during this agent process. Earlier preparations may have been lost in a reboot. */
   readonly #prepared = new Set<string>();
   readonly #turns = new KeyedSemaphore();
 
@@ -79,7 +79,7 @@ export class DynamicResources {
     await this.#exclusively([...fetched.keys()], async () => {
       const claims = [...fetched.values()].map((claim) => this.#recordOf(claim));
       const due = claims.filter(({ uid }) => !this.#prepared.has(uid));
-      // Before anything is recorded, so that a pod whose driver was never installed can be deleted.
+      // Looks up the drivers before recording anything, so that a pod whose driver was never installed can be deleted.
       const batches = this.#byDriver(due);
       for (const claim of claims) this.#claims.set(claim.uid, claim);
       this.#pods.set(pod.metadata.uid, Object.fromEntries([...byLocalName].map(([name, { uid }]) => [name, uid])));
@@ -95,7 +95,7 @@ export class DynamicResources {
   async cdiDevicesFor(pod: WantedPod, container: Container): Promise<string[]> {
     if (claimUses(pod, container).length === 0) return [];
     const own = this.#pods.get(pod.metadata.uid);
-    // Its sandbox is from an agent that did not prepare claims.
+    // The pod's sandbox may have been created by an agent version that did not prepare claims.
     if (!own || Object.values(own).some((uid) => !this.#claims.get(uid)?.devices)) await this.prepare(pod);
     return this.used(pod, container).flatMap(({ devices }) => devices.flatMap(({ cdiDevices }) => cdiDevices));
   }
@@ -108,14 +108,14 @@ export class DynamicResources {
       const shared = new Set([...this.#pods].flatMap(([uid, claims]) => (uid === podUid ? [] : Object.values(claims))));
       const unused = uids.flatMap((uid) => (shared.has(uid) ? [] : (this.#claims.get(uid) ?? [])));
       const batches = this.#byDriver(unused);
-      // Even if the call fails, a pod that comes later must have them prepared again.
+      // Even if the call fails, the claims must be prepared again for a later pod.
       for (const { uid } of unused) this.#prepared.delete(uid);
       await callAll(batches, (driver, refs) => driver.unprepare(refs));
       for (const { uid } of unused) this.#claims.delete(uid);
       this.#pods.delete(podUid);
     });
     this.#options.onChange();
-    // A stale entry is harmless, since the next agent releases it again. A full disk must not keep the pod.
+    // A stale entry is harmless, since the next agent releases it again. A full disk must not block the pod's deletion.
     await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
   }
 
@@ -157,14 +157,14 @@ export class DynamicResources {
     return batches;
   }
 
-  /** Takes the claims' turns in sorted order, so that two pods cannot wait for each other. */
+  /** Locks the claims in sorted order, so that two pods cannot deadlock. */
   #exclusively(claimUids: readonly string[], work: () => Promise<void>): Promise<void> {
     const [first, ...rest] = claimUids.toSorted();
     return first === undefined ? work() : this.#turns.run(first, () => this.#exclusively(rest, work));
   }
 }
 
-/** Waits for all calls even if one fails, so that none is under way when the claims' turns end. */
+/** Waits for all calls even if one fails, so that none is in flight when the claims are unlocked. */
 async function callAll<T>(
   batches: ReadonlyMap<Driver, ClaimRef[]>,
   call: (driver: Driver, claims: ClaimRef[]) => Promise<T>,
