@@ -20,7 +20,7 @@ it.each<[AgentSettings, string]>([
   expect(settingsProblem(settings)).toContain(problem);
 });
 
-it('settingsProblem accepts what is valid', () => {
+it('settingsProblem accepts valid settings', () => {
   const settings = { ...soft('nodefs.available', '20%'), taints: ['a:NoExecute', 'example.com/a=b:NoSchedule'] };
   expect(settingsProblem(settings)).toBeUndefined();
 });

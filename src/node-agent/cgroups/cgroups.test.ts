@@ -21,13 +21,13 @@ describe('podLimitsOf', () => {
     expect(podLimitsOf(of, 100)).toEqual({ cpuShares, cpuQuotaUs, memoryBytes, pids: 100 });
   });
 
-  it('of two is the larger, and none is larger than any', () => {
+  it('largerLimits takes the larger of each limit, and treats no limit as the largest', () => {
     const a = { cpuShares: 2, cpuQuotaUs: 0, memoryBytes: 5, pids: 1 };
     const b = { cpuShares: 3, cpuQuotaUs: 7, memoryBytes: 6, pids: 1 };
     expect(largerLimits(a, b)).toEqual({ cpuShares: 3, cpuQuotaUs: 0, memoryBytes: 6, pids: 1 });
   });
 
-  it('weighs for cgroup v2 as the runtime does', () => {
+  it('cpuWeight converts shares to cgroup v2 weights as the runtime does', () => {
     expect([2, 1024, 262_144].map(cpuWeight)).toEqual([1, 100, 10_000]);
   });
 });
@@ -49,7 +49,7 @@ describe('createCgroups', () => {
   const read = (path: string) => readFile(join(root, path), 'utf8');
   const options = () => ({ parent: '/p', podPidsLimit: 100, nodeCpuMilli: 4000, root });
 
-  it('writes limits into the trees of v1, and removes every folder of the pod', async () => {
+  it('writes limits to the cgroup v1 hierarchies, and removes all directories of the pod', async () => {
     const guaranteed = pod('a', amounts('1', '100'));
     const burstable = pod('b', { requests: { cpu: '2' } });
     for (const at of ['p/kubepods', 'p/kubepods/poda', 'p/kubepods/burstable', 'p/kubepods/burstable/podb']) {
@@ -72,7 +72,7 @@ describe('createCgroups', () => {
     expect((await cgroups.list()).sort()).toEqual(['a', 'b']);
   });
 
-  it('makes folders only in the trees of v1 that are mounted', async () => {
+  it('creates directories only in the cgroup v1 hierarchies that are mounted', async () => {
     await folder('pids', ['cgroup.procs']);
     await folder('hugetlb', []);
     await createCgroups(options());
@@ -80,7 +80,7 @@ describe('createCgroups', () => {
     expect(readCgroupFeatures('/p', root).hasHugetlb).toBe(false);
   });
 
-  it('limits huge pages and lifts the quota for exclusive CPUs in v2, and spares a running pod that asks for no pages', async () => {
+  it('limits huge pages and lifts the quota for exclusive CPUs in v2, but skips a running pod that requests no huge pages', async () => {
     const files = ['cgroup.controllers', 'cgroup.subtree_control', 'cpu.max', 'hugetlb.2MB.max', 'hugetlb.1GB.max'];
     const classes = ['p/kubepods/burstable', 'p/kubepods/besteffort'];
     for (const at of ['', 'p', 'p/kubepods', ...classes, 'p/kubepods/poda', 'p/kubepods/podb']) {

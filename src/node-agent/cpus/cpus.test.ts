@@ -67,7 +67,7 @@ describe('pickForPod', () => {
     expect(pickForPod(of, machine.slice(0, 2))).toBeUndefined();
   });
 
-  it('gives nothing to Burstable pods, or to pods with pod-level resources', () => {
+  it('assigns no CPUs to Burstable pods, or to pods with pod-level resources', () => {
     const app = guaranteed('app', '1');
     expect(pickForPod(testPod({ containers: [app, testContainer('other')] }), machine)).toEqual({});
     expect(pickForPod(testPod({ containers: [app], resources: app.resources! }), machine)).toEqual({});
