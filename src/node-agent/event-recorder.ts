@@ -1,6 +1,6 @@
 /**
- * Makes Event objects; repeats of one event raise its count instead of making more, and only the 2nd, 4th, 8th ... repeat is sent: a probe that
- * fails for a day must not fill the log of the masters. Pure but for its memory, which is bounded.
+ * Creates Event objects. A repeated event increments its count, and is sent only at counts 2, 4, 8 and so on, so that a
+ * probe that fails for a day does not fill the Raft log. The only state is a bounded cache of recent events.
  */
 
 import type { KubernetesObject, TypedObject } from '../api/types.ts';
@@ -54,14 +54,17 @@ export class EventRecorder {
     this.#record({ kind: 'Pod', name, namespace, uid, ...more }, namespace, { type, reason, message, nowMs });
   }
 
-  /** Of the node itself. Events of what has no namespace are in `default`. */
+  /** Records an event about the node. Events about cluster-scoped objects go to the `default` namespace. */
   nodeEvent(type: 'Normal' | 'Warning', reason: string, message: string, nowMs: number): void {
     const name = this.#nodeName;
-    // As kubelet: a node's uid in events is its name.
+    // Like kubelet, uses the node's name as its UID in events.
     this.#record({ kind: 'Node', name, uid: name }, 'default', { type, reason, message, nowMs });
   }
 
-  /** A warning about a namespaced object that this node cannot serve. It needs its `apiVersion` and `kind`. */
+  /**
+   * Records a warning about a namespaced object that this node cannot serve. The object must have `apiVersion` and
+   * `kind`.
+   */
   objectWarning(
     { apiVersion = 'v1', kind = '', metadata }: TypedObject,
     reason: string,
@@ -89,7 +92,7 @@ export class EventRecorder {
     this.#send({
       apiVersion: 'v1',
       kind: 'Event',
-      // The same event gets the same name again, so that the master brings the first one up to date.
+      // A repeat reuses the name, so that the master updates the existing Event.
       metadata: { name: `${name}.${entry.id}`, namespace },
       involvedObject: { apiVersion: 'v1', ...object },
       reason,
@@ -106,7 +109,7 @@ export class EventRecorder {
   }
 }
 
-/** `spec.containers{web}`; undefined for what is no container of the pod. */
+/** Returns a path such as `spec.containers{web}`, or undefined if the pod has no such container. */
 function fieldPathOf({ spec }: WantedPod, container: string): string | undefined {
   const lists = ['containers', 'initContainers', 'ephemeralContainers'] as const;
   const list = lists.find((one) => spec[one]?.some(({ name }) => name === container));

@@ -1,10 +1,10 @@
-/** Combines what devices add to a container. Pure. */
+/** Merges the edits that devices make to a container. Pure. */
 import type { ContainerContext } from '../pod/container-spec.ts';
 import type { ContainerEdits } from './types.ts';
 
 export const NO_EDITS: ContainerEdits = { env: {}, mounts: [], devices: [], annotations: {}, cdiDevices: [] };
 
-/** Where two name the same variable, annotation or path, the first wins. */
+/** If two edits set the same variable, annotation or path, the first wins. */
 export function mergeEdits(all: readonly ContainerEdits[]): ContainerEdits {
   const reversed = all.toReversed();
   return {
@@ -21,7 +21,7 @@ export function needsCdi({ cdiDevices, annotations }: ContainerEdits): boolean {
   return cdiDevices.length > 0 || Object.keys(annotations).some((key) => key.startsWith('cdi.k8s.io/'));
 }
 
-/** What the pod's own spec says takes precedence. */
+/** Applies the edits. The pod's own variables, mounts and devices take precedence. */
 export function withEdits(context: ContainerContext, edits: ContainerEdits | undefined): ContainerContext {
   if (!edits) return context;
   const own = new Set(context.env.map(({ name }) => name));

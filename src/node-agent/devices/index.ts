@@ -66,7 +66,7 @@ export class NodeDevices implements PodDevices {
       if (outcome.status === 'rejected') logger.error({ err: outcome.reason }, 'a socket for devices cannot be used');
   }
 
-  /** Leaves all devices with their pods. */
+  /** Pods keep their devices. */
   async stop(): Promise<void> {
     (await this.#loadingPlugins)?.stop();
     (await this.#loadingClaims)?.stop();

@@ -27,12 +27,15 @@ const channelOptions: grpc.ClientOptions = {
 
 export class PluginClient {
   readonly #client: grpc.Client;
-  /** A socket path has at most 107 bytes, and the path through an open directory is short. */
+  /**
+   * The descriptor of the socket's directory. Socket paths are limited to 107 bytes, so the client connects through
+   * /proc/self/fd.
+   */
   readonly #folder: number;
   readonly #streams = new Set<grpc.ClientReadableStream<object>>();
   #isClosed = false;
 
-  /** @throws Error when nothing answers on the socket */
+  /** @throws Error when the connection is not ready in time */
   static async connect(path: string): Promise<PluginClient> {
     const client = new PluginClient(path);
     const error = await new Promise((resolve) => client.#client.waitForReady(Date.now() + CONNECT_TIMEOUT_MS, resolve));
@@ -104,7 +107,7 @@ export class PluginClient {
     if (state === grpc.connectivityState.TRANSIENT_FAILURE) onState(false);
   }
 
-  /** Ends the streams. Unary calls that are under way finish. */
+  /** Cancels the streams. Unary calls in flight run to completion. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,4 +1,4 @@
-/** What pod workers need of the node's devices, whether a device plugin or a DRA driver provides them. */
+/** The interface between pod workers and the node's devices, whether a device plugin or a DRA driver provides them. */
 import type { Container, ResourceStatus } from '../../api/generated/types/core-v1.ts';
 import type { Resources } from '../../api/meta/pod-resources.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -8,7 +8,7 @@ import type { Device, Mount } from '../runtime/runtime.ts';
 import type { NodeApi } from '../session/node-api.ts';
 import type { KubeletFolder } from '../volumes/kubelet-folder.ts';
 
-/** What is added to a container so that it can use its devices. */
+/** The additions to a container's configuration that let it use its devices. */
 export interface ContainerEdits {
   readonly env: Readonly<Record<string, string>>;
   readonly mounts: readonly Mount[];
@@ -54,26 +54,26 @@ export interface DeviceAmounts {
   readonly allocatable: Readonly<Record<string, string>>;
 }
 
-/** The CPUs that the static CPU policy gives to single containers. */
+/** The CPUs that the static CPU policy assigns to containers exclusively. */
 export interface ExclusiveCpus {
   ofContainer(podUid: string, container: string): readonly number[];
   allocatable(): readonly number[];
 }
 
-/** What the device code needs of the running node. */
+/** The parts of the running node that the device code uses. */
 export interface NodeAccess {
   readonly api: NodeApi;
   /** The pods that are admitted and have not finished. */
   readonly activePods: () => WantedPod[];
   readonly exclusiveCpus?: ExclusiveCpus | undefined;
-  /** A plugin or driver has come or gone, a device's health has changed, or devices were released. */
+  /** Called when a plugin or driver connects or disconnects, a device's health changes, or devices are released. */
   readonly onChange: () => void;
 }
 
 export interface ManagerOptions extends Pick<NodeAccess, 'api' | 'activePods' | 'onChange'> {
   readonly nodeName: string;
   readonly folder: KubeletFolder;
-  /** The checkpoint. */
+  /** The path of the checkpoint file. */
   readonly file: string;
   readonly clock: Clock;
   readonly logger: Logger;

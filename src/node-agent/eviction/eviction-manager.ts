@@ -1,6 +1,6 @@
 /**
- * Looks at what the node is short of and, one at a time, gives up pods until it is not. First it takes back what nobody needs (images); after an
- * eviction it waits until the pod is gone, since only then the node has what it used.
+ * Watches for node pressure, and evicts pods one at a time until it is relieved. Unused images are reclaimed first.
+ * After an eviction the manager waits for the pod to terminate, because its resources are freed only then.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -18,29 +18,29 @@ import {
 } from './thresholds.ts';
 import { type Crossing, type EvictionSettings, ThresholdTracker } from './tracker.ts';
 
-/** A pod that has not ended by then does not keep the next one from being evicted. */
+/** How long past its grace period an evicted pod can delay the next eviction. */
 const WAIT_FOR_EVICTED_MS = 30_000;
-/** A hard threshold leaves a pod no time to speak of. */
+/** The minimal grace period of an eviction for a hard threshold or a storage limit. */
 const NODE_GRACE_MS = 1_000;
 const DEFAULT_POD_GRACE_S = 30;
 
 export interface Evictable {
   readonly pod: WantedPod;
-  /** Undefined once the pod is over. */
+  /** Undefined once the pod has terminated. */
   readonly admitted: WantedPod | undefined;
   evict(message: string, graceMs: number): void;
 }
 
 export interface EvictionOptions extends Omit<EvictionSettings, 'evictionHard'> {
-  /** The hard ones. */
+  /** The hard eviction thresholds. */
   readonly thresholds: Readonly<Partial<Record<SignalName, string>>>;
-  /** How long a condition outlives its cause. */
+  /** How long a pressure condition stays set after its cause has cleared. */
   readonly holdMs?: number;
   readonly signals: () => Promise<readonly Signal[]>;
   readonly pods: () => Iterable<Evictable>;
-  /** Undefined when the pod does not run. */
+  /** Returns undefined if the pod is not running. */
   readonly usage: (pod: WantedPod) => Promise<PodUsage | undefined>;
-  /** Frees disk that nobody needs; resolves with the bytes. */
+  /** Frees unused disk space, and resolves with the number of bytes freed. */
   readonly reclaimDisk: () => Promise<number>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -57,7 +57,9 @@ export class EvictionManager {
     this.#tracker = new ThresholdTracker({ ...options, evictionHard: options.thresholds });
   }
 
-  /** One look. @throws Error when the machine cannot be asked */
+  /**
+   * Runs one eviction check, and returns the node's pressure conditions. @throws Error when the signals cannot be read
+   */
   async look(): Promise<Pressure> {
     const { clock } = this.#options;
     const short = await this.#crossings();
@@ -77,7 +79,7 @@ export class EvictionManager {
     logger.warn({ ...shortage }, 'the node is short of something');
     if (shortage.scarce === 'ephemeral-storage' || shortage.scarce === 'inodes') {
       await reclaimDisk();
-      // Whatever was counted: somebody else may have made room.
+      // Measures again, however much was reclaimed: another process may have freed space too.
       const isSame = ({ signal, isSoft }: Crossing) => signal === shortage.signal && isSoft === shortage.isSoft;
       if (!(await this.#crossings()).some(isSame)) return;
     }
@@ -98,7 +100,7 @@ export class EvictionManager {
     return Math.min(spec.terminationGracePeriodSeconds ?? DEFAULT_POD_GRACE_S, maxS) * 1000;
   }
 
-  /** Independent of what the node has: such a pod breaks its own promise. */
+  /** Evicts pods that exceed their own storage limits, regardless of node pressure. */
   async #enforceDiskLimits(): Promise<void> {
     for (const target of this.#options.pods()) {
       if (!target.admitted || !hasDiskLimits(target.admitted)) continue;

@@ -1,6 +1,6 @@
 /**
- * Which pod a node that is short of something gives up first, in the documented order: those that use more than they asked for, then by priority,
- * then by how much more they use. And pods that use more of the disk than they may, whatever the node has. Pure.
+ * Ranks pods for eviction in the order that Kubernetes documents: pods over their request first, then by priority, then
+ * by excess usage. Also detects pods that exceed their own storage limits. Pure.
  */
 import { podRequests } from '../../api/meta/pod-resources.ts';
 import { bytes } from '../pod/qos.ts';
@@ -15,14 +15,14 @@ export interface PodUsage {
   readonly inodes: number;
   readonly processes: number;
   readonly containers: readonly { readonly name: string; readonly memoryBytes: number; readonly diskBytes: number }[];
-  /** By volume: of volumes on the node's disk, and of those in memory. */
+  /** The bytes used by each disk-backed or memory-backed volume. */
   readonly volumeBytes: ReadonlyMap<string, number>;
 }
 
-/** From here on a pod is part of the cluster's own working. */
+/** Pods with at least this priority are system-critical. */
 const CRITICAL_PRIORITY = 2_000_000_000;
 
-/** The first to go first. Critical and static pods are not among them. */
+/** Returns the pods in eviction order, without critical and static pods. */
 export function rankPods(usages: readonly PodUsage[], scarce: Scarce): PodUsage[] {
   return usages.filter(({ pod }) => !isCritical(pod)).sort(compare(scarce));
 }
@@ -71,7 +71,7 @@ export function evictionMessage(usage: PodUsage, { scarce, available, threshold 
   return head + details.join('');
 }
 
-/** What is wrong with what the pod has written; undefined: nothing. */
+/** Returns the eviction message if the pod exceeds a storage limit, or undefined. */
 export function diskLimitProblem({ pod, containers, volumeBytes, diskBytes }: PodUsage): string | undefined {
   for (const { name, emptyDir } of pod.spec.volumes ?? []) {
     if (emptyDir?.sizeLimit === undefined || bytes(emptyDir.sizeLimit) === 0) continue;
@@ -95,7 +95,7 @@ export function diskLimitProblem({ pod, containers, volumeBytes, diskBytes }: Po
   return `Pod ephemeral local storage usage exceeds the total limit of containers ${size(total)}. `;
 }
 
-/** Whether what the pod writes has to be looked at at all. */
+/** Whether the pod has a storage limit, so that its disk usage must be measured. */
 export function hasDiskLimits({ spec }: WantedPod): boolean {
   return (
     (spec.volumes ?? []).some(({ emptyDir }) => emptyDir?.sizeLimit !== undefined) ||

@@ -1,9 +1,9 @@
-/** What this machine has left, from the machine itself. */
+/** Reads the eviction signals from the host. */
 import { fileSystemUsage } from '../stats/disk-usage.ts';
 import { readMachineMemory, readProcesses } from '../stats/proc.ts';
 import type { Signal } from './thresholds.ts';
 
-/** `imagePath`: a path in the file system of images, where it is another one than that of `dataDir`; its absence is no error. */
+/** `imagePath` is a path on the image file system, if that differs from the one of `dataDir`. It need not exist. */
 export async function readSignals(dataDir: string, imagePath: string | undefined): Promise<Signal[]> {
   const [memory, disk, processes] = await Promise.all([readMachineMemory(), fileSystemUsage(dataDir), readProcesses()]);
   const images = imagePath === undefined ? undefined : await fileSystemUsage(imagePath).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** When a node is short of something: signals, thresholds and conditions, as kubelet's `evictionHard` has them. Pure. */
+/** Eviction signals, thresholds and node pressure conditions, as in kubelet's `evictionHard`. Pure. */
 import { parseQuantity, unitValue } from '../../api/meta/quantity.ts';
 
 export type SignalName =
@@ -15,7 +15,7 @@ export interface Signal {
   readonly capacity: number;
 }
 
-/** What is scarce, as pods use it. */
+/** The pod resource that a signal measures. */
 export type Scarce = 'memory' | 'ephemeral-storage' | 'inodes' | 'pids';
 
 export interface Shortage {
@@ -33,7 +33,7 @@ export interface Pressure {
 
 export const NO_PRESSURE: Pressure = { memoryPressure: false, diskPressure: false, pidPressure: false };
 
-/** Kubelet's defaults; `pid.available` is ours, as a node without process ids cannot even stop a pod. */
+/** Kubelet's defaults, plus `pid.available`: a node that has run out of PIDs cannot even stop a pod. */
 export const DEFAULT_THRESHOLDS: Readonly<Partial<Record<SignalName, string>>> = {
   'memory.available': '100Mi',
   'nodefs.available': '10%',
@@ -53,7 +53,10 @@ const SCARCE: Readonly<Record<SignalName, Scarce>> = {
 
 export const SIGNAL_NAMES = Object.keys(SCARCE) as readonly SignalName[];
 
-/** Memory first: it is gone soonest. `thresholds`: quantities or percentages of the capacity. `margin` raises one. */
+/**
+ * Returns the crossed thresholds, memory first because it runs out fastest. `thresholds` are quantities or percentages
+ * of the capacity. `margin` returns an amount to add to a signal's threshold.
+ */
 export function shortages(
   signals: readonly Signal[],
   thresholds: Readonly<Partial<Record<SignalName, string>>>,
@@ -69,15 +72,15 @@ export function shortages(
   return found.sort((a, b) => Number(b.scarce === 'memory') - Number(a.scarce === 'memory'));
 }
 
-/** A quantity, or a percentage of the capacity. */
+/** Parses a threshold, which is a quantity or a percentage of the capacity. */
 export function thresholdOf(text: string, capacity: number): number {
   return text.endsWith('%') ? (capacity * Number(text.slice(0, -1))) / 100 : unitValue(parseQuantity(text));
 }
 
-/** A condition stays for this long after what caused it is over: nodes that swing between the two help nobody. */
+/** A condition stays set for this long after its cause has cleared, so that it does not flap. */
 export const DEFAULT_HOLD_MS = 300_000;
 
-/** When each condition was last caused. */
+/** The last time at which a threshold for each condition was crossed. */
 export type LastCaused = Readonly<Record<keyof Pressure, number | undefined>>;
 
 export const NEVER_CAUSED: LastCaused = { memoryPressure: undefined, diskPressure: undefined, pidPressure: undefined };

@@ -1,4 +1,7 @@
-/** Which thresholds are crossed, and since when: soft ones have a grace period, and all may have a minimum reclaim. */
+/**
+ * Tracks which thresholds are crossed, and since when. Soft thresholds have a grace period, and any threshold may have
+ * a minimum reclaim.
+ */
 import {
   DEFAULT_THRESHOLDS,
   type Shortage,
@@ -12,7 +15,7 @@ export type BySignal<T> = Readonly<Partial<Record<SignalName, T>>>;
 
 /** Amounts are quantities or percentages: `memory.available: 100Mi`, `nodefs.available: 10%`. */
 export interface EvictionSettings {
-  /** What is not named is not looked at. */
+  /** Signals that are not listed are not checked. */
   readonly evictionHard?: BySignal<string>;
   readonly evictionSoft?: BySignal<string>;
   /** How long a soft threshold must stay crossed before pods are evicted. */
@@ -25,7 +28,7 @@ export interface EvictionSettings {
 
 export interface Crossing extends Shortage {
   readonly isSoft: boolean;
-  /** Pods are to be evicted for it. Before that it only sets the node's condition. */
+  /** Whether pods must be evicted. Until then, the crossing only sets the node's condition. */
   readonly isDue: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Which ResourceClaims a pod may use, and which of their devices each container gets. */
+/** Determines which ResourceClaims a pod may use, and which of their devices each container gets. */
 import type { Container, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import { deviceClaimsOf, isMadeFor, isReservedFor } from '../../../api/meta/device-claims.ts';
@@ -7,7 +7,10 @@ import type { WantedPod } from '../../pod/types.ts';
 import type { NodeApi } from '../../session/node-api.ts';
 import type { ClaimRef, PreparedDevice } from './driver.ts';
 
-/** The local name of the claim that the scheduler makes for extended resources. No pod can use it itself. */
+/**
+ * The local name of the claim that the scheduler creates for extended resources. It cannot clash with a name in a pod
+ * spec.
+ */
 const EXTENDED = '(extended resources)';
 
 export interface AllocatedClaim extends ClaimRef {
@@ -18,7 +21,7 @@ export interface AllocatedClaim extends ClaimRef {
 
 /** A container's use of a claim. */
 export interface ClaimUse {
-  /** As in the pod's `resourceClaims`. */
+  /** The claim's name in the pod's `resourceClaims`. */
   readonly localName: string;
   /** Undefined means all of the claim's requests. */
   readonly request: string | undefined;
@@ -26,11 +29,11 @@ export interface ClaimUse {
   readonly statusName: string;
 }
 
-/** By local name. @throws Error when one is missing, or is not the pod's to use */
+/** Returns the pod's claims by local name. @throws Error when a claim is missing, or the pod may not use it */
 export async function fetchClaims(pod: WantedPod, api: NodeApi): Promise<Map<string, AllocatedClaim>> {
   const { namespace, uid: podUid } = pod.metadata;
   let uses = deviceClaimsOf(pod);
-  // A pod that names its node arrives before its claims are created.
+  // A pod that sets `nodeName` can reach the agent before its claims are created.
   if (uses.some(({ name }) => name === undefined))
     uses = deviceClaimsOf({ ...pod, status: (await api.get<Pod>(resources.pods, pod.metadata)).status });
   const extended = pod.status?.extendedResourceClaimStatus?.resourceClaimName;

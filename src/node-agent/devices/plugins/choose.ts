@@ -3,13 +3,13 @@
 export interface DeviceRequest {
   readonly container: string;
   readonly count: number;
-  /** An init container that is no sidecar: later containers can use its devices. */
+  /** True for an init container that is not a sidecar. Later containers can reuse its devices. */
   readonly runsToCompletion: boolean;
-  /** What it had before a reboot, and keeps where possible. */
+  /** The devices that the container had before a reboot. It keeps them where possible. */
   readonly previous: readonly string[];
 }
 
-/** Asks the plugin which `count` of `available` go together best. `available` includes `required`. */
+/** Queries the plugin for its preferred `count` devices out of `available`. `available` includes `required`. */
 export type Prefer = (available: string[], required: string[], count: number) => Promise<readonly string[]>;
 
 /**

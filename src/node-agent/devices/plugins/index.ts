@@ -1,5 +1,5 @@
 /**
- * Gives pods the devices of device plugins.
+ * Allocates the devices of device plugins to pods.
  *
  * Invariants: a device belongs to at most one pod; its assignment is on disk before a container gets it; a pod keeps
  * its devices until it is released, whatever happens to the plugin or the agent.
@@ -42,7 +42,10 @@ export class DevicePlugins {
   readonly #inventory: Inventory;
   readonly #checkpoint: Checkpoint<State>;
   readonly #pods = new Map<string, readonly Assignment[]>();
-  /** Pods that this process has allocated for. What a plugin did for an earlier one may have been lost in a reboot. */
+  /**
+   * The pods whose devices were allocated during this agent process. Earlier allocations may have been lost in a
+   * reboot.
+   */
   readonly #allocated = new Set<string>();
   /** One allocation at a time for each resource. */
   readonly #turns = new KeyedSemaphore();
@@ -78,7 +81,7 @@ export class DevicePlugins {
     return this.#pods;
   }
 
-  /** Returns the function that deregisters the plugin. @throws Error why it is refused */
+  /** Returns a function that deregisters the plugin. @throws Error when the registration is refused */
   async register(resource: string, versions: readonly string[], socket: string): Promise<() => void> {
     if (!versions.includes(API_VERSION))
       throw new Error(
@@ -89,7 +92,7 @@ export class DevicePlugins {
     const plugin = await Plugin.connect(socket);
     try {
       this.#inventory.add(resource);
-      // Before the resource is advertised, so that the next agent makes its pods wait for the plugin.
+      // Saves the resource before it is advertised, so that after an agent restart its pods wait for the plugin.
       await this.#checkpoint.save();
     } catch (error) {
       plugin.close();
@@ -123,7 +126,7 @@ export class DevicePlugins {
     if (!this.#pods.delete(podUid)) return;
     this.#allocated.delete(podUid);
     this.#options.onChange();
-    // A stale entry is harmless, since the next agent releases it again. A full disk must not keep the pod.
+    // A stale entry is harmless, since the next agent releases it again. A full disk must not block the pod's deletion.
     await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
   }
 
@@ -201,7 +204,7 @@ export class DevicePlugins {
     const free = healthyIds({ devices, isConnected: true }).filter((id) => !held.has(id));
     const assigned: Assignment[] = [];
     for (const [index, ids] of (await chooseDevices(requests, free, plugin.prefer)).entries()) {
-      // One call for each container, as kubelet does it: some plugins answer only the first request of a call.
+      // One call per container, as in kubelet: some plugins handle only the first request of a call.
       const edits = await plugin.allocate(ids, (path) => this.#options.folder.onNode(path));
       assigned.push({
         container: requests[index]!.container,

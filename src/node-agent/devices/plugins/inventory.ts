@@ -42,7 +42,7 @@ export class Inventory {
     return this.#entries;
   }
 
-  /** @throws Error when the node has too many */
+  /** @throws Error when the node has too many resources */
   add(resource: string): void {
     if (this.#entries.has(resource)) return;
     if (this.#entries.size >= MAX_RESOURCES)
@@ -57,7 +57,10 @@ export class Inventory {
     throw new Error('its device plugin is not registered: check that the plugin runs on this node');
   }
 
-  /** The plugin replaces any other of this resource, which must have been added. Returns the function that detaches it. */
+  /**
+   * Attaches the plugin to a resource that was already added, replacing any previous plugin. Returns a function that
+   * detaches it.
+   */
   attach(resource: string, plugin: Plugin): () => void {
     const entry = this.#entries.get(resource)!;
     entry.plugin?.close();

@@ -8,7 +8,7 @@ import type { Prefer } from './choose.ts';
 
 const QUERY_TIMEOUT_MS = 10_000;
 const ALLOCATE_TIMEOUT_MS = 60_000;
-/** The API specifies this one. */
+/** The device plugin API specifies this timeout. */
 const PRE_START_TIMEOUT_MS = 30_000;
 
 const { method } = DevicePlugin;
@@ -26,7 +26,7 @@ export class Plugin {
   readonly #options: DevicePluginOptions;
   #cancelRetry: (() => void) | undefined;
 
-  /** @throws Error when it does not answer as a device plugin */
+  /** @throws Error when the socket does not respond as a device plugin */
   static async connect(socket: string): Promise<Plugin> {
     const client = await PluginClient.connect(socket);
     try {

@@ -1,4 +1,4 @@
-/** The devices of one node in a temporary directory, with an API in memory. */
+/** A test fixture: the devices of one node in a temporary directory, with an in-memory API. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ export class DeviceNode {
   onChange: () => void = () => undefined;
   devices!: NodeDevices;
 
-  /** Starts the agent's part, or restarts it. */
+  /** Starts or restarts the node's device manager. */
   async start(): Promise<void> {
     await this.devices?.stop();
     mkdirSync(this.folder.registrations, { recursive: true });
@@ -64,7 +64,7 @@ export class DeviceNode {
   }
 }
 
-/** A test that waits for what never comes ends by its timeout. */
+/** Polls until `check` is true. The test's own timeout bounds the wait. */
 export async function until(check: () => unknown): Promise<void> {
   while (!check()) await new Promise((resolve) => setTimeout(resolve, 2));
 }

@@ -12,7 +12,7 @@ import type { KubeletFolder } from '../../volumes/kubelet-folder.ts';
 
 class FakeServer {
   readonly calls: string[] = [];
-  /** What the agent last said of its registration: empty for success. */
+  /** The error in the agent's last registration status; empty on success. */
   registrationError: string | undefined;
   protected readonly server = new grpc.Server();
   #path = '';
@@ -88,7 +88,7 @@ export class FakeDevicePlugin extends FakeServer {
     this.#send?.();
   }
 
-  /** Through kubelet.sock. */
+  /** Registers through kubelet.sock. */
   async register(folder: KubeletFolder, resourceName: string, version = 'v1beta1'): Promise<void> {
     const endpoint = `plugin-${FakeDevicePlugin.#count++}.sock`;
     await this.listen(join(folder.devicePlugins, endpoint));
@@ -99,7 +99,7 @@ export class FakeDevicePlugin extends FakeServer {
 
   static #count = 0;
 
-  /** Through the plugin watcher. */
+  /** Registers through the plugin watcher. */
   appear(folder: KubeletFolder, name: string): Promise<void> {
     const info = { type: 'DevicePlugin', name, supportedVersions: ['v1beta1'] };
     return this.listen(join(folder.registrations, 'plugin.sock'), info);
