@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../api/types.ts';
 import { EventRecorder } from './event-recorder.ts';
 import { testContainer, testPod } from './testing/pods.ts';
 
-it('reports repeats under the same name, ever more rarely', () => {
+it('sends repeats under the same name, each time the count doubles', () => {
   const sent: KubernetesObject[] = [];
   const recorder = new EventRecorder('node-1', (event) => sent.push(event));
   for (let i = 0; i < 9; i++) recorder.podEvent(testPod(), 'Warning', 'Unhealthy', 'no', i * 1000);
@@ -18,7 +18,7 @@ it('reports repeats under the same name, ever more rarely', () => {
   });
 });
 
-it('names events so that those of one instant stay in their order', () => {
+it('names events so that those with the same timestamp sort in order', () => {
   const names: string[] = [];
   const recorder = new EventRecorder('node-1', (event) => names.push(event.metadata!.name!));
   const nowMs = Date.parse('2026-01-02T03:04:05Z');
@@ -26,7 +26,7 @@ it('names events so that those of one instant stay in their order', () => {
   expect(names).toEqual(['web.1886caf21c963200', 'web.1886caf21c963201', 'web.1886caf21c963202']);
 });
 
-it('tells the events of two containers apart, and names the container', () => {
+it('keeps the events of two containers separate, and names the container', () => {
   const sent: KubernetesObject[] = [];
   const recorder = new EventRecorder('node-1', (event) => sent.push(event));
   const pod = testPod({ initContainers: [testContainer('first')] });

@@ -7,7 +7,7 @@ import { mergeEdits, NO_EDITS, needsCdi, withEdits } from './edits.ts';
 const mount = (containerPath: string, hostPath: string) =>
   ({ containerPath, hostPath, readOnly: false, propagation: 'private' }) as const;
 
-it('lets the pod and the agent win over plugins, and the first plugin over the second', () => {
+it('gives the pod and the agent precedence over plugins, and the first plugin over the second', () => {
   const own = {
     ...{ attempt: 0, streak: 0, kind: 'regular', image: { id: 'i' }, nodeMemoryBytes: 1, seccompDir: '' },
     env: [{ name: 'A', value: 'pod' }],
@@ -29,7 +29,7 @@ it('lets the pod and the agent win over plugins, and the first plugin over the s
   });
 });
 
-it('sees CDI devices in annotations', () => {
+it('detects CDI devices in annotations', () => {
   expect(needsCdi({ ...NO_EDITS, annotations: { 'cdi.k8s.io/gpu': 'a.com/b=c' } })).toBe(true);
   expect(needsCdi({ ...NO_EDITS, annotations: { 'a.com/gpu': 'c' } })).toBe(false);
 });

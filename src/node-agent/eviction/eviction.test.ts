@@ -34,7 +34,7 @@ function usage(name: string, memoryMi: number, requestMi = 0, priority = 0, more
 }
 
 describe('shortages', () => {
-  it('knows quantities and percentages, memory first', () => {
+  it('accepts quantities and percentages as thresholds, and lists memory first', () => {
     const disk: Signal = { name: 'nodefs.available', available: 9, capacity: 100 };
     expect(shortages([disk, memory(99 * mi)], DEFAULT_THRESHOLDS).map(({ scarce }) => scarce)).toEqual([
       'memory',
@@ -43,7 +43,7 @@ describe('shortages', () => {
     expect(shortages([{ ...disk, available: 10 }, memory(100 * mi)], DEFAULT_THRESHOLDS)).toEqual([]);
   });
 
-  it('hold their condition for a while', () => {
+  it('keeps a pressure condition set for the hold period', () => {
     const short = shortages([memory(1)], DEFAULT_THRESHOLDS);
     const caused = lastCaused(lastCaused(NEVER_CAUSED, short, 1_000), [], 2_000);
     expect(pressureAt(caused, DEFAULT_HOLD_MS).memoryPressure).toBe(true);
@@ -52,7 +52,7 @@ describe('shortages', () => {
 });
 
 describe('rankPods', () => {
-  it('takes those over their request first, then by priority, then by excess', () => {
+  it('ranks pods over their request first, then by priority, then by excess usage', () => {
     const pods = [
       usage('within', 100, 200),
       usage('important', 500, 100, 10),
@@ -68,7 +68,7 @@ describe('rankPods', () => {
     ]);
   });
 
-  it('says why', () => {
+  it("evictionMessage names the resource, the threshold and the container's usage", () => {
     const [shortage] = shortages([memory(50 * mi)], DEFAULT_THRESHOLDS);
     expect(evictionMessage(usage('a', 2), shortage!)).toBe(
       'The node was low on resource: memory. Threshold quantity: 102400Ki, available: 51200Ki. ' +
@@ -91,7 +91,7 @@ describe('diskLimitProblem', () => {
       'Container app exceeded its local ephemeral storage limit "2Mi". ',
     ],
     [{ diskBytes: 3 * mi }, 'Pod ephemeral local storage usage exceeds the total limit of containers 2048Ki. '],
-  ])('%#', (more, problem) => {
+  ])("checks a pod's usage against its storage limits, case %#", (more, problem) => {
     expect(of(more)).toBe(problem);
     expect(hasDiskLimits(pod)).toBe(true);
   });
@@ -105,13 +105,13 @@ describe('admit under pressure', () => {
     [asks, { memoryPressure: true }, undefined],
     [asks, { diskPressure: true }, 'Evicted'],
     [testPod({ priority: 2_000_001_000 }), { diskPressure: true }, undefined],
-  ])('%#', (pod, pressure, reason) => {
+  ])('admits or rejects a pod according to the pressure, case %#', (pod, pressure, reason) => {
     expect(admit(pod, [], { ...node, pressure: { ...NO_PRESSURE, ...pressure } })?.reason).toBe(reason);
   });
 });
 
 describe('EvictionManager', () => {
-  it('reports a soft threshold at once, evicts after its grace period, and hurries for a hard one', async () => {
+  it('reports a soft threshold at once, evicts after its grace period, and uses a short grace for a hard one', async () => {
     const clock = new ManualClock(0);
     const graces: number[] = [];
     const { pod } = usage('a', 1);
@@ -139,7 +139,7 @@ describe('EvictionManager', () => {
     expect(graces).toEqual([20_000, 1_000]);
   });
 
-  it('takes back what nobody needs, then one pod at a time, and waits for each', async () => {
+  it('reclaims unused disk space first, then evicts one pod at a time and waits for each', async () => {
     const clock = new ManualClock(0);
     const evicted: string[] = [];
     const over = new Set<string>();

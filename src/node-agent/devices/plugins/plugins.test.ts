@@ -46,13 +46,13 @@ async function register(...parameters: ConstructorParameters<typeof FakeDevicePl
 }
 
 describe('registration', () => {
-  it('leaves nothing on a node without plugins', async () => {
+  it('creates no state on a node without plugins', async () => {
     expect(await run(podWith('one'))).toBeUndefined();
     expect(node.devices.amounts()).toBeUndefined();
     expect(existsSync(node.stateDir)).toBe(false);
   });
 
-  it('works through the plugin watcher, until the socket is gone', async () => {
+  it('registers a plugin through the plugin watcher, and drops it when its socket is removed', async () => {
     const plugin = node.own(new FakeDevicePlugin(both));
     await plugin.appear(node.folder, gpu);
     await until(() => amounts() === '2/2' && plugin.registrationError === '');
@@ -71,7 +71,7 @@ describe('registration', () => {
     },
   );
 
-  it('answers a client that sends the path of the socket as its authority', async () => {
+  it('serves a client that sends the socket path as :authority', async () => {
     const socket = join(node.folder.devicePlugins, 'kubelet.sock');
     const session = http2.connect('http://localhost', { createConnection: () => createConnection(socket) });
     node.own({ stop: () => session.destroy() });
@@ -89,7 +89,7 @@ describe('registration', () => {
 });
 
 describe('allocation', () => {
-  it('passes on what the plugin prefers and answers, and calls it before each start', async () => {
+  it("applies the plugin's preference and Allocate response, and calls PreStartContainer before each start", async () => {
     const plugin = await register(both, { preStartRequired: true, prefersLast: true });
     const pod = podWith('one');
     await run(pod);
@@ -105,7 +105,7 @@ describe('allocation', () => {
     expect(plugin.calls).toEqual(['allocate b', 'pre-start b', 'pre-start b']);
   });
 
-  it('never gives a device twice, or an unhealthy one', async () => {
+  it('never allocates a device twice, or an unhealthy one', async () => {
     await register({ sick: 'Unhealthy', ...both });
     expect(amounts()).toBe('2/3');
     const outcomes = await Promise.all(['one', 'two', 'three'].map((uid) => run(podWith(uid)).catch(String)));
@@ -133,7 +133,7 @@ describe('allocation', () => {
     expect(judge(2)).toBeUndefined();
   });
 
-  it('leaves other extended resources, and those that a claim provides, alone', async () => {
+  it('ignores other extended resources, and those that a claim provides', async () => {
     const plugin = await register(both);
     expect(await run(podWith('one', 1, 'example.com/dongle'))).toBeUndefined();
     const requestMappings = [{ containerName: 'app', resourceName: gpu, requestName: 'r' }];
@@ -145,7 +145,7 @@ describe('allocation', () => {
     expect(plugin.calls).toEqual([]);
   });
 
-  it('gives out nothing that is not on disk', async () => {
+  it('fails the allocation if the checkpoint cannot be written', async () => {
     await register(both);
     rmSync(join(node.stateDir, 'plugins.json'), { force: true });
     mkdirSync(join(node.stateDir, 'plugins.json'));
@@ -177,7 +177,7 @@ describe('a restart of the agent', () => {
     expect(plugin.calls).toEqual(['allocate b,c']);
   });
 
-  it('goes by the status of running pods when the checkpoint is gone', async () => {
+  it('uses the status of running pods when the checkpoint is missing', async () => {
     const allocatedResourcesStatus = [{ name: gpu, resources: [{ resourceID: 'a' }] }];
     const running = { ...podWith('one'), status: { containerStatuses: [{ name: 'app', allocatedResourcesStatus }] } };
     node.activePods = [running as WantedPod];
