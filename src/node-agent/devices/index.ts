@@ -63,7 +63,8 @@ export class NodeDevices implements PodDevices {
     if (existsSync(join(stateDir, CLAIMS_FILE))) await this.#loadClaims();
     const parts = [this.#acceptPlugins(), this.#watchRegistry(), this.#servePodResources(node)];
     for (const outcome of await Promise.allSettled(parts))
-      if (outcome.status === 'rejected') logger.error({ err: outcome.reason }, 'a socket for devices cannot be used');
+      if (outcome.status === 'rejected')
+        logger.error({ err: outcome.reason }, 'cannot set up a socket for device plugins or the pod-resources API');
   }
 
   /** Pods keep their devices. */

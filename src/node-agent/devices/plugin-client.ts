@@ -41,7 +41,7 @@ export class PluginClient {
     const error = await new Promise((resolve) => client.#client.waitForReady(Date.now() + CONNECT_TIMEOUT_MS, resolve));
     if (!error) return client;
     client.close();
-    throw new Error(`nothing answered on ${path} within ${CONNECT_TIMEOUT_MS / 1000} s`, { cause: error });
+    throw new Error(`could not connect to ${path} within ${CONNECT_TIMEOUT_MS / 1000} s`, { cause: error });
   }
 
   private constructor(path: string) {

@@ -76,7 +76,7 @@ export class EvictionManager {
 
   async #relieve(shortage: Crossing): Promise<void> {
     const { reclaimDisk, logger } = this.#options;
-    logger.warn({ ...shortage }, 'the node is short of something');
+    logger.warn({ ...shortage }, 'eviction threshold crossed');
     if (shortage.scarce === 'ephemeral-storage' || shortage.scarce === 'inodes') {
       await reclaimDisk();
       // Measures again, however much was reclaimed: another process may have freed space too.
