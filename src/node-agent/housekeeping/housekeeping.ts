@@ -1,4 +1,4 @@
-/** What a node does for itself while pods run: keeps logs and images within bounds and, when it is short of something, gives up pods. */
+/** The node's periodic maintenance: rotates logs, collects unused images, and evicts pods under node pressure. */
 import type { ContainerImage } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
@@ -24,19 +24,19 @@ import { ProcessLimits, type ProcessLimitsOptions } from './process-limits.ts';
 const MIN_ROUND_MS = 5_000;
 const IMAGE_INTERVAL_MS = 300_000;
 const FORGOTTEN_INTERVAL_MS = 20_000;
-/** As many as kubelet reports; the largest ones. */
+/** The node status lists this many of the largest images, like kubelet. */
 const REPORTED_IMAGES = 50;
 const NAMES_PER_IMAGE = 5;
 
 export interface HousekeepingSettings extends LogSettings, EvictionSettings {
-  /** How long a condition stays after what caused it is over. Default 5 minutes. */
+  /** How long a pressure condition stays set after its cause has cleared. Default 5 minutes. */
   readonly evictionPressureTransitionSeconds?: number;
-  /** Percent of the images' disk in use. Default 85 and 80. */
+  /** Usage of the image file system, in percent, at which collection starts and stops. Default 85 and 80. */
   readonly imageGcHighThresholdPercent?: number;
   readonly imageGcLowThresholdPercent?: number;
-  /** Absent: unused images stay while the disk has room. */
+  /** If absent, unused images stay as long as the disk has space. */
   readonly imageMaximumGcAgeSeconds?: number;
-  /** Of one container. Default 10 MiB and 5. */
+  /** The log limits per container. Default 10 MiB and 5 files. */
   readonly containerLogMaxBytes?: number;
   readonly containerLogMaxFiles?: number;
 }
@@ -50,12 +50,12 @@ export interface HousekeepingOptions {
   readonly logLinks?: LogLinks | undefined;
   readonly stats: StatsCollector;
   readonly workers: ReadonlyMap<string, PodWorker>;
-  /** Every image that was on the node at that moment. */
+  /** Receives the IDs of all images that were on the node at `listedAtMs`. */
   readonly onImages: (ids: ReadonlySet<string>, listedAtMs: number) => void;
-  /** By the agent, of an image by its id. */
+  /** Whether the agent pulled the image with this ID. */
   readonly wasPulled: (id: string) => boolean;
   readonly cgroups: ProcessLimitsOptions['cgroups'];
-  /** A pod has as many processes as it may have. */
+  /** Called when a pod is at or near its process limit. */
   readonly onProcessLimit: ProcessLimitsOptions['onFull'];
   readonly clock: Clock;
   readonly logger: Logger;
@@ -114,7 +114,7 @@ export class Housekeeping {
     });
   }
 
-  /** For the node's status. */
+  /** The largest images, for the node's status. */
   get images(): ContainerImage[] {
     return this.#images.images
       .toSorted((a, b) => b.sizeBytes - a.sizeBytes)
@@ -122,7 +122,7 @@ export class Housekeeping {
       .map(({ digests, tags, sizeBytes }) => ({ names: [...digests, ...tags].slice(0, NAMES_PER_IMAGE), sizeBytes }));
   }
 
-  /** Images have come or gone: the next round looks. */
+  /** Makes the next round list the images, because some were added or removed. */
   imagesChanged(): void {
     this.#imagesDueMs = 0;
   }
@@ -131,15 +131,18 @@ export class Housekeeping {
     this.#logs.stop();
   }
 
-  /** As of the last round. */
+  /** The pressure conditions found by the last round. */
   get pressure(): Pressure {
     return this.#pressure;
   }
 
-  /** One round, not two at a time: a runtime that hangs holds up this, and nothing else. What fails is tried again in the next one. */
+  /**
+   * Runs one round. Rounds never overlap, so a hung runtime blocks only housekeeping. Failed steps are retried in the
+   * next round.
+   */
   async look(): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
-    // A node that is not ready is looked at more often than this is worth.
+    // Limits the rate: this is called much more often while the node is not ready.
     if (this.#isLooking || nowMs < this.#roundDueMs) return;
     this.#roundDueMs = nowMs + MIN_ROUND_MS;
     this.#isLooking = true;
@@ -152,7 +155,7 @@ export class Housekeeping {
     void this.#logs.look();
     if (clock.monotonicMs() >= this.#imagesDueMs) {
       await this.#attempt('images', async () => {
-        // Before it looks: what changes meanwhile is for the next round.
+        // Set before the listing, so that a change during it triggers another listing in the next round.
         this.#imagesDueMs = clock.monotonicMs() + IMAGE_INTERVAL_MS;
         await this.#images.look().catch((error: unknown) => {
           this.#imagesDueMs = 0;
@@ -190,12 +193,12 @@ export class Housekeeping {
   }
 }
 
-/** By the full names and ids that the runtime has for them. */
+/** Returns the images in use, by the full names and IDs that the runtime knows. */
 export function usedImages(workers: Iterable<Pick<PodWorker, 'seen' | 'pod'>>): Set<string> {
   const used = new Set<string>();
   for (const { seen, pod } of workers) {
     for (const { image, imageId } of seen.containers) used.add(image).add(imageId);
-    // Those of containers that are still to be made, and of volumes.
+    // Also count the images of containers that are not created yet, and of image volumes.
     const { initContainers = [], containers, volumes = [] } = pod.spec;
     const wanted = [...initContainers, ...containers].map(({ image }) => image);
     for (const name of [...wanted, ...volumes.map(({ image }) => image?.reference)])

@@ -1,24 +1,24 @@
 /**
- * Which images a node that has little disk left can do without: those that no container uses, the longest unused first. Pure.
+ * Selects the images to remove when disk space is low: unused ones, least recently used first. Pure.
  *
- * What somebody loaded by hand stays, and so does the image of pods' sandboxes: on a machine without a registry it could not be had again.
+ * Manually loaded images and the sandbox image are kept, because there may be no registry to pull them from.
  */
 import type { RuntimeImage } from '../runtime/runtime.ts';
 
 export interface ImageCollectionInput {
   readonly images: readonly RuntimeImage[];
-  /** Every name by which containers know their images: ids, tags, digests. */
+  /** All names by which containers refer to their images: IDs, tags and digests. */
   readonly used: ReadonlySet<string>;
-  /** By id: when it was last seen in use, or first seen at all. */
+  /** By image ID: when the image was last seen in use or, if never used, first seen. */
   readonly lastUsedMs: ReadonlyMap<string, number>;
   readonly nowMs: number;
   readonly bytesToFree: number;
   readonly wasPulled: (id: string) => boolean;
-  /** A pod may be about to use what was just pulled. */
+  /** Images used or first seen more recently are kept, because a pod may be about to use them. */
   readonly minAgeMs: number;
 }
 
-/** Images that are made on the node cannot be pulled again. */
+/** Images built on the node cannot be pulled again. */
 const LOCAL_REGISTRY = 'trimast.local/';
 
 export function imagesToRemove(input: ImageCollectionInput): RuntimeImage[] {
@@ -45,7 +45,7 @@ function isKept({ pinned, tags }: RuntimeImage): boolean {
   return pinned || tags.some((tag) => tag.startsWith(LOCAL_REGISTRY));
 }
 
-/** How much is too much: above `highPercent` in use, free until `lowPercent`. 0 while there is enough. */
+/** Returns the bytes to free to get down to `lowPercent` usage, or 0 while usage is below `highPercent`. */
 export function bytesOver(
   fileSystem: { readonly capacityBytes: number; readonly availableBytes: number },
   highPercent: number,

@@ -1,4 +1,4 @@
-/** Removes images by the thresholds of the disk, and everything that is not used when pods would have to go otherwise. */
+/** Removes unused images when disk usage crosses the high threshold, and all of them to avoid evicting pods. */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
@@ -9,16 +9,16 @@ const MIN_AGE_MS = 120_000;
 
 export interface ImageCollectorOptions {
   readonly runtime: Runtime;
-  /** Names of the images of all containers that are there. */
+  /** Returns the image names of all existing containers. */
   readonly used: () => ReadonlySet<string>;
-  /** Percent of the images' disk in use: from where on images are removed, and down to where. */
+  /** Usage of the image file system, in percent, at which removal starts and stops. */
   readonly highPercent: number;
   readonly lowPercent: number;
-  /** An image that is unused for this long is removed even while there is room. */
+  /** An image that is unused for this long is removed even if the disk has space. */
   readonly maxAgeSeconds?: number | undefined;
-  /** By the agent; others stay, for they may have come from nowhere that is still there. */
+  /** Whether the agent pulled the image. Other images are kept, because their source may no longer exist. */
   readonly wasPulled: (id: string) => boolean;
-  /** After each listing. */
+  /** Called after each listing of the images. */
   readonly onList: (ids: ReadonlySet<string>, listedAtMs: number) => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -34,12 +34,12 @@ export class ImageCollector {
     this.#options = options;
   }
 
-  /** As of the last look. */
+  /** The images from the last listing. */
   get images(): readonly RuntimeImage[] {
     return this.#images;
   }
 
-  /** In the file system of images; undefined until it was asked for. */
+  /** A path on the image file system; undefined until the runtime has been queried. */
   get path(): string | undefined {
     return this.#path;
   }
@@ -51,13 +51,13 @@ export class ImageCollector {
     if (maxAgeSeconds !== undefined && (await this.#remove(Number.POSITIVE_INFINITY, maxAgeSeconds * 1000)) > 0)
       await this.#note();
     this.#path = (await runtime.imageFileSystem()).path;
-    // Its folder may not be visible from here.
+    // The directory may not be visible to the agent.
     const disk = await fileSystemUsage(this.#path).catch(() => undefined);
     const over = disk ? bytesOver(disk, highPercent, lowPercent) : 0;
     if (over > 0) await this.#remove(over);
   }
 
-  /** Everything that is not used. Resolves with the bytes of what was removed. */
+  /** Removes all collectable images that are unused. Resolves with the number of bytes freed. */
   async reclaim(): Promise<number> {
     await this.#note();
     return this.#remove(Number.POSITIVE_INFINITY);

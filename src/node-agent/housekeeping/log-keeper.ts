@@ -1,6 +1,6 @@
 /**
- * Rotates the logs of all running containers. It goes at its own pace: a container that floods its log holds up no eviction, and is looked at more often
- * than others as long as it does.
+ * Rotates the logs of all running containers. It runs independently of the other housekeeping, so a container that
+ * floods its log cannot delay eviction. During a flood, logs are checked more often.
  */
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
@@ -11,13 +11,13 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { PodStorage } from '../volumes/pod-storage.ts';
 import { type KeptLogs, type RotationLimits, rotateLog } from './log-rotation.ts';
 
-/** A log that has outgrown its limit this many times since the last look is a flood. */
+/** A log that has reached this multiple of its limit since the last check counts as a flood. */
 const FLOOD_FACTOR = 2;
 const FLOOD_INTERVAL_MS = 1_000;
 
 export interface LogKeeperOptions {
   readonly limits: RotationLimits;
-  /** What pipelines have not sent. */
+  /** The files that log pipelines have not sent yet. */
   readonly kept: (KeptLogs & { look(): Promise<void> }) | undefined;
   readonly runtime: Runtime;
   readonly storage: PodStorage;
@@ -35,7 +35,7 @@ export class LogKeeper {
     this.#options = options;
   }
 
-  /** One round, unless one goes on. What fails is tried again in the next one. */
+  /** Runs one round, unless one is in progress. Failures are retried in the next round. */
   async look(): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;

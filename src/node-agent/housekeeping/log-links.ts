@@ -45,7 +45,7 @@ export class LogLinks {
   }
 }
 
-/** Removes those of `names` that are links to a deleted file below `logsRoot`. */
+/** Removes the entries in `names` that are links to a deleted file below `logsRoot`. */
 export async function removeStaleLinks(directory: string, names: Iterable<string>, logsRoot: string): Promise<void> {
   for (const name of names) {
     const link = join(directory, name);
@@ -54,7 +54,7 @@ export async function removeStaleLinks(directory: string, names: Iterable<string
   }
 }
 
-/** A long name loses the end of the pod's name: without the ID, a restarted container would get no link. */
+/** If the name is too long, the pod name is truncated. The ID must stay, or a restarted container would get no link. */
 function linkName({ pod, container }: ContainerLog): string {
   const rest = `_${pod.namespace}_${container.name}-${container.id}.log`;
   return `${pod.name.slice(0, maxFileNameLength - rest.length)}${rest}`;

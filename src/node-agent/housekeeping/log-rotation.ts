@@ -1,7 +1,8 @@
 /**
- * Keeps the logs of containers within bounds, as kubelet does: `0.log` that has grown too large becomes `0.log.TIME` and the runtime goes on in a new
- * `0.log`; older ones are compressed to `0.log.TIME.gz`, and of all together only so many are kept. One that alone is larger than all of them may be is not
- * worth the time that its compression takes, and goes. What pipelines have not sent yet is neither compressed nor removed ({@link KeptLogs}).
+ * Rotates container logs as kubelet does. When `0.log` is too large, it is renamed to `0.log.TIME` and the runtime
+ * opens a new `0.log`. Older files are compressed to `0.log.TIME.gz`, and the number of files is limited. A file that
+ * alone exceeds the total limit is deleted instead of compressed. Files that log pipelines have not sent yet are
+ * neither compressed nor removed ({@link KeptLogs}).
  */
 import { createReadStream, createWriteStream } from 'node:fs';
 import { link, readdir, rm, stat } from 'node:fs/promises';
@@ -12,22 +13,23 @@ import { renameDurably, syncPath } from '../../lib/fs/durable-file.ts';
 
 export interface RotationLimits {
   readonly maxBytes: number;
-  /** The one that is written included. */
+  /** Includes the file that is being written. */
   readonly maxFiles: number;
 }
 
-/** Who may still need a file. */
+/** Reports whether log pipelines still need a rotated file. */
 export interface KeptLogs {
   isSent(path: string): Promise<boolean>;
-  /** False: whoever keeps the file removes it. */
+  /** If false, the log shipper keeps the file and removes it later. */
   mayDelete(path: string): Promise<boolean>;
 }
 
 export const DEFAULT_ROTATION: RotationLimits = { maxBytes: 10 * 1024 * 1024, maxFiles: 5 };
 
 /**
- * Resolves with the size of what was rotated; 0 while the log is small. `reopen`: has the runtime go on in a new file.
- * @throws Error; the log then goes on as before
+ * Resolves with the size of the rotated file, or 0 if the log is below the limit. `reopen` makes the runtime open a new
+ * file.
+ * @throws Error if the rotation fails; the runtime then keeps logging
  */
 export async function rotateLog(
   path: string,
@@ -38,7 +40,7 @@ export async function rotateLog(
 ): Promise<number> {
   const stats = await stat(path).catch(() => undefined);
   if (!stats) {
-    // An agent that was killed has renamed it, and the runtime still writes there.
+    // An agent was killed after renaming the log, and the runtime still writes to the renamed file.
     if ((await rotatedFiles(path)).length > 0) await reopen();
     return 0;
   }
@@ -49,7 +51,8 @@ export async function rotateLog(
   try {
     await reopen();
   } catch (error) {
-    // If the runtime still writes to that file, it must keep its name. It may have made a new one before it failed to say so: that stays.
+    // Restore the name, because the runtime may still write to this file. If the runtime created a new log before it
+    // failed, the link fails and the new log stays.
     const isBack = await link(rotated, path).then(
       () => true,
       () => false,
@@ -60,12 +63,14 @@ export async function rotateLog(
   return stats.size;
 }
 
-/** Compresses those that nobody writes any more, and removes as many as make room for two. */
+/**
+ * Compresses rotated files, and removes the oldest to leave space for two more: the next rotated file and the new log.
+ */
 async function cleanUp(path: string, { maxFiles, maxBytes }: RotationLimits, kept?: KeptLogs): Promise<void> {
   const keep = maxFiles - 2;
   const folder = dirname(path);
   const names = await rotatedFiles(path);
-  // An unfinished compression of an agent that ended.
+  // Left by an agent that exited during compression.
   for (const name of names.filter((one) => one.endsWith('.tmp'))) await rm(join(folder, name), { force: true });
   const rotated = names.filter((name) => !name.endsWith('.tmp')).sort();
   const excess = rotated.slice(0, Math.max(0, rotated.length - keep));
@@ -86,7 +91,7 @@ async function cleanUp(path: string, { maxFiles, maxBytes }: RotationLimits, kep
   }
 }
 
-/** Names of all that were rotated, compressed ones and unfinished ones included. */
+/** Returns the names of all rotated files, including compressed and temporary ones. */
 async function rotatedFiles(path: string): Promise<string[]> {
   const prefix = `${basename(path)}.`;
   return (await readdir(dirname(path)).catch(() => [])).filter((name) => name.startsWith(prefix));

@@ -1,8 +1,13 @@
-/** Says of a pod that it has as many processes as it may have: what it starts then fails, with words that name no limit. Once, until it has fewer again. */
+/**
+ * Reports pods that reach their process limit, because the resulting fork errors do not mention the limit. A pod is
+ * reported again only after its process count has dropped.
+ */
 import type { PodCgroups } from '../cgroups/cgroups.ts';
 import type { WantedPod } from '../pod/types.ts';
 
-/** Of a fork bomb some die while others begin. */
+/**
+ * The fraction of the limit that counts as full. A fork bomb hovers below the limit as its processes start and exit.
+ */
 const FULL_SHARE = 0.9;
 
 export interface ProcessLimitsOptions {

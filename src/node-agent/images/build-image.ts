@@ -1,6 +1,6 @@
 /**
- * Makes container images out of files, without Docker: an OCI image layout in a tar archive that also carries Docker's manifest.json,
- * so every tool that loads images reads it. One layer; the same input gives the same digest.
+ * Builds single-layer container images from files, without Docker. The result is a tar archive with an OCI image layout
+ * and Docker's manifest.json, so that any image loader can read it. The same input gives the same digest.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -26,7 +26,7 @@ export interface ImageConfig {
   readonly user?: string;
 }
 
-/** The whole archive, in memory: for images of a few megabytes. */
+/** Builds the whole archive in memory, which suits images of a few megabytes. */
 export function buildImage(image: ImageConfig): Buffer {
   const platform = { architecture: process.arch === 'x64' ? 'amd64' : process.arch, os: 'linux' };
   const layer = writeTar(image.files);
@@ -75,8 +75,9 @@ export function buildImage(image: ImageConfig): Buffer {
 }
 
 /**
- * Makes the two images that a cluster needs where no registry can be reached, from Debian's `catatonit` and `busybox-static`.
- * Returns the archives' paths (`DIR/pause.tar`, `DIR/busybox.tar`). Files that exist are made again: it takes milliseconds.
+ * Builds the two images that a cluster needs without a registry, from Debian's `catatonit` and `busybox-static`.
+ * Returns the archives' paths (`DIR/pause.tar`, `DIR/busybox.tar`). Existing files are rebuilt, which takes
+ * milliseconds.
  *
  * @throws Error that says which program is missing.
  */

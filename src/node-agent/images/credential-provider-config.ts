@@ -1,10 +1,13 @@
-/** Which programs of this machine give registry credentials: a file of kubelet's kind `CredentialProviderConfig`, YAML or JSON. */
+/**
+ * Parses kubelet's `CredentialProviderConfig` (YAML or JSON), which lists the plugins that provide registry
+ * credentials.
+ */
 
 import { parseYaml } from '../../api/codec/yaml.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
 
 export interface CredentialProvider {
-  /** Of the program in the folder of plugins. */
+  /** The name of the executable in the plugin directory. */
   readonly name: string;
   readonly matchImages: readonly string[];
   readonly defaultCacheMs: number;
@@ -55,7 +58,7 @@ export function parseProviderConfig(text: string): CredentialProvider[] {
   });
 }
 
-/** Of Go's form, `1h30m`; undefined when it is none, or negative. */
+/** Parses a Go duration such as `1h30m`. Returns undefined if it is invalid or negative. */
 export function parseDuration(text: string): number | undefined {
   const ms = parseDurationMs(text);
   return ms !== undefined && ms >= 0 ? ms : undefined;

@@ -26,7 +26,7 @@ providers:
   env: [{ name: PASSWORD, value: secret }]
 `;
 
-/** A program that notes what it is asked and answers with its argument and environment. */
+/** Installs a provider script that records each request and then runs `answer`. */
 async function install(answer: string): Promise<void> {
   const program = `#!/bin/sh\ncat >> ${folder}/asked; echo >> ${folder}/asked\n${answer}\n`;
   await writeFile(join(folder, 'login'), program);

@@ -1,6 +1,7 @@
 /**
- * Registry credentials of the node, from programs that speak kubelet's protocol `credentialprovider.kubelet.k8s.io`: a request with the image's name on
- * their standard input, credentials by registry and how long they are good on their standard output. What a program gives is every pod's.
+ * Gets the node's registry credentials from kubelet credential provider plugins (`credentialprovider.kubelet.k8s.io`).
+ * A plugin reads a request with the image name on stdin, and writes credentials per registry and a cache duration to
+ * stdout. These credentials are available to every pod.
  */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -36,7 +37,7 @@ export interface CredentialProvidersOptions {
 
 export class CredentialProviders {
   readonly #options: CredentialProvidersOptions;
-  /** By provider and what its answer is good for. */
+  /** Keyed by provider and by the scope of its response: image, registry or global. */
   readonly #cache = new Map<string, { readonly untilMs: number; readonly auths: Auths }>();
   readonly #running = new Map<string, Promise<Auths>>();
 
@@ -44,7 +45,7 @@ export class CredentialProviders {
     this.#options = options;
   }
 
-  /** Of every program that is meant for the image. One that fails gives none, and the log says why. */
+  /** Returns the credentials of all providers that match the image. A provider that fails is logged and skipped. */
   async credentials(image: string): Promise<Credential[]> {
     const asked = this.#options.providers.filter(({ matchImages }) =>
       matchImages.some((pattern) => matchesRegistry(pattern, image)),
@@ -105,7 +106,7 @@ export async function readProviders(
   }
 }
 
-/** For this image, for all of its registry, for everything. */
+/** Returns the cache keys for the image, for its registry, and for all images. */
 function cacheKeys(provider: string, image: string): [string, string, string] {
   const name = normalizeReference(image);
   return [`${provider} image ${name}`, `${provider} registry ${name.split('/')[0]}`, `${provider} global`];
@@ -129,7 +130,7 @@ function execute({ name, args, env }: CredentialProvider, binDir: string, input:
       if (error) reject(new Error(`${error.message.split('\n')[0]}: ${stderr.slice(0, 1_000)}`, { cause: error }));
       else resolve(stdout);
     });
-    // A program that does not read what it is asked has its reasons.
+    // A provider may exit without reading its input, so EPIPE is ignored.
     child.stdin?.on('error', () => undefined);
     child.stdin?.end(input);
   });

@@ -1,13 +1,13 @@
 /**
- * Which pods may use an image that is on the node already. What was pulled with a pod's secret is not lent to pods without it: they have to show
- * the registry credentials of their own. Pure; `ImageRecords` keeps what is decided on.
+ * Decides which pods may use an image that is already on the node. If an image was pulled with a secret, pods without
+ * that secret must authenticate to the registry themselves. Pure; `ImageRecords` stores the inputs.
  */
 import { createHash } from 'node:crypto';
 import { normalizeReference } from '../../lib/image-reference.ts';
 import type { RegistryAuth } from '../runtime/runtime.ts';
 import type { Credential, SecretReference } from './registry-auth.ts';
 
-/** As kubelet's `imagePullCredentialsVerificationPolicy`. */
+/** The values of kubelet's `imagePullCredentialsVerificationPolicy`. */
 export type VerificationPolicy =
   | 'NeverVerify'
   | 'NeverVerifyPreloadedImages'
@@ -16,23 +16,26 @@ export type VerificationPolicy =
 
 export interface VerificationSettings {
   readonly policy: VerificationPolicy;
-  /** Repositories without tag, a `/*` at the end standing for all below; for `NeverVerifyAllowlistedImages`. */
+  /** For `NeverVerifyAllowlistedImages`: repositories, without tags. A trailing `/*` matches all repositories below. */
   readonly allowlist: readonly string[];
 }
 
 export interface ProvenSecret extends SecretReference {
-  /** Of user name and password. */
+  /** The hash of the user name and password. */
   readonly hash: string;
 }
 
-/** Who has proven that the registry gives it the image: every pod of the node, or who has one of these secrets. */
+/** The pods with verified access to an image: all pods on the node, or those that have one of these secrets. */
 export type ImageAccess = { readonly everyPod: true } | { readonly secrets: readonly ProvenSecret[] };
 
-/** Images of this registry are made on the node; there is nobody to ask. */
+/** Images with this prefix are built on the node, so there is no registry to verify against. */
 const LOCAL_REGISTRY = 'trimast.local/';
 const MAX_SECRETS = 500;
 
-/** `access`: undefined when no pull of it from this repository is on record. `pulled`: the agent has pulled the image, or had begun to. */
+/**
+ * Whether the pod's access must be verified with the registry. `access` is undefined if no pull of the image from this
+ * repository is recorded. `pulled` is true if the agent pulled the image or started to.
+ */
 export function mustVerify(
   image: string,
   { access, pulled }: { readonly access: ImageAccess | undefined; readonly pulled: boolean },
@@ -46,7 +49,10 @@ export function mustVerify(
   return !('everyPod' in access || credentials.some((credential) => hasProven(credential, access.secrets)));
 }
 
-/** The same secret with another password has been given to whoever has the secret; the same password in another secret is as good. */
+/**
+ * A credential matches if it has the same user name and password, or comes from the same Secret, whose password may
+ * have been rotated.
+ */
 function hasProven({ auth, secret }: Credential, proven: readonly ProvenSecret[]): boolean {
   const hash = credentialHash(auth);
   return proven.some(
@@ -55,7 +61,7 @@ function hasProven({ auth, secret }: Credential, proven: readonly ProvenSecret[]
   );
 }
 
-/** After the registry has given the image to this credential; undefined: to nobody in particular. */
+/** Returns the access record after a successful pull with `credential`, which is undefined for an anonymous pull. */
 export function withProof(access: ImageAccess | undefined, credential: Credential | undefined): ImageAccess {
   if (!credential?.secret || (access && 'everyPod' in access)) return { everyPod: true };
   const { secret, auth } = credential;
@@ -63,7 +69,7 @@ export function withProof(access: ImageAccess | undefined, credential: Credentia
   return { secrets: [{ ...secret, hash: credentialHash(auth) }, ...others].slice(0, MAX_SECRETS) };
 }
 
-/** Registry and path, without tag and digest. */
+/** Returns the registry and path of an image, without tag and digest. */
 export function repositoryOf(image: string): string {
   const [name = ''] = normalizeReference(image).split('@');
   const colon = name.lastIndexOf(':');

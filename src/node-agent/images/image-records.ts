@@ -1,6 +1,7 @@
 /**
- * What the agent has pulled and who may use it, on disk. An intent is written before a pull begins: an image whose pull outlived the agent is not
- * taken for one that somebody had put there for everybody. Without the file, all that is there counts as put there.
+ * Records on disk which images the agent has pulled and which pods may use them. An intent is written before each pull,
+ * so that an image whose pull outlives the agent is not mistaken for a preloaded one, which every pod may use. Without
+ * the file, all images count as preloaded.
  */
 import type { Clock } from '../../lib/clock.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
@@ -13,9 +14,9 @@ import type { Credential } from './registry-auth.ts';
 
 interface PulledImage {
   readonly atMs: number;
-  /** By repository: the same image may be in several, and each decides for itself. */
+  /** Keyed by repository, because the same image can be in several repositories with different permissions. */
   readonly access: Readonly<Record<string, ImageAccess>>;
-  /** By full name: the manifest that it stood for, and when. Files of earlier versions have none. */
+  /** By full image name: the manifest digest that it resolved to, and when. Absent in files of earlier versions. */
   readonly answers?: Readonly<Record<string, { readonly digest: string; readonly atMs: number }>>;
 }
 
@@ -25,10 +26,10 @@ interface RecordsState {
 }
 
 export interface ImageRecordsOptions {
-  /** Absent: nothing is kept. */
+  /** If absent, the records are not persisted. */
   readonly file?: string | undefined;
   readonly settings: VerificationSettings;
-  /** An image was pulled. */
+  /** Called after an image was pulled. */
   readonly onPulled?: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -39,9 +40,12 @@ export const DEFAULT_VERIFICATION: VerificationSettings = { policy: 'NeverVerify
 export class ImageRecords {
   readonly #options: ImageRecordsOptions;
   readonly #file: WantedCache<RecordsState> | undefined;
-  /** Pulls of this life of the agent, by image. */
+  /** The number of pulls in progress in this agent process, by image name. */
   readonly #pulling = new Map<string, number>();
-  /** Pulls that an earlier life had begun: the runtime may have ended them well, so only a success of ours settles them. */
+  /**
+   * Pulls that a previous agent process started. The runtime may have completed them, so only a successful pull clears
+   * the entry.
+   */
   readonly #cutOff = new Set<string>();
   /** By image id. */
   readonly #pulled = new Map<string, PulledImage>();
@@ -60,8 +64,9 @@ export class ImageRecords {
   }
 
   /**
-   * Whether a pod with these credentials has to ask the registry although the image is here. One that was pulled may also have been put there by hand, under
-   * a name of another repository; a pod that asks for it by its id has no such name.
+   * Whether a pod with these credentials must contact the registry although the image is present. A pulled image may
+   * also have been preloaded under another repository's name, and then counts as preloaded for that name. That does not
+   * apply to a pod that refers to the image by ID.
    */
   mustVerify(image: string, { id, names = [] }: FoundImage, credentials: readonly Credential[]): boolean {
     const record = this.#pulled.get(id);
@@ -72,36 +77,36 @@ export class ImageRecords {
     return mustVerify(image, { access, pulled }, credentials, this.#options.settings);
   }
 
-  /** False for one that somebody put there: nobody knows whether it could be had again. */
+  /** False for a preloaded image, which may not be available for pulling again. */
   wasPulled(id: string): boolean {
     return this.#pulled.has(id);
   }
 
-  /** Resolves once it is on disk, or cannot be. */
+  /** Records the intent to pull. Resolves once it is on disk, or the write has failed. */
   async begin(image: string): Promise<void> {
     const name = normalizeReference(image);
     this.#pulling.set(name, (this.#pulling.get(name) ?? 0) + 1);
     await this.#save();
   }
 
-  /** `credential`: what the registry took; undefined: it asked for none. */
+  /** Records a successful pull. `credential` is the one that the registry accepted; undefined for an anonymous pull. */
   async succeeded(image: string, { id, names = [] }: FoundImage, credential: Credential | undefined): Promise<void> {
     const repository = repositoryOf(image);
     const digest = names.find((name) => name.startsWith(`${repository}@`))?.slice(repository.length + 1);
     await this.#keep(image, id, withProof(this.#pulled.get(id)?.access[repository], credential), digest);
   }
 
-  /** The registry did not answer, and containerd was given what it has told another node. */
+  /** Records a pull that used another node's resolution of the name, because the registry did not respond. */
   async adopted(image: string, { id }: FoundImage, answer: RegistryAnswer): Promise<void> {
     await this.#keep(image, id, this.#pulled.get(id)?.access[repositoryOf(image)] ?? answer.access, undefined);
   }
 
-  /** Whether a pod with these credentials may have what a registry has given to others. */
+  /** Whether a pod with these credentials may use an image that the registry resolved for other pods. */
   mayAdopt(image: string, { access }: RegistryAnswer, credentials: readonly Credential[]): boolean {
     return !mustVerify(image, { access, pulled: true }, credentials, this.#options.settings);
   }
 
-  /** What registries have told this node; the same list until there is something new. */
+  /** The names that registries have resolved for this node. Returns the same array until the records change. */
   get answers(): readonly RegistryAnswer[] {
     this.#answers ??= [...this.#pulled.values()].flatMap(({ access, answers = {} }) =>
       Object.entries(answers).flatMap(([name, answer]) => {

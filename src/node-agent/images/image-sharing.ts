@@ -1,4 +1,7 @@
-/** Begins to share this node's images with other nodes as soon as containerd answers; pulls go on without that meanwhile (src/registry/sharing). */
+/**
+ * Starts sharing this node's images with other nodes (src/registry/sharing) as soon as containerd responds. Until then,
+ * pulls work without sharing.
+ */
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
 import { type Blob, ImageSharing, type ImageSharingOptions } from '../../registry/sharing/index.ts';
 import type { CachedAnswer } from '../pod/pull-image.ts';
@@ -7,7 +10,7 @@ import type { RegistryAnswer } from './registry-answer.ts';
 
 const CALL_TIMEOUT_MS = 5_000;
 const RETRY_MS = 1_000;
-/** What the cache's account may see, all pods may. */
+/** Every pod may use the images that the pull-through cache's account can access. */
 const forAll = { everyPod: true } as const;
 
 export class NodeImages {
@@ -33,18 +36,21 @@ export class NodeImages {
     }
   }
 
-  /** Before containerd pulls an image. */
+  /** Call before containerd pulls an image. */
   async beforePull(): Promise<void> {
     await this.#sharing?.prepare();
   }
 
-  /** During `pull` containerd is told that the image is what its registry said then. */
+  /** Runs `pull` while the image name is resolved, for containerd, to the recorded digest. */
   async during<T>({ name, digest }: RegistryAnswer, pull: () => Promise<T>): Promise<T> {
     if (!this.#sharing) return pull();
     return this.#sharing.during(name, digest, pull);
   }
 
-  /** What the cluster's cache says of an image. Undefined: ask its registry. @throws RegistryLimitError */
+  /**
+   * Resolves an image name through the cluster's cache. Undefined means that its registry must be queried. @throws
+   * RegistryLimitError
+   */
   async cached(name: string): Promise<CachedAnswer | undefined> {
     const [, registry = '', path = '', reference = ''] = /^([^/]+)\/([^:@]+)[:@](.+)$/.exec(name) ?? [];
     if (!this.#sharing || path === '') return undefined;
@@ -55,7 +61,7 @@ export class NodeImages {
     return { answer, isEarlier: earlier !== undefined };
   }
 
-  /** For another node; undefined: it is not here. */
+  /** Returns a blob to serve to another node, or undefined if this node does not have it. */
   async offer(digest: string): Promise<Blob | undefined> {
     return this.#sharing?.offer(digest);
   }
@@ -68,7 +74,7 @@ export class NodeImages {
   }
 }
 
-/** Where containerd keeps its data. @throws Error when it does not answer */
+/** Returns containerd's root directory. @throws Error when containerd does not respond */
 async function rootOf(socket: string): Promise<string> {
   const runtime = containerdClient(RuntimeService, socket);
   try {

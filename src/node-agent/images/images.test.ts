@@ -33,7 +33,7 @@ async function content(archive: ImageArchive): Promise<Map<string, string>> {
   return result;
 }
 
-/** The same header for another type of entry. */
+/** Returns a copy of a tar header with another entry type. */
 function ofType(header: Uint8Array, type: string): Buffer {
   const copy = Buffer.from(header);
   copy.write(type, 156, 'latin1');

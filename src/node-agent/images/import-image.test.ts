@@ -1,4 +1,4 @@
-/** Under which names containerd gets an image, with a server that stands for it. */
+/** Tests the names under which images are imported, against a fake containerd. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { importImage } from './import-image.ts';
 let folder: string;
 let socket: string;
 let server: grpc.Server;
-/** As containerd's image store keeps them: by exactly this name. */
+/** The exact names that were written to the image store. */
 let stored: string[];
 
 beforeEach(async () => {
@@ -37,7 +37,7 @@ beforeEach(async () => {
       lease: done,
       release: done,
       label: done,
-      // Every blob is there already.
+      // Reports that every blob already exists.
       write: (call: grpc.ServerDuplexStream<object, object>) =>
         call.once('data', () => call.emit('error', { code: grpc.status.ALREADY_EXISTS, details: 'exists' })),
       store: (

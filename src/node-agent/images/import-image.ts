@@ -14,10 +14,10 @@ import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import { type Blob, type Descriptor, type ImageArchive, openImageArchive } from './image-archive.ts';
 import { unpackImage } from './unpack-image.ts';
 
-/** The lease ends by itself should we die meanwhile. */
+/** The lease expires on its own if this process dies during the import. */
 const LEASE_MS = 60 * 60_000;
 const CALL_TIMEOUT_MS = 30_000;
-/** containerd's CRI service takes note of a new image asynchronously, usually within milliseconds. */
+/** containerd's CRI service notices a new image asynchronously, usually within milliseconds. */
 const CRI_VISIBLE_TIMEOUT_MS = 5_000;
 const CRI_VISIBLE_POLL_MS = 20;
 
@@ -139,7 +139,7 @@ async function nextAnswer<T>(answers: AsyncIterator<T>, digest: string): Promise
   return answer.value;
 }
 
-/** A blob that was there already may lack the labels that keep its children. */
+/** An existing blob may lack the labels that protect its children from garbage collection. */
 async function label(content: GrpcClient<typeof Content>, blob: Blob): Promise<void> {
   const keys = Object.keys(blob.gcLabels);
   if (keys.length === 0) return;

@@ -1,8 +1,8 @@
-/** Where masters answer for the API and the image registry, as the cluster itself tells. Pure. */
+/** Derives the masters' API and image registry addresses from the cluster's own endpoints. Pure. */
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { publishedHosts } from '../../api/image-registry/hosts.ts';
 
-/** HOST:PORT of each, out of the endpoints of the Service `kubernetes`; none: they are not known yet. */
+/** Returns each master's HOST:PORT from the endpoints of the `kubernetes` Service. Empty if they are not known yet. */
 export function masterApis(slice: EndpointSlice | undefined): string[] {
   const port = slice?.ports?.[0]?.port;
   const hosts = (slice?.endpoints ?? []).flatMap(({ addresses }) => addresses ?? []);

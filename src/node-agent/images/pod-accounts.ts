@@ -1,13 +1,13 @@
 /**
- * Pods pull from the cluster's own registry by their service account, without pull secrets: the node asks for a token that is good for that registry only.
- * It goes to no other.
+ * Pods pull from the built-in registry with their service account, without pull secrets. The node requests a token
+ * whose audience is only that registry, and never sends it to another.
  */
 import type { WantedPod } from '../pod/types.ts';
 import type { Token, TokenAsk } from '../volumes/pod-tokens.ts';
 import type { Credential, SecretReference } from './registry-auth.ts';
 
 const audience = 'registry.trimast.io';
-/** The shortest that there is; it is used at once. */
+/** The minimum token lifetime. The token is used immediately. */
 const lifeSeconds = 600;
 
 type AccountPod = Pick<WantedPod, 'metadata' | 'spec'>;
@@ -16,13 +16,16 @@ export class PodAccounts {
   readonly #registries: () => readonly string[];
   readonly #issue: (ask: TokenAsk) => Promise<Token>;
 
-  /** `registries`: HOST:PORT. */
+  /** `registries` returns the HOST:PORT names of the built-in registry. */
   constructor(registries: () => readonly string[], issue: (ask: TokenAsk) => Promise<Token>) {
     this.#registries = registries;
     this.#issue = issue;
   }
 
-  /** Stands for the pod's account where the node remembers who has pulled an image. Undefined: the image is of another registry. */
+  /**
+   * Returns the reference that represents the pod's service account in the image pull records. Undefined if the image
+   * is from another registry.
+   */
   reference(image: string, { metadata, spec }: AccountPod): SecretReference | undefined {
     if (!this.#registries().some((registry) => image.startsWith(`${registry}/`))) return undefined;
     const { namespace } = metadata;
@@ -30,7 +33,10 @@ export class PodAccounts {
     return { namespace, name, uid: `${namespace}/${name}` };
   }
 
-  /** Undefined as above. While no master answers it has no password: nobody is there to ask for one, but other nodes may have the image. */
+  /**
+   * Undefined if the image is from another registry. If no token can be issued, as when no master responds, the
+   * password is empty: the pull can still succeed from other nodes.
+   */
   async credential(image: string, pod: AccountPod): Promise<Credential | undefined> {
     const secret = this.reference(image, pod);
     if (!secret) return undefined;

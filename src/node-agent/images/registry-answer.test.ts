@@ -5,7 +5,7 @@ const [tag, digest] = ['r.example/app:1', `r.example/app@sha256:${'1'.repeat(64)
 const resolve = (image: string) =>
   `failed to pull and unpack image "${image}": failed to resolve reference "${image}": `;
 
-// As containerd 1.6, 1.7 and 2.1 say it.
+// The error texts of containerd 1.6, 1.7 and 2.1.
 it.each([
   [
     tag,

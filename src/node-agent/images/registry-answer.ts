@@ -1,21 +1,22 @@
-/** What an image's registry has answered, to this node or another one. Pure. */
+/** A registry's resolution of an image name, for this node or another one. Pure. */
 import type { ImageAccess } from './image-access.ts';
 
 export interface RegistryAnswer {
-  /** In full, with registry and tag or digest. */
+  /** The full name, with the registry and a tag or digest. */
   readonly name: string;
-  /** Of the manifest that the name stood for. */
+  /** The digest of the manifest that the name resolved to. */
   readonly digest: string;
   readonly atMs: number;
-  /** Why that counts now. Absent: the registry does not answer. */
+  /** Why this earlier resolution is being used. If absent, the reason is that the registry does not respond. */
   readonly reason?: string | undefined;
-  /** Who may have it. */
+  /** The pods that may use the image. */
   readonly access: ImageAccess;
 }
 
 /**
- * Whether a pull has failed because the registry cannot be reached, is broken, or has had enough of us: what it said before may count then. containerd tells
- * in words only. For an image with a digest version 2 says "not found" in any case, and what the digest stands for cannot have changed.
+ * Whether a pull failed because the registry is unreachable, failing or rate-limiting, in which case an earlier
+ * resolution may be used. containerd reports the cause only as text. For an image with a digest, containerd 2 reports
+ * "not found" whatever the cause, but the content of a digest cannot change.
  */
 export function isRegistryAway(image: string, message: string): boolean {
   if (image.includes('@') && message.endsWith('not found')) return true;

@@ -1,4 +1,4 @@
-/** Credentials for a registry out of image pull secrets (types dockerconfigjson and dockercfg). Pure. */
+/** Extracts registry credentials from image pull secrets (types dockerconfigjson and dockercfg). Pure. */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { type AuthEntries, authEntries, loginOf } from '../../registry/index.ts';
 import type { RegistryAuth } from '../runtime/runtime.ts';
@@ -12,11 +12,14 @@ export interface SecretReference {
 
 export interface Credential {
   readonly auth: RegistryAuth;
-  /** Where it comes from; absent: it is the node's own, and every pod's. */
+  /** The Secret that holds the credential. Absent for the node's own credentials, which every pod may use. */
   readonly secret?: SecretReference;
 }
 
-/** All that are meant for the image's registry, the most specific first in each secret. Secrets that cannot be read are skipped. */
+/**
+ * Returns all credentials that match the image's registry, most specific first within each secret. Unreadable secrets
+ * are skipped.
+ */
 export function secretCredentials(image: string, secrets: readonly Secret[]): Credential[] {
   return secrets.flatMap((secret) => {
     const { namespace = '', name = '', uid = '' } = secret.metadata ?? {};
@@ -25,7 +28,10 @@ export function secretCredentials(image: string, secrets: readonly Secret[]): Cr
   });
 }
 
-/** Of entries by pattern: `*.example.com` comes after `registry.example.com`, and that after `registry.example.com/team`. */
+/**
+ * Returns the matching entries, most specific first: `registry.example.com/team`, then `registry.example.com`, then
+ * `*.example.com`.
+ */
 export function matchingAuths(image: string, entries: AuthEntries): RegistryAuth[] {
   return Object.keys(entries)
     .filter((pattern) => matchesRegistry(pattern, image))

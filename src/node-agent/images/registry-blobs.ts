@@ -1,4 +1,4 @@
-/** The part of the cluster's image registry that this node keeps on its disk. */
+/** The blobs of the built-in image registry that this node stores on its disk. */
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -11,7 +11,7 @@ export interface RegistryBlobs {
   stop(): void;
 }
 
-/** Undefined: this node keeps none. @throws Error when the folder cannot be used */
+/** Returns undefined if this node stores no blobs. @throws Error when the directory cannot be used */
 export async function startRegistryBlobs(
   { folder, maxBytes }: RegistrySettings,
   dataDir: string,

@@ -1,13 +1,14 @@
 /**
- * For which images credentials are meant: `registry.example:5000/team`, with `*` and `?` within one label of the host name. The number of labels and the
- * port must be the same, and the image's path must begin with the pattern's. Pure.
+ * Matches images against credential patterns such as `registry.example:5000/team`. `*` and `?` match within one label
+ * of the host name. The number of labels and the port must be equal, and the image's path must begin with the
+ * pattern's. Pure.
  */
 import { normalizeReference } from '../../lib/image-reference.ts';
 
-/** Under which Docker's own tools keep what is for Docker Hub. */
+/** The key under which Docker's tools store the credentials for Docker Hub. */
 const HUB_KEY = 'index.docker.io';
 
-/** `pattern` may carry a scheme and the path of a registry's API (`https://host/v1/`), which say nothing. */
+/** `pattern` may include a scheme and a registry API path (`https://host/v1/`). Both are ignored. */
 export function matchesRegistry(pattern: string, image: string): boolean {
   const [wanted, wantedPath] = split(pattern.replace(/^https?:\/\//, '').replace(/\/v[12](\/|$)/, '/'));
   const [host, path] = split(normalizeReference(image));
