@@ -36,26 +36,26 @@ describe('imagesToRemove', () => {
   };
   const names = (more: Partial<typeof input>) => imagesToRemove({ ...input, ...more }).map(({ id }) => id);
 
-  it('takes what nobody uses, the longest unused first, and no more than needed', () => {
+  it('selects unused images, least recently used first, and no more than needed', () => {
     expect(names({})).toEqual(['older', 'old']);
     expect(names({ bytesToFree: 5 })).toEqual(['older']);
   });
 
-  it('leaves what somebody put there, the image of sandboxes among it', () => {
+  it('keeps images that the agent did not pull, such as the sandbox image', () => {
     expect(names({ wasPulled: (id) => id !== 'older' })).toEqual(['old']);
   });
 
-  it('leaves images that were made on this node', () => {
+  it('keeps images that were built on this node', () => {
     expect(names({ images: [image('mine', { tags: ['trimast.local/mine:1'] })], lastUsedMs: new Map() })).toEqual([]);
   });
 
-  it('begins above one threshold and goes down to another', () => {
+  it('starts collecting at the high threshold and frees space down to the low threshold', () => {
     expect(bytesOver({ capacityBytes: 100, availableBytes: 16 }, 85, 80)).toBe(0);
     expect(bytesOver({ capacityBytes: 100, availableBytes: 15 }, 85, 80)).toBe(5);
   });
 });
 
-it('an image in a volume is in use, however its name is spelled', () => {
+it('an image volume counts as use of the image, however its name is spelled', () => {
   const volumes = ['docker.io/data:1', 'data:2@sha256:00'].map((reference, at) => ({
     name: `v${at}`,
     image: { reference },
@@ -68,7 +68,7 @@ it('an image in a volume is in use, however its name is spelled', () => {
   ]);
 });
 
-it('says once that a pod has all the processes that it may have', async () => {
+it('reports once each time that a pod nears its process limit', async () => {
   const said: string[] = [];
   let current = 10;
   const limits = new ProcessLimits({
@@ -95,13 +95,13 @@ describe('rotateLog', () => {
   const rotate = (nowMs: number, reopen = async () => writeFile(join(folder, '0.log'), '')) =>
     rotateLog(join(folder, '0.log'), limits, nowMs, reopen);
 
-  it('leaves a small log, and one that is not there', async () => {
+  it('does not rotate a small or missing log', async () => {
     expect(await rotate(0)).toBe(0);
     await writeFile(join(folder, '0.log'), 'small');
     expect(await rotate(0)).toBe(0);
   });
 
-  it('does not keep one that alone is larger than all may be', async () => {
+  it('deletes a rotated file that alone exceeds the total size limit', async () => {
     for (const [atMs, bytes] of [100, 20, 20].entries()) {
       await writeFile(join(folder, '0.log'), 'x'.repeat(bytes));
       expect(await rotate(atMs)).toBe(bytes);
@@ -113,7 +113,7 @@ describe('rotateLog', () => {
     ]);
   });
 
-  it('keeps so many files, the older ones compressed', async () => {
+  it('keeps at most maxFiles files, and compresses the older ones', async () => {
     for (let i = 1; i <= 4; i++) {
       await writeFile(join(folder, '0.log'), `run ${i} ..........`);
       await writeFile(join(folder, '1.log'), 'of the next attempt');
@@ -125,7 +125,7 @@ describe('rotateLog', () => {
     expect(gunzipSync(await readFile(join(folder, '0.log.19700101-000003000.gz'))).toString()).toContain('run 3');
   });
 
-  it('leaves what is not sent, and lets somebody else remove it', async () => {
+  it('keeps unsent files, and leaves their removal to the log shipper', async () => {
     const unsent = new Set<string>();
     const kept = {
       isSent: async (path: string) => !unsent.has(path),
@@ -145,7 +145,7 @@ describe('rotateLog', () => {
     ]);
   });
 
-  it('leaves the new log that a runtime has made before it failed', async () => {
+  it('keeps the new log if the runtime created it before failing', async () => {
     await writeFile(join(folder, '0.log'), 'a long line of output');
     const reopen = async (): Promise<void> => {
       await writeFile(join(folder, '0.log'), 'new');
@@ -156,13 +156,13 @@ describe('rotateLog', () => {
     expect(await readdir(folder)).toHaveLength(2);
   });
 
-  it('has the runtime make a new log where a killed agent has renamed the old one', async () => {
+  it('reopens the log if a killed agent had already renamed it', async () => {
     await writeFile(join(folder, '0.log.19700101-000000001'), 'still written to');
     expect(await rotate(0)).toBe(0);
     expect(await readdir(folder)).toHaveLength(2);
   });
 
-  it('gives the log its name back when the runtime does not go on in a new one', async () => {
+  it('renames the log back if the runtime fails to reopen it', async () => {
     await writeFile(join(folder, '0.log'), 'a long line of output');
     await expect(
       rotate(0, async () => {

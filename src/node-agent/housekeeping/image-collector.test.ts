@@ -4,7 +4,7 @@ import { silentLogger } from '../../lib/logger.ts';
 import { FakeRuntime } from '../testing/fake-runtime.ts';
 import { ImageCollector } from './image-collector.ts';
 
-it('removes an image that has been unused for the maximum age, although there is room', async () => {
+it('removes an image that has been unused for the maximum age, although the disk has space', async () => {
   const clock = new ManualClock(0);
   const ids = new Set(['used', 'unused']);
   const runtime = Object.assign(new FakeRuntime(() => clock.nowMs()), {

@@ -39,7 +39,7 @@ const respond = (more: string) =>
 const start = () => readProviders({ config: join(folder, 'config.yaml'), binDir: folder }, clock, silentLogger);
 const asked = async () => (await readFile(join(folder, 'asked'), 'utf8')).trim().split('\n');
 
-it('asks the program that is meant for the image, once as long as its answer is good', async () => {
+it('runs the provider that matches the image, and caches its response for the cache duration', async () => {
   await install(respond('"cacheKeyType":"Registry",'));
   const providers = await start();
   const wanted = [{ auth: { username: 'robot', password: 'secret' } }];
@@ -58,7 +58,7 @@ it('asks the program that is meant for the image, once as long as its answer is 
   expect(await asked()).toHaveLength(2);
 });
 
-it('goes on without a program that fails or answers something else', async () => {
+it('returns no credentials if the provider fails, is missing or prints an invalid response', async () => {
   await install('echo no login >&2; exit 1');
   expect(await (await start()).credentials('r.example/app')).toEqual([]);
   await install('echo hello');
@@ -67,7 +67,7 @@ it('goes on without a program that fails or answers something else', async () =>
   expect(await (await start()).credentials('r.example/app')).toEqual([]);
 });
 
-it('says what is wrong with a configuration', () => {
+it('names the invalid field of a configuration', () => {
   expect(() => parseProviderConfig('kind: Pod')).toThrow('must be CredentialProviderConfig');
   expect(() => parseProviderConfig(config.replace('name: login', 'name: ../login'))).toThrow('providers[0].name');
   expect(() => parseProviderConfig(config.replace('1m', 'soon'))).toThrow('providers[0].defaultCacheDuration');

@@ -61,7 +61,7 @@ describe('tar', () => {
     ]);
   });
 
-  it('reads the size of a large file from the record before it, where the header has no room for it', async () => {
+  it('reads the size of a large file from its PAX record, when it does not fit in the header', async () => {
     const sizeBytes = 9 * 2 ** 30;
     const size = `16 size=${sizeBytes}\n`.replace('16', String(`16 size=${sizeBytes}\n`.length));
     const record = writeTar([{ kind: 'file', name: 'pax', data: Buffer.from(size) }]).subarray(0, 1024);
@@ -81,7 +81,7 @@ describe('tar', () => {
     ]);
   });
 
-  it('refuses what is not a tar archive', async () => {
+  it('rejects a file that is not a tar archive', async () => {
     await expect(openArchive('bad.tar', Buffer.alloc(2048, 7))).rejects.toThrow('bad header at byte 0');
   });
 });
@@ -97,7 +97,7 @@ describe('openImageArchive', () => {
     await archive.close();
   });
 
-  it('reads a gzipped archive the same', async () => {
+  it('reads the same content from a gzipped archive', async () => {
     const data = buildImage({ reference: 'a.example/b:1', files: [hello] });
     const plain = await openArchive('plain.tar', data);
     const packed = await openArchive('packed.tar.gz', gzipSync(data));
@@ -106,7 +106,7 @@ describe('openImageArchive', () => {
     await packed.close();
   });
 
-  it('makes a manifest for the output of docker save', async () => {
+  it('creates a manifest for the output of docker save', async () => {
     const manifest = [{ Config: 'c.json', RepoTags: ['app'], Layers: ['1/layer.tar', '2/layer.tar'] }];
     const archive = await openArchive(
       'docker.tar',
@@ -157,7 +157,7 @@ describe('isLatest', () => {
     ['HOST/A:latest', false],
     ['0'.repeat(64), false],
     ['', false],
-  ])('"%s": %s, as kube-apiserver has it', (given, latest) => {
+  ])('"%s": %s, as in kube-apiserver', (given, latest) => {
     expect(isLatest(given)).toBe(latest);
   });
 });

@@ -63,7 +63,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-it('images get the full names under which pods will look for them', async () => {
+it('imports images under the normalized names that pods look up', async () => {
   const archive = join(folder, 'image.tar');
   const files = [{ kind: 'file', name: 'a', data: Buffer.from('a') }] as const;
   writeFileSync(archive, buildImage({ reference: 'a', files }));

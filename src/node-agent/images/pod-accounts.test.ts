@@ -13,7 +13,7 @@ const accounts = new PodAccounts(
   }),
 );
 
-test('a pod shows its account to the own registry', async () => {
+test('a pod authenticates to the built-in registry with its service account token', async () => {
   expect(await accounts.credential('10.0.0.1:6443/team/app:1', pod as never)).toEqual({
     auth: { username: 'pod', password: 'runner for registry.trimast.io' },
     secret: accounts.reference('10.0.0.1:6443/team/app:1', pod as never),
@@ -21,6 +21,6 @@ test('a pod shows its account to the own registry', async () => {
 });
 
 test.each(['docker.io/team/app', '10.0.0.1:64430/team/app', 'evil/10.0.0.1:6443/app', '10.0.0.1:6443'])(
-  'and to no other: %s',
+  'sends no service account token to another registry: %s',
   async (image) => expect(await accounts.credential(image, pod as never)).toBeUndefined(),
 );

@@ -15,7 +15,7 @@ it.each([
   [tag, 'pulling from host r.example failed with status code [manifests 1]: 503 Service Unavailable'],
   [tag, 'unexpected status from HEAD request to https://r.example/v2/app/manifests/1: 429 Too Many Requests'],
   [digest, `${digest}: not found`],
-])('%s: the registry is away: %s', (image, reason) => {
+])('%s: treats the registry as unavailable: %s', (image, reason) => {
   expect(isRegistryAway(image, resolve(image) + reason)).toBe(true);
 });
 
@@ -27,6 +27,6 @@ it.each([
     tag,
     'pull access denied, repository does not exist or may require authorization: authorization failed: no basic auth credentials',
   ],
-])('%s: the registry has answered: %s', (image, reason) => {
+])('%s: treats the error as a response from the registry: %s', (image, reason) => {
   expect(isRegistryAway(image, resolve(image) + reason)).toBe(false);
 });

@@ -23,7 +23,7 @@ describe('secretCredentials', () => {
     expect(auths('other.example/app', secrets)).toEqual([]);
   });
 
-  it('gives all that could do, the most specific first, and says of which secret', () => {
+  it('returns all matching credentials, most specific first, each with its secret', () => {
     const entries = { '*.example': 'any', 'r.example/team': 'team', 'r.example': 'host', 'r.example/other': 'other' };
     const secret = {
       metadata: { namespace: 'default', name: 'pull', uid: 'u1' },
@@ -36,7 +36,7 @@ describe('secretCredentials', () => {
 });
 
 describe('matchesRegistry', () => {
-  it('takes globs within a label, the same port, and a beginning of the path', () => {
+  it('matches globs within a label, the exact port, and a path prefix', () => {
     expect(matchesRegistry('*.dkr.ecr.*.amazonaws.com', '1.dkr.ecr.eu-1.amazonaws.com/app')).toBe(true);
     expect(matchesRegistry('*.example', 'a.b.example/app')).toBe(false);
     expect(matchesRegistry('r.example', 'r.example:5000/app')).toBe(false);
