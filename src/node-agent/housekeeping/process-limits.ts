@@ -32,7 +32,7 @@ export class ProcessLimits {
       if (limit === undefined || current < limit * FULL_SHARE) continue;
       full.add(uid);
       if (this.#full.has(uid)) continue;
-      this.#options.onFull(pod, `The pod has ${current} processes and threads of the ${limit} that a pod may have`);
+      this.#options.onFull(pod, `The pod has ${current} processes and threads, and its limit is ${limit}`);
     }
     this.#full = full;
   }

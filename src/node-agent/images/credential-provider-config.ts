@@ -39,7 +39,7 @@ interface ConfigFile {
 export function parseProviderConfig(text: string): CredentialProvider[] {
   const { kind, apiVersion = '', providers = [] } = (parseYaml(text).value ?? {}) as ConfigFile;
   if (kind !== KIND || !CONFIG_VERSIONS.includes(apiVersion)) {
-    throw new Error(`is "${kind}" of "${apiVersion}", must be ${KIND} of ${CONFIG_VERSIONS[0]}`);
+    throw new Error(`has kind "${kind}" and apiVersion "${apiVersion}", must be ${KIND} of ${CONFIG_VERSIONS[0]}`);
   }
   if (providers.length === 0) throw new Error('names no providers');
   return providers.map((provider, i) => {
@@ -51,7 +51,7 @@ export function parseProviderConfig(text: string): CredentialProvider[] {
     if (!PROTOCOL_VERSIONS.includes(provider.apiVersion ?? ''))
       throw new Error(`${where}.apiVersion: must be one of ${PROTOCOL_VERSIONS.join(', ')}`);
     if (provider.tokenAttributes)
-      throw new Error(`${where}.tokenAttributes: tokens of service accounts are not given to providers here`);
+      throw new Error(`${where}.tokenAttributes: passing service account tokens to providers is not supported`);
     const defaultCacheMs = parseDuration(provider.defaultCacheDuration ?? '');
     if (defaultCacheMs === undefined) throw new Error(`${where}.defaultCacheDuration: must be a duration like 10m`);
     return { name, matchImages, defaultCacheMs, apiVersion: provider.apiVersion!, args, env };

@@ -81,7 +81,7 @@ async function rootOf(socket: string): Promise<string> {
     const limit = { deadline: Date.now() + CALL_TIMEOUT_MS };
     const { info } = await runtime.unary(RuntimeService.method.status, { verbose: true }, limit);
     const { containerdRootDir } = JSON.parse(info.config ?? '{}') as { containerdRootDir?: string };
-    if (!containerdRootDir) throw new Error('containerd does not say where its data is');
+    if (!containerdRootDir) throw new Error('containerd did not report its root directory');
     return containerdRootDir;
   } finally {
     runtime.close();
