@@ -13,14 +13,14 @@ const MAX_ENTRIES = 100_000;
 export interface TarFile {
   /** Path without a leading `./` or `/`. */
   readonly name: string;
-  /** Where its bytes begin in the archive. */
+  /** The offset of the file's data in the archive. */
   readonly offset: number;
   readonly sizeBytes: number;
-  /** For a hard or symbolic link: its target; then there are no bytes. */
+  /** The target of a hard or symbolic link. Links have no data. */
   readonly linkTarget?: string;
 }
 
-/** All files and links of an archive by name. @throws Error when it is not a tar archive or is cut off. */
+/** Returns all files and links of an archive, by name. @throws Error when it is not a tar archive or is truncated. */
 export async function listTar(file: FileHandle): Promise<Map<string, TarFile>> {
   const files = new Map<string, TarFile>();
   const { size: archiveBytes } = await file.stat();

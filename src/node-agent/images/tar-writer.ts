@@ -1,4 +1,7 @@
-/** Makes small ustar archives in memory, the same bytes for the same entries: owner 0:0, times 0, in the order given. */
+/**
+ * Builds small ustar archives in memory. The output is deterministic: owner 0:0, timestamps 0, entries in the given
+ * order.
+ */
 
 const BLOCK_BYTES = 512;
 

@@ -1,6 +1,6 @@
 /**
- * Unpacks an imported image, and syncs each layer before it is committed. Left alone, containerd would unpack the image
- * at its first use and record the layers without syncing them, so a power cut would leave their files empty for good.
+ * Unpacks an imported image, and syncs each layer before it is committed. Otherwise containerd would unpack the image
+ * on first use and record the layers without syncing them, so a power cut could leave their files permanently empty.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
@@ -14,7 +14,7 @@ import type { Descriptor, ImageArchive } from './image-archive.ts';
 
 const callTimeoutMs = 120_000;
 const applyTimeoutMs = 30 * 60_000;
-/** The only one whose mounts name a directory that can be synced from outside. */
+/** The only snapshotter whose mounts name a directory that the agent can sync. */
 const snapshotter = 'overlayfs';
 
 const within = (ms: number) => ({ deadline: Date.now() + ms });
@@ -35,7 +35,7 @@ export async function unpackImage(socket: string, leaseId: string, archive: Imag
       .unary(Snapshots.method.stat, { snapshotter, key: chainId }, within(callTimeoutMs))
       .catch(unless(grpc.status.NOT_FOUND));
     if (present) return true;
-    // The lease holds an uncommitted snapshot, so it goes when the import ends.
+    // The lease holds the uncommitted snapshot, so it is garbage-collected when the import ends.
     const active = { snapshotter, key: `trimast-unpack-${randomUUID()}` };
     const { mounts } = await snapshots.unary(Snapshots.method.prepare, { ...active, parent }, within(callTimeoutMs));
     const request = { diff: { mediaType: layer.mediaType, digest: layer.digest, size: BigInt(layer.size) }, mounts };

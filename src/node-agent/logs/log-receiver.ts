@@ -1,4 +1,4 @@
-/** Listens for others' agents where the node's configuration says so; what they send goes to the pipelines. */
+/** Starts the configured receiver for logs from other agents, and passes their records to the log pipelines. */
 import { readFileSync } from 'node:fs';
 import type { Logger } from '../../lib/logger.ts';
 import { splitHostPort } from '../../lib/outgoing/index.ts';

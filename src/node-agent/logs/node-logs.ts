@@ -1,4 +1,4 @@
-/** The log agent's place in the node's agent: what it is told of pods and pipelines, and what it says of itself. */
+/** Connects the log agent to the node agent: passes it pods and pipelines, and reports the pipelines' status. */
 import { readlinkSync, statSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
@@ -25,9 +25,9 @@ import { tenantRoute } from './tenant-route.ts';
 import type { KnownNetwork } from './tenant-rules.ts';
 
 export interface LogSettings {
-  /** What all files together may take that are kept for pipelines that have not sent them. Default 2 GiB. */
+  /** The maximum total size of the files that are kept because a pipeline has not sent them. Default 2 GiB. */
   readonly unsentLogMaxBytes?: number;
-  /** How long logs of pods that are gone can be read. Default an hour. */
+  /** How long the logs of removed pods stay readable. Default one hour. */
   readonly removedPodLogSeconds?: number;
 }
 
@@ -36,7 +36,7 @@ export interface NodeLogsOptions {
   readonly logsRoot: string;
   readonly dataDir: string;
   readonly settings: LogSettings;
-  /** Finds receivers by their names. */
+  /** Resolves the host names of log destinations. */
   readonly lookup: LookupFunction;
   /** Decides where pipelines outside kube-system may connect. Without it, only loopback and link-local are refused. */
   readonly network?: KnownNetwork | undefined;
@@ -44,7 +44,7 @@ export interface NodeLogsOptions {
   readonly logger: Logger;
 }
 
-/** What the logs ask of the agent, once it is there. */
+/** The parts of the node agent that log shipping uses, once the agent has started. */
 export interface LogsHost {
   pod(uid: string): WantedPod | undefined;
   readonly api: NodeApi;
@@ -56,7 +56,7 @@ export class NodeLogs {
   #host: LogsHost | undefined;
   #isConfirmed = false;
 
-  /** @throws Error when positions on disk cannot be read */
+  /** @throws Error when the stored read positions cannot be loaded */
   constructor({ nodeName: node, settings, lookup, network, ...options }: NodeLogsOptions) {
     const { clock, logger } = options;
     this.#statuses = new PipelineStatuses({ node, api: () => this.#host?.api, clock, logger });
@@ -89,7 +89,10 @@ export class NodeLogs {
     this.#host = host;
   }
 
-  /** `confirmed`: a master has said that the wanted set is whole. */
+  /**
+   * Applies changes of the assigned objects. `confirmed` is true once a master has confirmed that the wanted set is
+   * complete.
+   */
   assigned(wanted: WantedSet, changes: readonly WantedChange[], confirmed: boolean): void {
     const isOfPipelines = ({ resource }: WantedChange) => resource === 'logpipelines' || resource === 'secrets';
     const isNews = confirmed && !this.#isConfirmed;
@@ -102,7 +105,10 @@ export class NodeLogs {
     void this.#agent.setPipelines(whole, this.#isConfirmed);
   }
 
-  /** Events that are no container's. Resolves when they are safe. @throws Error when nobody wants them, or of the disk */
+  /**
+   * Accepts records that do not come from a container. Resolves once they are stored safely. @throws Error when no
+   * pipeline selects them, or the write fails
+   */
   take(kind: SpooledKind, records: readonly LogRecord[]): Promise<void> {
     return this.#agent.take(kind, records);
   }
@@ -115,7 +121,7 @@ export class NodeLogs {
     void this.#agent.podChanged(uid);
   }
 
-  /** In place of deleting its logs. */
+  /** Called instead of deleting the pod's logs, so that the log agent can retain them. */
   async podRemoved(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): Promise<void> {
     await this.#agent.podRemoved(pod);
   }
@@ -126,7 +132,7 @@ export class NodeLogs {
   }
 }
 
-/** The file that this agent's log goes to; none where the journal has it. */
+/** Returns the file that this agent logs to, or nothing if stdout is not a file, as with the journal. */
 function ownLog(): string[] {
   try {
     const path = readlinkSync('/proc/self/fd/1');
@@ -136,7 +142,7 @@ function ownLog(): string[] {
   }
 }
 
-/** What is missing stays a reference: the output then says so. */
+/** Replaces secret references with their values. A missing value stays a reference, which the output then reports. */
 function withSecrets(pipeline: LogPipeline, wanted: WantedSet): LogPipeline {
   const { metadata, spec } = pipeline;
   const output = replaceSecrets(spec.output, (text) => {

@@ -1,6 +1,7 @@
 /**
- * Finds the cluster's Services for connections of the node itself, whose own DNS does not know them: `NAME.NAMESPACE.svc`, a host of a headless one
- * (`HOST.NAME.NAMESPACE.svc`), both also with the cluster's domain. Every other name is the system's.
+ * Resolves Service names for the agent's own connections, because the host's DNS does not know them. Handles
+ * `NAME.NAMESPACE.svc` and, for headless Services, `HOST.NAME.NAMESPACE.svc`, with or without the cluster domain. All
+ * other names go to the system resolver.
  */
 import { type LookupAddress, lookup } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
@@ -19,7 +20,7 @@ export function serviceLookup(view: KnownServices, clusterDomain: string): Looku
     const family = { IPv4: 4, IPv6: 6 }[String(options.family)] ?? Number(options.family ?? 0);
     const fitting = found.filter((one) => family === 0 || one.family === family);
     const [first] = fitting;
-    // As a system's lookup, never before this function has returned.
+    // Like `dns.lookup`, never calls back synchronously.
     process.nextTick(() => {
       if (!first) callback(unknown(name, view.complete), options.all ? [] : '');
       else if (options.all) callback(null, fitting);
@@ -28,7 +29,7 @@ export function serviceLookup(view: KnownServices, clusterDomain: string): Looku
   };
 }
 
-/** Undefined: it is no Service's name. */
+/** Returns undefined if the name does not have the form of a Service name. */
 function addressesOf(view: KnownServices, name: string, clusterDomain: string): LookupAddress[] | undefined {
   const suffix = `.svc.${clusterDomain}`;
   const short = name.endsWith(suffix) ? name.slice(0, -suffix.length) : name.endsWith('.svc') ? name.slice(0, -4) : '';

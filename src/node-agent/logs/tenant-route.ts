@@ -51,7 +51,7 @@ export function tenantRoute({
   };
 }
 
-/** Begins at a random endpoint, which spreads the nodes' connections. */
+/** Rotates the list to start at a random endpoint, which spreads the nodes' connections. */
 function rotated<T>(all: readonly T[]): T[] {
   const start = all.length > 1 ? randomInt(all.length) : 0;
   return [...all.slice(start), ...all.slice(0, start)];

@@ -1,7 +1,7 @@
 /**
- * Where a pipeline outside kube-system may connect. The agent connects from the node's own network, which policies do
- * not restrict, so it applies them itself: a pipeline reaches what a pod of its namespace can reach, but no node and
- * no master. Pure.
+ * Decides where a pipeline outside kube-system may connect. The agent connects from the host network, which
+ * NetworkPolicies do not restrict, so it evaluates them itself: a pipeline can reach what a pod in its namespace can
+ * reach, but no node or master. Pure.
  */
 import { isIP } from 'node:net';
 import { publishedHosts } from '../../api/image-registry/hosts.ts';
@@ -33,7 +33,7 @@ export class TenantRules {
   readonly #namespace: string;
   readonly #localAddresses: readonly string[];
 
-  /** `localAddresses`: those of this machine's interfaces. */
+  /** `localAddresses` are the addresses of this host's interfaces. */
   constructor(view: KnownNetwork, namespace: string, localAddresses: readonly string[]) {
     this.#view = view;
     this.#namespace = namespace;
@@ -61,20 +61,21 @@ export class TenantRules {
     return undefined;
   }
 
-  /** Why the pipeline may not connect to the target itself; undefined: it may. */
+  /** Returns why the pipeline may not connect directly to the target, or undefined if it may. */
   refusal(target: Target): string | undefined {
     const isTarget = (address: string | undefined) => !!address && normalized(address) === target.address;
     if (this.#machineAddresses().some(isTarget)) return ofNodes;
-    // A node answers at a load balancer's address, and the kernel would translate a Service that is an endpoint.
+    // Refuse Service addresses: a load balancer address belongs to a node, and the kernel would translate an endpoint
+    // that is itself a Service.
     if (this.#serviceAddresses().some(isTarget) || this.endpointsOf(target))
       return 'no Service has an endpoint for that port';
     const pods = [...this.#view.pods.values()].filter(({ spec }) => !spec?.hostNetwork);
     const receivers = pods.filter(({ status }) => status?.podIPs?.some(({ ip }) => isTarget(ip))).map(policyPod);
-    // The node's bridge is in that range, and so are pods whose labels are not known yet.
+    // An unknown address in a pod CIDR may be a node's bridge, or a pod whose labels are not known yet.
     if (receivers.length === 0 && this.#podRanges().some((range) => rangeContains(range, target.address)))
       return 'no pod has that address';
     const own = pods.filter(({ metadata }) => metadata?.namespace === this.#namespace).map(policyPod);
-    // Two pods have one address while it is being reused.
+    // Two pods can briefly have the same address while it is reused, so all must be allowed.
     const isAllowed = (receivers.length > 0 ? receivers : [undefined]).every((pod) => this.#mayReach(own, pod, target));
     return isAllowed ? undefined : `NetworkPolicies let no pod of namespace ${this.#namespace} connect there`;
   }
@@ -86,7 +87,7 @@ export class TenantRules {
       .map(compilePolicy);
     const labelsOf = (name: string) =>
       namespaces.has(name) ? (namespaces.get(name)!.metadata?.labels ?? {}) : undefined;
-    // A pod always reaches itself, which proves nothing.
+    // A pod can always reach itself, so the receiver does not count as a source.
     const others = own.filter(({ key }) => key !== receiver?.key);
     return (others.length > 0 ? others : [unlabeledPod(this.#namespace)]).some((pod) => {
       const from = { pod, address: pod.addresses.find((one) => familyOf(one) === familyOf(address)) ?? '' };
@@ -126,7 +127,7 @@ function unlabeledPod(namespace: string): PolicyPod {
   return { key: '', uid: '', namespace, labels: {}, addresses: [], node: '', hostNetwork: false, ports: [] };
 }
 
-/** One spelling for each address: canonical, without a zone, and IPv4 for one that is mapped to IPv6. */
+/** Returns the canonical form of an address, without a zone. An IPv4-mapped IPv6 address becomes IPv4. */
 export function normalized(address: string): string {
   if (isIP(address) !== 6) return address;
   const canonical = canonicalAddress(address.replace(/%.*/, ''));

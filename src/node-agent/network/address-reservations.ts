@@ -1,6 +1,7 @@
 /**
- * The addresses that pods have, as the CNI plugin `host-local` keeps them: one file each, with the sandbox's id and its interface. When the folder is
- * gone, the plugin would give the addresses of running pods to others: then it is made again from what runs.
+ * Maintains the reservations of the `host-local` CNI plugin: one file per pod IP, with the sandbox ID and interface. If
+ * the directory is lost, the plugin would reassign the addresses of running pods, so it is rebuilt from the running
+ * sandboxes.
  */
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -8,7 +9,7 @@ import { join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
-/** As in the CNI configuration, which the agent writes. */
+/** Must match the network name in the CNI configuration that the agent writes. */
 const NETWORK = 'trimast';
 const INTERFACE = 'eth0';
 
@@ -25,7 +26,7 @@ export class AddressReservations {
     this.#logger = logger;
   }
 
-  /** To be awaited before a sandbox is made. @throws Error when the runtime does not answer or the disk takes nothing */
+  /** Await this before creating a sandbox. @throws Error when the runtime does not respond or a write fails */
   async ensure(): Promise<void> {
     this.#released ??= this.#releaseEmpty();
     await this.#released;

@@ -64,7 +64,7 @@ it('holds what masters give, whatever becomes of single addresses, and lets go o
     view.apply([{ resource: 'services', key: 's', object }], BigInt(revision));
     await expect.poll(() => [...has].sort()).toEqual([...new Set(['10.0.0.1', ...addresses])].sort());
   };
-  // The first is the node's own: it stays as it is.
+  // The first address is the node's own, and must stay unchanged.
   await give(1, '10.0.0.1', '192.0.2.1');
   await give(2, '192.0.2.2');
   Object.assign(link, { isUp: false });

@@ -1,7 +1,8 @@
 /**
- * The node answers on its links (ARP, NDP) for addresses of load balancers that it was given: it has them, so the kernel answers by itself, and
- * it tells the neighbours, so that their caches turn to it at once. The kernel has them for seconds only, renewed all the time: what nobody looks after any more
- * goes by itself, before masters give it to another node.
+ * Serves the load balancer addresses that are assigned to this node. It adds them to the node's links, so that the
+ * kernel responds to ARP and NDP, and announces them, so that neighbors update their caches at once. Each address has a
+ * lifetime of seconds and is renewed continually. If the agent dies, the address expires before the masters move it to
+ * another node.
  */
 import { readFile, rm } from 'node:fs/promises';
 import type { Service } from '../../api/generated/types/core-v1.ts';
@@ -18,33 +19,35 @@ import { type Link, LinkVoice } from './addresses/link-voice.ts';
 import { tellNeighbours } from './ip.ts';
 
 const retryMs = 1_000;
-/** As long as masters wait for a node's heartbeats. */
+/** Equals the time that the masters wait for a node's heartbeats. */
 const lentSeconds = 10;
 const renewalMs = 2_000;
-/** Announcements after the first, for those that missed it. */
+/** The delays of the repeated announcements, for neighbors that missed the first. */
 const repeatMs = [200, 1_000];
 
 export interface AnnouncerOptions {
   readonly nodeName: string;
   readonly view: NetworkView;
-  /** In which agents of earlier versions wrote what they had. */
+  /** The file in which earlier agent versions recorded their addresses. */
   readonly file: string;
   readonly ask: AskNode;
-  /** Has a master say anew what it knows. */
+  /** Requests the current state from a master. */
   askMasters(): void;
-  /** A link on which this node should answer has no carrier, or has one again: masters can give the addresses to another node. */
+  /**
+   * Called when a link with held addresses loses or regains its carrier, so that the masters can move the addresses.
+   */
   onLinkDown(isDown: boolean): void;
-  /** Of the node, for people to read. */
+  /** Records an event on the Node. */
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
   readonly random: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Tests. */
+  /** Overridden in tests. */
   readonly host?: HostAddresses;
   readonly openSocket?: typeof openFrameSocket;
 }
 
-/** Pure. */
+/** Returns the sorted load balancer addresses that are assigned to the node. Pure. */
 export function heldAddresses(services: Iterable<Service>, nodeName: string): string[] {
   return [...claimsOf(services).values()]
     .filter(({ holder }) => holder === nodeName)
@@ -52,7 +55,7 @@ export function heldAddresses(services: Iterable<Service>, nodeName: string): st
     .sort();
 }
 
-/** Whether a line of `ip monitor` tells of nothing but a renewal. */
+/** Whether a line of `ip monitor` reports only an address with a limited lifetime, as each renewal does. */
 export function isLentAddress(line: string): boolean {
   return /^\d+: .* deprecated dynamic /.test(line);
 }
@@ -64,11 +67,11 @@ export class Announcer {
   readonly #voice: LinkVoice;
   readonly #guard: AddressGuard;
   readonly #host: HostAddresses;
-  /** What the kernel has from this agent, and where. */
+  /** The addresses that this agent has added, with their links. */
   readonly #held = new Map<string, Link>();
-  /** Where addresses were that are not held just now, and may come back. */
+  /** The former links of released addresses that may be reclaimed. */
   readonly #left = new Map<string, Link>();
-  /** What the kernel had when this agent began. */
+  /** The addresses that a previous agent process left on the links. */
   readonly #before = new Map<string, Link>();
   readonly #timers = new Set<() => void>();
   #isTidy = false;
@@ -98,28 +101,28 @@ export class Announcer {
     this.#renewLater();
   }
 
-  /** The book or the links have changed. */
+  /** Reconciles the host's addresses. Call it when the address book or the links change. */
   check(): void {
     this.#dirty = true;
     void this.#run();
   }
 
-  /** Other nodes can be reached again, or cannot any more. */
+  /** Called when other nodes become reachable or unreachable. */
   neighboursChanged(): void {
     this.#guard.doubt();
   }
 
-  /** A master has told everything up to this revision. */
+  /** Called when a master has sent all changes up to this revision. */
   heardMaster(revision: bigint): void {
     this.#guard.heardMaster(Number(revision));
   }
 
-  /** What another node says of addresses; returns what is known here of the same. */
+  /** Applies another node's claims, and returns this node's newest claims for the same addresses. */
   answer(claims: readonly Claim[]): Claim[] {
     return this.#guard.answer(claims);
   }
 
-  /** The addresses stay for a while, as the rules do: until the next agent has come. */
+  /** Leaves the addresses in place until they expire, so that traffic continues across an agent restart. */
   stop(): void {
     this.#stopped = true;
     this.#unsubscribe();
@@ -145,7 +148,7 @@ export class Announcer {
 
   async #apply(wanted: ReadonlySet<string>): Promise<void> {
     const { logger } = this.#options;
-    // Before anything else: each moment two nodes answer.
+    // Release first: until then, two nodes serve these addresses.
     const gone = new Map([...this.#held].filter(([address]) => !wanted.has(address)));
     await this.#host.release(gone);
     for (const [address, link] of gone) {
@@ -175,18 +178,18 @@ export class Announcer {
     this.#listen();
     this.#tellLinkDown([...links.values()].some(({ isUp }) => !isUp));
     await this.#announce(taken);
-    // The others are there all the same.
+    // The other addresses have been applied despite the failure.
     if (problems.length > 0) throw problems[0];
   }
 
-  /** An agent before this one may have the address still. */
+  /** Reuses the link on which a previous agent process may have left the address. */
   #linkOf(address: string, known: Link | undefined): Promise<Link> {
     const before = known ?? this.#before.get(address);
     this.#before.delete(address);
     return before ? this.#host.refresh(before) : this.#host.linkTo(address);
   }
 
-  /** Also on behalf of what was let go without certainty. */
+  /** Also monitors the addresses that were released as a precaution. */
   #listen(): void {
     const { yielded } = this.#book;
     for (const address of this.#left.keys()) if (!yielded.includes(address)) this.#left.delete(address);
@@ -196,7 +199,7 @@ export class Announcer {
   async #announce(addresses: readonly string[]): Promise<void> {
     if (addresses.length === 0) return;
     const unsent = this.#voice.announce(addresses);
-    // Only the kernel can: it announces all that a link has.
+    // Without a packet socket, the kernel is made to announce all addresses of the link.
     for (const name of new Set(unsent.map((address) => this.#held.get(address)!.name))) await tellNeighbours(name);
     for (const delayMs of repeatMs)
       this.#later(delayMs, () => this.#voice.announce(addresses.filter((address) => this.#held.has(address))));
@@ -225,7 +228,8 @@ export class Announcer {
   }
 
   /**
-   * What agents before this one have left. The kernel forgets addresses by itself, but agents of earlier versions gave them to it for good, and wrote them down.
+   * Cleans up after previous agent processes. Addresses with a lifetime expire on their own, but earlier versions added
+   * permanent ones and recorded them in a file.
    */
   async #tidy(wanted: ReadonlySet<string>): Promise<void> {
     const { file } = this.#options;

@@ -1,4 +1,4 @@
-/** Where containerd's CNI configuration and plugins are, for the manifests of other pod networks. Pure. */
+/** The locations of containerd's CNI configuration and plugins, for the manifests of third-party pod networks. Pure. */
 import { join, normalize } from 'node:path';
 
 export const standardCni = { confDir: '/etc/cni/net.d', binDir: '/opt/cni/bin' } as const;
@@ -8,7 +8,10 @@ export interface CniDirectories {
   readonly binDir: string;
 }
 
-/** Leads a `hostPath` at or below a standard directory to this node's. Nodes of a local cluster share one file system. */
+/**
+ * Maps a `hostPath` in a standard CNI directory to this node's own directory, because the nodes of a local cluster
+ * share one file system.
+ */
 export function cniPathOnNode(path: string, own: CniDirectories): string {
   const plain = normalize(path);
   for (const name of ['confDir', 'binDir'] as const)

@@ -1,7 +1,7 @@
 /**
- * The cluster's DNS addresses as addresses of this node's loopback link. Where another node is there to answer in the meantime (a route leads to it), they
- * are lent for seconds only: an agent that was killed or hangs loses them by itself, and one that ends gives them back first, so that no
- * question is lost to nobody.
+ * Adds the cluster DNS addresses to this node's loopback link. If a fallback route to another node exists, the
+ * addresses get a lifetime of seconds. They then expire when the agent is killed or hangs, and an agent that exits
+ * removes them first, so that queries go to the other node instead of being lost.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
@@ -10,20 +10,20 @@ import { openRouteNetlink, type RouteNetlink } from './addresses/route-netlink.t
 import { ip, ipBatch, ipJson } from './ip.ts';
 
 const link = 'lo';
-/** Less than the five seconds after which clients ask again. */
+/** Shorter than the five seconds after which resolvers retry. */
 const lentSeconds = 4;
 const lifetime = ['valid_lft', String(lentSeconds), 'preferred_lft', String(lentSeconds)];
 
 let netlink: RouteNetlink | 'missing' | undefined;
 
-/** How often lent addresses must be renewed. */
+/** The interval at which addresses with a lifetime must be renewed. */
 export const renewalMs = 1_000;
 
 interface LinkAddresses {
   readonly addr_info?: readonly { readonly local?: string; readonly dynamic?: boolean }[];
 }
 
-/** Takes what is missing. Returns what is lent. @throws Error with what `ip` said */
+/** Adds the missing addresses, and returns those that need renewal. @throws Error with the output of `ip` */
 export async function takeDnsAddresses(addresses: readonly string[]): Promise<string[]> {
   const [found] = await ipJson<LinkAddresses>('address', 'show', 'dev', link);
   const present = new Map(found?.addr_info?.map(({ local, dynamic = false }) => [local, dynamic]));
@@ -37,28 +37,33 @@ export async function takeDnsAddresses(addresses: readonly string[]): Promise<st
   return lent;
 }
 
-/** Once a second, so without starting a program where that can be. @throws Error with what the kernel or `ip` said */
+/** Runs every second, so it uses netlink instead of `ip` where possible. @throws Error from the kernel or `ip` */
 export async function renewDnsAddresses(lent: readonly string[]): Promise<void> {
   netlink ??= openRouteNetlink() ?? 'missing';
   if (netlink !== 'missing') return netlink.holdLoopback(lent, lentSeconds);
   await ipBatch(lent.map((address) => ['address replace', ...ownAddress(address), ...lifetime].join(' ')));
 }
 
-/** Gives up the addresses for which there is somebody else; the others stay, so that clients wait and ask again. */
+/**
+ * Removes the addresses that have a fallback route to another node. The others stay, so that clients wait and retry.
+ */
 export async function giveUpDnsAddresses(addresses: readonly string[]): Promise<void> {
   const lines: string[] = [];
   for (const address of addresses)
     if (await hasDeputy(address)) lines.push(`address delete ${withLength(address)} dev ${link}`);
-  // One that was lent may have gone by itself.
+  // An address with a lifetime may have expired already.
   if (lines.length > 0) await ipBatch(lines, { force: true });
 }
 
-/** Whether a line of `ip monitor` tells of nothing but a renewal. */
+/** Whether a line of `ip monitor` reports only the renewal of a loopback address. */
 export function isRenewal(line: string): boolean {
   return /^\d+: lo\s.* dynamic /.test(line);
 }
 
-/** Lets programs listen on addresses that are not there yet: who comes first is answered. */
+/**
+ * Allows binding to addresses that are not assigned yet, so that the server is listening before the first query
+ * arrives.
+ */
 export async function allowEarlyListening(address: string): Promise<void> {
   const file = `/proc/sys/net/${isIPv6(address) ? 'ipv6' : 'ipv4'}/ip_nonlocal_bind`;
   if ((await readFile(file, 'utf8')).trim() !== '1') await writeFile(file, '1');

@@ -1,4 +1,4 @@
-/** Which servers are asked for names that are not the cluster's. Pure. */
+/** Selects the upstream DNS servers for names outside the cluster domain. Pure. */
 import { isIP, isIPv6 } from 'node:net';
 import type { Server } from '../../dns/forward/exchange.ts';
 
@@ -10,7 +10,7 @@ interface Settings {
   readonly stubDomains?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The cluster's own addresses are left out: it would ask itself. @throws Error for what is no address */
+/** Omits the cluster's own DNS addresses, which would cause a loop. @throws Error for an invalid address */
 export function dnsServers(settings: Settings, nameservers: readonly string[], own: readonly string[]) {
   const parse = (all: readonly string[]) =>
     all

@@ -1,6 +1,7 @@
 /**
- * Rules beside the cluster's DNS on this node: its packets are not tracked (each question would be a connection of its own, and many of them
- * fill the table), and while nobody listens, because the agent restarts, nobody is told so: clients ask again instead of giving up. Pure.
+ * The nftables rules for cluster DNS on this node. DNS packets bypass conntrack, because each query would take an entry
+ * and could fill the table. While the agent restarts, ICMP errors and TCP resets are dropped, so that clients retry
+ * instead of failing. Pure.
  */
 import { isIPv6 } from 'node:net';
 import type { Chain, Table } from '../../network/nftables/index.ts';

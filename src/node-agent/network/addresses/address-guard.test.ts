@@ -9,7 +9,10 @@ import { AddressGuard } from './address-guard.ts';
 const address = '192.0.2.1';
 const foreign = { address, mac: '02:00:00:00:00:ff' };
 
-/** Node `a`, which masters gave the address at revision 5. `answers`: what other nodes know; undefined: they cannot be reached. */
+/**
+ * Starts node `a`, which the masters assigned the address at revision 5. `answers` holds each other node's claim;
+ * undefined means that the node is unreachable.
+ */
 function start(answers: Record<string, Claim | undefined>) {
   const clock = new ManualClock();
   const view = new NetworkView();

@@ -1,7 +1,8 @@
 /**
- * Sees to it that two nodes never go on answering for one address. Who takes an address over tells the node that had it until then, again and again until that
- * has answered, and announces the address on the link meanwhile. Who hears on the link that somebody else uses its address asks other nodes and masters for a newer
- * generation; the link itself proves nothing, as anybody can send anything there.
+ * Ensures that two nodes never keep serving the same load balancer address. A node that takes over an address notifies
+ * the previous holder until it responds, and announces the address on the link meanwhile. A node that sees another host
+ * use its address queries other nodes and the masters for a newer assignment. Link traffic alone proves nothing,
+ * because any host can forge it.
  */
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
@@ -13,26 +14,35 @@ import type { NetworkView } from '../../../network/view.ts';
 import type { AskNode } from './ask-node.ts';
 import type { LinkVoice } from './link-voice.ts';
 
-/** How often the node before is told, until it answers. */
+/** The interval at which the previous holder is notified, until it responds. */
 const tellMs = 300;
-/** Masters tell everybody of a change at the same time: what the link says may be a moment earlier. */
+/**
+ * The delay before a conflict is investigated. The masters notify all nodes at once, but the new holder's announcement
+ * can arrive slightly earlier.
+ */
 const settleMs = 40;
-/** In one round: who hears of one address asks for all that it has. */
+/** The limit per round. It is safe because a node that sees one conflict checks all its addresses. */
 const maxAnnounced = 256;
 const askLimitMs = 300;
 const tellLimitMs = 600;
-/** A node that has been away for so long is told less often, and one address is announced on behalf of all: it asks for itself when it hears that. */
+/**
+ * A previous holder that has not responded for this long is notified less often, and only one of its addresses is
+ * announced. That conflict makes it check the others.
+ */
 const longMs = 60_000;
 const longTellMs = 3_000;
-/** Nodes that have not answered by then are cut off, most likely, and masters are asked as well. */
+/** If no node has responded by then, the nodes are probably unreachable, and the masters are queried as well. */
 const quickMs = 100;
 const pollMs = 20;
 const maxAsked = 6;
-/** A claim that is still made so long after others have said that the address is ours comes from a machine that is none of the cluster's. */
+/** A conflict that persists this long after others confirmed our assignment comes from a host outside the cluster. */
 const foreignMs = 2_000;
-/** RFC 5227, DEFEND_INTERVAL: an address is defended once in this time, and no fight begins. */
+/** DEFEND_INTERVAL of RFC 5227: an address is defended at most once in this time, to avoid an endless exchange. */
 const defendMs = 10_000;
-/** An address that was let go without certainty is looked after this often, and taken back when nobody has used it for some looks. */
+/**
+ * An address that was released as a precaution is probed at this interval, and reclaimed after `quietLooks` probes
+ * without a conflict.
+ */
 const lookMs = 1_000;
 const quietLooks = 3;
 
@@ -42,11 +52,11 @@ export interface AddressGuardOptions {
   readonly view: NetworkView;
   readonly ask: AskNode;
   readonly voice: Pick<LinkVoice, 'announce' | 'probe'>;
-  /** Has a master say anew what it knows; {@link AddressGuard.heardMaster} is called when it has. */
+  /** Requests the current state from a master. {@link AddressGuard.heardMaster} is called when it arrives. */
   askMasters(): void;
-  /** This node answers for other addresses than before. */
+  /** Called when the set of addresses that this node serves changes. */
   onChange(): void;
-  /** Of the node, for people to read. */
+  /** Records an event on the Node. */
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
   readonly random: () => number;
   readonly clock: Clock;
@@ -56,29 +66,29 @@ export interface AddressGuardOptions {
 interface Former {
   readonly addresses: Set<string>;
   sinceMs: number;
-  /** When it was told last. */
+  /** When the node was last notified. */
   toldMs: number;
   isTelling: boolean;
 }
 
 interface Dispute {
-  /** When others first said that the address is ours, though somebody uses it. */
+  /** When other nodes or a master first confirmed our assignment during this conflict. */
   oursSinceMs: number | undefined;
   heardMs: number;
-  /** Nobody is asked again before. */
+  /** The conflict is not investigated again before this time. */
   quietUntilMs: number;
-  /** Of the other machine. */
+  /** The MAC address of the conflicting host. */
   mac: string;
 }
 
 export class AddressGuard {
   readonly #options: AddressGuardOptions;
-  /** Nodes that had addresses which are ours now, and have not confirmed it. */
+  /** The previous holders of our addresses that have not acknowledged the takeover, by node name. */
   readonly #former = new Map<string, Former>();
   readonly #disputes = new Map<string, Dispute>();
-  /** Looks at an address that was let go, since somebody was last heard to use it. */
+  /** For each released address, the number of probes since another host was last seen using it. */
   readonly #quiet = new Map<string, number>();
-  /** What is to be settled next. */
+  /** The addresses whose conflicts are to be resolved next. */
   readonly #disputed = new Set<string>();
   #isSettling = false;
   #words = 0;
@@ -91,7 +101,7 @@ export class AddressGuard {
     this.#options = options;
   }
 
-  /** Masters have moved addresses here: from which node each. */
+  /** Called when the masters move addresses to this node. `former` maps each address to its previous holder. */
   took(former: ReadonlyMap<string, string>): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [address, name] of former) {
@@ -103,7 +113,7 @@ export class AddressGuard {
     if (this.#former.size > 0 && !this.#cancelTell) this.#tell();
   }
 
-  /** Somebody uses an address that is this node's. */
+  /** Called when another host is seen using an address of this node. */
   heard({ address, mac }: LinkClaim): void {
     const { book, clock } = this.#options;
     this.#quiet.delete(address);
@@ -118,20 +128,22 @@ export class AddressGuard {
     if (this.#disputed.size > 0 && !this.#isSettling) void this.#settle();
   }
 
-  /** This node was cut off or stood still: what it knows may be old. */
+  /**
+   * Checks the held addresses with other nodes, because this node was isolated or paused and its state may be stale.
+   */
   doubt(): void {
     const held = this.#options.book.held();
     if (held.length > 0 && !this.#stopped) void this.#askNodes(held);
   }
 
-  /** A master has spoken. */
+  /** Called when a master has sent its state up to `revision`. */
   heardMaster(revision: number): void {
     const { book, clock } = this.#options;
     this.#words++;
     this.#changed(() => book.heardMaster(revision, clock.monotonicMs()));
   }
 
-  /** What another node says; returns what is known here of the same addresses. */
+  /** Applies another node's claims, and returns this node's newest claims for the same addresses. */
   answer(claims: readonly Claim[]): Claim[] {
     this.#take(claims);
     return claims.flatMap(({ address }) => this.#options.book.newest(address) ?? []);
@@ -192,7 +204,7 @@ export class AddressGuard {
     );
   }
 
-  /** Finds out whose the addresses are that somebody else uses; more of them may be heard of meanwhile. */
+  /** Determines which node owns the disputed addresses. More conflicts may be added while it waits. */
   async #settle(): Promise<void> {
     const { clock, book, view, nodeName } = this.#options;
     this.#isSettling = true;
@@ -208,13 +220,15 @@ export class AddressGuard {
     else if (disputed.length > 0) this.#yield(disputed);
   }
 
-  /** Whether anybody has answered who must know of a newer generation. */
+  /**
+   * Queries other nodes and the masters. Returns whether any responded, and so would have reported a newer assignment.
+   */
   async #asks(): Promise<boolean> {
     const { clock, book, askMasters } = this.#options;
     const wordsBefore = this.#words;
     const untilMs = clock.monotonicMs() + askLimitMs;
     const cancelMasters = clock.setTimer(quickMs, askMasters);
-    // All that this node has: who uses one of them may use others.
+    // Checks all held addresses, because a host that uses one of them may use others too.
     const answers = await this.#askNodes(book.held(), cancelMasters);
     while (answers === 0 && this.#words === wordsBefore && clock.monotonicMs() < untilMs) await pause(clock, pollMs);
     return answers > 0 || this.#words > wordsBefore;
@@ -231,7 +245,10 @@ export class AddressGuard {
     this.#cancelLook ??= clock.setTimer(lookMs, () => void this.#look());
   }
 
-  /** The others may only not have heard yet, so they are asked again for a while. */
+  /**
+   * Handles a conflict over an address that was confirmed as ours. The other nodes may be lagging, so the check is
+   * repeated for a while before the address is defended.
+   */
   #isOurs(address: string): void {
     const { voice, clock } = this.#options;
     const dispute = this.#disputes.get(address)!;
@@ -247,7 +264,7 @@ export class AddressGuard {
     clock.setTimer(tellMs, () => !this.#stopped && voice.probe([address]));
   }
 
-  /** Returns how many have answered. */
+  /** Exchanges claims with other nodes, and returns how many responded. */
   async #askNodes(addresses: readonly string[], onAnswer?: () => void): Promise<number> {
     const { book, ask } = this.#options;
     const claims = newestOf(book, addresses);
@@ -262,7 +279,7 @@ export class AddressGuard {
     return answers.filter(Boolean).length;
   }
 
-  /** Neighbours and some more, for neighbours may be cut off as well. */
+  /** Returns the ring neighbors plus some random nodes, because the neighbors may be isolated too. */
   #others(): Neighbour[] {
     const { view, nodeName, random } = this.#options;
     const known = new Map<string, Neighbour>();
@@ -285,7 +302,7 @@ export class AddressGuard {
     onEvent('Warning', 'AddressInUse', `${mac} uses ${address}, which this node answers for, too: ${advice}`);
   }
 
-  /** After what was let go without certainty. */
+  /** Probes the addresses that were released as a precaution, and reclaims those that are still ours. */
   async #look(): Promise<void> {
     const { book, voice, clock, logger, askMasters } = this.#options;
     const { yielded } = book;

@@ -1,4 +1,6 @@
-/** Tells another node who answers for addresses by the newest word known here, and hears what is known there: `POST /addresses` of its agent. */
+/**
+ * The client of another agent's `POST /addresses`: sends this node's newest address claims and receives that node's.
+ */
 import { request } from 'node:https';
 import { bodyOf } from '../../../lib/outgoing/index.ts';
 import type { ReloadingCertificates } from '../../../lib/tls/reloading-certificates.ts';
@@ -6,10 +8,10 @@ import type { Claim } from '../../../network/addresses/claims.ts';
 import type { Neighbour } from '../../../network/neighbours.ts';
 
 export const addressesPath = '/addresses';
-/** Of a question and of an answer: some thousand addresses. */
+/** The size limit of a request or response, enough for several thousand addresses. */
 export const maxClaimsBytes = 1024 * 1024;
 
-/** Undefined: no answer within the time. */
+/** Resolves with undefined if the request fails or times out. */
 export type AskNode = (node: Neighbour, claims: readonly Claim[], timeoutMs: number) => Promise<Claim[] | undefined>;
 
 export function createAskNode(certificates: ReloadingCertificates): AskNode {
@@ -22,7 +24,7 @@ export function createAskNode(certificates: ReloadingCertificates): AskNode {
   };
 }
 
-/** A connection of its own each time: one that was there before may be cut off without a sign. */
+/** Uses a new connection each time, because an existing one may have been broken silently. */
 function ask(
   certificates: ReloadingCertificates,
   place: { host: string; port: number },

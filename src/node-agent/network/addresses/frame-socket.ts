@@ -1,18 +1,19 @@
 /**
- * Sends and hears single Ethernet frames of one type on one link. Node.js has no such sockets, so this calls the C library through `node:ffi`, which Node.js
- * has since 26. Frames that others send are looked for every few milliseconds: nothing here can wait for them.
+ * Sends and receives raw Ethernet frames of one EtherType on one link. Node.js has no packet sockets, so this calls the
+ * C library through `node:ffi` (Node.js 26 and later). The socket is not part of the event loop, so the caller must
+ * poll it.
  */
 import { etherTypes } from '../../../network/addresses/link-frames.ts';
 
 export interface FrameSocket {
-  /** What cannot be sent is lost, as on any link. */
+  /** Best effort: a frame that cannot be sent is dropped. */
   send(frame: Buffer): void;
-  /** What has come since the last call, without what this machine sent. */
+  /** Returns the frames received since the last call, except those that this host sent. */
   receive(): Buffer[];
   close(): void;
 }
 
-/** Of packet(7), socket(7) and the kernel's classic filters. */
+/** Constants from packet(7), socket(7) and classic BPF. */
 const packetFamily = 17;
 const rawType = 3;
 const closeOnExec = 0x80000;
@@ -20,10 +21,13 @@ const withoutWaiting = 0x40;
 const socketLevel = 1;
 const attachFilter = 26;
 const maxFrameBytes = 128;
-/** In one look; more of them wait in the kernel, which drops what it has no room for. */
+/** The limit per poll. Further frames stay queued in the kernel, which drops them when its buffer is full. */
 const maxFrames = 256;
 
-/** Of IPv6 only what claims an address: ICMPv6 with type 136. Code, jump if true, jump if false, value. */
+/**
+ * A BPF filter that accepts only neighbor advertisements (ICMPv6 type 136). Columns: opcode, jump if true, jump if
+ * false, value.
+ */
 const advertisementsOnly: readonly (readonly [number, number, number, number])[] = [
   [0x30, 0, 0, 14 + 6],
   [0x15, 0, 3, 58],
@@ -33,7 +37,7 @@ const advertisementsOnly: readonly (readonly [number, number, number, number])[]
   [0x06, 0, 0, 0],
 ];
 
-/** Undefined: this Node.js or this machine has no way to do it. */
+/** Returns undefined if this Node.js version or this host cannot open packet sockets. */
 export function openFrameSocket(link: { ifindex: number; mac: string }, type: number): FrameSocket | undefined {
   let functions: ReturnType<typeof loadFunctions>;
   try {
@@ -42,7 +46,7 @@ export function openFrameSocket(link: { ifindex: number; mac: string }, type: nu
     return undefined;
   }
   const { socket, bind, setsockopt, send, recv, close } = functions;
-  // Without a protocol it hears nothing, until the filter is there and it is bound.
+  // With protocol 0, the socket receives nothing until the filter is attached and it is bound.
   const descriptor = socket(packetFamily, rawType | closeOnExec, 0);
   if (descriptor < 0) return undefined;
   const isFiltered = type !== etherTypes.ipv6 || setsockopt(descriptor, socketLevel, attachFilter, ...filter()) === 0;
@@ -96,7 +100,7 @@ function filter(): [program: Buffer, bytes: number] {
   return [program, program.length];
 }
 
-/** Kept for as long as this process lives: the kernel reads them by their address. */
+/** Lives as long as the process, because the kernel reads the instructions through a raw pointer. */
 const instructions = Buffer.alloc(8 * advertisementsOnly.length);
 advertisementsOnly.forEach(([code, ifTrue, ifFalse, value], i) => {
   instructions.writeUInt16LE(code, 8 * i);

@@ -1,21 +1,25 @@
-/** Addresses that this machine has for a while, so that its kernel answers for them. */
+/** Adds addresses with a limited lifetime to the host's links, so that the kernel responds to ARP and NDP for them. */
 import { isIPv6 } from 'node:net';
 import { deviceFor, ipBatch, ipJson } from '../ip.ts';
 import type { Link } from './link-voice.ts';
 import { openRouteNetlink } from './route-netlink.ts';
 
 export interface HostAddresses {
-  /** All addresses of this machine, each with its link: those that are lent to it like ours, and the others. */
+  /**
+   * Returns all addresses of the host with their links: `lent` are dynamic and deprecated, like those that `hold` adds,
+   * and `kept` are the rest.
+   */
   present(): Promise<{ lent: ReadonlyMap<string, Link>; kept: ReadonlyMap<string, Link> }>;
-  /** The link that leads to an address. @throws Error when there is none, or the address is this machine's */
+  /** Returns the link through which the address is routed. @throws Error when there is none, or the address is local */
   linkTo(address: string): Promise<Link>;
-  /** As it is now. @throws Error when it is gone */
+  /** Returns the link's current state. @throws Error when the link no longer exists */
   refresh(link: Link): Promise<Link>;
   /**
-   * By address: links have them for so long, whether they had them before or not. The node's own connections never come from them. @throws Error
+   * Adds or renews each address on its link, for `seconds`. The addresses are never used as the source of the node's
+   * own connections. @throws Error
    */
   hold(links: ReadonlyMap<string, Link>, seconds: number): Promise<void>;
-  /** They may be gone already. @throws Error */
+  /** Removes the addresses, ignoring those that are already gone. @throws Error */
   release(links: ReadonlyMap<string, Link>): Promise<void>;
 }
 
@@ -23,7 +27,7 @@ export function openHostAddresses(): HostAddresses {
   return { ...ipProgram, ...openRouteNetlink() };
 }
 
-/** For a Node.js that cannot speak to the kernel itself. */
+/** The fallback through the `ip` program, for Node.js versions that cannot use netlink. */
 const ipProgram: HostAddresses = {
   async present() {
     interface Shown extends ShownLink {
@@ -71,7 +75,7 @@ async function readLink(device: string): Promise<Link> {
   return toLink(shown);
 }
 
-/** Without a net around it. */
+/** Returns the address with a host prefix length (/32 or /128). */
 function alone(address: string): string {
   return `${address}/${isIPv6(address) ? 128 : 32}`;
 }

@@ -1,28 +1,31 @@
-/** Speaks and listens on the links on which this node answers for addresses of load balancers: ARP for IPv4, neighbour discovery for IPv6. */
+/**
+ * Announces load balancer addresses and listens for conflicts on their links, with ARP for IPv4 and neighbor discovery
+ * for IPv6.
+ */
 import { isIPv6 } from 'node:net';
 import type { Clock } from '../../../lib/clock.ts';
 import { announcement, etherTypes, type LinkClaim, probe, readClaim } from '../../../network/addresses/link-frames.ts';
 import { type FrameSocket, openFrameSocket } from './frame-socket.ts';
 
 const listenMs = 50;
-/** Between two looks: this machine or process stood still. */
+/** A longer gap between two polls means that the host or process was paused. */
 const gapMs = 1_000;
 
 export interface Link {
   readonly name: string;
   readonly ifindex: number;
   readonly mac: string;
-  /** It has a carrier. */
+  /** Whether the link has a carrier. */
   readonly isUp: boolean;
 }
 
 export interface LinkVoiceOptions {
   readonly clock: Clock;
-  /** Another machine uses an address that is this node's. Anybody can say so: a hint, never more. */
+  /** Called when another host uses one of this node's addresses. Frames can be forged, so this is only a hint. */
   onClaim(claim: LinkClaim): void;
-  /** Time has passed in which nothing was heard. */
+  /** Called after a pause, during which frames may have been missed. */
   onGap(): void;
-  /** Tests. */
+  /** Overridden in tests. */
   readonly open?: typeof openFrameSocket;
 }
 
@@ -37,7 +40,7 @@ export class LinkVoice {
     this.#options = options;
   }
 
-  /** From now on these addresses matter, each on its link. */
+  /** Sets the addresses to announce and monitor, each with its link. */
   use(links: ReadonlyMap<string, Link>): void {
     this.#links = links;
     const keys = new Set([...links].map(([address, link]) => keyOf(address, link)));
@@ -55,12 +58,12 @@ export class LinkVoice {
     else if (!this.#cancelTimer) this.#listenLater();
   }
 
-  /** Returns those for which this machine has no way to do it. */
+  /** Returns the addresses that could not be announced, because there is no packet socket for them. */
   announce(addresses: Iterable<string>): string[] {
     return this.#send(addresses, announcement);
   }
 
-  /** Whoever answers is heard as a claim. */
+  /** Sends a probe for each address. Any reply is reported through `onClaim`. */
   probe(addresses: Iterable<string>): void {
     this.#send(addresses, probe);
   }

@@ -1,6 +1,6 @@
 /**
- * Gives addresses to links and takes them away by rtnetlink(7), in this process: `ip` has to be started for each change, which takes a busy machine a second, and
- * so long two nodes answer. Needs `node:ffi`, which Node.js has since 26.
+ * Adds and removes addresses through rtnetlink(7), in process. Starting `ip` for each change can take a second on a
+ * busy host, during which two nodes would serve the address. Requires `node:ffi` (Node.js 26 and later).
  */
 import { addressBytes } from '../../../network/addresses/link-frames.ts';
 import type { HostAddresses } from './host-addresses.ts';
@@ -17,18 +17,21 @@ const families = { 4: 2, 16: 10 } as const;
 const withoutDetection = 2;
 const withoutRoute = 0x200;
 const loopback = 0x8;
-/** Of `lo`, in every network namespace. */
+/** The index of `lo` in every network namespace. */
 const loopbackIndex = 1;
 const lowerUp = 0x10000;
 const missing = new Set([-99, -19]);
 const maxAnswerBytes = 32 * 1024;
 
 export interface RouteNetlink extends Omit<HostAddresses, 'present'> {
-  /** The loopback link has them for so long, as addresses like any other, and without a route of the kernel's own. @throws Error */
+  /**
+   * Adds or renews the addresses on the loopback link for `seconds`, as preferred addresses and without a prefix route.
+   * @throws Error
+   */
   holdLoopback(addresses: readonly string[], seconds: number): void;
 }
 
-/** Undefined: this Node.js or this machine has no way to do it. */
+/** Returns undefined if this Node.js version or this host cannot open a netlink socket. */
 export function openRouteNetlink(): RouteNetlink | undefined {
   try {
     return createNetlink();
@@ -43,12 +46,12 @@ function createNetlink(): RouteNetlink | undefined {
     send: { arguments: ['int32', 'buffer', 'uint64', 'int32'], return: 'int64' },
     recv: { arguments: ['int32', 'buffer', 'uint64', 'int32'], return: 'int64' },
   }).functions;
-  // Kept for as long as this process lives.
+  // The socket stays open for the life of the process.
   const descriptor = socket(netlinkFamily, rawType | closeOnExec, 0);
   if (descriptor < 0) return undefined;
   const buffer = Buffer.alloc(maxAnswerBytes);
 
-  /** The kernel has answered when the call returns. @throws Error */
+  /** Sends a request and reads the response, which the kernel has queued by the time `send` returns. @throws Error */
   const ask = (type: number, more: number, body: Buffer, allowed: ReadonlySet<number> = new Set()): Buffer => {
     const header = Buffer.alloc(headerBytes);
     header.writeUInt32LE(headerBytes + body.length, 0);
@@ -92,7 +95,7 @@ function createNetlink(): RouteNetlink | undefined {
     },
     refresh: async ({ ifindex }) => linkOf(ifindex),
     async hold(links, seconds) {
-      // Never the source of the node's own connections: it is preferred for no time.
+      // A preferred lifetime of 0 keeps the address from being the source of the node's own connections.
       for (const [address, link] of links) give(addressMessage(address, link), lifetimes(0, seconds));
     },
     holdLoopback(addresses, seconds) {
@@ -108,7 +111,7 @@ function createNetlink(): RouteNetlink | undefined {
   };
 }
 
-/** `struct ifaddrmsg` with the address alone, without a net around it. */
+/** Builds a `struct ifaddrmsg` for the address with a host prefix length. */
 function addressMessage(address: string, { ifindex }: Pick<Link, 'ifindex'>): Buffer {
   const bytes = addressBytes(address);
   const head = Buffer.alloc(8);
