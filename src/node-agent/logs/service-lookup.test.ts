@@ -33,14 +33,14 @@ function find(name: string, family = 0): Promise<string[]> {
   });
 }
 
-test('Services are found by their names, and hosts of headless ones', async () => {
+test('resolves Services, and the hosts of headless Services', async () => {
   expect(await find('loki.logs.svc')).toEqual(['10.96.0.7', 'fd00::7']);
   expect(await find('Loki.logs.svc.cluster.local.', 4)).toEqual(['10.96.0.7']);
   expect(await find('fluentd.logs.svc')).toEqual(['10.0.0.1', '10.0.0.2']);
   expect(await find('f-1.fluentd.logs.svc')).toEqual(['10.0.0.2']);
 });
 
-test('one that is not there is told; other names are the system’s', async () => {
+test('fails with ENOTFOUND for an unknown Service, and passes other names to the system resolver', async () => {
   await expect(find('loki.other.svc')).rejects.toMatchObject({ code: 'ENOTFOUND' });
   await expect(find('f-2.fluentd.logs.svc')).rejects.toMatchObject({ code: 'ENOTFOUND' });
   expect(await find('localhost', 4)).toEqual(['127.0.0.1']);

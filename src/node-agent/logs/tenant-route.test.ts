@@ -173,7 +173,7 @@ describe('connections', () => {
     expect(front.contacts).toBe(0);
   });
 
-  test('a proxy is not asked for a node, but for names that only it knows', async () => {
+  test('does not send to a node through a proxy, but allows names that only the proxy can resolve', async () => {
     const asked: unknown[] = [];
     const proxy = createHttpServer(({ url }, response) => response.end(String(asked.push(url))));
     await once(proxy.listen(0, ownHost), 'listening');

@@ -6,7 +6,7 @@ import { silentLogger } from '../../lib/logger.ts';
 import { testSandbox } from '../testing/pods.ts';
 import { AddressReservations } from './address-reservations.ts';
 
-it('reserves the addresses of running pods again when the folder is gone, once', async () => {
+it('restores the reservations of running pods once when the directory is missing', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'address-reservations-'));
   let listings = 0;
   const runtime = {

@@ -9,7 +9,7 @@ import { NetworkView } from '../../network/view.ts';
 import type { Link } from './addresses/link-voice.ts';
 import { Announcer, heldAddresses } from './announcer.ts';
 
-it('heldAddresses are those of load balancers that this node was given', () => {
+it('heldAddresses returns the load balancer addresses assigned to this node', () => {
   const balancer = (name: string, holder: string, more: Partial<Service> = {}): Service => ({
     metadata: { name, annotations: { 'trimast.io/announced-by': holder } },
     spec: { type: 'LoadBalancer' },
@@ -26,7 +26,7 @@ it('heldAddresses are those of load balancers that this node was given', () => {
   expect(heldAddresses(services, 'n1')).toEqual(['192.0.2.1', '192.0.2.2']);
 });
 
-it('holds what masters give, whatever becomes of single addresses, and lets go of what an earlier version left', async () => {
+it('holds the assigned addresses even if one fails, and releases those that an earlier version left', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-announcer-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'announced.json');

@@ -7,6 +7,6 @@ test.each([
   ['/opt/cni//bin', '/node/bin'],
   ['/opt/cni/binaries', '/opt/cni/binaries'],
   ['/etc/cni/net.d/../../passwd', '/etc/cni/net.d/../../passwd'],
-])('the hostPath %s leads to %s', (path, expected) => {
+])('maps the hostPath %s to %s', (path, expected) => {
   expect(cniPathOnNode(path, { confDir: '/node/conf', binDir: '/node/bin' })).toBe(expected);
 });

@@ -63,7 +63,7 @@ function start(answers: Record<string, Claim | undefined>) {
   };
 }
 
-it('lets go at once when another node knows a newer generation', async () => {
+it('releases the address at once when another node knows a newer assignment', async () => {
   const { guard, book, said, pass } = start({ b: { address, holder: 'b', revision: 6 } });
   guard.heard(foreign);
   await pass(100);
@@ -71,7 +71,7 @@ it('lets go at once when another node knows a newer generation', async () => {
   expect(said).toEqual(['tell b a 5', 'hold nothing']);
 });
 
-it('keeps its address against a machine outside of the cluster, says so, and does not fight', async () => {
+it('keeps its address against a host outside the cluster, records an event, and defends it only once', async () => {
   const { guard, book, said, pass } = start({ b: { address, holder: 'a', revision: 5 } });
   for (let i = 0; i < 100; i++) {
     guard.heard(foreign);
@@ -81,7 +81,7 @@ it('keeps its address against a machine outside of the cluster, says so, and doe
   expect(said.filter((line) => !line.startsWith('tell'))).toEqual([`announce ${address}`, 'AddressInUse']);
 });
 
-it('lets go when it is cut off and nobody can be asked, and takes it back when somebody can', async () => {
+it('releases a disputed address while isolated, and reclaims it when another node confirms it', async () => {
   const { guard, book, said, answers, pass } = start({ b: undefined });
   guard.heard(foreign);
   await pass(600);
@@ -96,7 +96,7 @@ it('lets go when it is cut off and nobody can be asked, and takes it back when s
   expect(book.held()).toEqual([address]);
 });
 
-it('takes it back when nobody uses it any more', async () => {
+it('reclaims a released address when no other host uses it any more', async () => {
   const { guard, book, pass } = start({ b: undefined });
   guard.heard(foreign);
   await pass(600);
@@ -105,7 +105,7 @@ it('takes it back when nobody uses it any more', async () => {
   expect(book.held()).toEqual([address]);
 });
 
-it('keeps it where a master answers, or where there is no other node', async () => {
+it('keeps a disputed address if a master responds, or if there is no other node', async () => {
   const withMaster = start({ b: undefined });
   withMaster.reachMaster();
   const alone = start({});
@@ -116,7 +116,7 @@ it('keeps it where a master answers, or where there is no other node', async () 
   }
 });
 
-it('tells the node that had the address until it answers, and announces it meanwhile', async () => {
+it('notifies the previous holder until it responds, and announces the address meanwhile', async () => {
   const { guard, said, answers, pass } = start({ b: undefined });
   guard.took(new Map([[address, 'b']]));
   await pass(700);
@@ -132,7 +132,7 @@ it('tells the node that had the address until it answers, and announces it meanw
   expect(said).toEqual([]);
 });
 
-it('answers with what it knows, and lets go of what the other knows better', () => {
+it('responds with its newest claim, and releases the address for a newer claim', () => {
   const { guard, book } = start({ b: undefined });
   expect(guard.answer([{ address, holder: 'b', revision: 4 }])).toEqual([{ address, holder: 'a', revision: 5 }]);
   expect(guard.answer([{ address, holder: 'b', revision: 6 }])).toEqual([{ address, holder: 'b', revision: 6 }]);
