@@ -62,6 +62,7 @@ export class AddressReservations {
     await mkdir(this.#folder, { recursive: true });
     for (const { id, ips } of addresses)
       for (const ip of ips) await writeFile(join(this.#folder, ip), `${id}\r\n${INTERFACE}`, { mode: 0o600 });
-    if (running.length > 0) this.#logger.warn({ pods: running.length }, 'addresses of running pods reserved again');
+    if (running.length > 0)
+      this.#logger.warn({ pods: running.length }, 'restored the address reservations of running pods');
   }
 }

@@ -139,7 +139,7 @@ export class Announcer {
       try {
         await this.#apply(new Set(this.#book.held()));
       } catch (error) {
-        this.#options.logger.warn({ err: error }, 'addresses of load balancers not set, will be tried again');
+        this.#options.logger.warn({ err: error }, 'cannot set load balancer addresses, will retry');
         this.#later(retryMs, () => this.check());
       }
     }
@@ -152,7 +152,7 @@ export class Announcer {
     const gone = new Map([...this.#held].filter(([address]) => !wanted.has(address)));
     await this.#host.release(gone);
     for (const [address, link] of gone) {
-      logger.info({ address }, 'this node answers for this address no more');
+      logger.info({ address }, 'this node no longer serves the load balancer address');
       this.#held.delete(address);
       this.#left.set(address, link);
     }

@@ -198,10 +198,7 @@ export class AddressGuard {
     if (!answer || this.#stopped) return;
     this.#take(answer);
     for (const address of addresses) former.addresses.delete(address);
-    logger.info(
-      { node: node.name, addresses },
-      'the node that answered for these addresses knows that it does no more',
-    );
+    logger.info({ node: node.name, addresses }, 'the previous holder of these addresses acknowledged the takeover');
   }
 
   /** Determines which node owns the disputed addresses. More conflicts may be added while it waits. */
@@ -236,7 +233,10 @@ export class AddressGuard {
 
   #yield(addresses: readonly string[]): void {
     const { book, clock, logger } = this.#options;
-    logger.warn({ addresses }, 'another machine answers for these addresses, and nobody can be asked: they are let go');
+    logger.warn(
+      { addresses },
+      'releasing these addresses: another host uses them, and no node or master is reachable to confirm the owner',
+    );
     this.#changed(() => {
       for (const address of addresses) book.yield(address);
     });
@@ -315,7 +315,7 @@ export class AddressGuard {
       this.#quiet.set(address, looks);
       if (!isKnown && looks <= quietLooks) continue;
       this.#quiet.delete(address);
-      if (book.isOurs(address)) logger.info({ address }, 'this address is still the node’s');
+      if (book.isOurs(address)) logger.info({ address }, 'reclaiming the address: it is still assigned to this node');
       this.#changed(() => book.reclaim(address));
     }
     this.#cancelLook =

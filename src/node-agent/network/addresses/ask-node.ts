@@ -53,7 +53,7 @@ export function parseClaims(text: string): Claim[] {
   return claims.map((claim: Partial<Claim> | null) => {
     const { address, holder, revision } = claim ?? {};
     if (typeof address !== 'string' || typeof holder !== 'string' || !Number.isSafeInteger(revision))
-      throw new Error(`${JSON.stringify(claim)} is no claim: it needs "address", "holder" and "revision"`);
+      throw new Error(`invalid claim ${JSON.stringify(claim)}: it needs "address", "holder" and "revision"`);
     return { address, holder, revision: revision! };
   });
 }

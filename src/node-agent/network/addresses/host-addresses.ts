@@ -41,7 +41,7 @@ const ipProgram: HostAddresses = {
   },
   async linkTo(address) {
     const name = await deviceFor(address);
-    if (name === 'lo') throw new Error('the address is one of this machine already');
+    if (name === 'lo') throw new Error('the address is already assigned to this host');
     return readLink(name);
   },
   refresh: ({ name }) => readLink(name),

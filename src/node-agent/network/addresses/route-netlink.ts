@@ -60,7 +60,7 @@ function createNetlink(): RouteNetlink | undefined {
     const message = Buffer.concat([header, body]);
     send(descriptor, message, BigInt(message.length), 0);
     const length = Number(recv(descriptor, buffer, BigInt(maxAnswerBytes), withoutWaiting));
-    if (length < headerBytes) throw new Error(`rtnetlink does not answer message ${type}`);
+    if (length < headerBytes) throw new Error(`no response from rtnetlink to message ${type}`);
     const code = buffer.readUInt16LE(4) === messages.error ? buffer.readInt32LE(headerBytes) : 0;
     if (code !== 0 && !allowed.has(code)) throw new Error(`rtnetlink refuses message ${type} with error ${-code}`);
     return Buffer.from(buffer.subarray(headerBytes, length));
@@ -75,7 +75,7 @@ function createNetlink(): RouteNetlink | undefined {
     info.writeInt32LE(ifindex, 4);
     const answer = ask(messages.getLink, 0, info);
     const found = answer.readUInt32LE(8);
-    if ((found & loopback) !== 0) throw new Error('the address is one of this machine already');
+    if ((found & loopback) !== 0) throw new Error('the address is already assigned to this host');
     const attributes = attributesIn(answer.subarray(16));
     const mac = [...(attributes.get(1) ?? [])].map((byte) => byte.toString(16).padStart(2, '0')).join(':');
     const name = (attributes.get(3) ?? Buffer.alloc(0)).toString().replace(/\0.*$/, '');
