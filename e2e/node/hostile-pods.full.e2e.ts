@@ -120,7 +120,7 @@ test('a user that the image does not have is an error that says so, one without 
 });
 
 test('a fork bomb ends at the limit of its pod, which says so', async () => {
-  await waitFor('the event', async () => (await events('bomb')).includes('of the 100 that a pod may have'), limitMs);
+  await waitFor('the event', async () => (await events('bomb')).includes('and its limit is 100'), limitMs);
 });
 
 test('a flood of output is kept within files, and can be read', async () => {
