@@ -150,6 +150,6 @@ test.runIf(longRun > 0)(
 test('the agents’ logs have no failed change of addresses', () => {
   for (const { name } of workers) {
     const log = readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8');
-    expect(log.split('\n').filter((line) => line.includes('addresses of load balancers not set'))).toEqual([]);
+    expect(log.split('\n').filter((line) => line.includes('cannot set load balancer addresses'))).toEqual([]);
   }
 });

@@ -46,7 +46,7 @@ it('holds the assigned addresses even if one fails, and releases those that an e
     host: {
       present: async () => ({ lent: new Map(), kept: new Map([...has].map((address) => [address, link])) }),
       async linkTo(address) {
-        if (has.has(address)) throw new Error('the address is one of this machine already');
+        if (has.has(address)) throw new Error('the address is already assigned to this host');
         return link;
       },
       refresh: async () => link,

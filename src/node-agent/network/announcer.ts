@@ -168,7 +168,7 @@ export class Announcer {
         await this.#host.hold(new Map([[address, link]]), lentSeconds);
         this.#held.set(address, link);
         if (known) continue;
-        logger.info({ address, dev: link.name }, 'this node answers for this address');
+        logger.info({ address, dev: link.name }, 'this node serves the load balancer address');
         taken.push(address);
       } catch (error) {
         this.#held.delete(address);
