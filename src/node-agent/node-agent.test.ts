@@ -163,7 +163,7 @@ describe('static pods', () => {
     while (!check()) await new Promise((resolve) => setTimeout(resolve, 5));
   };
   const mirrors = () => master.updates.filter(({ kind }) => kind === StatusUpdate_Kind.MIRROR_POD);
-  /** As a real master: what is to be created is there, and the node is told. */
+  /** Like a real master, creates the requested mirror pod and sends it to the node. */
   const createMirror = (uid: string) => {
     const pod = mirrors().at(-1)!.object as ReturnType<typeof testPod>;
     master.set({ ...pod, metadata: { ...pod.metadata, uid } });

@@ -1,6 +1,6 @@
 /**
- * The cluster's DNS on this node: its addresses are addresses of the node's loopback link, so that no pod's names depend on another node as long as
- * the agent runs. Somebody who takes the addresses away gets them put back.
+ * Serves cluster DNS on this node. The DNS addresses are assigned to the node's loopback link, so pods do not depend on
+ * another node for DNS while the agent runs. Addresses that are removed externally are restored.
  */
 import { networkInterfaces } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
@@ -27,16 +27,16 @@ import { dnsGuard } from './dns-guard.ts';
 const port = 53;
 const retryMs = 1_000;
 const lastAnswersMs = 50;
-/** Addresses of which it is known whether they are of this node or its pods. */
+/** The size of the cache of source addresses that are known to belong to this node or its pods. */
 const maxKnownClients = 10_000;
-/** The node's own addresses are looked at again this often. */
+/** The interval at which the node's own addresses are read again. */
 const ownAddressesMs = 5_000;
 
 export interface DnsServiceOptions {
   readonly nodeName: string;
   readonly addresses: readonly string[];
   readonly domain: string;
-  /** Who is asked for names that are not the cluster's. */
+  /** The upstream servers for names outside the cluster domain. */
   readonly servers: readonly Server[];
   readonly stubDomains: ReadonlyMap<string, readonly Server[]>;
   readonly view: NetworkView;
@@ -82,7 +82,7 @@ export class DnsService {
     });
   }
 
-  /** Resolves once the addresses are there and listened on, or are being tried again. */
+  /** Resolves once the addresses are assigned and served, or a retry has been scheduled. */
   start(): Promise<void> {
     return this.check();
   }
@@ -95,7 +95,7 @@ export class DnsService {
     return this.#server.requests;
   }
 
-  /** Answers by their code. */
+  /** Returns the number of responses for each response code. */
   responses(): Iterable<readonly [rcode: string, count: number]> {
     return this.#server.responses();
   }
@@ -108,7 +108,7 @@ export class DnsService {
     this.#options.logger.info({ servers }, 'upstream DNS servers changed');
   }
 
-  /** Puts back what is missing. */
+  /** Restores any missing addresses, listeners and rules. */
   check(): Promise<void> {
     this.#working = this.#working.then(() => this.#ensure());
     return this.#working;
@@ -121,7 +121,7 @@ export class DnsService {
     await giveUpDnsAddresses(this.#options.addresses).catch((error: unknown) =>
       this.#options.logger.warn({ err: error }, 'the DNS addresses stay here until the agent is back'),
     );
-    // What has come before still gets its answer.
+    // Waits briefly, so that queries in flight are still served.
     await new Promise<void>((resolve) => this.#options.clock.setTimer(lastAnswersMs, resolve));
     this.#forwarder.close();
     await this.#server.close();
@@ -161,7 +161,7 @@ export class DnsService {
     });
   }
 
-  /** A source address that only this node or one of its pods can have. */
+  /** Whether the source address belongs to this node or one of its pods. */
   #isTrusted(address: string): boolean {
     const known = this.#clients.get(address);
     if (known !== undefined) return known;
@@ -186,7 +186,7 @@ export class DnsService {
     const { view, nodeName } = this.#options;
     const ranges = view.nodes.get(nodeName)?.spec?.podCIDRs ?? [];
     if (ranges.some((range) => rangeContains(range, address))) return true;
-    // With somebody else's pod network, ranges say nothing.
+    // With a third-party pod network, pod IPs may lie outside the node's pod CIDRs.
     for (const { spec, status } of view.pods.values())
       if (spec?.nodeName === nodeName && status?.podIPs?.some(({ ip }) => ip === address)) return true;
     return false;

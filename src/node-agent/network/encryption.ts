@@ -1,8 +1,8 @@
 /**
- * Encrypted pod traffic on one node. {@link PodNetwork} calls it, one step at a time.
+ * Manages the encryption of pod traffic on one node. {@link PodNetwork} calls it, never concurrently.
  *
- * Once on, encryption stays on until a master says `none`: the key directory records that across restarts, and a master
- * without the setting changes nothing. The guard is in the kernel before anything that can fail.
+ * Once on, encryption stays on until a master reports `none`: the key directory records this across restarts, and a
+ * master without the setting changes nothing. The nftables guard is installed before any step that can fail.
  */
 import { writeFile } from 'node:fs/promises';
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -42,7 +42,7 @@ export interface EncryptionOptions {
   readonly live: Promise<void>;
   /** Merges annotations into this node's Node. Null removes one. */
   annotate(annotations: Record<string, string | null>): Promise<unknown>;
-  /** Asks for another pass. */
+  /** Requests another reconciliation. */
   onDue(): void;
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
   readonly clock: Clock;
@@ -81,7 +81,9 @@ export class Encryption {
     return mode !== 'none';
   }
 
-  /** Resolves when pods may start. After a reboot the CNI configuration is there before the guard. */
+  /**
+   * Resolves when pods may start. After a reboot, the CNI configuration already exists before the guard is installed.
+   */
   get guarded(): Promise<void> {
     return this.#guarded.promise;
   }
@@ -101,7 +103,7 @@ export class Encryption {
     const routing = { device, ownRanges, nodeAddresses: otherNodeAddresses(nodeName, nodes, reserved) };
     this.#isRemoved = false;
     await new Promise<void>((resolve) => {
-      // A table that the kernel refuses is retried without end, which must not keep the agent from stopping.
+      // A table that the kernel rejects is retried forever, which must not keep the agent from stopping.
       this.#stopWaiting = resolve;
       if (this.#isStopped) resolve();
       else void nftables.set(guardTable({ ...routing, protectedRanges: reserved })).then(resolve);
@@ -127,7 +129,7 @@ export class Encryption {
     }
   }
 
-  /** While encryption is off: removes what it left. */
+  /** Removes the device, guard and keys. Called while encryption is off. */
   async remove(): Promise<void> {
     const { view, nodeName, nftables } = this.#options;
     this.#guarded.resolve();
@@ -184,7 +186,7 @@ export class Encryption {
     if (commands.length > 0) await ipBatch(commands);
   }
 
-  /** Does not hold up the pod network while no master answers. */
+  /** Publishes in the background, so that the pod network is not blocked while no master is reachable. */
   #publish(key: string | null): void {
     if (this.#isPublishing) return;
     this.#isPublishing = true;

@@ -1,6 +1,7 @@
 /**
- * Fills the {@link NetworkView} from whichever master answers: one stream at a time, the next master when it breaks, resumed from the
- * revision that was taken in. Without any master the view stays as it is; a restarted agent begins with what is on disk.
+ * Fills the {@link NetworkView} from any reachable master, over one stream at a time. When the stream breaks, the feed
+ * tries the next master and resumes from the last applied revision. Without a master the view stays unchanged, and a
+ * restarted agent starts from the copy on disk.
  */
 import type * as grpc from '@grpc/grpc-js';
 import type { TypedObject } from '../../api/types.ts';
@@ -18,11 +19,11 @@ import { WantedCache } from '../session/wanted-cache.ts';
 
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2_000;
-/** A master that has said nothing for so long after the call is left for another one. */
+/** If a new stream has no message for this long, the feed tries another master. */
 const FIRST_MESSAGE_TIMEOUT_MS = 10_000;
-/** What masters said of nodes to avoid counts this long without any. */
+/** How long the list of suspect nodes stays valid without a master. */
 const SUSPECTS_LIFE_MS = 5_000;
-/** Everything is written as one file: not more often than this. */
+/** The whole view is written as one file, at most this often. */
 const SAVE_DELAY_MS = 15_000;
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
   'grpc.keepalive_time_ms': 5_000,
@@ -50,13 +51,13 @@ export interface NetworkFeedOptions {
   readonly file: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** From 0 to 1. */
+  /** Returns a number from 0 to 1. */
   readonly random: () => number;
-  /** A master has told everything up to this revision, and the view has it. */
+  /** Called when the view has applied all changes up to this revision. */
   readonly onWord?: (revision: bigint) => void;
-  /** The view knows other routers than before. */
+  /** Called when the BGP configuration changes. */
   readonly onBgp?: () => void;
-  /** The view has other encryption settings. */
+  /** Called when the encryption settings change. */
   readonly onEncryption?: () => void;
 }
 
@@ -65,17 +66,17 @@ export class NetworkFeed {
   readonly #masters: MasterList;
   readonly #cache: WantedCache<CachedState>;
   readonly #abort = new AbortController();
-  /** Resolves when a master has told everything for the first time in this process. */
+  /** Resolves when a master has sent the complete state for the first time in this process. */
   readonly live: Promise<void>;
   #isLive!: () => void;
   #attempt = 0;
   #failures = 0;
   #cancelTimer: (() => void) | undefined;
-  /** The present stream has had its first message. */
+  /** Whether the current stream has delivered its first message. */
   #isBegun = false;
   /** The view may lack pods outside this node's scope. */
   #isScoped = false;
-  /** The view's pods are not what a master expects, so it cannot resume. */
+  /** The view's pods differ from what a master expects, so the stream cannot be resumed. */
   #needsFullSet = false;
   #end: ((reason?: unknown) => void) | undefined;
   #cancelSuspects: (() => void) | undefined;
@@ -90,16 +91,16 @@ export class NetworkFeed {
     this.#cache = new WantedCache<CachedState>(file, clock, logger, SAVE_DELAY_MS);
   }
 
-  /** Resolves once what was known before a restart is in the view. */
+  /** Resolves once the state saved before a restart has been loaded into the view. */
   async start(): Promise<void> {
     const known = await this.#cache.load();
     if (known) this.#restore(known);
     this.#connect();
   }
 
-  /** Asks a master anew: a connection may be cut off, and nobody has noticed yet. */
+  /** Reopens the stream, because the connection may have been broken silently. */
   renew(): void {
-    // One that has not begun yet is new enough.
+    // A stream that is still being opened is fresh already.
     if (!this.#end || !this.#isBegun) return;
     this.#failures = 0;
     this.#end('asked anew');

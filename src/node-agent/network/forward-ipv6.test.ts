@@ -11,7 +11,7 @@ test('who accepts router advertisements goes on doing so, and nobody else begins
       all: { accept_ra: '0', forwarding: '0' },
       accepts: { accept_ra: '1', forwarding: '0' },
       refuses: { accept_ra: '0', forwarding: '0' },
-      // With 1 a link that forwards ignores them.
+      // With accept_ra=1, a forwarding link ignores router advertisements.
       forwards: { accept_ra: '1', forwarding: '1' },
     };
     for (const [link, settings] of Object.entries(links)) {

@@ -1,4 +1,4 @@
-/** iproute2, in the network namespace in which the agent runs. */
+/** Runs iproute2's `ip` in the agent's network namespace. */
 import { execFile, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -21,19 +21,22 @@ export interface IpLink {
   readonly addr_info?: readonly { readonly local?: string; readonly prefixlen?: number; readonly scope?: string }[];
 }
 
-/** @throws Error with what the program said */
+/** @throws Error with the program's error output */
 export async function ip(...args: string[]): Promise<string> {
   const { stdout } = await run('ip', args, { timeout: commandTimeoutMs, maxBuffer: maxOutputBytes });
   return stdout;
 }
 
-/** What `ip -json …` prints; nothing at all means none. */
+/** Returns the parsed output of `ip -json …`. Empty output means an empty list. */
 export async function ipJson<T>(...args: string[]): Promise<T[]> {
   const output = await ip('-json', ...args);
   return JSON.parse(output.trim() === '' ? '[]' : output) as T[];
 }
 
-/** Many commands at once. `force`: go on after one that fails. @throws Error with what the program said */
+/**
+ * Runs many commands in one process. `force` continues after a failed command. @throws Error with the program's error
+ * output
+ */
 export function ipBatch(lines: readonly string[], options: { force?: boolean } = {}): Promise<void> {
   return new Promise((resolve, reject) => {
     const args = [...(options.force ? ['-force'] : []), '-batch', '-'];
@@ -52,7 +55,10 @@ export function ipBatch(lines: readonly string[], options: { force?: boolean } =
   });
 }
 
-/** Calls back with each line that `ip -oneline monitor` prints, as the kernel tells of it, until stopped; and once after each gap in which lines may have been missed. */
+/**
+ * Calls `onLine` with each line of `ip -oneline monitor` until stopped, and with undefined whenever the monitor starts
+ * or restarts, because lines may have been missed.
+ */
 export function monitorIp(
   what: readonly ('link' | 'address' | 'route' | 'rule')[],
   options: { readonly clock: Clock; readonly logger: Logger },
@@ -75,7 +81,7 @@ export function monitorIp(
       if (stopped) return;
       cancel = options.clock.setTimer(monitorPauseMs, start);
     });
-    // What changed while nobody listened.
+    // Covers the changes made while the monitor was not running.
     child.once('spawn', () => onLine(undefined));
   };
   start();
@@ -86,14 +92,14 @@ export function monitorIp(
   };
 }
 
-/** The link that leads to an address. @throws Error when there is none */
+/** Returns the link through which an address is routed. @throws Error when there is none */
 export async function deviceFor(address: string): Promise<string> {
   const [route] = await ipJson<{ dev?: string }>('route', 'get', address);
   if (!route?.dev) throw new Error(`no link of this node leads to ${address}`);
   return route.dev;
 }
 
-/** The kernel announces all addresses of a link when that is told its own hardware address again. */
+/** Makes the kernel announce all addresses of a link, by setting the link's MAC address to its current value. */
 export async function tellNeighbours(dev: string): Promise<void> {
   await writeFile(`/proc/sys/net/ipv4/conf/${dev}/arp_notify`, '1');
   // A kernel without IPv6 has no such file.

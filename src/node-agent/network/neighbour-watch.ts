@@ -1,20 +1,23 @@
-/** Watches the few nodes that this one has to, and says which of them it cannot reach. What becomes of that is the masters' to judge. */
+/**
+ * Probes this node's few ring neighbors, and reports those that it cannot reach. The masters decide what to do about
+ * them.
+ */
 import type { Clock } from '../../lib/clock.ts';
 import { hostAnswers } from '../../lib/net/host-reachable.ts';
 import { type Neighbour, neighbourOf, Ring } from '../../network/neighbours.ts';
 import type { NetworkView } from '../../network/view.ts';
 
 const intervalMs = 300;
-/** Answers missed in a row. */
+/** The number of consecutive missed probes after which a node counts as unreachable. */
 const maxMissed = 2;
 
 export interface NeighbourWatchOptions {
   readonly nodeName: string;
   readonly view: NetworkView;
   readonly clock: Clock;
-  /** All that cannot be reached; called when that has changed. */
+  /** Called with all unreachable nodes whenever that set changes. */
   onChange(unreachable: readonly string[]): void;
-  /** Tests. */
+  /** Overridden in tests. */
   readonly answers?: typeof hostAnswers;
 }
 

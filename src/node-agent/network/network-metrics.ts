@@ -1,8 +1,11 @@
-/** What the agent's `/metrics` tells of Services, policies and names; under upstream's names (kube-proxy, CoreDNS) where the meaning is the same. */
+/**
+ * The Service, policy and DNS metrics on the agent's `/metrics`. They use the names of kube-proxy and CoreDNS where the
+ * meaning is the same.
+ */
 import { MetricsRegistry } from '../../lib/metrics/registry.ts';
 import type { NetworkView } from '../../network/view.ts';
 
-/** Doubling from a millisecond to a quarter of a minute, as kube-proxy has them. */
+/** The same buckets as kube-proxy: doubling from 1 ms to about 16 s. */
 const syncBuckets = Array.from({ length: 15 }, (_, i) => 0.001 * 2 ** i);
 
 export interface NetworkMetricsSources {
@@ -15,7 +18,7 @@ export interface NetworkMetricsSources {
   /** Packets that policies dropped, by direction. */
   drops(): Promise<ReadonlyMap<string, number>>;
   routers(): Iterable<readonly [address: string, isUp: boolean]>;
-  /** That this node announces to them. */
+  /** The number of addresses that this node announces to the routers. */
   routedAddresses(): number;
 }
 
@@ -91,7 +94,7 @@ export class NetworkMetrics {
   }
 
   async text(): Promise<string> {
-    // Without them the rest is still worth telling.
+    // If the drop counters cannot be read, the other metrics are still served.
     this.#drops = await this.#sources.drops().catch(() => new Map());
     return this.#registry.text();
   }

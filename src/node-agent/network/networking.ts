@@ -1,4 +1,4 @@
-/** Puts the parts of a node's networking together: everything that follows the {@link NetworkView}. */
+/** Assembles a node's networking: all components that act on the {@link NetworkView}. */
 
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
@@ -34,27 +34,27 @@ import { NetworkMetrics } from './network-metrics.ts';
 import { PodNetwork } from './pod-network.ts';
 import { Routers } from './routers.ts';
 
-/** Changes that come within this time are looked at together. */
+/** Changes within this time are handled together. */
 const settleMs = 50;
 const tableCheckMs = 2_000;
 /** The host's resolvers and its forwarding sysctls are polled. */
 const hostCheckMs = 5_000;
-/** A master on the same machine sees pods' own addresses. */
+/** Opened in the host firewall, because a master on the same host sees the pods' own source addresses. */
 const apiPort = 6443;
 
 export interface NetworkingOptions {
   readonly nodeName: string;
   readonly masters: readonly string[] | MasterList;
   readonly credentials: ChannelCredentials;
-  /** Of this node, for other nodes. */
+  /** This node's certificates, for connections to other nodes. */
   readonly certificates: ReloadingCertificates;
-  /** Where what masters said is kept over a restart. */
+  /** The file in which the view is cached across restarts. */
   readonly networkFile: string;
-  /** A folder of the agent's own. */
+  /** The agent's data directory. */
   readonly dataDir: string;
   readonly clusterDns: readonly string[];
   readonly clusterDomain: string;
-  /** Of the node's resolv.conf. It is read again periodically, so it may be a getter. */
+  /** The nameservers in the node's resolv.conf. The field is read periodically, so it may be a getter. */
   readonly nameservers: readonly string[];
   readonly dns?: DnsSettings | undefined;
   readonly cniConfDir: string;
@@ -66,49 +66,55 @@ export interface NetworkingOptions {
   readonly networkPolicy: boolean;
   readonly annotate: EncryptionOptions['annotate'];
   readonly hostFirewall: 'auto' | 'never';
-  /** Of the agent's HTTPS server. */
+  /** The port of the agent's HTTPS server. */
   readonly port: number;
-  /** Of the node, for people to read. */
+  /** Records an event on the Node. */
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
-  /** A Service or NetworkPolicy cannot be served as it is written. */
+  /** Called when a Service or NetworkPolicy cannot be implemented as written. */
   readonly onProblem?: OnProblem;
-  /** Neighbours that this node cannot reach, and itself while a link is down on which it should answer: all of them, when that changes. */
+  /**
+   * Called with all unreachable neighbors whenever that set changes. The set includes this node while a link with a
+   * load balancer address is down.
+   */
   onUnreachable(nodes: readonly string[]): void;
-  /** Which ports of LoadBalancer Services this node serves on its own addresses. */
+  /** Reports which ports of LoadBalancer Services this node serves on its own addresses. */
   onBalancerPorts?(report: PortReport): void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 export interface DnsSettings {
-  /** `address` or `address:port`: who is asked for names that are not the cluster's; default the node's resolvers. */
+  /**
+   * The upstream servers for names outside the cluster domain, as `address` or `address:port`. Default: the node's
+   * resolvers.
+   */
   readonly servers?: readonly string[];
-  /** By domain: who is asked for what ends with it. */
+  /** Maps a domain to the servers that resolve the names in it. */
   readonly stubDomains?: Readonly<Record<string, readonly string[]>>;
 }
 
 export interface Networking {
   readonly view: NetworkView;
-  /** One per node: whoever needs a table of rules sets it here. */
+  /** The node's single nftables manager, through which every component sets its tables. */
   readonly nftables: Nftables;
   readonly policies: PolicyEnforcer | undefined;
-  /** Resolves when a new pod cannot send in clear what should be encrypted. */
+  /** Resolves once a new pod can no longer send unencrypted traffic that should be encrypted. */
   readonly guarded: Promise<void>;
   encryption(): EncryptionStatus;
-  /** Another node says who answers for addresses of load balancers; returns what is known here. */
+  /** Applies another node's claims on load balancer addresses, and returns this node's claims for them. */
   answerClaims(claims: readonly Claim[]): Claim[];
   firewall(): Promise<FirewallStatus>;
-  /** To the pods of other nodes. */
+  /** Returns the routes to the pods of other nodes. */
   routes(): readonly Route[];
-  /** For Prometheus. */
+  /** Returns the metrics in Prometheus text format. */
   metrics(): Promise<string>;
-  /** For a shutdown of the machine: routers stop sending it the traffic of load balancers. */
+  /** Withdraws the BGP routes before a host shutdown, so that routers stop sending load balancer traffic. */
   withdrawRoutes(): void;
   /** Leaves routes and rules as they are: existing connections go on, and the next agent adopts them. */
   stop(): Promise<void>;
 }
 
-/** Resolves once what was known before a restart is in the view; masters need not be there. */
+/** Resolves once the cached state has been loaded into the view, even if no master is reachable. */
 export async function startNetworking(options: NetworkingOptions): Promise<Networking> {
   const { nodeName, masters, credentials, networkFile: file, dataDir, clock, logger } = options;
   const view = new NetworkView();
@@ -156,7 +162,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   });
   const pods: PodNetwork = new PodNetwork({ ...options, view, nftables, encryption, onRepaired, onRanges });
   const dns = createDns(options, view, nftables, random);
-  // The view's objects do not name their kind.
+  // The view's objects have no `apiVersion` or `kind`, so they are added here.
   const problemsOf =
     (apiVersion: string, kind: string): OnProblem =>
     (object, reason, message) =>
@@ -226,7 +232,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   let cancelHostCheck = clock.setTimer(hostCheckMs, checkHost);
   let cancelCheck: (() => void) | undefined;
   const stopMonitor = monitorIp(['link', 'address', 'route', 'rule'], options, (line) => {
-    // Pods come and go all the time; what goes of them is theirs.
+    // Ignores the frequent changes of pod links, and the agent's own address renewals.
     if (line !== undefined && (isOfPod(line) || isRenewal(line) || isLentAddress(line))) return;
     cancelCheck ??= clock.setTimer(settleMs, () => {
       cancelCheck = undefined;
@@ -263,7 +269,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   };
 }
 
-/** Resolves when the kernel has no rules for Services: then old ones are better than none. Asks until then. */
+/** Polls until the kernel has no Service table. Rules from the cached view are then better than none. */
 async function tableMissing(nftables: Nftables, clock: Clock): Promise<void> {
   for (;;) {
     const there = await nftables.isPresent('ip', servicesTable).catch(() => false);
@@ -272,7 +278,7 @@ async function tableMissing(nftables: Nftables, clock: Clock): Promise<void> {
   }
 }
 
-/** The host's end of a pod's link, as CNI plugins name it. */
+/** Whether the line is about the host end of a pod's veth pair, as CNI plugins name it. */
 function isOfPod(line: string): boolean {
   return /\bveth[0-9a-f]{8}\b/.test(line);
 }

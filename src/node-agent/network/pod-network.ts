@@ -1,8 +1,10 @@
 /**
- * Brings the node's pod network to what the plan says, in the network namespace in which the agent runs, and back to it whenever somebody takes
- * something away. Changes are applied one after the other; only the latest wish counts. containerd notices a changed CNI
- * configuration by itself. A CNI configuration of somebody else is respected: then the network is theirs, and nothing is done here.
- * The exception is a cluster that encrypts pod traffic, which another network would carry in clear.
+ * Reconciles the node's pod network with the plan, in the agent's network namespace, and repairs it after external
+ * changes. Passes run one at a time, each with the latest plan. containerd notices a changed CNI configuration on its
+ * own.
+ *
+ * If a third-party CNI configuration exists, the pod network is left to that plugin. The exception is a cluster that
+ * encrypts pod traffic, which another plugin would carry unencrypted.
  */
 
 import { type FSWatcher, readFileSync, watch } from 'node:fs';
@@ -37,7 +39,7 @@ import { forwardIPv6 } from './forward-ipv6.ts';
 import { type IpLink, ip, ipBatch, ipJson } from './ip.ts';
 
 const configName = '10-trimast.conflist';
-/** A device that somebody deletes is still listed while its routes go. */
+/** A pass can fail briefly, because a device that is being deleted is still listed while its routes are removed. */
 const retryMs = 300;
 const maxRetryMs = 5_000;
 const settleMs = 100;
@@ -57,7 +59,7 @@ export interface PodNetworkOptions {
   readonly nftables: Nftables;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Something that was there is gone, and has been put back. */
+  /** Called after something that was removed externally has been restored. */
   onRepaired(what: string): void;
   onEvent(type: 'Warning', reason: string, message: string): void;
   /** The pod ranges of all nodes; none while another CNI plugin runs the pod network. */
@@ -66,7 +68,7 @@ export interface PodNetworkOptions {
 
 export class PodNetwork {
   readonly #options: PodNetworkOptions;
-  /** What has been applied, as text: what is missing of it was taken away by somebody. */
+  /** Keys for everything that has been applied. If one of these is missing later, it was removed externally. */
   readonly #applied = new Set<string>();
   #plan: PodNetworkPlan | undefined;
   #dirty = false;
@@ -81,17 +83,17 @@ export class PodNetwork {
   constructor(options: PodNetworkOptions) {
     this.#options = options;
     options.view.subscribe((changes, complete) => {
-      // Half a set of nodes would take away the routes to the other half.
+      // An incomplete set of nodes would remove the routes to the missing ones.
       if (complete && changes.some(({ resource }) => resource === 'nodes')) this.check();
     });
   }
 
-  /** As last planned. */
+  /** The routes of the last plan. */
   get routes(): readonly Route[] {
     return this.#plan?.routes ?? [];
   }
 
-  /** Looks whether everything is as it should be, soon. */
+  /** Schedules a reconciliation. */
   check(): void {
     if (!this.#options.view.complete) return;
     this.#dirty = true;
@@ -136,7 +138,7 @@ export class PodNetwork {
     }
   }
 
-  /** Somebody else's configuration comes and goes with the pods that bring it. */
+  /** Watches the directory, because third-party CNI configurations are added and removed by their own pods. */
   #followConfigs(): void {
     const { cniConfDir, logger } = this.#options;
     this.#configs ??= watch(cniConfDir, () => this.check()).on('error', (error) => {
@@ -224,13 +226,13 @@ export class PodNetwork {
       for (const route of replace) {
         const { destination } = route;
         const wasTunnelled = tunnelled.get(destination);
-        // The way to the tunnel's far end must not lead through the route that it takes the place of.
+        // Deletes the old route first, so that the tunnel's remote end is not reached through the route being replaced.
         if (wasTunnelled !== undefined && wasTunnelled !== (route.tunnelTo !== undefined))
           await ip(family, 'route', 'del', destination, 'proto', String(routeProtocol));
         const args = routeArguments(route, plan);
         const key = [destination, ...args].join(' ');
         await ip(family, 'route', 'replace', ...args);
-        // Another way than before was wanted, not taken away.
+        // The route changed because the plan did, so this does not count as a repair.
         for (const old of this.#applied)
           if (old !== key && old.startsWith(`${destination} `)) this.#applied.delete(old);
         if (this.#first(key)) this.#options.logger.info({ ...route }, 'route set');
@@ -265,7 +267,7 @@ export class PodNetwork {
     return foreign.length > 0;
   }
 
-  /** Somebody else's network took over: ours goes. */
+  /** Removes the built-in pod network, because another CNI plugin has taken over. */
   async #leave(): Promise<void> {
     const { cniConfDir, nftables } = this.#options;
     this.#options.onRanges([]);
@@ -312,7 +314,7 @@ function readLinks(): Promise<IpLink[]> {
   return ipJson<IpLink>('address', 'show');
 }
 
-/** Pods' links and the tunnel itself lead to no other node; neither does a link-local address say that another is a neighbour. */
+/** Keeps only the addresses that can show another node to be on-link: global ones, not on the tunnel or loopback. */
 function toLink({ ifname, mtu, addr_info: addresses = [] }: IpLink): Link {
   const usable = ifname === tunnelName || ifname === 'lo' ? [] : addresses.filter(({ scope }) => scope === 'global');
   return { name: ifname, mtu, addresses: usable.map(({ local, prefixlen }) => `${local}/${prefixlen}`) };

@@ -1,4 +1,4 @@
-/** Announces the addresses of load balancers to the routers that the masters' configuration names (`network.bgp`). */
+/** Announces load balancer addresses to the BGP routers in the masters' configuration (`network.bgp`). */
 import { connect, isIPv6 } from 'node:net';
 import type { IpFamily } from '../../api/meta/address-range.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -9,13 +9,13 @@ import { announcedAddresses } from '../../network/bgp/routes.ts';
 import { BgpSession, type SessionState } from '../../network/bgp/session.ts';
 import type { NetworkView } from '../../network/view.ts';
 
-/** Changes that come within this time are told together. */
+/** Changes within this time are announced together. */
 const settleMs = 50;
 
 export interface RoutersOptions {
   readonly nodeName: string;
   readonly view: NetworkView;
-  /** Of the node, for people to read. */
+  /** Records an event on the Node. */
   onEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
   readonly random: () => number;
   readonly clock: Clock;
@@ -30,7 +30,7 @@ interface Kept {
 export class Routers {
   readonly #options: RoutersOptions;
   readonly #unsubscribe: () => void;
-  /** By all that a session is made of. */
+  /** Keyed by all parameters of the session, so that a change of any of them opens a new one. */
   readonly #sessions = new Map<string, Kept>();
   #addresses: readonly string[] = [];
   #cancelCheck: (() => void) | undefined;
@@ -45,7 +45,7 @@ export class Routers {
     });
   }
 
-  /** By router, for metrics. */
+  /** Returns each router's session state, for metrics. */
   states(): [router: string, isUp: boolean][] {
     return [...this.#sessions].map(([key, { state }]) => [(JSON.parse(key) as [BgpPeer])[0].address, state.isUp]);
   }
@@ -55,7 +55,7 @@ export class Routers {
     return this.#addresses.length;
   }
 
-  /** The configuration or the view has changed. */
+  /** Schedules an update. Call it when the configuration or the view changes. */
   check(): void {
     this.#cancelCheck ??= this.#options.clock.setTimer(settleMs, () => {
       this.#cancelCheck = undefined;
@@ -63,14 +63,14 @@ export class Routers {
     });
   }
 
-  /** Routers that know graceful restart keep the routes for the next agent. */
+  /** Routers that support graceful restart keep the routes until the next agent process connects. */
   stop(): void {
     this.#unsubscribe();
     this.#cancelCheck?.();
     for (const { session } of this.#sessions.values()) session.stop(false);
   }
 
-  /** The machine is shutting down: routers forget its routes at once, and no session is opened again. */
+  /** Withdraws the routes at once for a host shutdown. No session is opened afterwards. */
   leave(): void {
     this.#hasLeft = true;
     this.#apply();
@@ -123,7 +123,7 @@ export class Routers {
     return kept;
   }
 
-  /** Once for each change, not for each attempt. */
+  /** Logs and records an event once per state change, not per connection attempt. */
   #tell({ address, asn }: BgpPeer, before: SessionState, { isUp, problem }: SessionState): void {
     if (before.isUp === isUp && before.problem === problem) return;
     const { logger, onEvent } = this.#options;
@@ -138,7 +138,7 @@ export class Routers {
   }
 }
 
-/** RFC 6286: any number that no other node has. The last bytes of the address differ from node to node. */
+/** Derives a BGP identifier by hashing an IPv6 address. RFC 6286 allows any number that is unique in the AS. */
 function identifierOf(address: string): string {
   let value = 0x811c9dc5;
   for (const char of address) value = Math.imul(value ^ char.charCodeAt(0), 0x01000193) >>> 0;
