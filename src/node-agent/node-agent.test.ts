@@ -63,7 +63,7 @@ function hollow() {
 const phase = (name: string) => master.podStatus(name)?.phase;
 
 describe('a hollow node', () => {
-  it('becomes ready once it has a range, runs pods with addresses of it, and lets them go', async () => {
+  it('becomes ready once it has a pod CIDR, runs pods with IPs from it, and removes them', async () => {
     const agent = await hollow();
     const ready = (status: unknown) => JSON.stringify(status).includes('"type":"Ready","status":"True"');
     await master.until(() => master.updates.some(({ name, object }) => name === 'node-1' && ready(object)));
@@ -80,7 +80,7 @@ describe('a hollow node', () => {
     expect(master.podStatus('p1')).toMatchObject({ containerStatuses: [{ state: { terminated: { exitCode: 143 } } }] });
   });
 
-  it('ends containers that only sleep, and such that succeed or fail at once; others go on', async () => {
+  it('simulates the exit of sleep, true and false, and keeps other containers running', async () => {
     await hollow();
     const commands = { sleeping: ['sleep', '0.05'], good: ['true'], bad: ['false'], lasting: ['sleep', 'infinity'] };
     const pods = Object.entries(commands).map(([name, command]) =>
@@ -92,7 +92,7 @@ describe('a hollow node', () => {
   });
 });
 
-it('sees an exit that the runtime reports before it shows it', async () => {
+it("detects an exit whose event arrives before the runtime's listing shows it", async () => {
   const runtime = new FakeRuntime(Date.now);
   await start(runtime);
   master.set(testPod({ restartPolicy: 'Never' }));
@@ -117,7 +117,7 @@ it('reports its pods and itself as not ready before a shutdown, and leaves the c
 });
 
 describe('a restarted agent', () => {
-  it('keeps its pods without any master, and stops what is not wanted once a master has said so', async () => {
+  it('keeps its pods without a master, and stops unwanted ones once a master confirms the set', async () => {
     const runtime = new FakeRuntime(Date.now);
     const wantedFile = join(folder, 'wanted.json');
     const [kept, dropped] = ['kept', 'dropped'].map((name) => testPod({}, { name, uid: name }));
@@ -143,7 +143,7 @@ describe('a restarted agent', () => {
     expect([...runtime.containers.values()].map(({ podUid, state }) => [podUid, state])).toEqual([['kept', 'running']]);
   });
 
-  it('removes pods of which only the runtime knows', async () => {
+  it('removes pods that only the runtime knows', async () => {
     const runtime = new FakeRuntime(Date.now);
     const pod = { namespace: 'default', name: 'stray', uid: 'stray' };
     runtime.sandboxes.set('s', { id: 's', pod, attempt: 0, ready: true, createdAtMs: 0 });
@@ -186,7 +186,7 @@ describe('static pods', () => {
     await until(() => runtime.sandboxes.size === 0);
   });
 
-  it('of which an earlier agent has left some are removed before others of their name start', async () => {
+  it('left by a previous agent are removed before a new pod of the same name starts', async () => {
     master.stop();
     const runtime = new FakeRuntime(Date.now);
     await write('app:1');
@@ -202,7 +202,7 @@ describe('static pods', () => {
     expect(later.map((call) => call.split(' ')[0])).toEqual(['remove-sandbox', 'run-sandbox']);
   });
 
-  it('show in the API as mirrors, which are made again when somebody deletes them', async () => {
+  it('appear in the API as mirror pods, which are recreated when deleted', async () => {
     const runtime = new FakeRuntime(Date.now);
     await write('app:1');
     await start(runtime, { staticPodPath: folder });
@@ -222,7 +222,7 @@ describe('static pods', () => {
     expect([...runtime.containers.keys()]).toEqual(container);
   });
 
-  it('leave no mirror when they go', async () => {
+  it('have their stale mirror pods deleted', async () => {
     const stale = testPod({ nodeName: 'node-1' }, { annotations: { [configAnnotations.mirror]: 'before' } });
     master.set(stale);
     await start(new FakeRuntime(Date.now), { staticPodPath: folder });

@@ -3,8 +3,8 @@ import { renderTable } from '../../network/nftables/index.ts';
 import { dnsServers, parseServer } from './dns-config.ts';
 import { dnsGuard } from './dns-guard.ts';
 
-describe('servers for other names', () => {
-  it('are the node’s resolvers, unless the configuration names others, and never the cluster itself', () => {
+describe('upstream servers', () => {
+  it("default to the node's resolvers, can be configured, and never include cluster DNS itself", () => {
     const own = ['10.96.0.10'];
     expect(dnsServers({}, ['192.0.2.1', '10.96.0.10', 'nonsense'], own).servers).toEqual([
       { address: '192.0.2.1', port: 53 },
@@ -23,7 +23,7 @@ describe('servers for other names', () => {
   });
 });
 
-it('rules beside the DNS: not tracked, and silent while nobody listens', () => {
+it('the DNS rules bypass conntrack, and drop ICMP errors and resets while no server listens', () => {
   expect(renderTable(dnsGuard(['10.96.0.10', 'fd00::a']))).toMatchInlineSnapshot(`
     "table inet trimast-dns {
       chain output {

@@ -14,7 +14,7 @@ test.each([
   { mode: 'none', hasKey: true, isLive: true, isOn: false },
   { mode: 'wireguard', hasKey: false, isLive: false, isOn: true },
   { mode: 'of a later version', hasKey: false, isLive: true, isOn: true },
-])('only a running master that says "none" ends encryption: %o', async ({ mode, hasKey, isLive, isOn }) => {
+])('only a live master that reports "none" turns encryption off: %o', async ({ mode, hasKey, isLive, isOn }) => {
   const directory = mkdtempSync(join(tmpdir(), 'trimast-encryption-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const keyDir = join(directory, 'wireguard');

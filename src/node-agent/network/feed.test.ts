@@ -83,7 +83,7 @@ const service = (name: string, resourceVersion: string) => ({
   object: Buffer.from(JSON.stringify({ metadata: { namespace: 'default', name, resourceVersion } })),
 });
 
-it('takes in the full set, resumes where the stream broke, and begins with that after a restart without masters', async () => {
+it('loads the full set, resumes after a broken stream, and restarts from its cache without a master', async () => {
   const master = await fakeMaster();
   const { view, feed, until } = startFeed([master.address]);
   const first = await master.call(1);
@@ -102,7 +102,7 @@ it('takes in the full set, resumes where the stream broke, and begins with that 
   expect(again.view.revision).toBe(4n);
 });
 
-it('leaves a master whose message it does not understand', async () => {
+it('reconnects after a message that it cannot parse', async () => {
   const master = await fakeMaster();
   const { view, until } = startFeed([master.address]);
   const first = await master.call(1);
@@ -113,7 +113,7 @@ it('leaves a master whose message it does not understand', async () => {
   expect(view.services.size).toBe(1);
 });
 
-it('nodes to avoid are what the present master says, and nobody once there has been none for a while', async () => {
+it('takes the suspect nodes from the current master, and clears them after a while without a master', async () => {
   const clock = new ManualClock();
   const master = await fakeMaster();
   const { view } = startFeed([master.address], clock);
@@ -145,7 +145,7 @@ const peerChange = { ...service('peer', '2'), resource: 'pods' };
 it.each([
   ['a master whose pods in scope differ', { podsScoped: true, podDigest: podDigest([]) }],
   ['an older master', {}],
-])('asks for the full set after resuming a scoped stream at %s', async (_, resumed) => {
+])('requests the full set after resuming a scoped stream at %s', async (_, resumed) => {
   const master = await fakeMaster();
   const { view, until } = startFeed([master.address]);
   const lose = (stream: Stream) => stream.emit('error', { code: grpc.status.UNAVAILABLE, details: 'shutting down' });

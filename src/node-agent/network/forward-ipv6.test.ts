@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { forwardIPv6 } from './forward-ipv6.ts';
 
-test('who accepts router advertisements goes on doing so, and nobody else begins to', async () => {
+test('links that accept router advertisements keep accepting them, and no other link starts to', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'forward-'));
   try {
     const links = {

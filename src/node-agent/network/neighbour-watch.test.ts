@@ -14,7 +14,7 @@ function node(name: string) {
   };
 }
 
-it('says whom it cannot reach twice in a row, and when that is over or the node is deleted', async () => {
+it('reports a node after two missed probes, and clears it when the node recovers or is deleted', async () => {
   const clock = new ManualClock();
   const view = new NetworkView();
   view.apply(['me', 'a', 'b'].map(node), 1n);

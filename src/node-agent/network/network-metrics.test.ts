@@ -3,7 +3,7 @@ import { droppedPackets } from '../../network/policies/drops.ts';
 import { NetworkView } from '../../network/view.ts';
 import { NetworkMetrics } from './network-metrics.ts';
 
-it('tells of Services, policies, names and what was dropped', async () => {
+it('exports metrics for Services, policies, DNS and dropped packets', async () => {
   const view = new NetworkView();
   const metrics = new NetworkMetrics({
     view,
@@ -46,7 +46,7 @@ it('tells of Services, policies, names and what was dropped', async () => {
     expect(lines).toContain(line);
 });
 
-it('packets that policies dropped are those of the last chains', () => {
+it("reads the dropped packet counts from the policies' drop chains", () => {
   const rule = (chain: string, packets: number) => ({
     rule: { chain, expr: [{ counter: { packets, bytes: 1 } }, { drop: null }] },
   });
