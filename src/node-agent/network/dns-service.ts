@@ -119,7 +119,10 @@ export class DnsService {
     this.#cancelNext?.();
     await this.#working;
     await giveUpDnsAddresses(this.#options.addresses).catch((error: unknown) =>
-      this.#options.logger.warn({ err: error }, 'the DNS addresses stay here until the agent is back'),
+      this.#options.logger.warn(
+        { err: error },
+        'cannot remove the DNS addresses; they stay on this node until the agent restarts',
+      ),
     );
     // Waits briefly, so that queries in flight are still served.
     await new Promise<void>((resolve) => this.#options.clock.setTimer(lastAnswersMs, resolve));
@@ -141,7 +144,7 @@ export class DnsService {
       }
       this.#renewLater(await takeDnsAddresses(addresses));
     } catch (error) {
-      logger.error({ err: error }, 'DNS does not answer yet, will be tried again');
+      logger.error({ err: error }, 'cannot serve DNS yet, will retry');
       this.#cancelNext?.();
       this.#cancelNext = this.#options.clock.setTimer(retryMs, () => void this.check());
     }

@@ -186,11 +186,11 @@ export class NetworkFeed {
           this.#cancelSuspects?.();
           view.setSuspects(response.suspects?.nodes ?? []);
           this.#setBgp(response.bgp);
-          logger.info({ master: address, full: response.full }, 'network stream with a master');
+          logger.info({ master: address, full: response.full }, 'network stream established');
         }
         if (!this.#take(response)) startOver('the pods in scope changed while the stream was down');
       } catch (error) {
-        logger.error({ err: error, master: address }, 'network message of a master not understood');
+        logger.error({ err: error, master: address }, 'cannot process a network message from the master');
         end(error);
       }
     });

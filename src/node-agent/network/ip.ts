@@ -76,7 +76,7 @@ export function monitorIp(
       rest = lines.pop()!.slice(-maxLineBytes);
       for (const line of lines) onLine(line);
     });
-    child.on('error', (error) => options.logger.warn({ err: error }, 'changes of the network are not seen'));
+    child.on('error', (error) => options.logger.warn({ err: error }, 'cannot monitor network changes'));
     child.on('close', () => {
       if (stopped) return;
       cancel = options.clock.setTimer(monitorPauseMs, start);

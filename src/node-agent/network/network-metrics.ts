@@ -52,12 +52,12 @@ export class NetworkMetrics {
     });
     this.#repairs = registry.counter({
       name: 'trimast_nftables_repairs_total',
-      help: 'Tables that somebody else had changed and that were put right',
+      help: 'Tables that were repaired after an external change',
       labels: ['table'],
     });
     this.#policySyncs = registry.histogram({
       name: 'trimast_network_policy_sync_duration_seconds',
-      help: 'From a change of policies, pods or namespaces to the kernel',
+      help: 'Time from a change of policies, pods or namespaces until the kernel has the new rules',
       buckets: syncBuckets,
     });
     const services = registry.counter({
@@ -124,8 +124,7 @@ export class NetworkMetrics {
     counter('trimast_network_policy_dropped_packets_total', dropsHelp, 'direction', () => this.#drops);
     counter('coredns_dns_requests_total', 'Counter of DNS requests made per protocol', 'proto', dnsRequests);
     counter('coredns_dns_responses_total', 'Counter of response status codes', 'rcode', dnsResponses);
-    const kinds =
-      'DNS questions by what became of them: answered from the cluster, forwarded, answered from the cache, …';
+    const kinds = 'DNS queries by outcome: answered from the cluster, forwarded, answered from the cache, …';
     counter('trimast_dns_answers_total', kinds, 'kind', () => Object.entries(dnsAnswers()));
   }
 }

@@ -130,7 +130,7 @@ export class PodNetwork {
         await this.#apply();
         this.#failures = 0;
       } catch (error) {
-        this.#options.logger.error({ err: error }, 'pod network not applied, will be tried again');
+        this.#options.logger.error({ err: error }, 'cannot apply the pod network, will retry');
         this.#dirty = true;
         this.#failures++;
         return;
@@ -142,7 +142,7 @@ export class PodNetwork {
   #followConfigs(): void {
     const { cniConfDir, logger } = this.#options;
     this.#configs ??= watch(cniConfDir, () => this.check()).on('error', (error) => {
-      logger.warn({ err: error }, 'changes of the CNI configuration are seen later');
+      logger.warn({ err: error }, 'cannot watch the CNI configuration; changes will be noticed late');
     });
   }
 
@@ -177,7 +177,7 @@ export class PodNetwork {
     if (!this.#first('forwarding')) repaired.push(...forwardingTurnedOff(plan));
     await this.#configureCni(plan);
     if (repaired.length === 0) return;
-    logger.warn({ repaired }, 'pod network was changed by somebody else and has been put right');
+    logger.warn({ repaired }, 'pod network repaired after an external change');
     this.#options.onRepaired(repaired.slice(0, 10).join(', '));
   }
 
@@ -262,7 +262,7 @@ export class PodNetwork {
     const files = await readdir(this.#options.cniConfDir).catch(() => []);
     const foreign = files.filter((file) => file !== configName && /\.(conf|conflist|json)$/.test(file));
     if (foreign.length > 0 && !this.#saidForeign)
-      this.#options.logger.info({ foreign }, 'the pod network is left to the CNI configuration that is there');
+      this.#options.logger.info({ foreign }, 'found a third-party CNI configuration for the pod network');
     this.#saidForeign = foreign.length > 0;
     return foreign.length > 0;
   }

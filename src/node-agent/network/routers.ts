@@ -129,10 +129,10 @@ export class Routers {
     const { logger, onEvent } = this.#options;
     const router = `${address} (AS ${asn})`;
     if (isUp) {
-      logger.info({ router }, 'session with a router');
+      logger.info({ router }, 'BGP session established');
       onEvent('Normal', 'RouterConnected', `addresses of load balancers are announced to ${router}`);
     } else {
-      logger.warn({ router, problem }, 'no session with a router; it is tried again');
+      logger.warn({ router, problem }, 'no BGP session with the router, will retry');
       onEvent('Warning', 'RouterNotConnected', `no BGP session with ${router}: ${problem}`);
     }
   }
