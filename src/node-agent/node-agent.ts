@@ -1,4 +1,4 @@
-/** One node: its session, its pods, its network, its status. A process runs one of these, or many hollow ones. */
+/** One node, with its session, pods and status. A process runs one real node or many hollow ones. */
 
 import { randomInt } from 'node:crypto';
 import { uptime } from 'node:os';
@@ -78,9 +78,12 @@ import { PodTokens, type Token, type TokenAsk } from './volumes/pod-tokens.ts';
 
 export { dataPaths } from './data-paths.ts';
 
-/** How often the node's health is looked at while it is ready, and while it is not. */
+/** The interval of the health check while the node is ready. */
 const HEALTH_INTERVAL_MS = 10_000;
-/** Hollow nodes share one thread. Its delays must not make their pods look slow, which costs masters a status each. */
+/**
+ * Hollow nodes share one thread. Its delays must not make their pods look slow, because each slow pod costs the masters
+ * an extra status write.
+ */
 const HOLLOW_REST_DELAY_MS = 5_000;
 const UNREADY_INTERVAL_MS = 500;
 /** An unchanged status is reported again this often, as kubelet does. */
@@ -89,7 +92,7 @@ const STATUS_REPEAT_MS = 300_000;
 export interface NodeAgentOptions {
   readonly identity: Omit<NodeIdentity, 'runtimeVersion'>;
   readonly masters: readonly string[] | MasterList;
-  /** Takes what the session hears of revocations. */
+  /** Receives the revocations that arrive over the session. */
   readonly revocations?: RevocationList | undefined;
   readonly credentials: ChannelCredentials;
   readonly runtime: Runtime;
@@ -99,11 +102,11 @@ export interface NodeAgentOptions {
     readonly protect: NonNullable<WorkerContext['protect']>;
     release(podUid: string): void;
   };
-  /** Unset for hollow nodes: their pods would not survive a restart anyway. */
+  /** The file that caches the assigned objects. Unset for hollow nodes, whose pods do not survive a restart. */
   readonly wantedFile?: string;
-  /** In memory, for the Secrets among it. Absent: after a restart a master has to send them again. */
+  /** The file on tmpfs that caches the assigned Secrets. If absent, a master must resend them after a restart. */
   readonly wantedSecretsFile?: string;
-  /** What a hollow runtime needs to hear. */
+  /** Passes the node's pod CIDR to the hollow runtime. */
   readonly onPodCidr?: (podCidr: string) => void;
   readonly facts: Omit<NodeFacts, 'name' | 'hostIp' | 'memoryBytes' | 'allocatable' | 'capacity'>;
   /** Absent on hollow nodes. */
@@ -116,33 +119,36 @@ export interface NodeAgentOptions {
   readonly devices?: NodeDevices;
   /** For the pod-resources API. Absent without the static CPU policy. */
   readonly exclusiveCpus?: ExclusiveCpus | undefined;
-  /** Its file system is the node's. Absent on hollow nodes. */
+  /** The data directory, whose file system is the node's ephemeral storage. Absent on hollow nodes. */
   readonly dataDir?: string;
-  /** Of this node, for its metrics. */
+  /** The node's certificate, for metrics. */
   readonly certFile?: string;
-  /** Why the node cannot be reached at its address; it is not Ready meanwhile. */
+  /** Returns why the node is unreachable at its address, if it is. The node is then not Ready. */
   readonly addressProblem?: () => string | undefined;
-  /** What `/configz` shows. */
+  /** The content of `/configz`. */
   readonly configuration?: object;
-  /** What `/metrics` tells of the network. */
+  /** Returns the network part of `/metrics`. */
   readonly networkMetrics?: () => Promise<string>;
   readonly allowedUnsafeSysctls?: readonly string[];
-  /** What the run before has left mounted: masters must not believe for a moment that the node has let go. */
+  /**
+   * The volumes that the previous agent process left mounted. The first status must include them, or the masters could
+   * detach them.
+   */
   readonly volumesInUse?: readonly string[];
-  /** Of the kernel. */
+  /** Whether the kernel has AppArmor enabled. */
   readonly hasAppArmor?: boolean;
-  /** A folder of manifests of static pods. */
+  /** The directory of static pod manifests. */
   readonly staticPodPath?: string;
-  /** Of the whole cluster, for pods' environments; undefined while they are not known. Absent on hollow nodes. */
+  /** Returns all Services, for pods' environment variables; undefined until they are known. Absent on hollow nodes. */
   readonly services?: () => Iterable<Service> | undefined;
   readonly housekeeping?: HousekeepingSettings;
   readonly images?: ImageSettings;
   readonly credentialProviders?: CredentialProviders | undefined;
   /** Absent on hollow nodes. */
   readonly logs?: NodeLogs;
-  /** Images of other nodes. Absent: only registries have any. */
+  /** Lets pulls use other nodes' images. If absent, images come only from registries. */
   readonly sharedImages?: Pick<NodeImages, 'beforePull' | 'during' | 'cached'> | undefined;
-  /** HOST:PORT of the cluster's own registry, by all its addresses. */
+  /** Returns every HOST:PORT of the built-in registry. */
   readonly imageRegistries?: (() => readonly string[]) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -150,34 +156,38 @@ export interface NodeAgentOptions {
 
 export interface NodeAgent {
   readonly lookup: PodLookup;
-  /** An event of the node itself. */
+  /** Records an event on the Node. */
   recordEvent(type: 'Normal' | 'Warning', reason: string, message: string): void;
-  /** Of a namespaced object, with its `apiVersion` and `kind`, that this node cannot serve. */
+  /**
+   * Records a warning on a namespaced object that this node cannot serve. The object must have `apiVersion` and `kind`.
+   */
   recordObjectWarning(object: TypedObject, reason: string, message: string): void;
-  /** Of a pod that is here. */
+  /** Records an event on a pod of this node. */
   recordPodEvent(podUid: string, type: 'Normal' | 'Warning', reason: string, message: string): void;
-  /** Something that the pod's volumes show may have changed. */
+  /** Refreshes the pod's volumes, because their content may have changed. */
   refreshVolumes(podUid: string): void;
-  /** Neighbours that this node cannot reach. */
+  /** Reports the neighbors that this node cannot reach. */
   reportUnreachable(nodes: readonly string[]): void;
-  /** Which ports of LoadBalancer Services this node serves on its own addresses. */
+  /** Reports which ports of LoadBalancer Services this node serves on its own addresses. */
   reportBalancerPorts(report: PortReport): void;
-  /** Blobs of images that other nodes can have from here. */
+  /** Reports the image blobs that this node can serve to other nodes. */
   reportContent(digests: readonly string[]): void;
   /** See {@link Session.findContent}. */
   findContent(digest: string, failed: readonly string[]): Promise<ContentSource | undefined>;
-  /** Attached volumes that must stay. */
-  /** Resolves once a master has taken note. */
+  /** Reports the attached volumes that must not be detached. Resolves once a master has stored the status. */
   reportVolumesInUse(names: readonly string[]): Promise<void>;
   /** Absent on hollow nodes. */
   readonly pages: NodePages | undefined;
   /** @throws Error while the agent is starting */
   readonly api: NodeApi;
-  /** What the masters have assigned to this node. */
+  /** The objects that the masters have assigned to this node. */
   readonly wanted: WantedSet;
-  /** @throws Error when no master gives one */
+  /** @throws Error when no master issues the token */
   issueToken(ask: TokenAsk): Promise<Token>;
-  /** The host shuts down: stops the pod workers, and reports the node and its pods as not ready. `reported`: a master has stored that. */
+  /**
+   * Prepares for a host shutdown: stops the pod workers, and reports the node and its pods as not ready. `reported`
+   * resolves when a master has stored those statuses.
+   */
   withdraw(): Promise<{ readonly reported: Promise<void> }>;
   /** Ends the session and leaves every pod as it is. */
   stop(): Promise<void>;
@@ -226,7 +236,7 @@ class RunningNode implements NodeAgent {
     const events = new EventRecorder(identity.name, (event) => this.#session?.sendEvent(event));
     this.#events = events;
     const recordEvent: WorkerContext['recordEvent'] = (pod, type, reason, message, container) => {
-      // A hollow node pulls, creates and starts nothing: it has only problems to tell.
+      // A hollow node does not really pull, create or start anything, so it records only warnings.
       if (runtime.kind === 'hollow' && type === 'Normal') return;
       events.podEvent(pod, type, reason, message, clock.nowMs(), container);
     };
@@ -449,10 +459,10 @@ class RunningNode implements NodeAgent {
       onChange: () => this.#devicesChanged(),
     });
     this.#pods.start();
-    // What was wanted before the restart is wanted until a master says otherwise.
+    // The cached assignments stay in force until a master sends new ones.
     const known = [...this.#wanted.values()];
     if (known.length > 0) this.#take(known, false);
-    // Before a master can say what is wanted: static pods are not leftovers.
+    // Loads static pods before the session starts, so that they are not removed as leftovers.
     await this.#manifests?.start();
     await this.#checkHealth();
     this.#session.start();
@@ -491,7 +501,10 @@ class RunningNode implements NodeAgent {
     this.#housekeeping?.imagesChanged();
   }
 
-  /** What its registry said of an image, to any node or at least to this one. */
+  /**
+   * Returns the registry's last resolution of an image name: from the masters if they know one, or else from this
+   * node's records.
+   */
   async #findImage(name: string): Promise<RegistryAnswer | undefined> {
     const known = await this.#session?.findImage(name);
     return known ?? this.#imageRecords.answers.find((answer) => answer.name === name);
@@ -513,7 +526,7 @@ class RunningNode implements NodeAgent {
   reportVolumesInUse(names: readonly string[]): Promise<void> {
     if (names.join() === this.#volumesInUse.join()) return this.#areVolumesKnown;
     this.#volumesInUse = names;
-    // At once: who detaches goes by it.
+    // Sent immediately, because detaching depends on this status.
     const { volumesInUse: _, ...status } = this.#status;
     this.#status = { ...status, ...(names.length > 0 && { volumesInUse: [...names] }) };
     this.#areVolumesKnown = new Promise((resolve) => this.#session?.sendNodeStatus(this.#status, resolve));
@@ -569,7 +582,7 @@ class RunningNode implements NodeAgent {
     }
   }
 
-  /** After a restart of the agent, what its mirror says of a static pod is where it goes on from. */
+  /** After an agent restart, a static pod continues from the status of its mirror pod. */
   #withReportedStatus(pod: WantedPod): WantedPod {
     const status = this.#mirrors.of(pod)?.status;
     return status ? { ...pod, status } : pod;
@@ -604,7 +617,7 @@ class RunningNode implements NodeAgent {
     if (this.#abort.signal.aborted) return;
     this.#problem = health.notReady?.message;
     const nowMs = clock.nowMs();
-    // As of now: it may have changed during the look.
+    // Reads these values after the await, because they may have changed during the check.
     const now = {
       ...health,
       volumesInUse: this.#volumesInUse,
@@ -620,7 +633,7 @@ class RunningNode implements NodeAgent {
       if (changed)
         this.#options.logger.info({ ready: health.notReady === undefined, ...health.notReady }, 'node status');
     }
-    // Nothing of a hollow node changes unannounced.
+    // A hollow node's health changes only through explicit calls, so it needs no frequent polling.
     const readyIntervalMs = this.#options.runtime.kind === 'hollow' ? STATUS_REPEAT_MS : HEALTH_INTERVAL_MS;
     this.#checkHealthIn(health.notReady ? UNREADY_INTERVAL_MS : readyIntervalMs);
   }
@@ -632,7 +645,10 @@ class RunningNode implements NodeAgent {
     }
   }
 
-  /** Beside the look at the node's health, which is told at once when this changes it. */
+  /**
+   * Runs housekeeping alongside the health check, and triggers another check if the pressure or the image count
+   * changed.
+   */
   async #keepHouse(): Promise<void> {
     if (!this.#housekeeping) return;
     const before = JSON.stringify([this.#housekeeping.pressure, this.#housekeeping.images.length]);

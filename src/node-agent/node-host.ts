@@ -1,4 +1,4 @@
-/** What `trimast doctor` measures on a node. It reads only local state, so it works without a master. */
+/** Describes a node for the checks of `trimast doctor`. It reads only local state, so it works without a master. */
 import { type Host, nodeTargets, targetAt } from '../doctor/inspect-host.ts';
 import type { Target } from '../doctor/types.ts';
 import { internalAddresses, podRanges } from '../network/pods/plan.ts';
@@ -9,7 +9,7 @@ import { masterApis } from './images/master-apis.ts';
 import type { Networking } from './network/networking.ts';
 import type { MasterList } from './session/master-list.ts';
 
-/** `networking`: only within a running agent. */
+/** `networking` is available only inside a running agent. */
 export function nodeHost(config: AgentConfig, masters: MasterList, networking?: Networking): Host {
   const { nodeName: name, address, dataDir, tls } = config;
   return {

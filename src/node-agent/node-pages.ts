@@ -1,4 +1,4 @@
-/** The node's pages over HTTP, from what the agent knows. */
+/** Provides the content of the agent's HTTP endpoints: pods, stats, metrics and configuration. */
 import type { KubernetesObject } from '../api/types.ts';
 import { HealthMetrics } from '../lib/metrics/health-metrics.ts';
 import { metrics } from '../lib/metrics/registry.ts';
@@ -18,7 +18,7 @@ export interface NodePagesOptions {
   readonly probes: ProbeManager;
   readonly configuration: object;
   readonly machine: Pick<Machine, 'cpus' | 'memoryBytes'>;
-  /** Of the node's network. */
+  /** Returns the metrics of the node's network. */
   readonly networkMetrics?: (() => Promise<string>) | undefined;
   readonly problem: () => string | undefined;
 }
@@ -51,7 +51,7 @@ export function createNodePages(options: NodePagesOptions): NodePages {
   };
 }
 
-/** Of pods that have a sandbox. */
+/** Yields the pods that have a ready sandbox. */
 export function* sampledPods(workers: Iterable<PodWorker>): Iterable<SampledPod> {
   for (const worker of workers) {
     const sampled = sampledPod(worker);
@@ -59,7 +59,7 @@ export function* sampledPods(workers: Iterable<PodWorker>): Iterable<SampledPod>
   }
 }
 
-/** Undefined while the pod has no sandbox. */
+/** Returns undefined unless the pod has a ready sandbox. */
 export function sampledPod({ pod, admitted, seen, status }: PodWorker): SampledPod | undefined {
   const [sandbox] = seen.sandboxes;
   if (!sandbox?.ready) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Plugins register by creating a socket in `plugins_registry`, and deregister by removing it. The kernel reports both.
- * A plugin that does not answer holds up no other one, and is asked again.
+ * Watches `plugins_registry`, where a plugin registers by creating a socket and deregisters by removing it. A plugin
+ * that does not respond is retried, and does not block the others.
  */
 import { type FSWatcher, watch } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
@@ -29,7 +29,7 @@ export interface PluginWatcherOptions<P> {
   readonly folder: string;
   /** Plugins of other types are left to another watcher. */
   handles(type: string): boolean;
-  /** `endpoint` is the socket that it serves, as the plugin names it. @throws Error why it is refused */
+  /** `endpoint` is the plugin's service socket, as the plugin reports it. @throws Error when the plugin is refused */
   connect(info: PluginInfo, endpoint: string): Promise<P>;
   readonly onChange?: () => void;
   readonly clock: Clock;
@@ -47,7 +47,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
   readonly #options: PluginWatcherOptions<P>;
   /** By socket name, oldest first. */
   readonly #entries = new Map<string, Entry<P>>();
-  /** By socket name: the attempt for a replaced socket must not finish after that for its successor. */
+  /** Serializes attempts per socket name, so that one for a replaced socket cannot finish after its successor's. */
   readonly #turns = new KeyedSemaphore();
   #watcher: FSWatcher | undefined;
   #scanning: Promise<void> | undefined;
@@ -130,10 +130,13 @@ export class PluginWatcher<P extends RegisteredPlugin> {
     }
   }
 
-  /** Tells the plugin the outcome. Undefined for a plugin of another type. @throws Error why it is not registered */
+  /**
+   * Registers the plugin and notifies it of the outcome. Returns undefined for a plugin of another type. @throws Error
+   * when the registration fails
+   */
   async #register(path: string): Promise<P | undefined> {
     const socket = new DriverSocket(path);
-    // The outcome stands whether or not the plugin wants to hear it.
+    // A failed notification does not change the outcome.
     const tell = (pluginRegistered: boolean, error = '') =>
       socket
         .call(Registration.method.notifyRegistrationStatus, { pluginRegistered, error }, ANSWER_TIMEOUT_MS)
@@ -154,7 +157,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
     }
   }
 
-  /** Whether a registered plugin has gone with it. */
+  /** Removes the socket's entry. Returns whether it had a registered plugin. */
   #forget(name: string): boolean {
     const { plugin, cancelRetry } = this.#entries.get(name) ?? {};
     this.#entries.delete(name);

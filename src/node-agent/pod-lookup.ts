@@ -1,6 +1,6 @@
 /**
- * What the streaming server (logs, exec, attach, port-forward) asks the agent about its pods. Answers come from the agent's memory and
- * are a snapshot: a container may end between the answer and its use.
+ * The interface through which the streaming server (logs, exec, attach, port-forward) looks up pods. Results are
+ * snapshots of the agent's memory, so a container may exit before a result is used.
  */
 
 export type LookupState = 'waiting' | 'running' | 'terminated';
@@ -12,13 +12,13 @@ export interface ContainerTarget {
   readonly state: LookupState;
   /** Why it is waiting (`ContainerCreating`, `CrashLoopBackOff`, ...); only with state `waiting`. */
   readonly waitingReason?: string;
-  /** The container's id in the runtime, without `containerd://`; of the newest attempt. Unset while none was created. */
+  /** The runtime's ID of the newest container attempt, without `containerd://`. Unset if none was created yet. */
   readonly containerId?: string;
   /** Absolute path of the log of the newest attempt, in the CRI format. Unset while none was created. */
   readonly logPath?: string;
-  /** The log of the attempt before, when it is still kept (`logs --previous`). */
+  /** The log of the previous attempt, if it is still kept (`logs --previous`). */
   readonly previousLogPath?: string;
-  /** From the pod's spec. */
+  /** `tty`, `stdin` and `stdinOnce` are copied from the container's spec. */
   readonly tty: boolean;
   readonly stdin: boolean;
   readonly stdinOnce: boolean;
@@ -34,16 +34,19 @@ export interface PodTarget {
   readonly podIp?: string;
   /** In the order of the spec: regular containers, then init and ephemeral ones. */
   readonly containers: readonly ContainerTarget[];
-  /** What `kubectl logs` and `exec` use without `-c`: the annotation kubectl.kubernetes.io/default-container, or the first one. */
+  /**
+   * The container that `kubectl logs` and `exec` use without `-c`: the one in the
+   * kubectl.kubernetes.io/default-container annotation, or the first.
+   */
   readonly defaultContainer: string;
 }
 
 export interface PodLookup {
-  /** True for a hollow node, whose pods have no processes: streaming answers with a clear error. */
+  /** True for a hollow node. Its pods have no processes, so streaming requests fail with an explanation. */
   readonly hollow: boolean;
   findPod(namespace: string, name: string): PodTarget | undefined;
   /** Without `container`, the pod's default one. */
   findContainer(namespace: string, pod: string, container?: string): ContainerTarget | undefined;
-  /** `onChange` runs whenever something about this pod's containers changed (for `logs -f`); returns how to stop. */
+  /** Calls `onChange` whenever the pod's containers change (for `logs -f`). Returns a function that unsubscribes. */
   subscribe(podUid: string, onChange: () => void): () => void;
 }

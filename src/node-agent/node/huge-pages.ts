@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { canonicalQuantity } from '../../api/meta/quantity.ts';
 
 export interface HugePagePool {
-  /** As a resource: `hugepages-2Mi`. */
+  /** The resource name, such as `hugepages-2Mi`. */
   readonly resource: string;
-  /** As in the names of cgroup files: `2MB`. */
+  /** The page size as cgroup file names spell it, such as `2MB`. */
   readonly cgroupSize: string;
   readonly totalBytes: number;
 }
 
-/** One for each page size of the kernel, empty pools included. */
+/** Returns one pool for each page size of the kernel, including empty pools. */
 export async function readHugePages(root = '/sys/kernel/mm/hugepages'): Promise<HugePagePool[]> {
   const pools: HugePagePool[] = [];
   for (const name of (await readdir(root).catch(() => [])).sort()) {
@@ -28,14 +28,14 @@ export async function readHugePages(root = '/sys/kernel/mm/hugepages'): Promise<
   return pools;
 }
 
-/** For the node's capacity and allocatable. */
+/** Returns the pools as resources for the node's capacity and allocatable. */
 export function hugePageResources(pools: readonly HugePagePool[] = []): Record<string, string> {
   return Object.fromEntries(
     pools.map(({ resource, totalBytes }) => [resource, canonicalQuantity(`${totalBytes / 1024}Ki`)]),
   );
 }
 
-/** Bytes by `cgroupSize`. A size that `amounts` does not name is limited to 0. */
+/** Returns the limit in bytes for each `cgroupSize`. A size that is missing from `amounts` is limited to 0. */
 export function hugePageLimits(
   pools: readonly HugePagePool[],
   amounts: ReadonlyMap<string, number>,

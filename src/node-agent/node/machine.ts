@@ -1,4 +1,4 @@
-/** What this machine is: read once at the start. */
+/** The host's capacity and system information, read once at startup. */
 import { readFile, statfs } from 'node:fs/promises';
 import { arch, cpus, release, totalmem } from 'node:os';
 import type { NodeSystemInfo } from '../../api/generated/types/core-v1.ts';
@@ -7,18 +7,18 @@ import type { Reserved } from './reserved.ts';
 
 /** The Kubernetes release whose behaviour the agent follows. */
 export const KUBELET_VERSION = 'v1.37.3';
-/** As many pods as a kubelet takes by default. */
+/** Kubelet's default `maxPods`. */
 export const MAX_PODS = 110;
 
 export interface Machine {
-  /** Not for pods. Absent: nothing. */
+  /** The resources that are not available to pods. If absent, nothing is reserved. */
   readonly reserved?: Reserved;
-  /** Absent: {@link MAX_PODS}. */
+  /** Default {@link MAX_PODS}. */
   readonly maxPods?: number | undefined;
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly diskBytes: number;
-  /** Absent: none. Their memory is part of `memoryBytes`. */
+  /** The huge page pools, if any. Their memory is included in `memoryBytes`. */
   readonly hugePages?: readonly HugePagePool[];
   readonly info: Omit<NodeSystemInfo, 'containerRuntimeVersion'>;
 }
@@ -55,7 +55,7 @@ export function isUserNamespace(uidMap: string): boolean {
   return uidMap !== '' && !/^0\s+0\s+4294967295$/.test(uidMap);
 }
 
-/** What a hollow node pretends to be. */
+/** Returns the simulated capacity and system information of a hollow node. */
 export function hollowMachine(name: string): Machine {
   return {
     cpus: 32,
@@ -75,7 +75,7 @@ export function hollowMachine(name: string): Machine {
   };
 }
 
-/** Empty when the file is not there, as on machines without firmware tables. */
+/** Returns an empty string if the file is missing, as on hosts without firmware tables. */
 async function text(path: string): Promise<string> {
   return (await readFile(path, 'utf8').catch(() => '')).trim();
 }

@@ -20,36 +20,36 @@ export interface NodeIdentity {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
   readonly machine: Machine;
-  /** Somebody else says what the machine is, and until then no pod comes. */
+  /** Whether an external cloud provider initializes the Node. It is tainted until then. */
   readonly isOfCloud?: boolean | undefined;
-  /** As `containerd://1.6.20`. */
+  /** For example `containerd://1.6.20`. */
   readonly runtimeVersion: string;
 }
 
 export interface NodeHealth {
-  /** Undefined when all is well. */
+  /** Undefined when the node is ready. */
   readonly notReady: { readonly reason: string; readonly message: string } | undefined;
   readonly memoryPressure: boolean;
   readonly diskPressure: boolean;
   readonly pidPressure: boolean;
   readonly images?: readonly ContainerImage[];
-  /** Of runtimes that say. */
+  /** The runtime handlers, if the runtime reports them. */
   readonly handlers?: readonly RuntimeHandler[];
   readonly hasGroupsPolicy?: boolean | undefined;
   readonly volumesInUse?: readonly string[];
   readonly devices?: DeviceAmounts | undefined;
-  /** Undefined until a LoadBalancer Service has wanted a port of this node. */
+  /** Undefined until a LoadBalancer Service has requested a port on this node. */
   readonly balancerPorts?: PortReport | undefined;
 }
 
-/** What pods can have. */
+/** Returns the resources that are available to pods. */
 export function allocatable({ reserved, ...machine }: Machine): FieldContext['allocatable'] {
   const { cpuMilli = 0, memoryBytes = 0, diskBytes = 0 } = reserved ?? {};
   return amounts(machine.cpus * 1000 - cpuMilli, machine.memoryBytes - memoryBytes, machine.diskBytes - diskBytes);
 }
 
 function amounts(cpuMilli: number, memoryBytes: number, diskBytes: number): FieldContext['allocatable'] {
-  // As the API writes them: else each report would look like news.
+  // Uses the API's canonical form; otherwise every report would look like a change.
   const kib = (bytes: number) => canonicalQuantity(`${Math.max(0, Math.floor(bytes / 1024))}Ki`);
   const cpu = cpuMilli % 1000 === 0 ? String(cpuMilli / 1000) : `${Math.max(0, cpuMilli)}m`;
   return { cpu, memory: kib(memoryBytes), ephemeralStorage: kib(diskBytes) };
@@ -62,7 +62,7 @@ function resourceList(
   return { cpu, memory, 'ephemeral-storage': ephemeralStorage, pods: String(maxPods), ...hugePageResources(hugePages) };
 }
 
-/** As numbers: what pods are counted against. */
+/** Returns the allocatable resources as numbers, for admission. */
 export function allocatableAmounts(machine: Machine): Resources {
   return toResources(resourceList(allocatable(machine), machine));
 }
@@ -74,7 +74,7 @@ interface Amounts {
 
 const amountsOf = new WeakMap<Machine, Amounts>();
 
-/** A machine stays as it is, and its status is made anew all the time. */
+/** Cached, because the machine does not change and the status is rebuilt often. */
 function machineAmounts(machine: Machine): Amounts {
   let found = amountsOf.get(machine);
   if (!found) {
@@ -187,13 +187,13 @@ export function nodeObject(identity: NodeIdentity, status: NodeStatus): Node {
         },
       }),
     },
-    // Counts only where there is no Node yet.
+    // The spec is used only when the Node is created.
     spec: taints.length > 0 ? { taints } : {},
     status,
   };
 }
 
-/** Equal but for the times of the heartbeats: nothing that must be written. */
+/** Whether two statuses are equal apart from their heartbeat times, so that no write is needed. */
 export function sameNodeStatus(a: NodeStatus, b: NodeStatus): boolean {
   const plain = (status: NodeStatus) =>
     JSON.stringify({ ...status, conditions: status.conditions?.map((c) => ({ ...c, lastHeartbeatTime: undefined })) });

@@ -31,7 +31,7 @@ describe('nodeStatus', () => {
     const machine = { ...identity.machine, maxPods: 20 };
     const reserved = reservedOf(machine, reservations, { 'memory.available': '1Gi', 'nodefs.available': '50%' });
     const status = nodeStatus({ ...identity, machine: { ...machine, reserved } }, health, undefined, 1_000);
-    // As the API stores them: what comes back is what was said.
+    // The quantities are in the canonical form that the API stores.
     const capacity = { cpu: '32', memory: '256Gi', 'ephemeral-storage': '1Ti', pods: '20' };
     expect(status.capacity).toEqual(capacity);
     const rest = { cpu: '31500m', memory: '254Gi', 'ephemeral-storage': '512Gi' };

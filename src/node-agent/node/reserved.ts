@@ -1,11 +1,17 @@
-/** What of a machine is not for pods: what the system and the cluster's programs are left, and what the node never lets itself run out of. Pure. */
+/**
+ * Computes the resources that are not available to pods: the system and kube reservations, and the hard eviction
+ * thresholds. Pure.
+ */
 import { toResources } from '../../api/meta/pod-resources.ts';
 import { parseCpuList } from '../../lib/cpu-list.ts';
 import type { CpuSettings } from '../cpus/cpu-manager.ts';
 import { DEFAULT_THRESHOLDS, type SignalName, thresholdOf } from '../eviction/thresholds.ts';
 import type { Machine } from './machine.ts';
 
-/** Under kubelet's names: `{"cpu": "200m", "memory": "500Mi", "ephemeral-storage": "1Gi"}`. */
+/**
+ * The same fields as in kubelet's configuration, for example `{"cpu": "200m", "memory": "500Mi", "ephemeral-storage":
+ * "1Gi"}`.
+ */
 export interface ReservationSettings extends CpuSettings {
   readonly systemReserved?: Readonly<Record<string, string>>;
   readonly kubeReserved?: Readonly<Record<string, string>>;
@@ -17,7 +23,7 @@ export interface Reserved {
   readonly diskBytes: number;
 }
 
-/** @throws Error for an amount that is none */
+/** @throws Error for an invalid quantity */
 export function reservedOf(
   machine: Machine,
   { systemReserved, kubeReserved, reservedSystemCPUs, cpuManagerPolicy }: ReservationSettings,

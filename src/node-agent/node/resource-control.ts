@@ -1,4 +1,4 @@
-/** Sets up what holds a node's pods to their resources: the cgroup tree, the CPU policy and the container policy. */
+/** Sets up the enforcement of pod resources: the cgroup tree, the CPU policy and the container policy. */
 import type { Logger } from '../../lib/logger.ts';
 import { podsCgroup } from '../cgroups/cgroup-plan.ts';
 import { createCgroups, type PodCgroups } from '../cgroups/cgroups.ts';
@@ -18,7 +18,7 @@ export interface ResourceControlOptions {
   readonly logger: Logger;
 }
 
-/** @throws Error when the cgroups cannot be made, or the settings do not fit the machine */
+/** @throws Error when the cgroups cannot be created, or the settings do not fit the machine */
 export async function startResourceControl(
   options: ResourceControlOptions,
 ): Promise<{ cgroups: PodCgroups; policy: NodePolicy }> {

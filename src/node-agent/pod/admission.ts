@@ -1,4 +1,7 @@
-/** Whether a pod that was bound to this node can run here; the last word is the node's, as two masters or a person may have bound too much. Pure. */
+/**
+ * Decides whether a pod that is bound to this node can run here. The node has the final say, because two schedulers or
+ * a user may have overcommitted it. Pure.
+ */
 
 import type { ContainerPort, Node } from '../../api/generated/types/core-v1.ts';
 import { qosClass } from '../../api/kinds/pod/qos.ts';
@@ -13,28 +16,31 @@ import { isStatic } from '../static-pods/annotations.ts';
 import type { WantedPod } from './types.ts';
 
 export interface Rejection {
-  /** As in the pod's status: `OutOfcpu`, `NodePorts`, ... */
+  /** The reason for the pod's status, such as `OutOfcpu` or `NodePorts`. */
   readonly reason: string;
   readonly message: string;
 }
 
 export interface NodeCapacity {
-  /** cpu in millicores, the rest in base units; `pods` included. What is not named here is none of the node's business. */
+  /**
+   * CPU in millicores, and other resources, including `pods`, in base units. Resources that are not listed are not
+   * checked.
+   */
   readonly allocatable: Resources;
   /** See `PodDevices.usable`. Absent on hollow nodes. */
   readonly devices?: Resources | undefined;
-  /** Sysctls that pods may set beyond the safe ones; `net.x.*` stands for all that begin so. */
+  /** Sysctls that pods may set in addition to the safe ones. A trailing `*`, as in `net.x.*`, matches a prefix. */
   readonly allowedUnsafeSysctls: readonly string[];
-  /** What the node is short of. */
+  /** The node's current pressure conditions. */
   readonly pressure?: Pressure;
-  /** As the API has it; undefined while no master has told. */
+  /** The Node object from the API; undefined until a master has sent it. */
   readonly node?: Node | undefined;
   readonly hasAppArmor?: boolean;
-  /** The runtime can keep a process to the groups that the pod names. */
+  /** Whether the runtime supports `supplementalGroupsPolicy: Strict`. */
   readonly hasGroupsPolicy?: boolean;
 }
 
-/** `others`: the pods that the node has admitted and that are not over. */
+/** `others` are the admitted pods that have not terminated. */
 export function admit(pod: WantedPod, others: readonly WantedPod[], node: NodeCapacity): Rejection | undefined {
   return (
     checkPressure(pod, node) ??
@@ -48,7 +54,7 @@ export function admit(pod: WantedPod, others: readonly WantedPod[], node: NodeCa
   );
 }
 
-/** @internal also for pods that want more. */
+/** @internal Also used to check resizes. */
 export function checkFit(pod: WantedPod, others: readonly WantedPod[], node: NodeCapacity): Rejection | undefined {
   const { allocatable } = node;
   const maxPods = allocatable.get('pods') ?? 0;
@@ -81,7 +87,7 @@ function checkDevices(pod: WantedPod, others: readonly WantedPod[], { devices }:
   return undefined;
 }
 
-/** Every pod that comes is held against all that are there. */
+/** Caches each pod's requests, because every admission sums the requests of all other pods. */
 const knownRequests = new WeakMap<WantedPod['spec'], Resources>();
 
 function requestsOf({ spec }: WantedPod): Resources {
@@ -95,7 +101,7 @@ function tooLittle(name: string, requested: number, used: number, capacity: numb
   return { reason: `OutOf${name}`, message: `Node didn't have enough resource: ${name}, ${amounts}` };
 }
 
-/** What no other pod's end would change. */
+/** Checks the requirements that depend only on the host, not on other pods. */
 function checkMachine({ metadata, spec }: WantedPod, node: NodeCapacity): Rejection | undefined {
   const osLabel = metadata.labels?.['kubernetes.io/os'];
   if (osLabel !== undefined && osLabel !== 'linux') {
@@ -132,7 +138,7 @@ function checkAffinity({ spec }: WantedPod, { node }: NodeCapacity): Rejection |
   return { reason: 'NodeAffinity', message };
 }
 
-/** Only those that would drive the pod away at once. */
+/** Checks only NoExecute taints, which would evict the pod at once. */
 function checkTaints(pod: WantedPod, { node }: NodeCapacity): Rejection | undefined {
   const taints = (node?.spec?.taints ?? []).filter(({ effect }) => effect === 'NoExecute');
   const tolerations = pod.spec.tolerations ?? [];
@@ -161,7 +167,10 @@ function portsClash(a: ContainerPort, b: ContainerPort): boolean {
   return any(a.hostIP) || any(b.hostIP) || a.hostIP === b.hostIP;
 }
 
-/** Without memory there is room for pods that ask for some; without disk or process ids for none but critical ones. */
+/**
+ * Under memory pressure, only BestEffort pods without the toleration are rejected. Under disk or PID pressure, all pods
+ * are. Critical pods are always admitted.
+ */
 function checkPressure(pod: WantedPod, { pressure }: NodeCapacity): Rejection | undefined {
   if (!pressure || isCritical(pod)) return undefined;
   const { memoryPressure, diskPressure, pidPressure } = pressure;
@@ -184,7 +193,7 @@ function toleratesMemoryPressure({ spec }: WantedPod): boolean {
   );
 }
 
-/** Those that change nothing outside of the pod's own namespaces. */
+/** The sysctls that have no effect outside the pod's own namespaces. */
 const SAFE_SYSCTLS: ReadonlySet<string> = new Set([
   'kernel.shm_rmid_forced',
   'net.ipv4.ip_local_port_range',

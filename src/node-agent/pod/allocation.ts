@@ -1,6 +1,7 @@
 /**
- * What the node has given to each container of a pod. That is what the pod asked for when it came, and changes when a resize is granted: until
- * then the pod goes on with what it has. It is kept in the pod's own status, so that a restarted agent knows it. Pure.
+ * The resources that the node has allocated to each container of a pod. They start as the pod's requests and limits at
+ * admission, and change only when a resize is granted. They are stored in the pod's status, so that they survive an
+ * agent restart. Pure.
  */
 
 import type { Container, ContainerStatus, ResourceRequirements } from '../../api/generated/types/core-v1.ts';
@@ -23,13 +24,13 @@ export type ResizeVerdict =
 
 const RESIZABLE = ['cpu', 'memory'] as const;
 
-/** As the pod asks now. */
+/** Returns the resources in the pod's current spec. */
 export function wantedAllocation(pod: WantedPod): Map<string, ResourceRequirements> {
   const allocation = new Map(resizableContainers(pod).map(({ name, resources = {} }) => [name, resources]));
   return allocation.set(POD_LEVEL, pod.spec.resources ?? {});
 }
 
-/** As last reported, of containers that have run; what the pod asks for, of the others. */
+/** Returns the last reported resources for containers that have run, and those in the spec for the others. */
 export function reportedAllocation(pod: WantedPod): Map<string, ResourceRequirements> {
   const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const statuses = new Map([...initContainerStatuses, ...containerStatuses].map((status) => [status.name, status]));
@@ -60,7 +61,7 @@ function isResizable(name: string): boolean {
   return (RESIZABLE as readonly string[]).includes(name);
 }
 
-/** The pod with what it has been given: what everything on the node goes by. */
+/** Returns the pod with its allocated resources in the spec. The rest of the agent works with this version. */
 export function withAllocation(pod: WantedPod, allocation: Allocation): WantedPod {
   const apply = (container: Container): Container => {
     const resources = allocation.get(container.name);
@@ -79,12 +80,12 @@ export function withAllocation(pod: WantedPod, allocation: Allocation): WantedPo
   };
 }
 
-/** Whether the pod asks for other amounts of CPU or memory than it has. */
+/** Whether the CPU or memory in the pod's spec differs from its allocation. */
 export function asksForResize(pod: WantedPod, allocation: Allocation): boolean {
   return [...wantedAllocation(pod)].some(([name, resources]) => !sameResources(resources, allocation.get(name) ?? {}));
 }
 
-/** A container without a limit of its own has that of its pod. */
+/** A container without its own limit inherits the pod-level limit. */
 export function effectiveResources(
   own: ResourceRequirements = {},
   podLevel?: ResourceRequirements,
@@ -92,7 +93,7 @@ export function effectiveResources(
   return podLevel?.limits ? { ...own, limits: { ...podLevel.limits, ...own.limits } } : own;
 }
 
-/** Whether the pod's cgroup has other pod-level resources than the pod has been given. */
+/** Whether the pod-level resources applied to the pod's cgroup differ from the allocated ones. */
 export function isPodLevelResizing(given: WantedPod, actual: ObservedPod['resources']): boolean {
   const applied = actual.get(POD_LEVEL);
   return applied !== undefined && !sameResources(applied, given.spec.resources ?? {});
@@ -104,7 +105,10 @@ export function sameResources(a: ResourceRequirements, b: ResourceRequirements):
   );
 }
 
-/** Whether the pod or a container runs with other amounts than it has been given. `given`: the pod with those. */
+/**
+ * Whether the pod or a container runs with resources other than the allocated ones. `given` is the pod with its
+ * allocation.
+ */
 export function isResizing(given: WantedPod, observed: Pick<ObservedPod, 'containers' | 'resources'>): boolean {
   return isPodLevelResizing(given, observed.resources) || areContainersResizing(given, observed);
 }
@@ -122,7 +126,7 @@ export function areContainersResizing(
   });
 }
 
-/** `others`: with what they have been given. */
+/** Decides whether a resize fits on the node. `others` are the other pods, with their allocated resources. */
 export function judgeResize(pod: WantedPod, others: readonly WantedPod[], node: NodeCapacity): ResizeVerdict {
   const requests = podRequests(pod.spec);
   for (const name of ['memory', 'cpu']) {
@@ -136,7 +140,7 @@ export function judgeResize(pod: WantedPod, others: readonly WantedPod[], node: 
   return rejection ? { verdict: 'Deferred', message: rejection.message } : { verdict: 'fits' };
 }
 
-/** Whether a container that runs with `before` must be started anew to have `after`. */
+/** Whether a container must be restarted to change its resources from `before` to `after`. */
 export function needsRestart(container: Container, before: ResourceRequirements, after: ResourceRequirements): boolean {
   const changed = {
     cpu: (['requests', 'limits'] as const).some((list) => milliCpu(before[list]?.cpu) !== milliCpu(after[list]?.cpu)),
@@ -150,7 +154,7 @@ export function needsRestart(container: Container, before: ResourceRequirements,
   );
 }
 
-/** A pod whose class would change keeps what it has: the API refuses that, an older one may not. */
+/** Whether the resize keeps the pod's QoS class. The API rejects other resizes, but an older API server might not. */
 export function keepsClass(pod: WantedPod, allocation: Allocation): boolean {
   return qosClass(pod) === qosClass(withAllocation(pod, allocation));
 }

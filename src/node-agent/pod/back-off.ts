@@ -1,6 +1,7 @@
 /**
- * Back-off of restarts, as kubelet has it: the first restart is immediate, then 10 s, doubling up to 5 min, and from the start again after the
- * container ran for 10 minutes. The streak is kept with each container, so that it survives the agent. Pure.
+ * Restart back-off, as in kubelet: the first restart is immediate, then the delay is 10 s and doubles up to 5 min. It
+ * resets after the container has run for 10 minutes. The restart streak is stored in a container annotation, so it
+ * survives an agent restart. Pure.
  */
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { annotationKeys } from './types.ts';
@@ -12,7 +13,10 @@ const IMAGE_BACK_OFF_MS = 10_000;
 const RETRY_MS = 1_000;
 const MAX_RETRY_MS = 60_000;
 
-/** When a container that ended may be started again, and the streak of the one that follows. `maxMs`: the node's own cap. */
+/**
+ * Returns when an exited container may be restarted, and the streak of its successor. `maxMs` is the node's limit on
+ * the delay.
+ */
 export function nextRestart(
   container: RuntimeContainer,
   maxMs = MAX_RESTART_BACK_OFF_MS,

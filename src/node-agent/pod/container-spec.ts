@@ -1,4 +1,4 @@
-/** What the runtime is told of one container. Pure, but for the hash. */
+/** Builds the runtime's configuration for one container. Pure, apart from using a hash function. */
 
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -26,23 +26,26 @@ export interface ContainerContext {
   readonly round?: number | undefined;
   readonly policy?: NodePolicy | undefined;
   readonly kind: ContainerKind;
-  /** In whose process namespace it runs; unset: its own. */
+  /** The container whose PID namespace this one joins. If unset, it does not join another container's. */
   readonly targetId?: string | undefined;
   readonly image: { readonly id: string; readonly user?: number; readonly username?: string };
   readonly env: readonly { readonly name: string; readonly value: string }[];
   readonly mounts: readonly Mount[];
   readonly devices?: readonly Device[];
   readonly cdiDevices?: readonly string[];
-  /** Those of device plugins. */
+  /** The annotations from device plugins. */
   readonly annotations?: Readonly<Record<string, string>>;
   readonly nodeMemoryBytes: number;
-  /** Where `localhostProfile` is looked for. */
+  /** The directory in which `localhostProfile` is looked up. */
   readonly seccompDir: string;
-  /** Where the kernel has none, pods that ask for it were rejected. */
+  /** Whether the kernel has AppArmor. If not, admission has already rejected pods that request it. */
   readonly hasAppArmor: boolean;
 }
 
-/** A container that may not run as root would do so, or may. The reason is CreateContainerConfigError. */
+/**
+ * A container with `runAsNonRoot` would run as root, or its user cannot be verified. Reported as
+ * CreateContainerConfigError.
+ */
 export class RunAsNonRootError extends Error {
   override readonly name = 'RunAsNonRootError';
 }
@@ -52,7 +55,7 @@ export function containerHash(container: Container): string {
   return createHash('sha256').update(`${container.name}\0${container.image}`).digest('hex').slice(0, 16);
 }
 
-/** Where a container's log lies below the pod's log directory. */
+/** Returns the path of a container's log, relative to the pod's log directory. */
 export function containerLogPath(name: string, attempt: number): string {
   return `${name}/${attempt}.log`;
 }
@@ -130,7 +133,7 @@ function containerSecurity(
   const user = own.runAsUser ?? podSecurity.runAsUser;
   const group = own.runAsGroup ?? podSecurity.runAsGroup;
   if (own.runAsNonRoot ?? podSecurity.runAsNonRoot) checkNonRoot(container.name, user, image);
-  // CRI takes a group only together with a user.
+  // CRI accepts a group only together with a user.
   const username = user === undefined && group !== undefined ? image.username : undefined;
   const effectiveUser = user ?? (group !== undefined && username === undefined ? (image.user ?? 0) : undefined);
   return {

@@ -1,4 +1,4 @@
-/** Starts the containers of one pod, and remembers which could not be started and whose postStart hook still runs. */
+/** Starts the containers of one pod, and tracks failed starts and running postStart hooks. */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { withEdits } from '../devices/edits.ts';
 import { runHandler } from '../probes/handlers.ts';
@@ -41,14 +41,14 @@ export class ContainerStarts {
     return this.#hooks;
   }
 
-  /** What could not start for want of a ConfigMap or Secret is tried again at once. */
+  /** Clears configuration failures, so that containers that lacked a ConfigMap or Secret are retried at once. */
   objectsChanged(): void {
     for (const [name, { reason }] of this.#failures) {
       if (reason === 'CreateContainerConfigError') this.#failures.delete(name);
     }
   }
 
-  /** The container's id; undefined when it did not start. */
+  /** Returns the container's ID, or undefined if it did not start. */
   async start(step: Start, image: PresentImage): Promise<string | undefined> {
     const { container, kind, sandbox } = step;
     const { name, lifecycle } = container;
@@ -57,7 +57,7 @@ export class ContainerStarts {
     try {
       const spec = await this.#specOf(step, image);
       reason = 'CreateContainerError';
-      // Before anything of the pod runs: not one packet of it goes unchecked.
+      // Network policies must be in force before any container of the pod runs.
       await context.protect?.(wanted, this.#pod.ips);
       context.node.policy?.cpus?.save(wanted.metadata.uid);
       await context.cgroups?.widen(this.#pod.given);
@@ -66,9 +66,9 @@ export class ContainerStarts {
       const id = await context.runtime.createContainer(sandbox.id, spec, sandboxGiven);
       this.#pod.event('Normal', 'Created', `Created container: ${name}`, name);
       reason = 'RunContainerError';
-      // Before it starts, so that no status shows it as started before its hook has run.
+      // Registered before the start, so that no status shows the container as started before its hook has run.
       if (lifecycle?.postStart) this.#hooks.add(id);
-      // Much time may have passed: this process may have been stopped.
+      // Checks the lease again, because this process may have been paused for a long time.
       context.volumeLeases?.check(wanted.metadata.uid);
       await context.runtime.startContainer(id);
       const path = `${sandboxGiven.logDirectory}/${spec.logPath}`;
@@ -88,7 +88,7 @@ export class ContainerStarts {
     }
   }
 
-  /** @throws Error when something that it names is not there */
+  /** @throws Error when an object that the container refers to is missing */
   async #specOf({ container, attempt, streak, round, kind }: Start, image: PresentImage) {
     const { wanted: pod, given, ips: podIps, context } = this.#pod;
     const { storage, node } = context;
@@ -114,7 +114,7 @@ export class ContainerStarts {
     return containerSpec(given, container, withEdits(own, await context.devices?.editsFor(pod, container)));
   }
 
-  /** @throws Error when the container whose processes it is to see does not run. */
+  /** @throws Error when the target container of an ephemeral container is not running. */
   #targetOf({ targetContainerName: name }: AnyContainer): string | undefined {
     if (!name) return undefined;
     const target = newestOf(this.#pod.seen.containers, name);
@@ -122,7 +122,7 @@ export class ContainerStarts {
     throw new MissingObjectError(`target container "${name}" is not running`);
   }
 
-  /** What the container's environment is made of, files of volumes included. */
+  /** Returns the sources of the container's environment, including files in volumes. */
   async #envObjects(container: Container): Promise<PodObjects> {
     const { wanted, context } = this.#pod;
     const files = new Map<string, string | undefined>();
