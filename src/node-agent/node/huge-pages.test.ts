@@ -26,6 +26,6 @@ it('offers huge pages as resources, and takes them out of the allocatable memory
   });
 });
 
-it('recognizes a user namespace by its map of ids', () => {
+it('detects a user namespace from its UID map', () => {
   expect(['', '0          0 4294967295', '0 100000 65536'].map(isUserNamespace)).toEqual([false, false, true]);
 });

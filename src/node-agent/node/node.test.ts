@@ -26,7 +26,7 @@ describe('nodeStatus', () => {
     expect(nodeObject(identity, status).metadata?.labels).toMatchObject({ 'kubernetes.io/hostname': 'n1', zone: 'z' });
   });
 
-  it('says what is left for pods', () => {
+  it('subtracts reservations and eviction thresholds from allocatable', () => {
     const reservations = { systemReserved: { cpu: '200m', memory: '1Gi' }, kubeReserved: { cpu: '300m' } };
     const machine = { ...identity.machine, maxPods: 20 };
     const reserved = reservedOf(machine, reservations, { 'memory.available': '1Gi', 'nodefs.available': '50%' });

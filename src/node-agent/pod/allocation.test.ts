@@ -33,11 +33,11 @@ describe('admit', () => {
     [pod({}, { securityContext: { sysctls: [{ name: 'kernel.shm_rmid_forced', value: '1' }] } }), [], undefined],
     [pod({}, { securityContext: { sysctls: [{ name: 'kernel.sem', value: '1' }] } }), [], 'SysctlForbidden'],
     [pod({}, { securityContext: { sysctls: [{ name: 'kernel.msgmax', value: '1' }] } }), [], undefined],
-  ])('%#', (wanted, others, reason) => {
+  ])('admits or rejects a pod, case %#', (wanted, others, reason) => {
     expect(admit(wanted, others, node)?.reason).toBe(reason);
   });
 
-  it('says how much is missing', () => {
+  it('reports the requested, used and total amounts', () => {
     const used = [pod({ requests: { cpu: '600m' } })];
     expect(admit(pod({ requests: { cpu: '1500m' } }), used, node)?.message).toBe(
       "Node didn't have enough resource: cpu, requested: 1500, used: 600, capacity: 2000",
@@ -59,7 +59,7 @@ describe('allocation', () => {
   const small = amounts('100m', '100');
   const large = amounts('200m', '200');
 
-  it('is what was reported until a resize is granted', () => {
+  it('stays at the reported resources until a resize is granted', () => {
     const status = {
       name: 'app',
       containerID: 'containerd://1',
@@ -79,12 +79,12 @@ describe('allocation', () => {
     expect(reportedAllocation(pod(large)).get('app')).toEqual(large);
   });
 
-  it('does not take other words for the same amount as a resize', () => {
+  it('does not treat another spelling of the same quantity as a resize', () => {
     const allocation = new Map([['app', amounts('1', '1Ki')]]);
     expect(asksForResize(pod(amounts('1000m', '1024')), allocation)).toBe(false);
   });
 
-  it('fits, waits for others, or never fits', () => {
+  it('classifies a resize as fitting, Deferred or Infeasible', () => {
     expect(judgeResize(pod(large), [], node)).toEqual({ verdict: 'fits' });
     expect(judgeResize(pod(amounts('1', '600')), [pod(amounts('1', '600'))], node)).toEqual({
       verdict: 'Deferred',
@@ -96,7 +96,7 @@ describe('allocation', () => {
     });
   });
 
-  it('needs a restart where the policy of what changes says so', () => {
+  it('needs a restart only if the changed resource has the RestartContainer policy', () => {
     const container = testContainer('app', {
       resizePolicy: [
         { resourceName: 'cpu', restartPolicy: 'NotRequired' },
@@ -109,7 +109,7 @@ describe('allocation', () => {
 });
 
 describe('podRequests and podLimits', () => {
-  it('count init containers, sidecars, the pod as a whole and its overhead', () => {
+  it('count init containers, sidecars, pod-level resources and overhead', () => {
     const { spec } = pod(amounts('1', '10'), {
       initContainers: [
         testContainer('side', { restartPolicy: 'Always', resources: amounts('1', '1') }),

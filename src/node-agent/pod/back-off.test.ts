@@ -7,12 +7,12 @@ it('waits 0, 10, 20, 40 ... 300 seconds', () => {
   expect([0, 1, 2, 3, 4, 5, 6, 7].map(restartDelayMs)).toEqual([0, 10, 20, 40, 80, 160, 300, 300].map((s) => s * 1000));
 });
 
-it('begins again after a run of ten minutes', () => {
+it('resets after the container has run for ten minutes', () => {
   const long = ended('app', 1, BACK_OFF_RESET_MS + 1, { startedAtMs: 1, streak: 9 });
   expect(nextRestart(long)).toEqual({ atMs: BACK_OFF_RESET_MS + 1, streak: 1 });
 });
 
-it('never waits longer than five minutes, and never before the end', () => {
+it("restarts between the container's exit and five minutes after it", () => {
   fc.assert(
     fc.property(fc.nat(1000), fc.nat(1e9), (streak, finishedAtMs) => {
       const { atMs } = nextRestart(ended('app', 1, finishedAtMs, { streak }));
