@@ -62,7 +62,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
   async start(): Promise<void> {
     const { folder, logger } = this.#options;
     this.#watcher = watch(folder, () => void this.#scan());
-    this.#watcher.on('error', (error) => logger.error({ err: error }, 'folder of plugins cannot be followed'));
+    this.#watcher.on('error', (error) => logger.error({ err: error }, 'cannot watch the plugin directory'));
     await this.#scan();
   }
 
@@ -121,10 +121,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
       onChange?.();
     } catch (error) {
       if (!isCurrent()) return;
-      logger[failures === 0 ? 'warn' : 'debug'](
-        { err: error, socket: name },
-        'plugin not registered, will be asked again',
-      );
+      logger[failures === 0 ? 'warn' : 'debug']({ err: error, socket: name }, 'cannot register the plugin, will retry');
       const delayMs = Math.min(FIRST_RETRY_MS * 2 ** Math.min(failures, 16), MAX_RETRY_MS);
       entry.cancelRetry = clock.setTimer(delayMs, () => void this.#attempt(name, entry, failures + 1));
     }
