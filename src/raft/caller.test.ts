@@ -27,7 +27,7 @@ test('a member that calls itself by a host name now is where it was', () => {
   const named = { address: 'm2.example:1', displaced: true };
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, { ...named, from: '10.0.0.2' }))).toBe('heard');
   expect(judgeCaller(at('[fd00::2]:1'), caller(5, { ...named, from: 'fd00::2' }))).toBe('heard');
-  // Another machine, or another program on the same one.
+  // Another host, or another port on the same host.
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, { ...named, from: '10.0.0.3' }))).toBe('elsewhere');
   expect(judgeCaller(at('10.0.0.2:2'), caller(5, { ...named, from: '10.0.0.2' }))).toBe('elsewhere');
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, named))).toBe('elsewhere');

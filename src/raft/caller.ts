@@ -1,46 +1,55 @@
 /**
- * Who may speak to this member. An id alone proves nothing: the same machine may have been started twice, or have come back with an empty disk.
- * A member is its id at the address and with the disk that the configuration knows. Pure; the simulator goes by it too.
+ * Decides which peers this member accepts messages from. An ID alone proves nothing: a machine may have been cloned, or
+ * may have returned with an empty disk. A caller must match the ID, address and disk in the configuration. The decision
+ * is pure, and the simulator uses it too.
  */
 import type { PeerSet } from './node.ts';
 import type { RaftPeer } from './types.ts';
 
 export type CallerVerdict =
-  /** A member, or one that may know a newer configuration than ours: it is heard, and answered where it says it is. */
+  /**
+   * The caller is a member, or may know a newer configuration. Its messages are accepted, and responses go to the
+   * address that it reports.
+   */
   | 'heard'
-  /** It is in no configuration any more. */
+  /** The caller has been removed from the configuration. */
   | 'removed'
-  /** The member has been taken in anew since: this is the disk from before, or a copy of it. */
+  /** The member was re-added with a new disk. The caller has the old disk, or a copy of it. */
   | 'replaced'
-  /** The member is at another address. This is a copy of it, or it has moved and has to say so first. */
+  /**
+   * The member is configured at another address. The caller is a copy, or has moved and must update its address first.
+   */
   | 'elsewhere';
 
 export interface Caller extends RaftPeer {
-  /** Of the newest configuration that it knew as committed when it called; 0: none, it has come to join. */
+  /** The index of the newest committed configuration that the caller knew when it connected; 0 for a joining member. */
   readonly configurationIndex: number;
-  /** By its own configuration it is at another address than it is. */
+  /** Whether the caller's actual address differs from the one in its own configuration. */
   readonly displaced?: boolean | undefined;
-  /** The IP address that its connection comes from. */
+  /** The source IP address of the connection. */
   readonly from?: string | undefined;
-  /** Of its certificate. */
+  /** The common name in the caller's certificate. */
   readonly commonName?: string | undefined;
 }
 
-/** `since`: our own configuration index when the caller's stream began. */
+/** `since` is the local configuration index at the time when the caller's stream was opened. */
 export function judgeCaller(known: PeerSet, caller: Caller, since = known.configurationIndex): CallerVerdict {
   const { peers, configurationIndex: ours } = known;
   const peer = peers.find(({ id }) => id === caller.id);
   const { configurationIndex: theirs } = caller;
-  // Of two that do not agree, the one with the newer configuration is right.
+  // If two members disagree, the newer configuration wins.
   if (!peer) return theirs === 0 || theirs >= ours ? 'heard' : 'removed';
   const isNewer = theirs === 0 ? ours <= since : theirs > ours;
-  // One of an earlier version says nothing of its disk.
+  // Older versions do not report their disk.
   if (peer.disk !== undefined && caller.disk && peer.disk !== caller.disk) return isNewer ? 'heard' : 'replaced';
   if (peer.address === caller.address || isThere(peer.address, caller)) return 'heard';
   return isNewer && !caller.displaced ? 'heard' : 'elsewhere';
 }
 
-/** It calls from the machine and has the port that we know, and only names the place otherwise: by a host name, where it was an IP address before. */
+/**
+ * Whether the caller connects from the known IP address and reports the known port. It may report a host name in place
+ * of that IP address.
+ */
 function isThere(known: string, { address, from }: Caller): boolean {
   const [host, port] = splitPlace(known);
   return from !== undefined && host === from && port === splitPlace(address)[1];

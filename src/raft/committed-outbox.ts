@@ -1,22 +1,23 @@
 /**
- * Committed entries on their way to the application's thread. Each word wakes that thread, and on a small machine what it does then is taken
- * from those who acknowledge the next write. So where nobody waits for them (a follower, and proposals of others), entries that follow each
- * other closely are told together; the first after a pause at once. Nothing waits longer than {@link pauseMs}.
+ * Batches committed entries for the application's thread. Each message wakes that thread, which on a small machine
+ * takes CPU from the threads that acknowledge the next write. Entries that no caller waits for (other members'
+ * proposals on a follower) are therefore batched when they follow each other closely. The first entry after a pause is
+ * delivered at once, and none waits longer than {@link pauseMs}.
  */
 import { entryBytes } from './core/log.ts';
 import type { Entry } from './core/types.ts';
 
 export const pauseMs = 2;
-/** The application's progress is counted in what it is told, so little of it may be told together. */
+/** The application's progress is measured per delivery, so deliveries must stay small. */
 export const maxWaitingBatches = 8;
 const maxWaitingBytes = 256 << 10;
 
 export interface CommittedOutboxOptions {
   readonly tell: (entries: readonly Entry[]) => void;
-  /** Somebody waits for these. */
+  /** Whether a caller waits for these entries. */
   readonly isAwaited: (entries: readonly Entry[]) => boolean;
   readonly nowMs: () => number;
-  /** Runs the callback after that time. */
+  /** Runs the callback after `delayMs`. */
   readonly later: (callback: () => void, delayMs: number) => void;
 }
 
@@ -47,7 +48,7 @@ export class CommittedOutbox {
     }
   }
 
-  /** To be called before anything else is told that depends on the entries. */
+  /** Must be called before sending any other message that depends on the queued entries. */
   flush(): void {
     if (this.#waiting.length === 0) return;
     const entries = this.#waiting.length === 1 ? this.#waiting[0]! : this.#waiting.flat();

@@ -14,7 +14,7 @@ const entry = (index: number, term: number): Entry => ({
   command: new Uint8Array(),
 });
 
-/** Entries 1 to 3 of term 1, of which two are committed. */
+/** Returns a log with entries 1 to 3 of term 1, of which two are committed. */
 function log(): RaftLog {
   const storage = new MemoryLogStorage();
   storage.write({ entries: [1, 2, 3].map((index) => entry(index, 1)), sync: true }, () => undefined);
@@ -41,7 +41,7 @@ test('a leader that counts on more than is here tells that the disk has lost it'
 test('a leader that counts on another entry than the one that is here tells that the disk was set back', () => {
   const heartbeat = (logTerm: number) => message({ type: 'heartbeat', from: 1, to: 2, term: 5, commit: 3, logTerm });
   checkCommit(log(), heartbeat(1));
-  // Earlier versions do not say which entry they mean.
+  // Older versions do not send the entry's term.
   checkCommit(log(), heartbeat(0));
   expect(() => checkCommit(log(), heartbeat(2))).toThrow(/entry 3 is of term 1 here.*of term 2.*set back/);
 });

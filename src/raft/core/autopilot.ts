@@ -1,20 +1,23 @@
 /**
- * What the leader does about the membership by itself: it makes voters of learners that were added for that, once they have kept up for
- * a while. Pure; the node loop asks now and then and carries it out.
+ * Plans the leader's automatic membership changes: a learner that was added for promotion becomes a voter once it has
+ * stayed caught up for a while. The function is pure; the node loop calls it periodically and proposes the result.
  *
- * It never removes a voter that nobody named: a dead one may be back in a minute, and only the operator knows that it will not.
+ * A voter is removed only if the operator named it. A dead voter may be back in a minute, and only the operator can
+ * know that it will not.
  */
 import { isJoint } from './configuration.ts';
 import type { Configuration, MembershipChange } from './types.ts';
 
 export interface AutopilotView {
   readonly configuration: Configuration;
-  /** For how many ticks the member has been caught up without a break; undefined: it is not. */
+  /** Returns how many ticks the member has been continuously caught up, or undefined if it is behind. */
   readonly caughtUpTicks: (id: number) => number | undefined;
   readonly stableTicks: number;
 }
 
-/** Undefined: nothing to do. A learner with `replaces` takes that voter's place in the same step. */
+/**
+ * Returns undefined if there is nothing to do. A learner with `replaces` takes that voter's place in the same change.
+ */
 export function planAutopilot(view: AutopilotView): MembershipChange | undefined {
   const { configuration, caughtUpTicks, stableTicks } = view;
   if (isJoint(configuration)) return undefined;

@@ -1,14 +1,15 @@
 /**
- * The configurations in the log. One counts from the moment when its entry is appended, committed or not (Raft dissertation, section 4.1),
- * so one that is cut off again gives way to the one before.
+ * The configurations in the log. A configuration takes effect when its entry is appended, committed or not (Raft
+ * dissertation, section 4.1). If the entry is truncated, the previous configuration applies again.
  *
- * Invariant: ascending indexes; the first one is never cut off: it came with a snapshot, with the first start, or is committed.
+ * Invariant: indexes ascend. The first configuration is never truncated, because it came from a snapshot or from
+ * bootstrap, or is committed.
  */
 import { decodeConfiguration } from './configuration.ts';
 import type { Configuration, Entry } from './types.ts';
 
 export interface PlacedConfiguration {
-  /** Of its entry, or of the snapshot that it came with. */
+  /** The index of the configuration's entry, or of the snapshot that contained it. */
   readonly index: number;
   readonly configuration: Configuration;
 }
@@ -24,14 +25,14 @@ export class ConfigurationHistory {
     return this.#placed.at(-1)!;
   }
 
-  /** The one that counted at `index`. */
+  /** Returns the configuration that was in effect at `index`. */
   at(index: number): PlacedConfiguration {
     const { current } = this;
     if (current.index <= index) return current;
     return this.#placed.findLast((placed) => placed.index <= index) ?? this.#placed[0]!;
   }
 
-  /** These entries stand in the log now, and nothing behind them. */
+  /** Records `entries` as the new tail of the log, replacing any configurations at or after their first index. */
   append(entries: readonly Entry[]): void {
     const first = entries[0]!.index;
     if (this.current.index >= first) this.#placed = this.#placed.filter(({ index }, at) => at === 0 || index < first);
@@ -43,7 +44,7 @@ export class ConfigurationHistory {
     this.#placed = [base];
   }
 
-  /** What counted before `index` will not be asked for again. */
+  /** Discards the configurations that were superseded at or before `index`. */
   forgetBefore(index: number): void {
     const base = this.at(index);
     this.#placed = this.#placed.filter((placed) => placed.index >= base.index);

@@ -1,28 +1,29 @@
 /**
- * Who takes part, as a value: the first configuration, its bytes, and what is asked of it.
+ * The cluster configuration: its initial value, its encoding and queries on it.
  *
- * Bytes, version 1: UTF-8 JSON `{"version":1,"members":[{"id","name","address","disk"?,"promote"?,"replaces"?}],"incoming":[id],"outgoing":[id],
- * "learners":[id]}`. They are the command of a `configuration` entry and part of every snapshot's description. Fields that a reader does
- * not know are left out; a version that it does not know is an error.
+ * Encoding, version 1: UTF-8 JSON
+ * `{"version":1,"members":[{"id","name","address","disk"?,"promote"?,"replaces"?}],"incoming":[id],"outgoing":[id],
+ * "learners":[id]}`. It is the command of a `configuration` entry and part of every snapshot's metadata. A reader
+ * ignores unknown fields and rejects an unknown version.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Configuration, Member, Peer } from './types.ts';
 
 const formatVersion = 1;
 const utf8 = new TextDecoder();
-/** Voters and learners together. */
+/** The limit counts voters and learners. */
 export const maxMembers = 15;
 
-/** Of a member that was started to join and has heard of no cluster yet. */
+/** The configuration of a joining member that has not received one yet. */
 export const emptyConfiguration: Configuration = { members: [], incoming: [], outgoing: [], learners: [] };
 
-/** All of them vote. */
+/** Returns a configuration in which all members are voters. */
 export function initialConfiguration(members: readonly Peer[]): Configuration {
   const sorted = members.map((member): Member => peerOf(member)).sort((one, other) => one.id - other.id);
   return { members: sorted, incoming: sorted.map(({ id }) => id), outgoing: [], learners: [] };
 }
 
-/** Without what only concerns its way into the cluster. */
+/** Returns the peer without the fields that only control its promotion. */
 export function peerOf({ id, name, address, disk }: Peer): Peer {
   return { id, name, address, ...(disk !== undefined && { disk }) };
 }
@@ -39,7 +40,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ version: formatVersion, ...configuration }));
 }
 
-/** @throws Error saying what is wrong with the bytes. */
+/** @throws Error if the bytes are malformed, inconsistent or of an unknown version. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const { version, members, incoming, outgoing, learners } = JSON.parse(utf8.decode(bytes)) as {
     version: number;

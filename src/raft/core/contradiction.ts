@@ -1,6 +1,6 @@
 /**
- * What the leader says cannot be true of this member's log, as long as no voter has ever forgotten anything: one of them has. Going on would spread
- * it, so the member stops and is rebuilt.
+ * The leader's message contradicts this member's log, which is possible only if a voter has lost durable state.
+ * Continuing would spread the damage, so the member stops and is rebuilt.
  */
 import type { RaftLog } from './log.ts';
 import type { Message } from './types.ts';
@@ -9,11 +9,15 @@ export class ContradictionError extends Error {
   override readonly name = 'ContradictionError';
 }
 
-/** An append against what is committed here. @throws ContradictionError */
+/**
+ * Checks an append against the locally committed entries.
+ *
+ * @throws ContradictionError
+ */
 export function checkAppend(log: RaftLog, { from, term, index, logTerm, entries }: Message): void {
   if (index > log.committed) return;
   const compare = (at: number, theirs: number) => {
-    // Undefined: it is behind a snapshot.
+    // The term is undefined if the entry is uncommitted or compacted.
     const own = at <= log.committed ? log.term(at) : undefined;
     if (own === undefined || own === theirs) return;
     throw new ContradictionError(
@@ -24,10 +28,14 @@ export function checkAppend(log: RaftLog, { from, term, index, logTerm, entries 
   for (const entry of entries) compare(entry.index, entry.term);
 }
 
-/** A heartbeat says what is committed of what this member has acknowledged. @throws ContradictionError */
+/**
+ * Checks a heartbeat's commit index, which never exceeds what this member has acknowledged.
+ *
+ * @throws ContradictionError
+ */
 export function checkCommit(log: RaftLog, { from, commit, logTerm }: Message): void {
   const own = log.term(commit);
-  // A leader of an earlier version does not tell the term; who has compacted the entry does not know it.
+  // An older leader does not send the term, and a member that has compacted the entry does not know it.
   if (own !== undefined && own !== logTerm && logTerm !== 0)
     throw new ContradictionError(
       `entry ${commit} is of term ${own} here, but leader ${from} has an acknowledgement of that of term ${logTerm} from here: the disk was set back`,

@@ -1,4 +1,4 @@
-/** How long synced writes take on this member's disk, in ticks. */
+/** Tracks the duration of synced writes on this member's disk, in ticks. */
 const keptSamples = 5;
 
 export class DiskLatency {
@@ -6,7 +6,7 @@ export class DiskLatency {
   #isWriting = false;
   /** How long the write in progress has taken so far. */
   pending = 0;
-  /** The median of the last writes: a single stall does not move it. */
+  /** The median of the recent writes, so a single stall does not change it. */
   typical = 0;
 
   begin(): void {
@@ -26,7 +26,7 @@ export class DiskLatency {
     this.pending = 0;
   }
 
-  /** A cautious guess for the next write, which follows a sudden slowdown at once. */
+  /** A conservative estimate for the next write. It reflects a sudden slowdown at once. */
   get expected(): number {
     return Math.max(this.typical, this.#samples.at(-1) ?? 0, this.pending);
   }

@@ -8,7 +8,7 @@ function pass(clock: ElectionClock, ticks: number): void {
 test('a leader that is silent now and then is waited for twice as long as it was, within a limit and for a while', () => {
   const clock = new ElectionClock([15, 30]);
   clock.tick(0);
-  /** The tick after it, which shows what came of it, begins the next. */
+  /** The final tick updates the range and counts as the first tick of the next silence. */
   const silence = (ticks: number) => {
     pass(clock, ticks - 1);
     clock.heard();

@@ -1,34 +1,34 @@
 /**
- * When a member has waited long enough for a leader. Its timeout is drawn anew for every term between the shortest and the longest. Both grow
- * where the configured ones would end leaderships for nothing: with the measured round trips (round-trips.ts), and with the longest silence of
- * late after which a leader spoke again, as on a machine that has more to do than it can.
+ * The election timer. Each term draws a random timeout between a lower and an upper bound. Both bounds grow where the
+ * configured ones would depose a healthy leader: with the measured round-trip times (round-trips.ts), and with the
+ * longest recent silence after which the leader resumed, as happens on an overloaded machine.
  *
- * Heartbeats do not touch the disk, so a slow disk does not delay the detection of a dead leader. Votes do: a member
+ * Heartbeats do not touch the disk, so a slow disk does not delay the detection of a dead leader. Votes do, so a member
  * that takes part in an election postpones its timeout.
  */
 import { adaptedElectionTicks, roundTripsPerElection } from './round-trips.ts';
 
-/** A silence twice as long as any of late is no accident. */
+/** The timeout is at least this multiple of the longest recent silence. */
 const silenceFactor = 2;
-/** How far silences may stretch the timeouts. Who really is gone must be missed. */
+/** The maximum factor by which silences stretch the timeout, so that a dead leader is still detected. */
 const maxSilenceStretch = 6;
-/** The longest silence counts for one to two such periods; in ticks. */
+/** The longest silence is remembered for one to two periods of this many ticks. */
 const silencePeriod = 3_000;
 
 export class ElectionClock {
   readonly #configured: readonly [number, number];
   #elapsed = 0;
-  /** It is over then at the latest. */
+  /** An earlier deadline set by `hurry`, in elapsed ticks. */
   #hurriedTo = Number.POSITIVE_INFINITY;
-  /** Where between shortest and longest this term's timeout lies, from 0 to 1. */
+  /** The position of this term's timeout within `range`, from 0 to 1. */
   #fraction = 0;
-  /** Added to the timeout. */
+  /** Ticks added to the timeout. */
   #postponed = 0;
   #age = 0;
-  /** In the present period and in the one before. */
+  /** The longest silence in the current period, and in the previous one. */
   #longestSilence = 0;
   #longestSilenceBefore = 0;
-  /** Shortest and longest at present. */
+  /** The current lower and upper bounds of the timeout. */
   range: readonly [number, number];
 
   constructor(configured: readonly [number, number]) {
@@ -50,26 +50,26 @@ export class ElectionClock {
     this.range = adaptedElectionTicks(this.#configured, needed);
   }
 
-  /** The leader spoke that had spoken last. */
+  /** Records a message from the current leader and restarts the timer. */
   heard(): void {
     this.#longestSilence = Math.max(this.#longestSilence, this.#elapsed);
     this.restart();
   }
 
-  /** A new term, or a new try: `fraction` is random. */
+  /** Restarts the timer for a new term or election attempt. `fraction` is random, from 0 to 1. */
   redraw(fraction: number): void {
     this.restart();
     this.#fraction = fraction;
   }
 
-  /** A new leader spoke, a vote was given, or a try begins. */
+  /** Called when a new leader is heard, a vote is granted or an election attempt starts. */
   restart(): void {
     this.#elapsed = 0;
     this.#postponed = 0;
     this.#hurriedTo = Number.POSITIVE_INFINITY;
   }
 
-  /** It is over in so many ticks at the latest, unless it begins anew before. */
+  /** Makes the timer expire within `ticks`, unless it is restarted first. */
   hurry(ticks: number): void {
     this.#hurriedTo = Math.min(this.#hurriedTo, this.#elapsed + ticks);
   }
@@ -80,7 +80,7 @@ export class ElectionClock {
     this.#hurriedTo = Number.POSITIVE_INFINITY;
   }
 
-  /** If it was hurried, it begins anew instead. */
+  /** Cancels `hurry` by restarting the timer. Does nothing otherwise. */
   relax(): void {
     if (this.#hurriedTo !== Number.POSITIVE_INFINITY) this.restart();
   }
@@ -91,7 +91,9 @@ export class ElectionClock {
     return this.#elapsed >= Math.min(this.#hurriedTo, this.#postponed + timeout);
   }
 
-  /** Less than the shortest timeout has passed: a leader that was heard still counts (dissertation, 9.6). */
+  /**
+   * Whether less than the minimum timeout has passed, so that the leader is still presumed alive (dissertation, 9.6).
+   */
   get fresh(): boolean {
     return this.#elapsed < this.range[0];
   }

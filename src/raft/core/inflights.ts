@@ -18,13 +18,13 @@ export class Inflights {
     return this.#window.length >= this.#maxMessages || this.#bytes >= this.#maxBytes;
   }
 
-  /** A message whose last entry is `lastIndex` is on its way. Indexes are added in ascending order. */
+  /** Records a sent message whose last entry is `lastIndex`. Indexes must be added in ascending order. */
   add(lastIndex: number, bytes: number): void {
     this.#window.push({ lastIndex, bytes });
     this.#bytes += bytes;
   }
 
-  /** Everything up to `index` has arrived. */
+  /** Frees the messages acknowledged up to `index`. */
   freeTo(index: number): void {
     let freed = 0;
     while (freed < this.#window.length && this.#window[freed]!.lastIndex <= index) {
@@ -34,7 +34,7 @@ export class Inflights {
     if (freed > 0) this.#window.splice(0, freed);
   }
 
-  /** Lets one more message out although nothing was acknowledged, so that a window of lost messages cannot stall for ever. */
+  /** Frees one slot without an acknowledgement, so that a window of lost messages cannot stall replication forever. */
   freeFirst(): void {
     const first = this.#window[0];
     if (first) this.freeTo(first.lastIndex);

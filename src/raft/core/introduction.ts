@@ -1,10 +1,11 @@
 /**
- * A process that begins cannot know whether its disk was set back to an earlier state (a machine restored from a snapshot). Then it may have forgotten a vote,
- * or an entry that it has acknowledged, and would help to elect somebody who must not lead. So before it takes part in an election it hears from the others
- * what is certain: which terms have had a leader, and which entry is committed. Who must be able to win fits both, so nobody is ever held up by it.
+ * A starting process cannot know whether its disk was rolled back, for example by restoring a machine snapshot. If so,
+ * it may have forgotten a vote or an acknowledged entry, and could help to elect an unsafe leader. Before it takes part
+ * in elections, it therefore learns from its peers which terms have had a leader and which entry is committed. Every
+ * legitimate winner satisfies both conditions, so the check never blocks one.
  */
 
-/** True of the cluster, whoever says it. */
+/** Facts that hold for the whole cluster, whichever member reports them. */
 export interface Certainty {
   /** The newest term that is known to have had a leader. */
   readonly leaderTerm: number;
@@ -15,7 +16,7 @@ export interface Certainty {
 
 export interface Candidacy {
   readonly term: number;
-  /** Of the last entry. */
+  /** The index and term of the candidate's last entry. */
   readonly index: number;
   readonly logTerm: number;
 }
@@ -25,7 +26,7 @@ export class Introduction {
   readonly #met = new Set<number>();
   #known: Certainty = { leaderTerm: 0, index: 0, logTerm: 0 };
 
-  /** For so many ticks it waits for those who do not answer; 0: it waits for nobody. */
+  /** `ticks` is how long to wait for peers that do not respond; 0 disables the wait. */
   constructor(ticks: number) {
     this.#ticksLeft = ticks;
   }
@@ -34,7 +35,7 @@ export class Introduction {
     if (this.#ticksLeft > 0) this.#ticksLeft--;
   }
 
-  /** `certainty` undefined: its process is not running, so there is nobody to say anything. */
+  /** Records a peer's report. `certainty` is undefined if the peer's process is known not to be running. */
   meet(id: number, certainty?: Certainty): void {
     this.#met.add(id);
     if (!certainty) return;
@@ -46,12 +47,12 @@ export class Introduction {
     };
   }
 
-  /** Whether the others have said what they know; `voters` may include this member. */
+  /** Whether all other voters have reported, or the wait has timed out. `voters` may include this member. */
   isOver(voters: readonly number[], self: number): boolean {
     return this.#ticksLeft === 0 || voters.every((id) => id === self || this.#met.has(id));
   }
 
-  /** Whether this candidate could be the right one. */
+  /** Whether a vote for this candidate is consistent with the known facts. */
   admits({ term, index, logTerm }: Candidacy): boolean {
     const known = this.#known;
     if (term <= known.leaderTerm) return false;

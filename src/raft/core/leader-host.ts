@@ -1,31 +1,34 @@
-/** What the parts of a leader see of the core that they belong to. */
+/** The limits and services that the core provides to the leader's components. */
 import type { RaftLog } from './log.ts';
 import type { RoundTrips } from './round-trips.ts';
 import type { OutgoingFields } from './types.ts';
 
 export interface RaftLimits {
-  /** Commands in one append message; default 1 MiB. One entry always fits. */
+  /** The maximum bytes of commands in one append message; default 1 MiB. A single entry may exceed it. */
   readonly maxMessageBytes: number;
-  /** Appends on their way to one follower; defaults 64 and 8 MiB. */
+  /** The limits on in-flight appends to one follower; defaults 64 messages and 8 MiB. */
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
-  /** Proposed and not yet committed; beyond it `propose` refuses. Default 64 MiB. */
+  /** The maximum bytes proposed but not committed, beyond which `propose` refuses. Default 64 MiB. */
   readonly maxUncommittedBytes: number;
-  /** Commands handed out in one `ready`; default 4 MiB. */
+  /** The maximum bytes of committed commands in one `ready`; default 4 MiB. */
   readonly maxCommittedBytes: number;
-  /** Reads that wait for the leader's first commit or for a round; default 4,096. */
+  /** The maximum number of reads waiting for the leader's first commit or for a heartbeat round; default 4,096. */
   readonly maxPendingReads: number;
   /**
-   * True: that more is committed travels with the next entries, and by itself only to a follower that waits for it, or when the host says so
-   * (`tellCommit`) and with heartbeats. Default false: at once.
+   * If true, a new commit index is piggybacked on the next append or heartbeat. It is sent separately only to a
+   * follower that waits for it, or when the host calls `tellCommit`. Default false: it is sent at once.
    */
   readonly lazyCommit: boolean;
   /**
-   * A process that is younger has yet to load and compile what a leader needs: where the leader's process is seen to end, the others stand for election
-   * before it. Default 0.
+   * A process younger than this has not compiled the leader's code paths yet. When the leader's process is seen to
+   * exit, such a member campaigns after the others. Default 0.
    */
   readonly warmAfterTicks: number;
-  /** Replication has stalled after this long without progress, plus what disks and links explain. Default 200. */
+  /**
+   * Replication counts as stalled after this many ticks without progress, plus an allowance for disk and network
+   * latency. Default 200.
+   */
   readonly stallTicks: number;
   /** Timeouts allow for synced writes of up to this duration. Default 500. */
   readonly maxDiskTicks: number;
@@ -36,15 +39,15 @@ export interface LeaderHost {
   readonly log: RaftLog;
   readonly limits: RaftLimits;
   readonly roundTrips: RoundTrips;
-  /** Ticks of this life. */
+  /** Returns the ticks since this member started. */
   now(): number;
-  /** Shortest and longest election timeout at present. */
+  /** Returns the current lower and upper bounds of the election timeout. */
   electionTicks(): readonly [number, number];
-  /** What a synced write of this member is expected to take. */
+  /** Returns the expected duration of a synced write on this member. */
   diskTicks(): number;
-  /** From 0 to below 1. */
+  /** Returns a random number in [0, 1). */
   random(): number;
-  /** In the leader's term. */
+  /** Sends a message in the leader's term. */
   send(fields: OutgoingFields): void;
   answerRead(to: number, context: number, index: number): void;
 }

@@ -1,6 +1,6 @@
 /**
- * What a member does while it leads, for one term: proposals, commitment, reads, changes of the membership, transfer of leadership, and
- * noticing that it leads nobody any more. A new one is made at every election, so nothing of an earlier term survives.
+ * The leader's role for one term: proposals, commitment, reads, membership changes, leadership transfer and detection
+ * of a lost quorum. Every election creates a new instance, so no state survives from an earlier term.
  */
 import { assert } from '../../lib/assert.ts';
 import { encodeConfiguration, isJoint } from './configuration.ts';
@@ -13,13 +13,13 @@ import { Replicator, totalBytes } from './replicator.ts';
 import type { Configuration, Entry, MembershipChange, Message, ProposedEntry } from './types.ts';
 
 export type Appended = { readonly ok: true; readonly firstIndex: number; readonly term: number };
-/** `transferring`: leadership is about to move, or has just come; ask again in a moment. */
+/** `transferring` means that leadership is being transferred or was just acquired. The caller should retry shortly. */
 export type ProposeResult =
   | Appended
   | { readonly ok: false; readonly reason: 'not-leader' | 'transferring' | 'overloaded' };
 export type ChangeResult =
   | ProposeResult
-  | { readonly ok: false; readonly reason: 'refused' /** For people. */; readonly message: string };
+  | { readonly ok: false; readonly reason: 'refused' /** A human-readable explanation. */; readonly message: string };
 
 const noCommand = new Uint8Array(0);
 
@@ -32,15 +32,15 @@ export class Leader {
   readonly #uncommitted: Inflights;
   /** The last entry before those of this term. */
   readonly #inherited: { readonly index: number; readonly term: number };
-  /** They wait for this leader's first commit. */
+  /** Reads that wait for this leader's first commit. */
   #pendingReads: ReadRequest[] = [];
   #heartbeatElapsed = 0;
-  /** What a quorum had on disk at the last tick, and for how long entries have waited for that to grow. */
+  /** The index that a quorum had on disk at the last tick, and how long entries have waited for it to advance. */
   #storedIndex = 0;
   #waitingTicks = 0;
   #transferee = 0;
   #transferElapsed = 0;
-  /** The committed configuration is without this member. */
+  /** Whether the committed configuration excludes this member. */
   #removed = false;
 
   constructor(host: LeaderHost, term: number, heartbeatTicks: number) {
@@ -61,7 +61,7 @@ export class Leader {
     return this.#transferee !== 0;
   }
 
-  /** An entry of this term is committed, so the commit index is current. */
+  /** Whether an entry of this term is committed, which makes the commit index current. */
   get committedInTerm(): boolean {
     const { log } = this.#host;
     return log.term(log.committed) === this.#term;
@@ -71,12 +71,15 @@ export class Leader {
     return this.replicator.wanted || this.#readOnly.queuedCount > 0;
   }
 
-  /** The committed configuration is without this member: flush, then step down. */
+  /** Whether the committed configuration excludes this member. The caller must then flush and step down. */
   get removed(): boolean {
     return this.#removed;
   }
 
-  /** False: no majority answered for an election timeout (dissertation, 6.2), so somebody else may lead. */
+  /**
+   * Returns false if no quorum responded within an election timeout (dissertation, 6.2), so another member may be
+   * leader.
+   */
   tick(): boolean {
     if (!this.#hasQuorum()) return false;
     this.replicator.tick();
@@ -99,21 +102,21 @@ export class Leader {
     const isOnItsWay = (id: number) =>
       this.replicator.match(id) > stored || this.replicator.get(id)?.state === 'snapshot';
     if (stored > this.#storedIndex) this.#waitingTicks = 0;
-    // A snapshot may take minutes, and the transport ends a transfer that makes no progress.
+    // A snapshot transfer does not count as a stall: it may take minutes, and the transport aborts a stuck one.
     else if (quorumVote(this.#configuration, isOnItsWay) !== 'won') this.#waitingTicks++;
     this.#storedIndex = stored;
   }
 
   /**
-   * Entries have waited for a quorum `factor` times as long as disks and links explain. Heartbeats do not show this:
-   * they are small, have their own connection and touch no disk.
+   * Whether entries have waited for a quorum `factor` times longer than disk and network latency explain. Heartbeats do
+   * not reveal such a stall: they are small, have their own connection and touch no disk.
    */
   isStalled(factor = 1): boolean {
     const { stallTicks } = this.#host.limits;
     return this.#waitingTicks > stallTicks && this.#waitingTicks > factor * (stallTicks + this.slowestRoundTicks());
   }
 
-  /** A healthy round of replication on the slowest disk of all members that respond. */
+  /** Returns the expected duration of a replication round, given the slowest disk among the active members. */
   slowestRoundTicks(): number {
     const active = this.replicator.others.filter(([id]) => this.replicator.isActive(id));
     return this.replicator.roundTicks(
@@ -155,7 +158,7 @@ export class Leader {
     return { ok: true, firstIndex, term };
   }
 
-  /** What this leader has on disk counts like any follower's acknowledgement. */
+  /** Counts the leader's own durable entries like a follower's acknowledgement. */
   acknowledgeOwn(stableIndex: number): void {
     if (this.replicator.get(this.#host.id)?.maybeUpdate(stableIndex)) this.#maybeCommit();
   }
@@ -178,9 +181,9 @@ export class Leader {
 
   // --- membership (dissertation, chapter 4) ---
 
-  /** With the origin and sequence of the proposal that asks for it, so that the asker sees it committed. */
+  /** The entry carries the proposal's `origin` and `sequence`, so that the proposer can recognize its commit. */
   changeMembership(change: MembershipChange, origin: number, sequence: number): ChangeResult {
-    // A leader that has committed nothing yet does not know whether another change is under way.
+    // Until it has committed an entry of its term, a leader does not know whether another change is in progress.
     if (this.transferring || !this.committedInTerm) return { ok: false, reason: 'transferring' };
     const { log } = this.#host;
     const { index, configuration } = log.configurations.current;
@@ -190,7 +193,7 @@ export class Leader {
         reason: 'refused',
         message: 'another membership change is under way: try again when it is done',
       };
-    // Who left may come back with an empty disk: what it had acknowledged before must not count then.
+    // A removed member may rejoin with an empty disk, so its earlier acknowledgements must not count.
     this.replicator.dropOthers(configuration);
     const plan = planChange({ configuration, inherited: this.#inherited, state: (id) => this.#stateOf(id) }, change);
     if (!plan.ok) return { ok: false, reason: 'refused', message: plan.message };
@@ -208,7 +211,7 @@ export class Leader {
     };
   }
 
-  /** For how many ticks the member has kept up with what is written; undefined: it does not. */
+  /** Returns how many ticks the member has been caught up, or undefined if it is behind. */
   caughtUpTicks(id: number): number | undefined {
     if (id === this.#host.id) return Number.POSITIVE_INFINITY;
     const progress = this.replicator.get(id);
@@ -222,12 +225,15 @@ export class Leader {
   #appendConfiguration(configuration: Configuration, origin: number, sequence: number): Appended {
     const command = encodeConfiguration(configuration);
     const appended = this.#append([{ kind: 'configuration', origin, sequence, command }]);
-    // It counts from now on. Who leaves still gets this entry, so as to know.
+    // The configuration takes effect now. A departing member still receives this entry, so it learns of its removal.
     this.replicator.addMissing(configuration);
     return appended;
   }
 
-  /** The newest configuration may have been committed: a joint one is left, and a leader that is not in it ends. */
+  /**
+   * Once the newest configuration is committed, leaves it if it is joint, or else marks this leader as removed if it is
+   * no longer a voter.
+   */
   #completeChange(): void {
     const { log, id } = this.#host;
     const { index, configuration } = log.configurations.current;
@@ -265,7 +271,7 @@ export class Leader {
     this.replicator.broadcastHeartbeat(this.#readOnly.round, roundTrips.toQuorum(this.#configuration, id));
   }
 
-  /** Sends what is wanted. Once per `ready`. */
+  /** Sends the pending heartbeats and appends. Called once per `ready`. */
   flush(): void {
     if (this.#readOnly.begin(this.#host.id)) this.#broadcastHeartbeat();
     this.replicator.flush();
@@ -278,7 +284,8 @@ export class Leader {
   read(from: number, context: number): void {
     const { log, limits, id } = this.#host;
     if (!this.committedInTerm) {
-      // Until then the leader does not know what is committed. Beyond the limit the asker asks again.
+      // The commit index is not current before the first commit in this term. Reads over the limit are dropped, and the
+      // requester retries.
       if (this.#pendingReads.length < limits.maxPendingReads) this.#pendingReads.push({ from, context, index: 0 });
       return;
     }
@@ -296,7 +303,10 @@ export class Leader {
 
   // --- transfer of leadership (dissertation, 3.10) ---
 
-  /** `target` 0: the most advanced voter. False: it is no voter, or not one that could take over at once. */
+  /**
+   * Starts a transfer to `target`, or to the most advanced voter if `target` is 0. Returns false if the target is not a
+   * voter that can take over at once.
+   */
   beginTransfer(target: number): boolean {
     const chosen = target === 0 ? this.mostAdvancedVoter() : target;
     if (chosen === this.#host.id || (chosen !== 0 && chosen === this.#transferee)) return true;
@@ -316,12 +326,12 @@ export class Leader {
     return this.#configuration.incoming.includes(id) && this.replicator.isActive(id);
   }
 
-  /** The most advanced voter that is caught up; 0: none. */
+  /** Returns the most advanced voter that is caught up and can take over, or 0. */
   successor(): number {
     return this.#mostAdvanced((id) => this.#mayTakeOver(id) && this.caughtUpTicks(id) !== undefined);
   }
 
-  /** 0: none could take over. */
+  /** Returns the most advanced voter that can take over, or 0. */
   mostAdvancedVoter(): number {
     return this.#mostAdvanced((id) => this.#mayTakeOver(id));
   }

@@ -1,7 +1,7 @@
 /**
- * The whole log as the core sees it: what is on disk (through {@link LogReader}) and the unstable tail above it.
+ * The core's view of the log: the entries on disk (through {@link LogReader}), followed by the unstable tail.
  *
- * Invariant: applied <= handedOut <= committed <= lastIndex, and only entries that are on this member's disk are handed out.
+ * Invariant: applied <= handedOut <= committed <= lastIndex, and only entries on this member's disk are handed out.
  */
 import { assert } from '../../lib/assert.ts';
 import { ConfigurationHistory } from './configuration-history.ts';
@@ -10,20 +10,20 @@ import { UnstableLog } from './unstable-log.ts';
 
 const scanBytes = 1 << 20;
 
-/** Reads what is on disk. Synchronous: implementations keep recent entries and all terms in memory. */
+/** Reads the log on disk. It is synchronous: implementations keep recent entries and all terms in memory. */
 export interface LogReader {
-  /** First index that can be read; one more than the index of what was cut off. */
+  /** Returns the first readable index, which follows the last compacted one. */
   firstIndex(): number;
   lastIndex(): number;
-  /** From firstIndex - 1 to lastIndex; undefined outside. */
+  /** Returns the term of an index from firstIndex - 1 to lastIndex, and undefined outside that range. */
   term(index: number): number | undefined;
-  /** Entries from `low` to `high` (excluded), at least one, then up to `maxBytes` of commands. */
+  /** Returns the entries in [low, high), limited to `maxBytes` of commands but at least one. */
   entries(low: number, high: number, maxBytes: number): readonly Entry[];
-  /** What to send to a follower that needs entries before firstIndex. */
+  /** Returns the snapshot to send to a follower that needs entries before firstIndex. */
   snapshot(): SnapshotMeta;
 }
 
-/** Bytes that an entry counts for in limits: its command and about what its header takes. */
+/** The approximate size of an entry's header. Limits count it in addition to the command. */
 export const entryOverheadBytes = 48;
 
 export function entryBytes(entry: Pick<Entry, 'command'>): number {
@@ -44,10 +44,10 @@ export class RaftLog {
   readonly unstable: UnstableLog;
   readonly configurations: ConfigurationHistory;
   committed: number;
-  /** Everything up to here was handed to the application. */
+  /** The last index handed to the application. */
   handedOut: number;
 
-  /** `initial` counts as long as neither the snapshot nor an entry says otherwise. */
+  /** `initial` applies unless the snapshot or an entry contains a configuration. */
   constructor(stable: LogReader, committed: number, applied: number, initial: Configuration) {
     this.#stable = stable;
     const { index, configuration } = stable.snapshot();
@@ -88,7 +88,7 @@ export class RaftLog {
     return term;
   }
 
-  /** Undefined: cut off, or not there yet. */
+  /** Returns undefined if the index is compacted or beyond the end of the log. */
   term(index: number): number | undefined {
     if (index < this.firstIndex() - 1 || index > this.lastIndex()) return undefined;
     const term = this.unstable.term(index);
@@ -104,7 +104,7 @@ export class RaftLog {
     return this.unstable.snapshot ?? this.#stable.snapshot();
   }
 
-  /** Entries from `low` on; undefined when they were cut off. */
+  /** Returns the entries from `low` on, or undefined if `low` is compacted. */
   entries(low: number, maxBytes: number, high = this.lastIndex() + 1): readonly Entry[] | undefined {
     if (low < this.firstIndex()) return undefined;
     if (low >= high) return [];
@@ -128,7 +128,8 @@ export class RaftLog {
   }
 
   /**
-   * Section 5.3: appends when the entry before agrees. Returns the index of the last new entry, or undefined when it does not agree.
+   * Section 5.3: appends if the preceding entry matches. Returns the index of the last new entry, or undefined on a
+   * mismatch.
    */
   maybeAppend(index: number, logTerm: number, commit: number, entries: readonly Entry[]): number | undefined {
     if (!this.matches(index, logTerm)) return undefined;
@@ -145,7 +146,9 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /** The highest index at or below `index` whose term is at or below `term`: how far back two logs may still agree. */
+  /**
+   * Returns the highest index <= `index` whose term is <= `term`: the last position at which the two logs may agree.
+   */
   conflictIndex(index: number, term: number): { index: number; term: number } {
     let position = Math.min(index, this.lastIndex());
     for (;;) {
@@ -173,7 +176,7 @@ export class RaftLog {
     return this.handedOut < Math.min(this.committed, this.unstable.offset - 1);
   }
 
-  /** Committed entries that are on this member's disk and were not handed out before. */
+  /** Returns the committed entries that are on this member's disk and have not been handed out yet. */
   takeCommitted(maxBytes: number): readonly Entry[] {
     if (!this.hasCommittedToHandOut()) return [];
     const high = Math.min(this.committed, this.unstable.offset - 1) + 1;

@@ -118,7 +118,7 @@ test('the median of a link counts, and of the links the one that completes a maj
   ] as const)
     for (const sample of [ticks, ticks, 500]) trips.record(id, sample);
   expect(trips.toQuorum(voters, 1)).toBe(7);
-  // Nothing was measured yet: what the last leader said.
+  // Without measurements, the value reported by the last leader applies.
   trips.follow(12);
   expect(trips.toQuorum(voters, 1)).toBe(12);
 });

@@ -1,33 +1,38 @@
 /**
- * Which configuration a change leads to, or why it must not happen (Raft dissertation, chapter 4). Pure: the leader gives what it knows.
+ * Computes the configuration that a change leads to, or the reason to refuse it (Raft dissertation, chapter 4). The
+ * functions are pure; the leader supplies its view of the members.
  *
- * A change that moves no majority (learners, addresses) is one entry. One that does goes through a joint configuration, whose decisions
- * need a majority of the old and of the new voters (section 4.3); the leader leaves it as soon as it is committed.
+ * A change that affects no majority (learners, addresses) is a single entry. Other changes go through a joint
+ * configuration, which needs majorities of both the old and the new voters (section 4.3). The leader leaves the joint
+ * configuration as soon as it is committed.
  */
 import { isJoint, maxMembers, memberOf, peerOf } from './configuration.ts';
 import type { Configuration, Member, MembershipChange } from './types.ts';
 
-/** What the leader knows of a member. */
+/** The leader's view of a member. */
 export interface MemberState {
-  /** It answered within an election timeout. */
+  /** Whether the member responded within an election timeout. */
   readonly active: boolean;
-  /** It gets entries as fast as they are written (section 4.2.1). */
+  /** Whether the member receives entries as fast as they are written (section 4.2.1). */
   readonly caughtUp: boolean;
-  /** For how many of the longest election timeouts it has been silent; absent: 0. */
+  /** How long the member has been silent, in maximum election timeouts. Default 0. */
   readonly silentTimeouts?: number;
-  /** Up to where it has acknowledged to this leader; absent: 0. */
+  /** The highest index that the member has acknowledged to this leader. Default 0. */
   readonly matchIndex?: number;
 }
 
 /**
- * About ten seconds. A member that starts again at its address is back by then; whoever speaks in its name from another address before may be a
- * copy of it.
+ * About ten seconds, enough for a member to restart at its address. Until then, a caller with the same ID at another
+ * address may be a copy.
  */
 export const movedAfterTimeouts = 32;
 
 export interface MembershipView {
   readonly configuration: Configuration;
-  /** The leader's last entry from before its own term. Whoever has it, or a later one, has all that was committed before. Absent: none. */
+  /**
+   * The leader's last entry from before its own term, if any. A log at least as up to date holds everything committed
+   * in earlier terms.
+   */
   readonly inherited?: { readonly index: number; readonly term: number };
   readonly state: (id: number) => MemberState;
 }
@@ -55,22 +60,22 @@ export function planChange(view: MembershipView, change: MembershipChange): Chan
   }
 }
 
-/** How a refusal begins that means: there are two of this member, and the other one is the one that counts. */
+/** The prefix of a refusal meaning that the caller is a duplicate, and that the other instance is the real member. */
 export const copyRefusal = 'there are two of ';
 
 /**
- * How a refusal begins that means: the member may come back, but without its data. What these lack it may have acknowledged, and then it would be a voter
- * that forgets.
+ * The prefix of a refusal meaning that the member may rejoin only without its data. It may have acknowledged entries
+ * that its log lacks, and a voter must never forget an acknowledgement.
  */
 export const outdatedRefusal = 'out of date is ';
 
-/** What calls from `address` in the member's name is not it: undefined when it may be. */
+/** Returns a refusal if the member may still be running, so that the caller at `address` cannot take its place. */
 function stillThere({ configuration, state }: MembershipView, id: number, address: string): ChangePlan | undefined {
   const member = memberOf(configuration, id);
   if (!member) return undefined;
   const { active, silentTimeouts = 0 } = state(id);
   const who = `member ${id}${member.name && ` (${member.name})`}`;
-  // Nobody else can be where it is: its process has just ended, and is not missed yet.
+  // Two processes cannot share an address, so the old one has just exited and has not timed out yet.
   if (address === member.address)
     return active ? refuse(`${who} seems to answer still: try again in a moment`) : undefined;
   if (active)
@@ -103,7 +108,7 @@ function notMoved(view: MembershipView, change: MembershipChange & { type: 'upda
   );
 }
 
-/** Undefined: it is not joint. */
+/** Returns the final configuration, or undefined if `configuration` is not joint. */
 export function leaveJoint(configuration: Configuration): Configuration | undefined {
   if (!isJoint(configuration)) return undefined;
   const { members, incoming, learners } = configuration;
@@ -180,7 +185,10 @@ function planAddress(configuration: Configuration, id: number, address: string):
   return { ok: true, configuration: { ...configuration, members: changed } };
 }
 
-/** A step to other voters: only where a majority of them answers now, so that the step can be completed and the cluster lives on. */
+/**
+ * Plans a change of voters. A majority of the new voters must be active, so that the change can complete and the
+ * cluster stays available.
+ */
 function joint(view: MembershipView, incoming: readonly number[], describe: (member: Member) => Member): ChangePlan {
   const { configuration, state } = view;
   const silent = incoming.filter((id) => !state(id).active);
@@ -209,7 +217,7 @@ function notCaughtUp({ state }: MembershipView, id: number): string | undefined 
 
 function sameNameOrAddress(members: readonly Member[], { name, address }: Member): string | undefined {
   for (const member of members) {
-    // Who was entered by its address only has no name yet.
+    // A member that was added by address only has no name yet.
     if (member.name === name && name !== '') return `member ${member.id} already has the name "${name}"`;
     if (member.address === address) return `member ${member.id} already has the address "${address}"`;
   }
@@ -220,7 +228,7 @@ function unknownMember({ members }: Configuration, id: number): string {
   return `there is no member ${id}; members are ${members.map((member) => `${member.id} ("${member.name}")`).join(', ')}`;
 }
 
-/** How far a change whose first entry is committed has come under this configuration. */
+/** Returns the status, under `configuration`, of a change whose first entry is committed. */
 export function changeOutcome(
   change: MembershipChange,
   configuration: Configuration,
@@ -231,7 +239,7 @@ export function changeOutcome(
   return memberOf(configuration, change.by.id) ? 'pending' : 'cancelled';
 }
 
-/** The change takes this member out. */
+/** Whether the change removes member `id`. */
 export function leaves(change: MembershipChange, id: number): boolean {
   return (change.type === 'remove' || change.type === 'replace') && change.id === id;
 }
@@ -240,12 +248,12 @@ const sorted = (members: readonly Member[]) => members.toSorted((one, other) => 
 
 const changeVersion = 1;
 
-/** The command of a proposal of kind `change`: UTF-8 JSON with a version. */
+/** Encodes the command of a `change` proposal, as UTF-8 JSON with a version. */
 export function encodeChange(change: MembershipChange): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ version: changeVersion, ...change }));
 }
 
-/** Undefined: of a version or type that this program does not know. */
+/** Returns undefined for an unknown version or type. */
 export function decodeChange(bytes: Uint8Array): MembershipChange | undefined {
   const { version, ...change } = JSON.parse(new TextDecoder().decode(bytes)) as { version: number } & MembershipChange;
   const known = ['add-learner', 'promote', 'remove', 'replace', 'update-address'].includes(change.type);

@@ -47,18 +47,18 @@ test('a follower keeps up while its rounds of replication are shorter than the l
     progress.noteRound(lastIndex, tick, 10);
   };
   progress.becomeReplicate();
-  // The first round begins far in the past: what it says is that the follower has just begun.
+  // The first round starts at tick 0, so a new follower does not count as caught up.
   acknowledge(5, 50, 100);
   expect(progress.caughtUpTicks(50, 100, 10)).toBeUndefined();
-  // 45 entries took 20 ticks: behind.
+  // 45 entries took 20 ticks, so the follower is behind.
   acknowledge(50, 80, 120);
   expect(progress.caughtUpTicks(80, 120, 10)).toBeUndefined();
-  // 30 entries in 5 ticks, while more are written: it keeps up.
+  // 30 entries took 5 ticks while more were written, so the follower is caught up.
   acknowledge(80, 90, 125);
   expect(progress.caughtUpTicks(90, 125, 10)).toBe(0);
   acknowledge(90, 95, 130);
   expect(progress.caughtUpTicks(95, 130, 10)).toBe(5);
-  // A round that does not end, or silence, ends it.
+  // An overdue round or silence resets the caught-up state.
   progress.heardTick = 145;
   expect(progress.caughtUpTicks(99, 145, 10)).toBeUndefined();
   acknowledge(95, 95, 146);

@@ -1,9 +1,9 @@
 /**
  * The leader's view of one follower.
  *
- * - `probe`: where the logs agree is not known; one append at a time, the next after an answer or a heartbeat response.
- * - `replicate`: appends are pipelined up to the in-flight limit; `next` moves when a message is sent.
- * - `snapshot`: the follower needs entries that the log no longer has; nothing is sent until the snapshot is there or has failed.
+ * - `probe`: the point where the logs agree is unknown. One append is sent per append or heartbeat response.
+ * - `replicate`: appends are pipelined up to the in-flight limit, and `next` advances on sending.
+ * - `snapshot`: the follower needs compacted entries. No appends are sent until the transfer succeeds or fails.
  *
  * Invariant: `match` < `next`.
  */
@@ -17,29 +17,29 @@ export class Progress {
   match = 0;
   /** Index of the next entry to send. */
   next: number;
-  /** Highest commit index that the follower was told. */
+  /** Highest commit index sent to the follower. */
   sentCommit = 0;
-  /** Somebody at the follower waits until this is committed. */
+  /** A caller on the follower waits for this index to commit. */
   expects = 0;
-  /** In `snapshot`: the index of the snapshot on its way. */
+  /** In `snapshot`: the index of the snapshot being sent. */
   pendingSnapshot = 0;
-  /** In `probe`: an append is on its way. */
+  /** In `probe`: whether an append is in flight. */
   probeSent = false;
-  /** False: it says that its application or disk makes no progress. */
+  /** False if the follower reports that its application or disk is stalled. */
   mayLead = true;
-  /** What it expects a synced write to take. */
+  /** The follower's expected duration of a synced write. */
   diskTicks = 0;
-  /** For how long it has lacked entries without acknowledging any. */
+  /** How long the follower has been missing entries without acknowledging any. */
   waitingTicks = 0;
-  /** Transfers of snapshots that failed in a row, and the tick before which none is begun. */
+  /** The number of consecutive failed snapshot transfers, and the earliest tick for the next one. */
   failedSnapshots = 0;
   nextSnapshotTick = 0;
-  /** The tick in which the follower was last heard of. */
+  /** The tick of the follower's last message. */
   heardTick = Number.NEGATIVE_INFINITY;
   readonly inflights: Inflights;
-  /** Section 4.2.1: replication in rounds, each for what the log had when it began. `since`: when it began. */
+  /** The current replication round (section 4.2.1). It started at tick `since`, when the log ended at `end`. */
   #round = { end: 0, since: 0 };
-  /** Since when every round has taken less than an election timeout; undefined: the last one took longer. */
+  /** The tick since which every round has finished within the limit; undefined if the last round did not. */
   #caughtUpSince: number | undefined;
 
   constructor(next: number, maxInflightMessages: number, maxInflightBytes: number) {
@@ -57,7 +57,10 @@ export class Progress {
     this.next = this.match + 1;
   }
 
-  /** A transfer has ended. After a failure the next one waits, twice as long each time, for `baseTicks` to 32 times that, give or take. */
+  /**
+   * Records the end of a snapshot transfer. Failures back off exponentially from `baseTicks` to 32 times that, with
+   * jitter.
+   */
   snapshotEnded(ok: boolean, nowTick: number, baseTicks: number, random: number): void {
     const factor = 2 ** Math.min(this.failedSnapshots, 5);
     this.failedSnapshots = ok ? 0 : this.failedSnapshots + 1;
@@ -75,11 +78,11 @@ export class Progress {
     this.pendingSnapshot = 0;
     this.probeSent = false;
     this.inflights.reset();
-    // Whatever was sent before may be lost.
+    // The commit index sent earlier may have been lost.
     this.sentCommit = 0;
   }
 
-  /** The follower has acknowledged something: a round may be over. */
+  /** Called after an acknowledgement. Starts the next round if the current one is complete. */
   noteRound(lastIndex: number, nowTick: number, limitTicks: number): void {
     if (this.match < this.#round.end) return;
     const quick = nowTick - this.#round.since <= limitTicks || this.match === lastIndex;
@@ -88,7 +91,10 @@ export class Progress {
     this.#round = { end: lastIndex, since: nowTick };
   }
 
-  /** For how many ticks the follower has kept up; undefined: it does not, or was not heard of within `limitTicks`. */
+  /**
+   * Returns how many ticks the follower has been caught up, or undefined if it is behind or silent for over
+   * `limitTicks`.
+   */
   caughtUpTicks(lastIndex: number, nowTick: number, limitTicks: number): number | undefined {
     if (this.state !== 'replicate' || nowTick - this.heardTick > limitTicks) this.#caughtUpSince = undefined;
     const waiting = this.match < Math.min(this.#round.end, lastIndex) && nowTick - this.#round.since > limitTicks;
@@ -107,7 +113,7 @@ export class Progress {
     }
   }
 
-  /** An append with entries up to `lastIndex` was sent. */
+  /** Records that an append with entries up to `lastIndex` was sent. */
   sent(lastIndex: number, bytes: number): void {
     if (this.state === 'replicate') {
       this.next = lastIndex + 1;
@@ -117,7 +123,7 @@ export class Progress {
     }
   }
 
-  /** The follower acknowledged `index`. False: stale, nothing new. */
+  /** Records that the follower acknowledged `index`. Returns false if the acknowledgement is stale. */
   maybeUpdate(index: number): boolean {
     this.next = Math.max(this.next, index + 1);
     if (index <= this.match) return false;
@@ -128,7 +134,8 @@ export class Progress {
   }
 
   /**
-   * The follower refused an append after `rejected`; the logs agree at `hint` at most. False: a stale refusal.
+   * Records that the follower rejected the append following index `rejected`; the logs agree up to `hint` at most.
+   * Returns false if the rejection is stale.
    */
   maybeDecrease(rejected: number, hint: number): boolean {
     if (this.state === 'replicate') {

@@ -1,7 +1,7 @@
 /**
- * Majorities over one set of voters, and over two while the membership changes (Raft dissertation, section 4.3):
- * a joint decision needs a majority of each set. An empty set agrees with everything, so that a configuration that is not joint
- * is a joint one whose outgoing set is empty.
+ * Computes majorities over one set of voters, or over two during a membership change (Raft dissertation, section 4.3).
+ * A joint decision needs a majority of each set. An empty set agrees with everything, so a non-joint configuration is
+ * treated as a joint one with an empty outgoing set.
  */
 import type { Configuration } from './types.ts';
 
@@ -10,7 +10,7 @@ export type VoteResult = 'won' | 'lost' | 'pending';
 /** Highest index that a majority of `voters` has acknowledged. Infinity for no voters. */
 export function majorityIndex(voters: readonly number[], acknowledged: (id: number) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
-  // In descending order. Asked several times for every tick and message, so there is no sort() and its callback.
+  // An insertion sort, descending. This runs several times per tick and message, so it avoids sort() and its callback.
   const indexes: number[] = [];
   for (const id of voters) {
     const index = acknowledged(id);
@@ -21,7 +21,7 @@ export function majorityIndex(voters: readonly number[], acknowledged: (id: numb
   return indexes[voters.length >> 1]!;
 }
 
-/** Undefined: no answer yet. */
+/** Returns a member's vote, or undefined if it has not responded. */
 export type Votes = (id: number) => boolean | undefined;
 
 export function majorityVote(voters: readonly number[], votes: Votes): VoteResult {
@@ -57,7 +57,7 @@ export function isVoter(configuration: Configuration, id: number): boolean {
   return configuration.incoming.includes(id) || configuration.outgoing.includes(id);
 }
 
-/** Everyone who gets entries: voters of both sets and learners, each once, in ascending order. */
+/** Returns the voters of both sets and the learners, without duplicates, in ascending order. */
 export function allMembers(configuration: Configuration): number[] {
   const all = new Set([...configuration.incoming, ...configuration.outgoing, ...configuration.learners]);
   return [...all].sort((a, b) => a - b);
