@@ -14,7 +14,7 @@ const caller = (configurationIndex: number, more: Partial<Caller> = {}): Caller 
   ...more,
 });
 
-test('a member is its id, at its address, with its disk', () => {
+test("a caller must match the member's ID, address and disk", () => {
   expect(judgeCaller(known(5, 'a'), caller(5))).toBe('heard');
   expect(judgeCaller(known(5), caller(1))).toBe('heard');
   expect(judgeCaller(known(5, 'b'), caller(1))).toBe('replaced');
@@ -22,7 +22,7 @@ test('a member is its id, at its address, with its disk', () => {
   expect(judgeCaller(known(5, 'a'), caller(5, { address: 'there:1' }))).toBe('elsewhere');
 });
 
-test('a member that calls itself by a host name now is where it was', () => {
+test('accepts a member that uses a host name for its configured IP address', () => {
   const at = (address: string) => ({ configurationIndex: 5, peers: [{ id: 2, name: 'm2', address, disk: 'a' }] });
   const named = { address: 'm2.example:1', displaced: true };
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, { ...named, from: '10.0.0.2' }))).toBe('heard');
@@ -33,19 +33,19 @@ test('a member that calls itself by a host name now is where it was', () => {
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, named))).toBe('elsewhere');
 });
 
-test('who knows a newer configuration may be right, but not about where it is itself', () => {
+test('accepts a caller with a newer configuration, unless that configuration has it at another address', () => {
   expect(judgeCaller(known(5, 'b'), caller(9))).toBe('heard');
   expect(judgeCaller(known(5, 'a'), caller(9, { address: 'there:1' }))).toBe('heard');
   expect(judgeCaller(known(5, 'a'), caller(9, { address: 'there:1', displaced: true }))).toBe('elsewhere');
 });
 
-test('one that came to join is heard until we know better', () => {
+test('accepts a joining caller until the local configuration has advanced', () => {
   expect(judgeCaller(known(5, 'b'), caller(0))).toBe('heard');
   expect(judgeCaller(known(8, 'b'), caller(0), 5)).toBe('replaced');
   expect(judgeCaller(known(8, 'a'), caller(0), 5)).toBe('heard');
 });
 
-test('who is in no configuration is told so, unless it may know a newer one', () => {
+test('reports an unknown caller as removed, unless its configuration may be newer', () => {
   expect(judgeCaller(known(5), caller(4, { id: 7 }))).toBe('removed');
   for (const index of [0, 5, 6]) expect(judgeCaller(known(5), caller(index, { id: 7 }))).toBe('heard');
 });

@@ -35,7 +35,7 @@ function passTo(untilMs: number): void {
   for (const { callback } of due) callback();
 }
 
-test('the first is told at once, what follows closely together and in order', () => {
+test('delivers the first entries at once, and batches those that follow closely, in order', () => {
   outbox.add([entry(1), entry(2)]);
   expect(told).toEqual([[1, 2]]);
   nowMs += 1;
@@ -52,7 +52,7 @@ test('the first is told at once, what follows closely together and in order', ()
   expect(told.at(-1)).toEqual([6]);
 });
 
-test('what somebody waits for is told at once, behind what came before it', () => {
+test('delivers awaited entries at once, after the entries queued before them', () => {
   outbox.add([entry(1)]);
   outbox.add([entry(2)]);
   outbox.add([entry(3, own)]);
@@ -61,7 +61,7 @@ test('what somebody waits for is told at once, behind what came before it', () =
   expect(told.length).toBe(2);
 });
 
-test('little is told together, in batches and in bytes', () => {
+test('limits a delivery by batch count and by bytes', () => {
   outbox.add([entry(1)]);
   for (let index = 2; index < 2 + maxWaitingBatches; index++) outbox.add([entry(index)]);
   expect(told.map(({ length }) => length)).toEqual([1, maxWaitingBatches]);
@@ -69,7 +69,7 @@ test('little is told together, in batches and in bytes', () => {
   expect(told.at(-1)).toEqual([100]);
 });
 
-test('flush tells what waits, once', () => {
+test('flush delivers the queued entries once', () => {
   outbox.add([entry(1)]);
   outbox.add([entry(2)]);
   outbox.flush();

@@ -23,7 +23,7 @@ function log(): RaftLog {
 const append = (index: number, logTerm: number, ...entries: Entry[]) =>
   message({ type: 'append', from: 1, to: 2, term: 5, index, logTerm, entries });
 
-test('a leader may replace what is not committed, and nothing else', () => {
+test('a leader may overwrite only uncommitted entries', () => {
   checkAppend(log(), append(1, 1, entry(2, 1), entry(3, 4)));
   checkAppend(log(), append(3, 4));
   expect(() => checkAppend(log(), append(2, 4))).toThrow(ContradictionError);
@@ -32,13 +32,13 @@ test('a leader may replace what is not committed, and nothing else', () => {
   );
 });
 
-test('a leader that counts on more than is here tells that the disk has lost it', () => {
+test('a commit index beyond the end of the log reveals that the disk lost entries', () => {
   const heartbeat = (commit: number) => message({ type: 'heartbeat', from: 1, to: 2, term: 5, commit });
   checkCommit(log(), heartbeat(3));
   expect(() => checkCommit(log(), heartbeat(4))).toThrow(/ends at entry 3.*acknowledgement of entry 4/);
 });
 
-test('a leader that counts on another entry than the one that is here tells that the disk was set back', () => {
+test('a different term at the commit index reveals that the disk was rolled back', () => {
   const heartbeat = (logTerm: number) => message({ type: 'heartbeat', from: 1, to: 2, term: 5, commit: 3, logTerm });
   checkCommit(log(), heartbeat(1));
   // Older versions do not send the entry's term.

@@ -5,7 +5,7 @@ function pass(clock: ElectionClock, ticks: number): void {
   for (let count = 0; count < ticks; count++) clock.tick(0);
 }
 
-test('a leader that is silent now and then is waited for twice as long as it was, within a limit and for a while', () => {
+test("stretches the timeout to twice the leader's longest recent silence, up to a limit and for a limited time", () => {
   const clock = new ElectionClock([15, 30]);
   clock.tick(0);
   /** The final tick updates the range and counts as the first tick of the next silence. */
@@ -24,7 +24,7 @@ test('a leader that is silent now and then is waited for twice as long as it was
   expect(clock.range).toEqual([15, 30]);
 });
 
-test('the silence before a new leader speaks says nothing of the new one', () => {
+test("the silence before a new leader's first message does not stretch the timeout", () => {
   const clock = new ElectionClock([15, 30]);
   pass(clock, 28);
   clock.restart();

@@ -30,7 +30,7 @@ const view = (configuration: Configuration, dead: ReadonlySet<number>): Membersh
 const majority = (voters: readonly number[], living: (id: number) => boolean) =>
   voters.filter(living).length > voters.length / 2;
 
-test('whatever is asked, configurations stay consistent, majorities overlap, and the new voters have a live majority', () => {
+test('any sequence of changes keeps configurations consistent, majorities overlapping and a majority of the new voters live', () => {
   fc.assert(
     fc.property(fc.array(changes, { maxLength: 30 }), fc.uniqueArray(ids, { maxLength: 2 }), (asked, deadIds) => {
       const dead = new Set(deadIds);
@@ -55,7 +55,7 @@ test('whatever is asked, configurations stay consistent, majorities overlap, and
   );
 });
 
-test('a configuration and a change survive their encoding; other versions are refused', () => {
+test('configurations and changes round-trip through their encoding, and unknown versions are rejected', () => {
   const configuration: Configuration = {
     members: [peer(1), { ...peer(2), promote: true }, { ...peer(3), replaces: 1 }],
     incoming: [1],
@@ -86,7 +86,7 @@ test('the number of members is limited', () => {
   });
 });
 
-test('the autopilot promotes only learners that were added for it and have kept up for long enough', () => {
+test('the autopilot promotes only learners marked for promotion that have been caught up long enough', () => {
   const configuration: Configuration = {
     members: [peer(1), peer(2), { ...peer(3), promote: true }, { ...peer(4), replaces: 1 }],
     incoming: [1],
@@ -107,7 +107,7 @@ test('election timeouts stay as configured on a fast network and grow within a l
   expect(adaptedElectionTicks([15, 30], 1e6)).toEqual([300, 600]);
 });
 
-test('the median of a link counts, and of the links the one that completes a majority', () => {
+test('the quorum round trip is the median of the slowest link that a majority needs', () => {
   const trips = new RoundTrips();
   const voters = initialConfiguration([1, 2, 3, 4, 5].map(peer));
   for (const [id, ticks] of [

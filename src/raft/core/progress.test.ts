@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Progress } from './progress.ts';
 
-test('in probe one append is sent until an answer comes', () => {
+test('the probe state sends one append and waits for the response', () => {
   const progress = new Progress(5, 4, 1_000);
   expect(progress.paused()).toBe(false);
   progress.sent(6, 10);
@@ -11,7 +11,7 @@ test('in probe one append is sent until an answer comes', () => {
   expect([progress.match, progress.next]).toEqual([6, 7]);
 });
 
-test('in replicate appends are pipelined up to the limit of messages, then of bytes', () => {
+test('the replicate state pipelines appends up to the message and byte limits', () => {
   const progress = new Progress(1, 2, 100);
   progress.becomeReplicate();
   progress.sent(1, 10);
@@ -24,14 +24,14 @@ test('in replicate appends are pipelined up to the limit of messages, then of by
   expect(progress.paused()).toBe(true);
 });
 
-test('a refusal moves next back to what may agree, a stale one does nothing', () => {
+test('a rejection moves next back to the hint, and a stale rejection is ignored', () => {
   const progress = new Progress(10, 4, 1_000);
   expect(progress.maybeDecrease(7, 3)).toBe(false);
   expect(progress.maybeDecrease(9, 3)).toBe(true);
   expect(progress.next).toBe(4);
 });
 
-test('after a snapshot probing goes on behind it', () => {
+test('after a snapshot, probing resumes at the following index', () => {
   const progress = new Progress(1, 4, 1_000);
   progress.becomeSnapshot(20);
   expect(progress.paused()).toBe(true);
@@ -39,7 +39,7 @@ test('after a snapshot probing goes on behind it', () => {
   expect([progress.next, progress.paused()]).toEqual([21, false]);
 });
 
-test('a follower keeps up while its rounds of replication are shorter than the limit (4.2.1)', () => {
+test('a follower is caught up while its replication rounds are shorter than the limit (4.2.1)', () => {
   const progress = new Progress(1, 4, 1_000);
   const acknowledge = (index: number, lastIndex: number, tick: number) => {
     progress.heardTick = tick;

@@ -5,7 +5,7 @@ import { majorityIndex, quorumIndex, quorumVote } from './quorum.ts';
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 7 });
 const acknowledged = fc.array(fc.nat(20), { minLength: 10, maxLength: 10 });
 
-test('majorityIndex is the highest index that more than half have', () => {
+test('majorityIndex is the highest index that more than half of the voters have', () => {
   fc.assert(
     fc.property(ids, acknowledged, (voters, indexes) => {
       const index = majorityIndex(voters, (id) => indexes[id]!);
@@ -36,7 +36,7 @@ test('a joint decision needs a majority of both sets', () => {
   );
 });
 
-test('a configuration that is not joint ignores the empty set, and learners count nowhere', () => {
+test('a non-joint configuration ignores the empty outgoing set, and learners do not count', () => {
   const configuration = { members: [], incoming: [1, 2, 3], outgoing: [], learners: [4] };
   const indexes: Record<number, number> = { 1: 5, 2: 3, 3: 1, 4: 9 };
   expect(quorumIndex(configuration, (id) => indexes[id]!)).toBe(3);
