@@ -60,5 +60,5 @@ export function assertConsistent({ members, incoming, outgoing, learners }: Conf
     named.size === described.size &&
     members.every(({ id }) => named.has(id)) &&
     learners.every((id) => !incoming.includes(id) && !outgoing.includes(id));
-  assert(consistent, 'a configuration contradicts itself', { members, incoming, outgoing, learners });
+  assert(consistent, 'the Raft configuration is inconsistent', { members, incoming, outgoing, learners });
 }

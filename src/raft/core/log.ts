@@ -58,7 +58,7 @@ export class RaftLog {
     this.unstable = new UnstableLog(stable.lastIndex() + 1);
     this.committed = Math.max(committed, applied);
     this.handedOut = applied;
-    assert(this.committed <= stable.lastIndex(), 'the log is shorter than what was committed', {
+    assert(this.committed <= stable.lastIndex(), 'the log ends before the commit index', {
       committed: this.committed,
       lastIndex: stable.lastIndex(),
     });
@@ -142,7 +142,10 @@ export class RaftLog {
 
   commitTo(index: number): void {
     if (index <= this.committed) return;
-    assert(index <= this.lastIndex(), 'told to commit what is not in the log', { index, lastIndex: this.lastIndex() });
+    assert(index <= this.lastIndex(), 'the commit index is beyond the end of the log', {
+      index,
+      lastIndex: this.lastIndex(),
+    });
     this.committed = index;
   }
 
@@ -181,7 +184,7 @@ export class RaftLog {
     if (!this.hasCommittedToHandOut()) return [];
     const high = Math.min(this.committed, this.unstable.offset - 1) + 1;
     const entries = this.entries(this.handedOut + 1, maxBytes, high);
-    assert(entries !== undefined && entries.length > 0, 'a committed entry was cut off before it was applied', {
+    assert(entries !== undefined && entries.length > 0, 'a committed entry was compacted before it was applied', {
       handedOut: this.handedOut,
       firstIndex: this.firstIndex(),
     });
