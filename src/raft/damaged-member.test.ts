@@ -1,4 +1,4 @@
-/** What the server is told of a disk that cannot be trusted: the reason survives the way through two threads. */
+/** Checks that the reason of a storage failure reaches the server across both thread boundaries. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

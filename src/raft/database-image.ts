@@ -21,7 +21,7 @@ const headerBytes = 7;
 const fragmentTypes = { full: 1, first: 2, middle: 3, last: 4 };
 const tags = { comparator: 1, logNumber: 2, nextFileNumber: 3, lastSequence: 4 };
 
-/** RocksDB refuses a database with another comparator than its own, and quotes the name in its error. */
+/** RocksDB refuses a database that names a different comparator, and quotes that name in its error. */
 export function encodeManifest(comparator = 'leveldb.BytewiseComparator'): Iterable<Buffer> {
   const numbers = Buffer.of(tags.logNumber, 2, tags.nextFileNumber, 3, tags.lastSequence, 0);
   return frame([Buffer.concat([Buffer.of(tags.comparator), ...withLength(Buffer.from(comparator)), numbers])]);

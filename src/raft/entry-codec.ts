@@ -1,5 +1,6 @@
 /**
- * Packs of log entries: the one form that entries have on disk, between masters and between the threads of one. Version 2, little-endian:
+ * Packs of log entries: the single encoding used on disk, between masters and between threads. Version 2,
+ * little-endian:
  *
  * ```
  *  0  u32  CRC-32 of bytes 4 to 11 and of all entry headers
@@ -10,20 +11,20 @@
  * 12  entry headers, 44 bytes each:
  *       0  u64  index
  *       8  u64  term
- *      16  u64  origin    the process life that proposed it, 0 = Raft itself
- *      24  u64  sequence  its running number within the origin
+ *      16  u64  origin    the ID of the proposing process, 0 = Raft itself
+ *      24  u64  sequence  the proposal's number within the origin
  *      32  u32  length of the command in bytes
- *      36  u32  checksum: CRC-32 of the command, begun with the low 32 bits of origin XOR sequence
+ *      36  u32  checksum: CRC-32 of the command, seeded with the low 32 bits of origin XOR sequence
  *      40  u8   kind: 0 empty, 1 command, 2 configuration, 3 change (only in proposals)
  *      41  u24  0
- * then the commands, one after the other
+ * then the commands, concatenated
  * ```
  *
- * The checksum is computed once, where the entry is proposed, and travels with it: a command that was damaged or exchanged on any
- * disk, wire or memory in between is found at the next border, at the latest before it is applied. Index and term are given later,
- * so the pack's own CRC covers them. Decoded commands are views into the given bytes, not copies.
+ * The proposer computes the checksum once, and it stays with the entry. A command that is damaged or swapped on disk,
+ * on the wire or in memory is detected at the next decode, at the latest before it is applied. Index and term are
+ * assigned later, so the pack's CRC covers them. Decoded commands are views into the input, not copies.
  *
- * Version 1 (read only, see {@link decodeEntryV1}) had a record for each entry.
+ * Version 1 (read only, see {@link decodeEntryV1}) has one record per entry.
  */
 import { crc32 } from 'node:zlib';
 import type { Entry, EntryKind, ProposedEntry } from './core/types.ts';
@@ -36,10 +37,10 @@ const high = 2 ** 32;
 const kindCodes: Record<EntryKind, number> = { empty: 0, command: 1, configuration: 2, change: 3 };
 const kinds: readonly EntryKind[] = ['empty', 'command', 'configuration', 'change'];
 
-/** Proposals travel as entries that have no index and term yet. */
+/** Proposals are packed as entries that have no index or term yet. */
 type PackedEntry = ProposedEntry & Partial<Pick<Entry, 'index' | 'term'>>;
 
-/** Bytes that are not what was encoded. */
+/** The bytes were damaged after encoding. */
 export class EntryCorruptError extends Error {
   override readonly name = 'EntryCorruptError';
 }
@@ -49,7 +50,7 @@ export class EntryFormatError extends Error {
   override readonly name = 'EntryFormatError';
 }
 
-/** What a failure to decode a stored pack says about the log. */
+/** Maps a failure to decode a stored pack to the reason of a StorageError. */
 export function packErrorReason(error: unknown): 'format' | 'corrupt' {
   return error instanceof EntryFormatError ? 'format' : 'corrupt';
 }
@@ -58,7 +59,7 @@ export function entryChecksum({ command, origin, sequence }: Pick<Entry, 'comman
   return crc32(command, (origin ^ sequence) >>> 0);
 }
 
-/** Bytes of an entry within a pack. */
+/** Returns the size of an entry within a pack. */
 export function encodedBytes(entry: Pick<Entry, 'command'>): number {
   return entryHeaderBytes + entry.command.length;
 }
@@ -69,7 +70,7 @@ export function packBytes(entries: readonly Pick<Entry, 'command'>[]): number {
   return bytes;
 }
 
-/** Writes {@link packBytes} bytes at `offset`; returns where they end. */
+/** Writes {@link packBytes} bytes at `offset`, and returns the end offset. */
 export function encodePackInto(target: Uint8Array, offset: number, entries: readonly PackedEntry[]): number {
   const view = new DataView(target.buffer, target.byteOffset + offset);
   const headersEnd = packHeaderBytes + entries.length * entryHeaderBytes;
@@ -105,7 +106,7 @@ export function encodePack(entries: readonly PackedEntry[]): Buffer<ArrayBuffer>
   return target;
 }
 
-/** @throws EntryCorruptError naming which entry of the pack, or EntryFormatError. */
+/** @throws EntryCorruptError that names the damaged entry, or EntryFormatError. */
 export function decodePack(bytes: Uint8Array): Entry[] {
   if (bytes.length < packHeaderBytes) throw new EntryCorruptError('the pack is cut short');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

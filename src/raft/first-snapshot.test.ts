@@ -1,4 +1,7 @@
-/** A member that joins applies a log in which the cluster's first members are not named: its snapshots must wait for the first configuration. */
+/**
+ * A joining member replays a log that does not name the initial members, so it must not take a snapshot before the
+ * first configuration entry.
+ */
 import { EventEmitter } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

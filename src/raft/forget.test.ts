@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { TestCluster } from './test-cluster.ts';
 
-// Real threads and disks on a machine that may be busy: nothing here is about time.
+// These tests use real threads and disks on a possibly busy machine, and none of them measures time.
 vi.setConfig({ testTimeout: 240_000 });
 
 let cluster: TestCluster | undefined;
@@ -17,7 +17,7 @@ const secret = 'correct horse battery staple';
 
 test('what is forgotten is in no file of any member, also of one that was off, and goes nowhere else', async () => {
   cluster = await TestCluster.create(3);
-  // The machine replicates a list and keeps it: of a secret it keeps the length.
+  // The test's state machine keeps every command in a list.
   await cluster.startAll();
   const { dir, members } = cluster;
   const filesWithText = (id: number) =>
@@ -41,7 +41,7 @@ test('what is forgotten is in no file of any member, also of one that was off, a
   await node.forget(appliedIndex);
   expect(filesWithText(off)).toBe('');
 
-  // It is remembered, and everything else is there.
+  // After a restart, the secret stays gone and the other commands are intact.
   for (const id of [1, 2, 3]) await cluster.stop(id);
   await cluster.startAll();
   for (const member of members.values()) {

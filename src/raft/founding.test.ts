@@ -27,6 +27,6 @@ test('who misses somebody waits, and knows for whom', () => {
 test('where somebody has data, an empty disk is a lost one', () => {
   const older = begun(3, { id: 1, name: 'm1', address: 'm1:1' } as never);
   expect(planFounding(peer(1), new Map([blank(2), older]))).toEqual({ type: 'lost', others: [3] });
-  // It was there when the cluster began, with another disk.
+  // The member took part in the bootstrap, but with another disk.
   expect(planFounding(peer(2, 'new'), new Map([begun(1, ...all), silent(3)]))).toEqual({ type: 'lost', others: [1] });
 });

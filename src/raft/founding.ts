@@ -1,27 +1,28 @@
 /**
- * Whether a member without data begins a new cluster. Pure; the simulator goes by it too.
+ * Decides whether a member without data bootstraps a new cluster. The decision is pure, and the simulator uses it too.
  *
- * Nobody begins as long as somebody of the list may have data. When all are blank, the first of them says who begins, each with the mark of its
- * disk; the others take that over from whoever has begun. So all begin with the same list, and who loses its disk a moment later is not in it.
+ * No member bootstraps while a listed member may have data. If all are empty, the one with the lowest ID fixes the
+ * member list, including each member's disk ID. The others adopt the list from any member that has started. All
+ * therefore start with the same list, and a member that loses its disk right afterwards no longer matches it.
  */
 import { peerOf } from './core/configuration.ts';
 import type { Peer } from './core/types.ts';
 
-/** How another of the list stands. */
+/** The state of another listed member. */
 export type Standing =
   | { readonly type: 'blank'; readonly peer: Peer }
-  /** It has data, or is about to: of a cluster of these members. */
+  /** The peer has, or is about to have, data of a cluster with these members. */
   | { readonly type: 'begun'; readonly members: readonly Peer[] }
   | { readonly type: 'silent' };
 
 export type FoundingPlan =
   | { readonly type: 'begin'; readonly members: readonly Peer[] }
-  /** There is a cluster, and it knows nothing of this disk: what this member had is lost. */
+  /** A cluster exists that does not know this disk, so this member has lost its data. */
   | { readonly type: 'lost'; readonly others: readonly number[] }
-  /** For these, or, when there are none, for the first of the list to begin. */
+  /** Wait for the `silent` members or, if there are none, for the lowest ID to bootstrap. */
   | { readonly type: 'wait'; readonly silent: readonly number[] };
 
-/** `others`: all of the list but this one, by id. */
+/** `others` holds the state of every other listed member, by ID. */
 export function planFounding(self: Peer, others: ReadonlyMap<number, Standing>): FoundingPlan {
   const begun = [...others].flatMap(([id, standing]) => (standing.type === 'begun' ? [{ id, ...standing }] : []));
   const ours = begun.find(({ members }) => members.some(({ id, disk }) => id === self.id && disk === self.disk));

@@ -1,6 +1,6 @@
 /**
- * Brings a large file to disk while it is written. What is left in the page cache until the end goes out in one piece then, and the log's own
- * syncs wait behind it: with most file systems for as long as all of it takes.
+ * Syncs a large file in steps while it is written. One large sync at the end would, on most file systems, block the
+ * log's syncs until it completes.
  */
 import type { FileHandle } from 'node:fs/promises';
 
@@ -14,7 +14,7 @@ export class GradualSync {
     this.#file = file;
   }
 
-  /** So much has been written; resolves when most of it is on disk. @throws what the disk says */
+  /** Records that `bytes` were written, and syncs once a step has accumulated. Rejects if the sync fails. */
   async wrote(bytes: number): Promise<void> {
     this.#unsynced += bytes;
     if (this.#unsynced < stepBytes) return;

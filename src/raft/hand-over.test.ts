@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { applicationStallMs, firstHoldMs, HandOver } from './hand-over.ts';
 
-/** Leads from `fromMs` on and stands still as soon as it may give leadership away. Returns for how long it led. */
+/** Simulates a leader from `fromMs` on that transfers leadership as soon as it may. Returns how long it led. */
 function lead(handOver: HandOver, term: number, fromMs: number): number {
   handOver.observe(term, fromMs);
   let nowMs = fromMs;

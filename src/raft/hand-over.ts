@@ -1,16 +1,21 @@
 /**
- * When a leader gives leadership away because its application or its disk stands still. Pure: time comes in.
+ * Decides when a leader may transfer leadership because its application or disk is stalled. It is pure: the caller
+ * passes the time.
  *
- * On a machine that is overloaded as a whole every member stands still now and then, and whoever takes over soon does, too. So a member that
- * has given leadership away keeps it for a while when it has it again, longer each time: a cluster cannot spend its time on elections.
+ * On an overloaded machine every member stalls occasionally, so a successor soon stalls too. A member that regains
+ * leadership after a transfer therefore keeps it for a while, longer each time. This keeps the cluster from spending
+ * its time on elections.
  */
 export type StallReason = 'application' | 'disk';
 
-/** For how long leadership is kept after it came back; doubled each time up to the second, forgotten when none was given away for so long. */
+/**
+ * How long regained leadership is kept. The time doubles up to `longestHoldMs`, and resets after `forgottenAfterMs`
+ * without a transfer.
+ */
 export const firstHoldMs = 10_000;
 const longestHoldMs = 80_000;
 const forgottenAfterMs = 300_000;
-/** By then an attempt has moved leadership, or another may be made. */
+/** A transfer that has not completed within this time may be retried. */
 const attemptMs = 1_000;
 
 const minStallMs = 2_000;
@@ -20,9 +25,10 @@ const smallHeapBytes = 128 << 20;
 const heapBytesPerSecond = 64 << 20;
 
 /**
- * After this silence the application has stalled. A large state has long garbage collections, and its next leader needs
- * seconds to take over, so a transfer would cost more than the pause and cause the next one. The heap shows that size
- * before a snapshot does, and includes what is not state, such as connections.
+ * Returns how long the application may be silent before it counts as stalled. A large state has long garbage
+ * collections, and a successor needs seconds to take over, so a transfer would cost more than the pause and cause the
+ * next one. The heap reflects the state's size sooner than a snapshot does, and includes other data such as
+ * connections.
  */
 export function applicationStallMs(stateBytes: number, heapBytes = 0): number {
   const seconds = Math.max(stateBytes / stateBytesPerSecond, (heapBytes - smallHeapBytes) / heapBytesPerSecond);
@@ -39,7 +45,7 @@ export class HandOver {
   #attempt: { readonly reason: StallReason; readonly atMs: number } | undefined;
   #led: { readonly term: number; readonly sinceMs: number } | undefined;
 
-  /** To be called before {@link may}: the term that this member leads now, if it does. */
+  /** Records the term that this member leads, if any. Must be called before {@link may}. */
   observe(leaderTerm: number | undefined, nowMs: number): void {
     const led = this.#led;
     if (led?.term === leaderTerm) return;
@@ -48,14 +54,14 @@ export class HandOver {
     this.#attempt = undefined;
   }
 
-  /** Of a member that leads. */
+  /** Whether the leader may transfer leadership now. */
   may(reason: StallReason, nowMs: number): boolean {
     if (this.#attempt && nowMs - this.#attempt.atMs < attemptMs) return false;
     const given = this.#recent(reason, nowMs);
     return given === undefined || nowMs - (this.#led?.sinceMs ?? nowMs) >= given.holdMs;
   }
 
-  /** Somebody was told to take over. */
+  /** Records that a transfer was started. */
   begun(reason: StallReason, nowMs: number): void {
     this.#attempt = { reason, atMs: nowMs };
   }

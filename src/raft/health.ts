@@ -4,7 +4,7 @@ import type { RaftHealth } from './types.ts';
 const slowDiskMs = 100;
 const stalledDiskMs = 2_000;
 const slowLinkMs = 100;
-/** A connection that has been down for less is probably being reopened. */
+/** A connection that has been down for less than this is probably being reopened. */
 const linkDownMs = 3_000;
 
 export interface LinkState {
@@ -16,14 +16,14 @@ export interface LinkState {
 }
 
 export interface Measurements {
-  /** 0: unknown. */
+  /** The current leader, or 0 if unknown. */
   readonly leaderId: number;
   readonly isLeader: boolean;
-  /** A leader does not commit; a follower is told that it does not acknowledge. */
+  /** On a leader, whether commits have stalled. On a follower, whether the leader reports stalled replication. */
   readonly isStalled: boolean;
   readonly diskMs: number;
   readonly pendingWriteMs: number;
-  /** On the leader: those that respond to heartbeats. */
+  /** On the leader: the followers that respond to heartbeats. */
   readonly followers: readonly Follower[];
 }
 
@@ -31,7 +31,7 @@ interface Follower {
   readonly id: number;
   readonly roundTripMs: number;
   readonly diskMs: number;
-  /** It acknowledges no entries, and is not receiving a snapshot. */
+  /** Whether the follower acknowledges no entries although it is not receiving a snapshot. */
   readonly isStalled: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Consensus as a package of its own: everything that others may import. See README.md. */
+/** The public interface of the Raft package. See README.md. */
 import { randomBytes } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
 import type { Logger } from '../lib/logger.ts';
@@ -27,10 +27,11 @@ export {
 } from './types.ts';
 
 /**
- * Starts a member: opens or creates its folder, restores the newest snapshot, applies what is known to be committed, listens for
- * peers. Resolves then; a leader need not be known yet.
+ * Starts a member: opens or creates its data directory, restores the newest snapshot, applies the entries known to be
+ * committed and listens for peers. A leader need not be known when the promise resolves.
  *
- * @throws StorageError for a damaged folder or one of another cluster or member; Error when the port is taken or a file is missing.
+ * @throws StorageError if the directory is damaged or belongs to another cluster or member; Error if the port is in use
+ * or a file is missing.
  */
 export async function startRaftNode<Result>(
   options: RaftNodeOptions,

@@ -1,13 +1,13 @@
 /**
- * The consensus state machine (Ongaro's dissertation): elections with PreVote and leader stickiness (9.6), CheckQuorum (6.2),
- * pipelined replication (10.2.1), ReadIndex (6.4), leadership transfer (3.10), snapshots (5), membership changes by joint consensus
- * (4.3). Pure: it has no clock (`tick`), no network (`step`, messages in `ready`), no disk (`ready`, `advance`) and no randomness but
- * the generator it is given.
+ * The consensus state machine (Ongaro's dissertation): elections with PreVote and leader stickiness (9.6), CheckQuorum
+ * (6.2), pipelined replication (10.2.1), ReadIndex (6.4), leadership transfer (3.10), snapshots (5) and joint consensus
+ * (4.3). It is pure: time enters through `tick`, messages through `step` and randomness through the given generator.
+ * I/O is requested through `ready` and confirmed through `advance`.
  *
- * This file is the member as voter, candidate and follower, and the border; what it does as leader is in leader.ts.
+ * This file holds the public interface and the voter, candidate and follower roles. The leader role is in leader.ts.
  *
- * Invariants: at most one leader per term; a leader only appends; only entries of the leader's own term are committed by counting;
- * nothing that a message promises (a vote, an acknowledgement) leaves before it is on disk.
+ * Invariants: a term has at most one leader; a leader only appends; only entries of the leader's own term are committed
+ * by counting replicas; a vote or acknowledgement is sent only after it is on disk.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Prng } from '../../lib/prng.ts';
@@ -38,30 +38,33 @@ export type { ChangeResult, ProposeResult } from './leader.ts';
 
 export interface RaftOptions extends Partial<RaftLimits> {
   readonly id: number;
-  /** Counts as long as neither the log nor its snapshot says otherwise. */
+  /** The initial configuration. It applies unless the log or its snapshot contains one. */
   readonly configuration: Configuration;
   /**
-   * Shortest and longest election timeout, in ticks. Within the shortest a follower that hears a leader grants no vote. Both grow where
-   * messages take long (round-trips.ts).
+   * The lower and upper bounds of the election timeout, in ticks. A follower that heard from its leader within the
+   * lower bound grants no vote. Both bounds grow on slow networks (round-trips.ts).
    */
   readonly electionTicks: readonly [number, number];
   readonly heartbeatTicks: number;
   readonly prng: Prng;
   readonly log: LogReader;
   readonly hardState: HardState;
-  /** What the state machine already has (the snapshot it was restored from). */
+  /** The index of the snapshot from which the state machine was restored. */
   readonly applied: number;
-  /** For so long after its start a member waits for the others to introduce themselves before it takes part in elections. Default 0. */
+  /** How long a starting member waits for its peers' introductions before it takes part in elections. Default 0. */
   readonly introductionTicks?: number;
 }
 
-/** Between the candidacies of members that see their leader's process gone at the same time: pre-vote and vote, with a write, and some air. */
+/**
+ * The gap between the campaigns of members that see their leader exit at the same time. It covers a pre-vote, a vote
+ * with its write, and a margin.
+ */
 const candidacyTicks = 3;
 
-/** So many ticks a commit index that moved waits for entries that bring it to disk along. */
+/** How long a new commit index waits to be written together with entries, before it gets a write of its own. */
 const commitWriteTicks = 10;
 
-/** Waiting times double after each failure in a row, up to this many times. */
+/** Timeouts double after each consecutive failure, up to this many times. */
 const maxDoublings = 4;
 
 const defaultLimits: RaftLimits = {
@@ -80,7 +83,7 @@ const defaultLimits: RaftLimits = {
 export interface PeerProgress {
   readonly id: number;
   readonly matchIndex: number;
-  /** It was heard of within an election timeout. */
+  /** Whether the peer responded within an election timeout. */
   readonly active: boolean;
   readonly state: string;
   readonly caughtUp: boolean;
@@ -96,48 +99,51 @@ export class Raft {
   role: Role = 'follower';
   term: number;
   vote: number;
-  /** 0 = unknown. */
+  /** The current leader, or 0 if unknown. */
   leaderId = 0;
-  /** While false this member does not stand for election (its application or disk does not make progress). */
+  /** While false, this member does not campaign, because its application or disk is stalled. */
   mayCampaign = true;
-  /** While true no committed entries are handed out (the application is behind). */
+  /** While true, no committed entries are handed out, because the application is behind. */
   applyPaused = false;
 
   readonly #options: RaftOptions;
   readonly #limits: RaftLimits;
   readonly #roundTrips = new RoundTrips();
   readonly #preVotes = new Map<number, boolean>();
-  /** Of this term. They outlast the candidacy's timeout: a vote from a slow disk is late, but valid. */
+  /** The votes of this term. They survive the election timeout, because a vote from a slow disk is late but valid. */
   readonly #votes = new Map<number, boolean>();
-  /** Candidates that were given time to win. Each gets it once, or one that hears no responses would block all others. */
+  /**
+   * The candidates that this member has waited for. It waits only once for each, or a candidate that receives no
+   * responses would block all others.
+   */
   readonly #yieldedTo = new Set<number>();
-  /** Elections that this member voted in since it last knew a leader. */
+  /** The number of elections that this member has voted in since it last knew a leader. */
   #elections = 0;
-  /** Terms in a row in which this member stepped down because it could not commit. */
+  /** The number of consecutive terms in which this member stepped down because it could not commit. */
   #stalledTerms = 0;
   #abstainsUntilTick = 0;
-  /** The last heartbeat said that replication to this member has stalled. */
+  /** Whether the last heartbeat reported that replication to this member has stalled. */
   #isReportedStalled = false;
   #leader: Leader | undefined;
   #ticks = 0;
   readonly #clock: ElectionClock;
   readonly #introduction: Introduction;
-  /** The newest term that is known here to have had a leader. */
+  /** The newest term that this member knows to have had a leader. */
   #leaderTerm = 0;
-  /** The last leader, as long as its process seems to have ended and there is no other; 0: not so. */
+  /** The last leader, if its process appears to have exited and no successor is known; otherwise 0. */
   #gone = 0;
-  /** Those whose process was seen to be gone at some time: what runs there now is younger than this one. */
+  /** The members whose process was seen to exit. Their current processes are younger than this one. */
   readonly #younger = new Set<number>();
-  /** Others have gone on without this member. */
+  /** Whether a peer has reported that this member was removed. */
   #removed = false;
   /** The last append that was accepted. */
   #acknowledged = { term: 0, index: 0 };
   #messages: Message[] = [];
   #afterWrite: Message[] = [];
   #reads: ReadState[] = [];
-  /** What is on disk, and what is being written. */
+  /** The hard state on disk. `#writing` holds the write in progress. */
   #durable: HardState;
-  /** The commit index is written even when nothing else is. */
+  /** Whether the commit index must be written even if nothing else changed. */
   #commitDue = false;
   #writing: ReadyWrite | undefined;
 
@@ -156,7 +162,7 @@ export class Raft {
 
   // --- inputs ---
 
-  /** One unit of time has passed. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     this.#ticks++;
     if (this.#ticks % commitWriteTicks === 0) this.#commitDue = this.log.committed !== this.#durable.commit;
@@ -171,29 +177,31 @@ export class Raft {
   #tickLeader(leader: Leader): void {
     if (leader.committedInTerm) this.#stalledTerms = 0;
     if (!leader.tick()) this.#becomeFollower(this.term, 0);
-    // The limit grows, so that a large entry does cross a very slow link in the end.
+    // The limit doubles with each stalled term, so that a large entry eventually crosses a very slow link.
     else if (leader.isStalled(2 ** this.#stalledTerms) && this.#hasOtherVoters()) {
       this.#stalledTerms = Math.min(this.#stalledTerms + 1, maxDoublings);
-      // Its log is the longest, so it would win again.
+      // Sit out the next election: this member has the longest log and would win again.
       this.#abstainsUntilTick = this.#ticks + 2 * (this.#clock.range[1] + leader.slowestRoundTicks());
       this.#becomeFollower(this.term, 0);
     }
   }
 
-  /** Only a leader takes proposals; a follower's node forwards them. */
+  /** Only a leader accepts proposals. On a follower, the node loop forwards them. */
   propose(proposed: readonly ProposedEntry[]): ProposeResult {
     return this.#leader ? this.#leader.propose(proposed) : { ok: false, reason: 'not-leader' };
   }
 
   /**
-   * Appends the configuration that the change leads to, and sees it through (dissertation, chapter 4). `origin` and `sequence` mark the
-   * entry like a proposal's; both 0: the leader's own wish.
+   * Appends the resulting configuration and drives the change to completion (dissertation, chapter 4). `origin` and
+   * `sequence` identify the proposal; both are 0 for a change that the leader initiates.
    */
   changeMembership(change: MembershipChange, origin = 0, sequence = 0): ChangeResult {
     return this.#leader ? this.#leader.changeMembership(change, origin, sequence) : { ok: false, reason: 'not-leader' };
   }
 
-  /** What the leader would change by itself now; undefined: nothing, or it does not lead. */
+  /**
+   * Returns the change that the autopilot wants now, or undefined if there is none or this member is not the leader.
+   */
   autopilotChange(stableTicks: number): MembershipChange | undefined {
     const leader = this.#leader;
     if (!leader?.committedInTerm) return undefined;
@@ -201,7 +209,10 @@ export class Raft {
     return planAutopilot({ configuration: this.configuration, caughtUpTicks, stableTicks });
   }
 
-  /** Asks for a read index; the answer comes in `ready().reads` with `context`. False: no leader is known. Answers may be lost: ask again. */
+  /**
+   * Requests a read index, which arrives in `ready().reads` with `context`. Returns false if no leader is known.
+   * Responses may be lost, so the caller must retry.
+   */
   readIndex(context: number): boolean {
     if (this.#leader) this.#leader.read(this.id, context);
     else if (this.leaderId !== 0) this.#send({ type: 'read-index', to: this.leaderId, context });
@@ -209,7 +220,10 @@ export class Raft {
     return true;
   }
 
-  /** `target` 0: the most advanced voter. A follower passes it on. False: no leader is known, or the target could not take over at once. */
+  /**
+   * Transfers leadership to `target`, or to the most advanced voter if `target` is 0. A follower forwards the request.
+   * Returns false if no leader is known or the target cannot take over at once.
+   */
   transferLeadership(target: number): boolean {
     if (this.#leader) return this.#leader.beginTransfer(target);
     if (this.leaderId === 0) return false;
@@ -217,21 +231,21 @@ export class Raft {
     return true;
   }
 
-  /** The transfer of a snapshot to `to` has ended. */
+  /** Reports the outcome of a snapshot transfer to `to`. */
   reportSnapshot(to: number, ok: boolean): void {
     this.#leader?.replicator.reportSnapshot(to, ok);
   }
 
-  /** Messages to `to` may have been lost. */
+  /** Reports that messages to `to` may have been lost. */
   reportUnreachable(to: number): void {
     this.#leader?.replicator.reportUnreachable(to);
   }
 
   /**
-   * The process of `id` has ended, as far as this member can see: its streams are closed, and nobody listens where it did. That may be
-   * wrong or out of date, so it only ends the waiting for that leader: the voters stand for election right away, one after the other
-   * so that they do not split the votes, and whoever still hears the leader refuses them as ever. Who was started a moment ago comes last,
-   * unless all others were started later still.
+   * Reports that the process of `id` appears to have exited: its streams are closed and its port refuses connections.
+   * The report may be wrong or stale, so it only shortens the election timeout. The voters campaign in turn to avoid a
+   * split vote, and a member that still hears the leader refuses them as usual. A recently started member goes last,
+   * unless all other voters started even later.
    */
   reportGone(id: number): void {
     this.#introduction.meet(id);
@@ -244,17 +258,17 @@ export class Raft {
     else this.#standInTurn(!isWarm);
   }
 
-  /** What this member can say for certain to one that begins. */
+  /** The facts that this member reports to a starting peer (introduction.ts). */
   get certainty(): Certainty {
     const { committed } = this.log;
     return { leaderTerm: this.#leaderTerm, index: committed, logTerm: this.log.term(committed) ?? 0 };
   }
 
-  /** Another member's process is there and says what it is certain of; one of an earlier version says nothing. */
+  /** Records that a peer is running, and the facts that it reports. Older versions report none. */
   meet(id: number, certainty: Certainty | undefined): void {
     this.#introduction.meet(id, certainty);
     this.#leader?.replicator.met(id);
-    // Terms that are known to be over are not tried again.
+    // Skip the terms that are known to have had a leader.
     if (certainty && certainty.leaderTerm > this.term) this.#becomeFollower(certainty.leaderTerm, 0);
   }
 
@@ -270,13 +284,15 @@ export class Raft {
     return this.#votersLeft().every((one) => one === this.id || this.#younger.has(one));
   }
 
-  /** It waits for its turn to follow a leader that is gone, and nobody wins without its vote. */
+  /**
+   * Whether this member is waiting for its turn to succeed a dead leader, and no candidate can win without its vote.
+   */
   #isNeededBySuccessor(): boolean {
     if (this.#gone === 0 || this.leaderId !== 0 || this.role !== 'follower') return false;
     return quorumVote(this.configuration, (id) => id !== this.#gone && id !== this.id) === 'lost';
   }
 
-  /** `last`: after everybody else has had a turn. */
+  /** Schedules this member's campaign in ID order. With `last`, it goes after all others have had a turn. */
   #standInTurn(last: boolean): void {
     const others = this.#votersLeft();
     const place = others.toSorted((a, b) => a - b).indexOf(this.id);
@@ -285,8 +301,8 @@ export class Raft {
   }
 
   /**
-   * A peer says that this member is in no configuration since the one at `configurationIndex`, which is committed. It then stops standing
-   * for election. False: this member knows a newer one.
+   * Handles a peer's report that the committed configuration at `configurationIndex` excludes this member, which then
+   * stops campaigning. Returns false if the local configuration is empty or at least as new.
    */
   reportRemoved(configurationIndex: number): boolean {
     const { index, configuration } = this.log.configurations.current;
@@ -295,7 +311,7 @@ export class Raft {
     return true;
   }
 
-  /** A message of a peer. Any message may come late, twice, out of order or never. */
+  /** Handles a peer's message. Messages may be delayed, duplicated, reordered or lost. */
   step(received: Message): void {
     if (received.from === this.#gone) this.#gone = 0;
     if (received.term === 0) this.#stepTermless(received);
@@ -329,7 +345,7 @@ export class Raft {
     return { messages, committed, reads, write };
   }
 
-  /** The last `ready().write` is on disk. */
+  /** Confirms that the last `ready().write` is on disk. */
   advance(): void {
     const written = this.#writing;
     assert(written, 'advance without a write');
@@ -344,12 +360,12 @@ export class Raft {
       this.#countVote(this.id, true);
   }
 
-  /** The newest in the log, committed or not: the one that counts (dissertation, 4.1). */
+  /** The configuration in effect: the newest in the log, committed or not (dissertation, 4.1). */
   get configuration(): Configuration {
     return this.log.configurations.current.configuration;
   }
 
-  /** Shortest and longest election timeout at present, in ticks. */
+  /** The current lower and upper bounds of the election timeout, in ticks. */
   get electionTicks(): readonly [number, number] {
     return this.#clock.range;
   }
@@ -358,7 +374,10 @@ export class Raft {
     return this.#removed || (this.configuration.members.length > 0 && !memberOf(this.configuration, this.id));
   }
 
-  /** A leader does not commit, or a follower is told by its leader that it does not acknowledge. */
+  /**
+   * On a leader, whether commits have stalled. On a follower, whether the leader reports that replication to it has
+   * stalled.
+   */
   get isStalled(): boolean {
     return this.#leader?.isStalled() ?? this.#isReportedStalled;
   }
@@ -367,37 +386,37 @@ export class Raft {
     return this.#leader?.transferring ?? false;
   }
 
-  /** The leader has committed an entry of its own term, so its commit index is current. */
+  /** Whether this member leads and has committed an entry of its term, which makes its commit index current. */
   get committedInTerm(): boolean {
     return this.#leader?.committedInTerm ?? false;
   }
 
-  /** On the leader: the first index that some follower that answers still needs. */
+  /** Leader only: the lowest index that an active follower still needs. */
   get neededIndex(): number {
     return this.#leader?.replicator.neededIndex() ?? Number.POSITIVE_INFINITY;
   }
 
-  /** On the leader: at member `id` somebody waits until `index` is committed. Of use with `lazyCommit`. */
+  /** Leader only: records that a caller on member `id` waits for `index` to commit. Relevant with `lazyCommit`. */
   expectCommit(id: number, index: number): void {
     this.#leader?.replicator.expect(id, index);
   }
 
-  /** On the leader: whether some follower may learn of the commit of `index` only with what comes next. */
+  /** Leader only: whether some follower has not yet been sent the commit index up to `index`. */
   isCommitUntold(index: number): boolean {
     return this.#leader?.replicator.isCommitUntold(index) ?? false;
   }
 
-  /** On the leader: it is not to wait for that any longer. */
+  /** Leader only: sends the commit index up to `index` without waiting for further entries. */
   tellCommit(index: number): void {
     this.#leader?.replicator.tellCommit(index);
   }
 
-  /** On the leader: who could lead as well as it at once; 0: nobody. */
+  /** Leader only: returns a caught-up voter that could take over at once, or 0. */
   successor(): number {
     return this.#leader?.successor() ?? 0;
   }
 
-  /** On the leader: how far everyone else is. */
+  /** Leader only: returns the replication progress of the other members. */
   peers(): PeerProgress[] {
     const leader = this.#leader;
     if (!leader) return [];
@@ -444,7 +463,7 @@ export class Raft {
     this.#leader = new Leader(this.#leaderHost(), this.term, this.#options.heartbeatTicks);
   }
 
-  /** This term has a leader. */
+  /** Records that this term has a leader, and resets the election state. */
   #endElection(): void {
     this.#leaderTerm = this.term;
     this.#elections = 0;
@@ -473,7 +492,7 @@ export class Raft {
     };
   }
 
-  /** A leader that was voted out of the cluster names its successor, so that nobody waits for a timeout. */
+  /** A leader that was removed from the cluster picks a successor, so that the voters need not wait for a timeout. */
   #handOver(leader: Leader): void {
     const successor = leader.mostAdvancedVoter();
     if (successor !== 0) leader.sendTimeoutNow(successor);
@@ -482,7 +501,7 @@ export class Raft {
 
   // --- elections (dissertation, 3.4 and 9.6) ---
 
-  /** A follower counts with what its leader measures, everyone else with what it measures itself. */
+  /** A follower uses the round-trip time that its leader reports. Other members use their own measurements. */
   #roundTrip(): number {
     const follows = this.leaderId !== 0 && !this.#leader;
     return follows ? this.#roundTrips.told : this.#roundTrips.toQuorum(this.configuration, this.id);
@@ -507,8 +526,8 @@ export class Raft {
   }
 
   /**
-   * A voter; or one that leaves by an entry that is not known to be committed: its log may be the only one that can still win, and
-   * without it nobody could end the change (dissertation, 4.2.2).
+   * Whether this member is a voter, or is being removed by an entry not yet known to be committed. In that case its log
+   * may be the only one that can win an election and complete the change (dissertation, 4.2.2).
    */
   #mayBeNeeded(): boolean {
     const { configurations, committed } = this.log;
@@ -520,7 +539,7 @@ export class Raft {
 
   #campaign(kind: 'pre-vote' | 'vote', force: boolean): void {
     if (kind === 'pre-vote') {
-      // The term does not move: a member that cannot win must not disturb.
+      // A pre-vote keeps the term, so a member that cannot win does not disrupt the cluster.
       this.#reset(this.term);
       this.role = 'pre-candidate';
     } else {
@@ -534,11 +553,11 @@ export class Raft {
     for (const to of allMembers(this.configuration)) {
       if (to === this.id || !isVoter(this.configuration, to)) continue;
       const [index, logTerm] = [this.log.lastIndex(), this.log.lastTerm()];
-      // A pre-vote promises nothing. Were it held up by a slow disk, the next one's turn would come meanwhile.
+      // A pre-vote promises nothing, so it is sent at once. A slow disk would delay it into the next candidate's turn.
       if (kind === 'pre-vote') this.#send({ type: kind, to, index, logTerm, ...fields });
       else this.#sendAfterWrite({ type: kind, to, index, logTerm, ...fields });
     }
-    // A pre-vote for oneself promises nothing; a vote for oneself counts in advance(), when it is on disk.
+    // The member's own pre-vote counts at once. Its own vote counts in advance(), once it is on disk.
     if (kind === 'pre-vote') this.#countPreVote(this.id, true);
   }
 
@@ -550,12 +569,15 @@ export class Raft {
     return this.#durable.term === this.term && this.#durable.vote === this.vote;
   }
 
-  /** What another member needs to store a vote, if its disk is like this one: the write in progress, then the vote. */
+  /** Estimates how long a peer with a similar disk needs to store a vote: the write in progress, then the vote. */
   #voteTicks(): number {
     return 2 * Math.min(this.disk.expected, this.#limits.maxDiskTicks);
   }
 
-  /** Gives the election in progress time for its writes, and twice the timeout of the last one if that failed. */
+  /**
+   * Postpones the timeout to allow for the current election's writes, and backs off exponentially after failed
+   * elections.
+   */
   #awaitElection(): void {
     const failed = Math.min(Math.max(0, this.#elections - 1), maxDoublings);
     this.#clock.postpone(this.#voteTicks() + (2 ** failed - 1) * this.#options.electionTicks[0]);
@@ -575,7 +597,7 @@ export class Raft {
 
   #tally(votes: Map<number, boolean>, from: number, granted: boolean): VoteResult {
     if (!votes.has(from)) votes.set(from, granted);
-    // A member that is gone gives no vote, so two simultaneous candidates know at once that neither has won.
+    // The dead leader counts as a rejection, so two simultaneous candidates know at once that neither has won.
     return quorumVote(this.configuration, (id) => (id === this.#gone ? false : votes.get(id)));
   }
 
@@ -585,8 +607,8 @@ export class Raft {
   }
 
   /**
-   * After granting a pre-vote this member does not compete: a split vote costs two synced writes and a timeout. Of two
-   * pre-candidates with equal logs, the lower id goes on.
+   * After granting a pre-vote, this member holds back its own campaign: a split vote costs two synced writes and a
+   * timeout. If two pre-candidates have equal logs, the lower ID continues.
    */
   #yieldTo({ from, index, logTerm }: Message): void {
     this.#clock.relax();
@@ -600,7 +622,7 @@ export class Raft {
   }
 
   #stepVoteRequest(received: Message): void {
-    // It asks again.
+    // Drop the request. The candidate will retry.
     if (!this.#isIntroduced()) return;
     const { from, type, context } = received;
     const preVote = type === 'pre-vote';
@@ -615,7 +637,7 @@ export class Raft {
       if (this.leaderId === 0) this.#awaitElection();
     }
     if (granted && preVote) this.#yieldTo(received);
-    // Its turn is over with this refusal.
+    // This rejection ends the candidate's turn, so campaign at once.
     if (preVote && !isUpToDate && this.#isNeededBySuccessor()) this.#clock.hurry(0);
     const response = {
       type: preVote ? 'pre-vote-response' : 'vote-response',
@@ -624,7 +646,7 @@ export class Raft {
       reject: !granted,
       context,
     } as const;
-    // A pre-vote promises nothing and need not wait for entries. But it must not overtake a vote that is being written.
+    // A pre-vote response promises nothing and need not wait for entries, but must not overtake a vote being written.
     if (preVote && this.#isTermDurable()) this.#send(response);
     else this.#sendAfterWrite(response);
   }
@@ -654,7 +676,7 @@ export class Raft {
 
   #stepLowerTerm(received: Message): void {
     const { type, from, context } = received;
-    // A leader that was cut off learns the new term; a candidate of an older term learns why it gets no answer.
+    // Respond with the current term, so that a stale leader or pre-candidate learns of it.
     if (type === 'append' || type === 'heartbeat' || type === 'snapshot')
       this.#sendAfterWrite({ type: 'append-response', to: from, term: this.term });
     else if (type === 'pre-vote')
@@ -721,7 +743,8 @@ export class Raft {
     const committedBefore = this.log.committed;
     const last = this.log.maybeAppend(index, logTerm, commit, entries);
     if (last !== undefined) {
-      // The leader only says that more is committed: it has, or will get, the same acknowledgement of this term already.
+      // This append only advances the commit index, and the same acknowledgement was already sent or queued in this
+      // term.
       const newsOnly = entries.length === 0 && this.log.committed > committedBefore;
       const { term, index: acknowledged } = this.#acknowledged;
       if (newsOnly && term === this.term && acknowledged === last) return;
@@ -729,7 +752,7 @@ export class Raft {
       this.#sendAfterWrite({ ...answer, index: last });
       return;
     }
-    // The leader may skip everything of ours that is newer than what it has before `index`.
+    // The hint lets the leader skip all local entries whose term is newer than that of its entry at `index`.
     const hint = this.log.conflictIndex(index, logTerm);
     this.#sendAfterWrite({ ...answer, index, reject: true, rejectHint: hint.index, logTerm: hint.term });
   }
@@ -749,7 +772,7 @@ export class Raft {
       reject: !this.mayCampaign,
       rejectHint: this.disk.expected,
     } as const;
-    // It says only that this member is in this term, so a slow disk need not delay it once the term is there.
+    // The response confirms only the term, so it need not wait for the disk once the term is durable.
     if (this.#durable.term === this.term) this.#send(answer);
     else this.#sendAfterWrite(answer);
   }
@@ -758,7 +781,7 @@ export class Raft {
     const snapshot = received.snapshot;
     assert(snapshot, 'a snapshot message without its description');
     if (snapshot.index > this.log.committed) {
-      // When the log already has what the snapshot ends with, it only moves the commit index.
+      // If the log already holds the snapshot's last entry, only the commit index advances.
       if (this.log.matches(snapshot.index, snapshot.term)) this.log.commitTo(snapshot.index);
       else this.log.restore(snapshot);
     }
@@ -771,12 +794,12 @@ export class Raft {
     this.#messages.push(messageOf(this.id, fields));
   }
 
-  /** For everything that says what this member has promised or stored. */
+  /** Queues a message that must wait for the disk, because it reports a vote or stored state. */
   #sendAfterWrite(fields: OutgoingFields): void {
     this.#afterWrite.push(messageOf(this.id, fields));
   }
 
-  /** Losing the commit index costs nothing but a message of the leader, so it seldom needs a write of its own. */
+  /** A lost commit index is restored by the leader's next message, so it rarely needs a write of its own. */
   #hardStateChanged(): boolean {
     const { term, vote, commit } = this.#durable;
     return term !== this.term || vote !== this.vote || (this.#commitDue && commit !== this.log.committed);

@@ -1,21 +1,22 @@
 /**
- * Linearizable reads without writing to the log (Raft dissertation, section 6.4). A read waits for a round of heartbeats that began
- * after it; once a quorum has answered that round, the leader was still leader when the read came, so its commit index of that
- * moment is a safe read index. All reads that come before a round begins share it.
+ * Linearizable reads without writing to the log (Raft dissertation, section 6.4). A read waits for a heartbeat round
+ * that starts after it arrives. A quorum of responses proves that this member was still the leader when the read
+ * arrived, so the commit index at that time is a safe read index. All reads queued before a round starts share that
+ * round.
  */
 export interface ReadRequest {
-  /** Who asked: a follower, or the leader itself. */
+  /** The requester: a follower, or the leader itself. */
   readonly from: number;
-  /** The asker's own number for the request. */
+  /** The requester's ID for the request. */
   readonly context: number;
   readonly index: number;
 }
 
 export class ReadOnly {
-  /** Waits for a round to begin. */
+  /** Reads that wait for the next round. */
   #queued: ReadRequest[] = [];
   #rounds: { round: number; acks: Set<number>; requests: ReadRequest[] }[] = [];
-  /** Number of the latest round; travels in heartbeats as their context. */
+  /** The number of the latest round. Heartbeats carry it as their context. */
   round = 0;
 
   get queuedCount(): number {
@@ -30,7 +31,7 @@ export class ReadOnly {
     this.#queued.push(request);
   }
 
-  /** Begins a round for what is queued. False: nothing is. */
+  /** Starts a round for the queued reads. Returns false if there are none. */
   begin(selfId: number): boolean {
     if (this.#queued.length === 0) return false;
     this.round++;
@@ -39,9 +40,7 @@ export class ReadOnly {
     return true;
   }
 
-  /**
-   * `from` answered a heartbeat of `round`, and thereby all rounds before. Returns the reads that are now safe.
-   */
+  /** Records that `from` acknowledged `round`, which covers all earlier rounds. Returns the reads that are now safe. */
   acknowledge(from: number, round: number, isQuorum: (acks: ReadonlySet<number>) => boolean): readonly ReadRequest[] {
     let done = -1;
     for (let position = 0; position < this.#rounds.length; position++) {

@@ -21,7 +21,10 @@ export interface ReadyWrite {
   readonly hardState: HardState | undefined;
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMeta | undefined;
-  /** False: only the commit index moved, which may be lost. So it goes along with entries, and by itself only every 100 ms. */
+  /**
+   * False if at most the commit index changed, which is safe to lose. The commit index is written with entries, or
+   * alone at most every 100 ms.
+   */
   readonly mustSync: boolean;
   readonly messages: readonly Message[];
 }

@@ -1,6 +1,7 @@
 /**
- * The leader's side of replication (Raft dissertation, 3.5 and 10.2.1): what each follower has, what it gets next, how much may be on
- * its way. Appends are pipelined within limits of count and bytes; a refused one skips back over whole terms.
+ * The leader's side of replication (Raft dissertation, 3.5 and 10.2.1): it tracks each follower's progress and decides
+ * what to send next. Appends are pipelined within count and byte limits. After a rejection, the leader skips back by
+ * whole terms.
  */
 import { assert } from '../../lib/assert.ts';
 import type { LeaderHost } from './leader-host.ts';
@@ -13,18 +14,18 @@ export class Replicator {
   readonly #host: LeaderHost;
   readonly #term: number;
   readonly #progress = new Map<number, Progress>();
-  /** Everyone but the leader itself. */
+  /** All members except the leader. */
   others: readonly (readonly [id: number, progress: Progress])[] = [];
-  /** Something may be sent that was not. */
+  /** Whether there may be unsent entries or commit updates. */
   wanted = false;
-  /** Every follower is to know of the commit up to here. */
+  /** All followers must be sent the commit index up to here without delay. */
   #toldTo = 0;
 
   constructor(host: LeaderHost, term: number, configuration: Configuration) {
     this.#host = host;
     this.#term = term;
     this.addMissing(configuration);
-    // Give everyone one election timeout before silence counts.
+    // Treat every member as active for the first election timeout.
     for (const progress of this.#progress.values()) progress.heardTick = host.now();
   }
 
@@ -70,9 +71,9 @@ export class Replicator {
     this.#listOthers();
   }
 
-  /** Who left gets nothing more. */
+  /** Drops the progress of followers that are no longer in the configuration. */
   dropOthers(configuration: Configuration): void {
-    // Every member has a progress, so equal numbers say that nobody left.
+    // Every member has a progress entry, so equal counts mean that no member was removed.
     if (this.#progress.size === configuration.members.length) return;
     const staying = new Set([this.#host.id, ...allMembers(configuration)]);
     for (const id of this.#progress.keys()) if (!staying.has(id)) this.#progress.delete(id);
@@ -102,7 +103,7 @@ export class Replicator {
         reject,
         rejectHint,
       });
-      // Should it be lost, the next one tells it.
+      // If this heartbeat is lost, the next one repeats the commit index.
       if (this.#host.limits.lazyCommit) progress.sentCommit = Math.max(progress.sentCommit, commit);
     }
   }
@@ -112,7 +113,7 @@ export class Replicator {
     this.#host.roundTrips.record(from, this.#host.now() - sentTick);
     progress.probeSent = false;
     if (progress.state === 'replicate' && progress.inflights.full()) progress.inflights.freeFirst();
-    // Also finds out that the last append was lost: an append that does not fit is refused.
+    // An empty append also detects a lost one, because the follower rejects it.
     if (progress.match < this.#host.log.lastIndex() || progress.state === 'probe')
       this.sendAppend(from, progress, true);
     else progress.noteRound(progress.match, this.#host.now(), this.catchUpTicks(progress));
@@ -125,7 +126,7 @@ export class Replicator {
     this.sendAppend(from, progress, true);
   }
 
-  /** True: the follower has more than was known. */
+  /** Returns whether the follower's match index advanced. */
   handleAppendResponse({ index }: Message, progress: Progress): boolean {
     const { log } = this.#host;
     if (index > log.lastIndex()) return false;
@@ -139,7 +140,7 @@ export class Replicator {
     return moved;
   }
 
-  /** The transfer of a snapshot to `to` has ended. */
+  /** Records the outcome of a snapshot transfer to `to`. */
   reportSnapshot(to: number, ok: boolean): void {
     const progress = this.#progress.get(to);
     if (progress?.state !== 'snapshot') return;
@@ -150,15 +151,15 @@ export class Replicator {
     progress.probeSent = true;
   }
 
-  /** Messages to `to` may have been lost. */
+  /** Falls back to probing, because messages to `to` may have been lost. */
   reportUnreachable(to: number): void {
     const progress = this.#progress.get(to);
     if (progress?.state === 'replicate') progress.becomeProbe();
   }
 
   /**
-   * A process of `id` is there. Perhaps it is a new one, on a disk that was set back to an earlier state: of what was acknowledged before, only what is committed
-   * counts, for that is what a new process is told first.
+   * Called when `id` connects. It may have restarted from a rolled-back disk, so its acknowledgements beyond the commit
+   * index are discarded. The committed ones still count, because the introduction tells a new process about them first.
    */
   met(id: number): void {
     const progress = this.#progress.get(id);
@@ -168,14 +169,14 @@ export class Replicator {
     this.wanted = true;
   }
 
-  /** The first index that some follower that is there still needs. */
+  /** Returns the lowest index that an active follower still needs. */
   neededIndex(): number {
     let needed = Number.POSITIVE_INFINITY;
     for (const [id, { match }] of this.others) if (this.isActive(id)) needed = Math.min(needed, match + 1);
     return needed;
   }
 
-  /** At the follower somebody waits until `index` is committed and applied. */
+  /** Records that a caller on the follower waits for `index` to be committed and applied. */
   expect(id: number, index: number): void {
     const progress = this.#progress.get(id);
     if (!progress) return;
@@ -188,26 +189,28 @@ export class Replicator {
     this.wanted = true;
   }
 
-  /** Some follower has entries up to `index` on their way or on disk that it does not know as committed. */
+  /** Whether some follower was sent entries up to `index` but not yet their commit index. */
   isCommitUntold(index: number): boolean {
     for (const [, { state, sentCommit, next }] of this.others)
       if (state === 'replicate' && sentCommit < Math.min(index, next - 1)) return true;
     return false;
   }
 
-  /** A message with nothing but news of the commit can wait for entries that take them along. */
+  /** Whether a commit-only update may wait to be piggybacked on the next entries. */
   #newsCanWait({ state, sentCommit, expects }: Progress): boolean {
     return this.#host.limits.lazyCommit && state === 'replicate' && Math.max(this.#toldTo, expects) <= sentCommit;
   }
 
-  /** Sends every follower what it may get. Runs once per `ready`, so that what one turn brings travels together. */
+  /**
+   * Sends each follower as much as its window allows. Runs once per `ready`, so that one turn's entries are batched.
+   */
   flush(): void {
     if (!this.wanted) return;
     this.wanted = false;
     for (const [id, progress] of this.others) while (this.sendAppend(id, progress, false));
   }
 
-  /** False: nothing was sent. `evenEmpty`: also when there is nothing that the follower does not know. */
+  /** Returns whether a message was sent. With `evenEmpty`, an append is sent even if it carries nothing new. */
   sendAppend(to: number, progress: Progress, evenEmpty: boolean): boolean {
     if (progress.paused()) return false;
     const { log, limits } = this.#host;
@@ -227,7 +230,7 @@ export class Replicator {
   }
 
   #sendSnapshot(to: number, progress: Progress): boolean {
-    // A follower that is away would only keep a transfer open.
+    // An inactive follower would only hold the transfer open.
     if (!this.isActive(to) || this.#host.now() < progress.nextSnapshotTick) return false;
     const { log } = this.#host;
     const snapshot = log.snapshot();

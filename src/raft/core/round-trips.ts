@@ -1,8 +1,9 @@
 /**
- * How long messages take to each peer and back, and what that means for elections: a candidate needs two rounds before it can send its
- * first heartbeat, so on a slow network the configured election timeout would end every election before its votes are back.
+ * Measures the round-trip time to each peer and adapts the election timeout to it. A candidate needs two round trips
+ * before its first heartbeat, so on a slow network the configured timeout would abort every election before the votes
+ * arrive.
  *
- * A link counts by the median of its last round trips, so that a single stall moves nothing.
+ * Each link uses the median of its recent samples, so a single stall has no effect.
  */
 import { majorityIndex } from './quorum.ts';
 import type { Configuration } from './types.ts';
@@ -10,13 +11,13 @@ import type { Configuration } from './types.ts';
 const keptSamples = 15;
 /** Pre-vote, vote, the first append, and one more for jitter. */
 export const roundTripsPerElection = 4;
-/** However slow the network seems: the timeouts grow to at most so many times the configured ones. */
+/** The timeouts grow to at most this multiple of the configured ones, however slow the network is. */
 const maxStretch = 20;
 
 export class RoundTrips {
   readonly #samples = new Map<number, number[]>();
   readonly #medians = new Map<number, number>();
-  /** What the leader says, or said last. */
+  /** The round-trip time last reported by a leader. */
   told = 0;
 
   record(peer: number, ticks: number): void {
@@ -28,7 +29,7 @@ export class RoundTrips {
     this.#medians.set(peer, samples.toSorted((a, b) => a - b)[samples.length >> 1]!);
   }
 
-  /** A leader is there and says what to count with: what was measured before is of the past. */
+  /** Adopts the leader's round-trip time and discards the local measurements, which are outdated. */
   follow(told: number): void {
     this.told = told;
     if (this.#samples.size === 0) return;
@@ -40,7 +41,7 @@ export class RoundTrips {
     return this.#medians.get(peer);
   }
 
-  /** The time within which `self` can hear from a majority; what was told before counts for peers that were not measured yet. */
+  /** Returns the time that `self` needs to hear from a quorum. Unmeasured peers count with the last leader's value. */
   toQuorum({ incoming, outgoing }: Configuration, self: number): number {
     const nearness = (id: number) => (id === self ? 0 : -(this.#medians.get(id) ?? this.told));
     const slowest = Math.min(majorityIndex(incoming, nearness), majorityIndex(outgoing, nearness));
@@ -48,7 +49,7 @@ export class RoundTrips {
   }
 }
 
-/** The configured shortest and longest timeout, both longer where the shortest has to be. */
+/** Returns the configured timeout bounds, scaled up if the lower bound is below `neededTicks`. */
 export function adaptedElectionTicks(
   configured: readonly [number, number],
   neededTicks: number,

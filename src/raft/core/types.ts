@@ -1,8 +1,12 @@
-/** The vocabulary of the consensus core: entries, messages, durable state. Terms and indexes are whole numbers below 2^48; 0 means none. */
+/**
+ * The types of the consensus core: entries, messages and durable state. Terms and indexes are integers below 2^48; 0
+ * means none.
+ */
 
 /**
- * `empty` entries are written by a new leader to commit what came before; `command` belongs to the application; the command of a
- * `configuration` is one as in configuration.ts. `change` is a wish for another configuration: only ever proposed, never in the log.
+ * A new leader writes an `empty` entry to commit earlier ones. A `command` belongs to the application. A
+ * `configuration` is encoded as in configuration.ts. A `change` requests a membership change; it appears only in
+ * proposals, never in the log.
  */
 export type EntryKind = 'empty' | 'command' | 'configuration' | 'change';
 
@@ -10,53 +14,63 @@ export interface Entry {
   readonly index: number;
   readonly term: number;
   readonly kind: EntryKind;
-  /** The process life that proposed it (random) and its running number there; 0 for entries that Raft wrote. Opaque to the core. */
+  /**
+   * The random ID of the proposing process, and the proposal's sequence number in it; 0 for Raft's own entries. Opaque
+   * to the core.
+   */
   readonly origin: number;
   readonly sequence: number;
   readonly command: Uint8Array;
-  /** Of command, origin and sequence, from where the entry was proposed; only the codec reads it. */
+  /** Covers command, origin and sequence, and is computed by the proposer. Only the codec reads it. */
   readonly checksum?: number | undefined;
 }
 
-/** An entry before the leader gives it a place in the log. */
+/** An entry before the leader assigns its index and term. */
 export type ProposedEntry = Pick<Entry, 'kind' | 'origin' | 'sequence' | 'command' | 'checksum'>;
 
-/** Must be on disk before any message that depends on it leaves. `commit` may lag behind what is committed. */
+/** Must be on disk before any message that depends on it is sent. `commit` may lag behind the actual commit index. */
 export interface HardState {
   readonly term: number;
-  /** Whom this member voted for in `term`; 0 = nobody. */
+  /** The candidate that this member voted for in `term`, or 0. */
   readonly vote: number;
   readonly commit: number;
 }
 
-/** What a snapshot stands for: everything up to and including `index`, which was written in `term`. */
+/** Describes a snapshot. It covers the log up to and including `index`, whose entry has `term`. */
 export interface SnapshotMeta {
   readonly index: number;
   readonly term: number;
-  /** The membership as of `index`. Undefined: unknown, because the folder is new or was written before configurations came into the log. */
+  /**
+   * The membership as of `index`. Undefined if the directory is new, or was written by a version that kept no
+   * configurations in the log.
+   */
   readonly configuration?: Configuration | undefined;
 }
 
-/** Identity is the id; name and address may change. */
+/** The ID identifies a peer. Its name and address may change. */
 export interface Peer {
   readonly id: number;
   readonly name: string;
   /** host:port of its Raft listener. */
   readonly address: string;
-  /** Marks the data folder with which it was taken in: with another one it is not who voted before. Absent: any. */
+  /**
+   * Identifies the data directory with which the peer was added. With another directory it has lost its votes, and is
+   * not the same member. If absent, any directory is accepted.
+   */
   readonly disk?: string;
 }
 
 export interface Member extends Peer {
-  /** A learner that becomes a voter by itself once it is caught up. */
+  /** Marks a learner that is promoted automatically once it is caught up. */
   readonly promote?: boolean;
-  /** A learner that takes this voter's place, in one step, once it is caught up. */
+  /** The voter that this learner replaces, in one change, once it is caught up. */
   readonly replaces?: number;
 }
 
 /**
- * Who takes part (Raft dissertation, chapter 4). Joint consensus is `outgoing` not empty: then every decision needs a majority of both.
- * Invariant: `members` describes exactly those that one of the three lists names; a learner is in no other list.
+ * The cluster's membership (Raft dissertation, chapter 4). A non-empty `outgoing` means joint consensus, in which every
+ * decision needs a majority of both sets. Invariant: `members` describes exactly the IDs in the three lists, and a
+ * learner is in no other list.
  */
 export interface Configuration {
   readonly members: readonly Member[];
@@ -65,22 +79,24 @@ export interface Configuration {
   readonly learners: readonly number[];
 }
 
-/** See planChange (membership.ts) for what is refused. One at a time. */
+/** Only one change runs at a time. See planChange (membership.ts) for the reasons to refuse one. */
 export type MembershipChange =
-  /** `promote`: it becomes a voter by itself once it is caught up. */
+  /** With `promote`, the learner becomes a voter automatically once it is caught up. */
   | { readonly type: 'add-learner'; readonly member: Peer; readonly promote?: boolean }
   /** Refused until the learner is caught up. */
   | { readonly type: 'promote'; readonly id: number }
   /**
-   * Refused when the rest could not form a live quorum. `lost`: what calls from there, in the member's name, has lost its data and is to be taken
-   * in anew; refused while the member itself answers. Leaders of earlier versions remove it anyway.
+   * Refused if the remaining voters have no live quorum. `lost` means that the caller at that address has lost the
+   * member's data and wants to rejoin; the change is then refused while the member still responds. Leaders of older
+   * versions ignore `lost`.
    */
   | { readonly type: 'remove'; readonly id: number; readonly lost?: { readonly address: string } }
-  /** `by` comes as a learner and takes the voter's place in one step once it is caught up, also under another leader. */
+  /** `by` joins as a learner and replaces the voter in one change once it is caught up, even if the leader changes. */
   | { readonly type: 'replace'; readonly id: number; readonly by: Peer }
   /**
-   * `moved`: says whoever calls from there in its name, with a log that ends so; refused while the member answers at its old address, and when its log may lack
-   * what the member has acknowledged. An earlier version does not say the term.
+   * `moved` is set when the caller at the new address requests the change itself, and describes the end of its log. The
+   * change is then refused while the member responds at its old address, or if that log may lack acknowledged entries.
+   * Older versions omit `lastTerm`.
    */
   | {
       readonly type: 'update-address';
@@ -98,7 +114,7 @@ export type MessageType =
   | 'pre-vote-response'
   | 'vote'
   | 'vote-response'
-  /** The receiver has the snapshot's content on disk when it steps this. */
+  /** The receiver steps this message only after the snapshot's content is on its disk. */
   | 'snapshot'
   | 'timeout-now'
   | 'read-index'
@@ -110,28 +126,38 @@ export interface Message {
   readonly type: MessageType;
   readonly from: number;
   readonly to: number;
-  /** Sender's term (candidate's next term for pre-vote); 0 on messages outside of terms (read-index, transfer-leader). */
+  /**
+   * The sender's term, or the candidate's next term in a pre-vote. It is 0 in read-index and transfer-leader messages.
+   */
   readonly term: number;
   /**
-   * append: index before the entries; its response: acknowledged index; votes: candidate's last index; read-index-response: the read
-   * index; heartbeat and its response: the tick in which the leader sent it.
+   * Append: the index before the entries. Append response: the acknowledged index. Votes: the candidate's last index.
+   * Read-index response: the read index. Heartbeat and its response: the tick at which the leader sent it.
    */
   readonly index: number;
-  /** Term of the entry at `index`; in a refused append response the term at `rejectHint`. */
+  /**
+   * The term of the entry at `index`; in a heartbeat at `commit`, and in a rejected append response at `rejectHint`.
+   */
   readonly logTerm: number;
   readonly commit: number;
   readonly entries: readonly Entry[];
-  /** Of an answer: no. Heartbeat response: the member makes no progress and does not want to lead. Heartbeat: replication to the receiver has stalled. */
+  /**
+   * In a response: the request is rejected. Heartbeat response: the member is stalled and must not lead. Heartbeat:
+   * replication to the receiver has stalled.
+   */
   readonly reject: boolean;
-  /** Refused append response: the highest index at which the logs may still agree. Heartbeat: the round trip to count with, in ticks.
-   * Its response: what a synced write is expected to take, in ticks; 0 from versions that do not measure it. */
+  /**
+   * Rejected append response: the highest index at which the logs may agree. Heartbeat: the round-trip time to assume,
+   * in ticks. Heartbeat response: the expected duration of a synced write, in ticks; 0 from versions that do not
+   * measure it.
+   */
   readonly rejectHint: number;
   /**
-   * Heartbeats: round of the read-index protocol; read-index: the asker's own number; transfer-leader: the target (0 = any); votes,
-   * pre-votes and their responses: the tick in which the candidate asked.
+   * Heartbeats: the ReadIndex round. Read-index: the requester's ID for the request. Transfer-leader: the target (0 =
+   * any). Votes, pre-votes and their responses: the tick at which the candidate sent the request.
    */
   readonly context: number;
-  /** vote and pre-vote that leader stickiness must not hold back, because the leader itself asked for them. */
+  /** Marks a vote request that bypasses leader stickiness, because the leader itself requested the election. */
   readonly force: boolean;
   readonly snapshot: SnapshotMeta | undefined;
 }
@@ -146,7 +172,7 @@ export function message(fields: OutgoingFields & Pick<Message, 'from'>): Message
   return messageOf(fields.from, fields);
 }
 
-/** Fields are in one order, whatever was given: every reader meets one kind of object. */
+/** Always sets the fields in the same order, so that all messages share one object shape in V8. */
 export function messageOf(
   from: number,
   {

@@ -1,8 +1,8 @@
 /**
- * The tail of the log that is not known to be on disk yet, and a snapshot that waits to be installed.
+ * The tail of the log that is not known to be on disk yet, and any snapshot waiting to be installed.
  *
- * Invariant: entries are contiguous from `offset`; what lies before `offset` is on disk. Entries that are being written
- * stay here until the write is known to be done, because a new leader may replace them meanwhile.
+ * Invariant: entries are contiguous from `offset`, and everything before `offset` is on disk. Entries stay here until
+ * their write completes, because a new leader may replace them meanwhile.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Entry, SnapshotMeta } from './types.ts';
@@ -11,7 +11,7 @@ export class UnstableLog {
   offset: number;
   entries: Entry[] = [];
   snapshot: SnapshotMeta | undefined;
-  /** First index that was not handed out to be written. */
+  /** The first index that has not been handed out for writing. */
   #nextToWrite: number;
   #snapshotHandedOut = false;
 
@@ -30,7 +30,7 @@ export class UnstableLog {
     return this.snapshot?.index === index ? this.snapshot.term : undefined;
   }
 
-  /** Appends; replaces everything from the first new index on. */
+  /** Appends the entries, replacing everything from the first one's index on. */
   truncateAndAppend(entries: readonly Entry[]): void {
     const first = entries[0]!.index;
     if (first <= this.offset) {
@@ -56,7 +56,7 @@ export class UnstableLog {
     return this.#nextToWrite < this.offset + this.entries.length || (!!this.snapshot && !this.#snapshotHandedOut);
   }
 
-  /** What must be written next; from now on it counts as being written. */
+  /** Returns the entries and snapshot to write next, and marks them as being written. */
   takeUnwritten(): { entries: readonly Entry[]; snapshot: SnapshotMeta | undefined } {
     const entries = this.entries.slice(this.#nextToWrite - this.offset);
     const snapshot = this.#snapshotHandedOut ? undefined : this.snapshot;
@@ -65,7 +65,7 @@ export class UnstableLog {
     return { entries, snapshot };
   }
 
-  /** The entry at `index` of `term` is on disk; ignored when it has been replaced meanwhile. */
+  /** Records that the entry (`index`, `term`) is on disk. Does nothing if that entry has been replaced meanwhile. */
   stableTo(index: number, term: number): void {
     if (index < this.offset || this.term(index) !== term) return;
     this.entries = this.entries.slice(index + 1 - this.offset);
