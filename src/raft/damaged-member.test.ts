@@ -26,7 +26,7 @@ test('a member whose log is damaged does not start, and says why', async () => {
   expect((error as Error).message).toContain(log);
 });
 
-test('a member whose disk is full ends with that reason', async (context) => {
+test('a member whose disk is full fails with reason no-space', async (context) => {
   const disk = join(cluster.dir, 'm1');
   mkdirSync(disk);
   try {

@@ -12,7 +12,7 @@ const entry = fc.record({
   command: fc.uint8Array({ maxLength: 64 }).map((bytes) => Buffer.from(bytes)),
 });
 
-test('decodePack gives back what encodePack got', () => {
+test('decodePack inverts encodePack', () => {
   fc.assert(
     fc.property(fc.array(entry), (entries) => {
       expect(decodePack(encodePack(entries))).toEqual(
@@ -22,7 +22,7 @@ test('decodePack gives back what encodePack got', () => {
   );
 });
 
-test('any flipped bit is noticed', () => {
+test('any flipped bit is detected', () => {
   fc.assert(
     fc.property(entry, fc.nat(), (original, where) => {
       const bytes = encodePack([original, original]);
@@ -33,7 +33,7 @@ test('any flipped bit is noticed', () => {
   );
 });
 
-test('a pack that is cut short is noticed', () => {
+test('a truncated pack is detected', () => {
   const bytes = encodePack([
     { index: 1, term: 1, origin: 0, sequence: 0, kind: 'command', command: Buffer.from('abc') },
   ]);
@@ -41,7 +41,7 @@ test('a pack that is cut short is noticed', () => {
     expect(() => decodePack(bytes.subarray(0, length))).toThrow(EntryCorruptError);
 });
 
-test('a command that was exchanged or damaged before encoding is noticed: its checksum travels with it', () => {
+test("the proposer's checksum detects a command that was swapped or damaged before encoding", () => {
   const original = { index: 1, term: 1, origin: 5, sequence: 9, kind: 'command' as const, command: Buffer.from('abc') };
   const checksum = entryChecksum(original);
   expect(() => decodePack(encodePack([{ ...original, checksum, command: Buffer.from('abd') }]))).toThrow(/checksum/);

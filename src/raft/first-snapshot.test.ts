@@ -23,7 +23,7 @@ afterEach(() => {
   rmSync(dataDir, { recursive: true });
 });
 
-test('a member that joins takes no snapshot before its log has said who belongs to the cluster', async () => {
+test('a joining member takes no snapshot before it has applied a configuration', async () => {
   const worker = new EventEmitter();
   const sent: ToWorker[] = [];
   Object.assign(worker, { postMessage: (message: ToWorker) => sent.push(message), terminate: async () => 0 });

@@ -15,7 +15,7 @@ afterEach(async () => {
 
 const secret = 'correct horse battery staple';
 
-test('what is forgotten is in no file of any member, also of one that was off, and goes nowhere else', async () => {
+test('forget removes the data from the files of every member, including one that was down', async () => {
   cluster = await TestCluster.create(3);
   // The test's state machine keeps every command in a list.
   await cluster.startAll();

@@ -10,21 +10,21 @@ const begun = (id: number, ...members: ReturnType<typeof peer>[]): [number, Stan
 const silent = (id: number): [number, Standing] => [id, { type: 'silent' }];
 const all = [peer(1), peer(2), peer(3)];
 
-test('a list of one begins by itself', () => {
+test('a single member bootstraps alone', () => {
   expect(planFounding(peer(1), new Map())).toEqual({ type: 'begin', members: [peer(1)] });
 });
 
-test('when all are blank, the first of the list says who begins, and the others follow it', () => {
+test('when all members are empty, the lowest ID bootstraps and the others adopt its member list', () => {
   expect(planFounding(peer(1), new Map([blank(2), blank(3)]))).toEqual({ type: 'begin', members: all });
   expect(planFounding(peer(2), new Map([blank(1), blank(3)]))).toEqual({ type: 'wait', silent: [] });
   expect(planFounding(peer(3), new Map([begun(1, ...all), silent(2)]))).toEqual({ type: 'begin', members: all });
 });
 
-test('who misses somebody waits, and knows for whom', () => {
+test('a member waits for unreachable peers, and names them', () => {
   expect(planFounding(peer(1), new Map([blank(2), silent(3)]))).toEqual({ type: 'wait', silent: [3] });
 });
 
-test('where somebody has data, an empty disk is a lost one', () => {
+test('an empty member counts as lost if a peer has data from a cluster without its disk', () => {
   const older = begun(3, { id: 1, name: 'm1', address: 'm1:1' } as never);
   expect(planFounding(peer(1), new Map([blank(2), older]))).toEqual({ type: 'lost', others: [3] });
   // The member took part in the bootstrap, but with another disk.

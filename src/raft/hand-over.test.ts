@@ -11,7 +11,7 @@ function lead(handOver: HandOver, term: number, fromMs: number): number {
   return nowMs - fromMs;
 }
 
-test('the first time leadership goes at once, then it is kept for longer each time, and after quiet minutes it goes at once again', () => {
+test('the first transfer is immediate, later ones back off, and a quiet period resets the backoff', () => {
   const handOver = new HandOver();
   expect(lead(handOver, 1, 0)).toBe(0);
   expect(lead(handOver, 3, 1_000)).toBe(firstHoldMs);
@@ -22,7 +22,7 @@ test('the first time leadership goes at once, then it is kept for longer each ti
   expect(lead(handOver, 13, 1_000_000)).toBe(0);
 });
 
-test('an attempt that moved nothing is repeated after a second', () => {
+test('a failed transfer may be retried after a second', () => {
   const handOver = new HandOver();
   handOver.observe(1, 0);
   handOver.begun('disk', 0);
@@ -30,7 +30,7 @@ test('an attempt that moved nothing is repeated after a second', () => {
   expect(handOver.may('disk', 1_000)).toBe(true);
 });
 
-test('leadership that was lost for another reason is not held against it, nor one reason against the other', () => {
+test('only a completed transfer starts a backoff, and only for its own reason', () => {
   const handOver = new HandOver();
   handOver.observe(1, 0);
   handOver.begun('disk', 0);
@@ -48,6 +48,6 @@ test('a larger state may pause for longer, up to a limit', () => {
   expect([0, 31, 320, 100_000].map((mib) => applicationStallMs(mib * 2 ** 20))).toEqual([2_000, 2_000, 12_000, 15_000]);
 });
 
-test('so may a large heap that no snapshot shows', () => {
+test('a large heap extends the allowed pause even without a large snapshot', () => {
   expect([100, 191, 384].map((mib) => applicationStallMs(0, mib * 2 ** 20))).toEqual([2_000, 2_000, 6_000]);
 });

@@ -28,7 +28,7 @@ test("a follower's stalled disk is not blamed on the link", () => {
   expect(assessHealth({ ...leader, followers }, [link]).warnings).toEqual([]);
 });
 
-test('a member that cannot serve writes has a problem', () => {
+test('a member that cannot serve writes reports a problem', () => {
   const down = [{ ...link, down: { forMs: 5_000, reason: 'no answer' } }];
   expect(assessHealth({ ...leader, isStalled: true }, [link]).problem).toMatch(/cannot commit/);
   expect(assessHealth({ ...follower, isStalled: true }, [link]).problem).toMatch(/from the leader b has stalled/);
