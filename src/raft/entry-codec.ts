@@ -139,7 +139,7 @@ export function decodePack(bytes: Uint8Array): Entry[] {
       throw new EntryCorruptError(`entry ${position} of the pack (index ${entry.index}) fails its checksum`);
     entries[position] = entry;
   }
-  if (end !== bytes.length) throw new EntryCorruptError(`${bytes.length - end} bytes stand behind the pack`);
+  if (end !== bytes.length) throw new EntryCorruptError(`${bytes.length - end} trailing bytes follow the pack`);
   return entries;
 }
 

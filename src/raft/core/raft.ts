@@ -436,7 +436,7 @@ export class Raft {
 
   #reset(term: number): void {
     if (term !== this.term) {
-      assert(term > this.term, 'a term went back', { from: this.term, to: term });
+      assert(term > this.term, 'the term decreased', { from: this.term, to: term });
       this.term = term;
       this.vote = 0;
       this.#votes.clear();
@@ -779,7 +779,7 @@ export class Raft {
 
   #handleSnapshot(received: Message): void {
     const snapshot = received.snapshot;
-    assert(snapshot, 'a snapshot message without its description');
+    assert(snapshot, 'a snapshot message has no metadata');
     if (snapshot.index > this.log.committed) {
       // If the log already holds the snapshot's last entry, only the commit index advances.
       if (this.log.matches(snapshot.index, snapshot.term)) this.log.commitTo(snapshot.index);

@@ -234,7 +234,7 @@ export class Replicator {
     if (!this.isActive(to) || this.#host.now() < progress.nextSnapshotTick) return false;
     const { log } = this.#host;
     const snapshot = log.snapshot();
-    assert(snapshot.index > 0, 'the log was cut off without a snapshot', { firstIndex: log.firstIndex() });
+    assert(snapshot.index > 0, 'the log was compacted without a snapshot', { firstIndex: log.firstIndex() });
     progress.becomeSnapshot(snapshot.index);
     this.#host.send({ type: 'snapshot', to, term: this.#term, snapshot });
     return true;
