@@ -1,4 +1,7 @@
-/** Real files, damaged on purpose: everything is found, nothing is repaired that may have been acknowledged. */
+/**
+ * Damages real log files. All damage must be detected, and data that may have been acknowledged is never silently
+ * dropped.
+ */
 import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
@@ -56,7 +59,7 @@ async function fill(): Promise<void> {
   await storage.close();
 }
 
-/** As {@link fill}, but the process dies before RocksDB turns its write-ahead log into tables. */
+/** Like {@link fill}, but the process dies before RocksDB flushes its write-ahead log to tables. */
 async function fillWriteAheadLog(): Promise<void> {
   mkdirSync(log);
   const holder = new LogDatabase(databasePath(log));
@@ -78,16 +81,16 @@ async function changeRecord(key: Buffer, change: (value: Buffer) => Buffer | und
   raw.close();
 }
 
-/** As if it had gone on to its next round. */
+/** Removes the journal, as if a checkpoint had started its next epoch. */
 async function forgetJournal(): Promise<void> {
   rmSync(join(log, 'JOURNAL'));
 }
 
-/** What is left of an open log when its process is killed. */
+/** Copies the open log's files as a killed process would leave them, and continues with the copy. */
 function killed(into = 'killed'): void {
   const open = log;
   log = join(dir, into);
-  // Other threads may still write: what counts is how all files were at one moment.
+  // Other threads may still be writing, so the copy is repeated until no file changes during it.
   const stateOf = () =>
     readdirSync(open, { recursive: true, encoding: 'utf8' }).map((name) => {
       const { size, mtimeNs } = statSync(join(open, name), { bigint: true });
@@ -100,13 +103,13 @@ function killed(into = 'killed'): void {
   }
 }
 
-/** The mark follows the answer to a write, without anybody waiting for it. */
+/** Waits for the tail mark, which is written asynchronously after a write is acknowledged. */
 async function marked(index: number): Promise<void> {
   while (decodeTailMark(readFileSync(join(log, 'TAIL')))?.index !== index)
     await new Promise((resolve) => setTimeout(resolve, 1));
 }
 
-/** Where each record of the journal ends; the format is in log-journal.ts. */
+/** Returns the end offset of each journal record. The format is in log-journal.ts. */
 function recordEnds(journal: Buffer): number[] {
   const ends: number[] = [];
   for (let at = 0; journal.readUInt32LE(at + 4) > 0; at = ends.at(-1)!)
@@ -257,7 +260,7 @@ describe('a process that is killed', () => {
   test('loses nothing, whatever it wrote last', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
-    // Too large for the journal, which begins anew behind it.
+    // This entry is too large for the journal, so it forces a checkpoint.
     await write(storage, { entries: [{ ...entry(10, 1), command: new Uint8Array(100_000) }] });
     await write(storage, { entries: range(8, 12, 2), hardState: { term: 2, vote: 7, commit: 8 } });
     await compact(storage, 6, 1, 4);
@@ -294,7 +297,7 @@ describe('a process that is killed', () => {
   test('a record that was torn, and of which nobody was told, is not there', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
-    // As if the machine had died before the next write was synced: its mark was never written.
+    // Simulate a power loss before the next write was synced, so its tail mark was never written.
     await marked(9);
     copyFileSync(join(log, 'TAIL'), join(dir, 'TAIL'));
     await write(storage, { entries: range(10, 12, 1) });
@@ -350,7 +353,7 @@ describe('a log that is in use', () => {
     const holder = await RocksLogStorage.open(log, identity);
     await write(holder, { entries: range(1, 3, 1) });
     const opening = RocksLogStorage.open(log, identity, { inUseTimeoutMs: 60_000 });
-    // It has been refused at least once by the time another opening has.
+    // By the time a second open has failed, the first has been refused at least once.
     await openError();
     await holder.close();
     const next = await opening;
@@ -363,7 +366,7 @@ describe('reading', () => {
   test('verifyPack finds what was damaged while the log is open', async () => {
     const before = await RocksLogStorage.open(log, identity);
     for (let first = 1; first < 40; first += 3) await write(before, { entries: range(first, first + 2, 1) });
-    // They are in the journal only, which is for the next opening to verify.
+    // The entries are still only in the journal, which the next open verifies.
     for (const first of before.packs()) expect(await before.verifyPack(first)).toBe(0);
     await before.close();
     const storage = await RocksLogStorage.open(log, identity);
@@ -406,7 +409,7 @@ describe.each(['v1', 'v2', 'v3', 'v3-erased', 'v3-layout2'])('the fixture of %s'
   });
 });
 
-/** A disk of its own of 8 MiB; undefined where this user may not mount. */
+/** Mounts an 8 MiB tmpfs. Returns undefined if this user may not mount. */
 function smallDisk(): string | undefined {
   const target = join(dir, 'small');
   mkdirSync(target);
@@ -438,7 +441,7 @@ test('a full disk is reported as such, and nothing that was acknowledged is gone
     expect((error as Error).message).toMatch(/Make room/);
     await storage.close();
     execFileSync('mount', ['-o', 'remount,size=64m', disk]);
-    // After a failed write the process ends: the binding would not open that path again.
+    // A failed write ends the process in production, and the binding cannot reopen the same path, so use a copy.
     killed();
     const again = await RocksLogStorage.open(log, identity);
     expect(again.lastIndex()).toBeGreaterThanOrEqual(acknowledged);

@@ -15,7 +15,7 @@ export interface Row {
   readonly value: Buffer;
 }
 
-/** Without a value the key is deleted. */
+/** A change without a value deletes the key. */
 export interface Change {
   readonly key: Buffer;
   readonly value?: Buffer;
@@ -26,14 +26,14 @@ const options = {
   keyEncoding: 'binary',
   // Entries are deleted soon, and large batches of commands arrive compressed.
   compression: 'none',
-  // Recent entries are cached above, and the scrubber must read the files.
+  // The log storage caches recent entries itself, and the scrubber must read the files.
   noBlockCache: true,
   bloomFilterBitsPerKey: 0,
   parallelismThreads: 1,
   // A flush takes several fsyncs and a write takes one, so a slow disk needs spare buffers.
   writeBufferSize: 4 << 20,
   maxWriteBufferNumber: 6,
-  // One writer has no conflicts to look for. The binding reads 0 as "the most".
+  // A single writer needs no conflict detection. The binding treats 0 as the maximum.
   maxWriteBufferSizeToMaintain: 1,
   maxLogFileSize: 1 << 20,
   infoLogLevel: 2,
@@ -49,16 +49,18 @@ compression=kNoCompression
 
 let binding: typeof Binding | undefined;
 
-/** Loads on first use, so that importing this module brings no machine code into a process. */
+/** Loads the binding on first use, so that importing this module loads no native code. */
 export function loadBinding(): typeof Binding {
   if (binding) return binding;
   binding = createRequire(import.meta.url)('@harperfast/rocksdb-js') as typeof Binding;
-  // Everything acknowledged is synced, so an exit has nothing to wait for.
+  // All acknowledged writes are synced, so the process need not flush on exit.
   binding.RocksDatabase.config({ shutdownOnExit: false, occValidation: 'serial' });
   return binding;
 }
 
-/** An exclusive lock among processes and threads. Returns its release, or undefined when it is taken. */
+/**
+ * Takes an exclusive lock across processes and threads. Returns the release function, or undefined if the lock is held.
+ */
 export function tryLockFile(path: string): (() => void) | undefined {
   const { tryFileLock, fileLockRelease } = loadBinding();
   const token = tryFileLock(path);
@@ -69,26 +71,29 @@ export function tryLockFile(path: string): (() => void) | undefined {
 export class LogDatabase {
   readonly #db: Binding.RocksDatabase;
 
-  /** Opens or creates. */
+  /** Opens the database, creating it if necessary. */
   constructor(path: string) {
     const { RocksDatabase } = loadBinding();
     try {
       this.#db = RocksDatabase.open(path, options);
     } catch (error) {
       if (!/persisted column family options/.test((error as Error).message)) throw error;
-      // The binding insists on an options file, though it only repeats the options above. Every open writes a new one.
+      // The binding requires an options file, although it only repeats the options above. Every open writes a new one.
       for (const name of readdirSync(path)) if (name.startsWith('OPTIONS-')) rmSync(join(path, name));
       writeFileSync(join(path, 'OPTIONS-000001'), minimalOptionsFile);
       this.#db = RocksDatabase.open(path, options);
     }
   }
 
-  /** False: another open handle in this process has claimed it. RocksDB's own lock excludes only other processes. */
+  /**
+   * Returns false if another handle in this process has claimed the database. RocksDB's own lock excludes only other
+   * processes.
+   */
   claim(): boolean {
     return this.#db.tryLock(Buffer.from('owner'));
   }
 
-  /** Reads files on a thread of the pool. */
+  /** Reads on the thread pool. */
   async getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
     return await this.#db.getManyBinary(keys);
   }

@@ -1,4 +1,4 @@
-/** Both layouts, judged by the binding that the released versions use. */
+/** Tests both directory layouts, using the RocksDB binding of the released versions as the reference. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -69,7 +69,7 @@ test.each([0, 1, 6, 7, 8])('RocksDB reads an image in which a row ends %i bytes 
   expect(rowsOf(log)).toEqual(rows.flatMap(({ key, value }) => [key.toString('hex'), value.toString('hex')]));
 });
 
-/** Prints the rows or the error, and keeps the database open until its input ends. */
+/** A script that prints the rows or the error, and keeps the database open until its stdin closes. */
 const released = `
   const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
   const db = new (require('@nxtedition/rocksdb').RocksLevel)(process.argv[1], encodings);
@@ -84,7 +84,7 @@ const cwd = import.meta.dirname;
 const readAsReleased = (): unknown =>
   JSON.parse(execFileSync(process.execPath, ['-e', released, log], { cwd, encoding: 'utf8', input: '' }));
 
-// Their binding needs AVX2.
+// The released versions' binding needs AVX2.
 describe.runIf(spawnSync('grep', ['-qw', 'avx2', '/proc/cpuinfo']).status === 0)('released versions', () => {
   test('refuse layout 2 without calling it corrupt, and read every row after a downgrade', async () => {
     await upgradeAndWrite();

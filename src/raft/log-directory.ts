@@ -1,17 +1,17 @@
 /**
- * Where the log's database lies in the log directory, and the conversion between the two layouts. The records, JOURNAL
+ * The location of the database in the log directory, and the conversion between the two layouts. The records, JOURNAL
  * and TAIL are the same in both.
  *
  * ```
- * layout 1   RocksDB's files lie in the directory itself. Trimast up to 0.2.0 uses it, with RocksDB 9.
- * layout 2   They lie in db/. CURRENT names MANIFEST-000000, the guard.
+ * layout 1   RocksDB's files are in the directory itself. Trimast up to 0.2.0 uses it, with RocksDB 9.
+ * layout 2   They are in db/. CURRENT names MANIFEST-000000, the guard.
  * ```
  *
- * RocksDB 9 reports newer tables as corruption, on which those versions discard the data. So they must never see one.
- * They find the guard instead, a manifest that makes them stop with our message and change nothing.
+ * RocksDB 9 reports newer tables as corruption, and those Trimast versions then discard the data, so they must never
+ * see such a table. They find the guard instead: a manifest that makes them stop with our message and change nothing.
  *
- * CURRENT alone says which layout counts. It is replaced atomically, after all that it refers to is durable, so a crash
- * at any point of a conversion leaves one complete log.
+ * CURRENT alone determines the layout. It is replaced atomically once everything it refers to is durable, so a crash at
+ * any point of a conversion leaves one complete log.
  */
 import { closeSync, existsSync, linkSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
@@ -36,15 +36,17 @@ export function databasePath(dir: string): string {
   return join(dir, 'db');
 }
 
-/** Exclusive use of a log directory. */
+/** Holds a log directory open for exclusive use. */
 export class LogDirectory {
   readonly db: LogDatabase;
   readonly #dir: string;
   #layout: Layout;
-  /** Set while db/ does not count, to keep others from removing it. */
+  /** Releases the layout lock, which is held while db/ is not authoritative so that no other process removes it. */
   #unlock: (() => void) | undefined;
 
-  /** Opens or creates. Before {@link upgrade}, a log of layout 1 is untouched and `db` is a temporary copy of it. */
+  /**
+   * Opens or creates the log. Until {@link upgrade}, a layout 1 log is untouched and `db` is a temporary copy of it.
+   */
   constructor(dir: string) {
     this.#dir = dir;
     this.#unlock = lockLayout(dir);
@@ -62,21 +64,21 @@ export class LogDirectory {
     if (this.#layout === 2) this.#release();
   }
 
-  /** Changes to layout 2, in which writes to `db` count. */
+  /** Converts to layout 2, which makes `db` the authoritative database. */
   async upgrade(): Promise<void> {
     const dir = this.#dir;
     const found = this.#layout;
-    // Even if the change fails, CURRENT may name the guard: db/ must stay.
+    // Set first: even if the switch fails, CURRENT may name the guard, so `close` must keep db/.
     this.#layout = 2;
     if (found !== 2) await switchTo(dir, guardName, { [guardName]: encodeManifest(guardMessage) });
-    // A process may have died between its rename and its sync.
+    // An earlier process may have died between its rename and its sync.
     else if (dataFiles(dir).length > 0) await syncFolder(dir);
     if (found === 'none') await syncFolder(dirname(dir));
     removeLayout1(dir);
     this.#release();
   }
 
-  /** Changes to layout 1. Nothing may be written during or after it. */
+  /** Converts to layout 1. Nothing may be written during or after the call. */
   async downgrade(): Promise<void> {
     if (this.#layout !== 2) return;
     const dir = this.#dir;
@@ -86,7 +88,7 @@ export class LogDirectory {
     try {
       await switchTo(dir, imageManifestName, imageOf(this.db.rows()));
     } catch (error) {
-      // Half a copy must not keep a disk full.
+      // Remove the partial copy, which may be filling the disk.
       if (readLayout(dir) === 2) removeLayout1(dir);
       throw error;
     }
@@ -110,8 +112,8 @@ export class LogDirectory {
 }
 
 /**
- * Replaces `dir` with a complete, durable log directory; not atomic. It waits for the disk twice, where creating,
- * filling and closing a database takes about twenty fsyncs in a row.
+ * Replaces `dir` with a complete, durable log directory. It is not atomic. It waits for the disk only twice, whereas
+ * creating, filling and closing a database takes about twenty sequential fsyncs.
  */
 export async function writeLogDirectory(dir: string, rows: Iterable<Row>, otherFiles: Files): Promise<void> {
   rmSync(dir, { recursive: true, force: true });
@@ -136,8 +138,8 @@ function readLayout(dir: string): Layout {
 }
 
 /**
- * Opens hard links to the files of layout 1; RocksDB writes only to files that it creates. The link to LOCK makes this
- * process and one of an earlier version exclude each other.
+ * Opens a copy of layout 1 that consists of hard links, which is safe because RocksDB writes only to files that it
+ * creates. Linking LOCK makes this process and an older version exclude each other.
  */
 function openCopy(dir: string): LogDatabase {
   const path = databasePath(dir);

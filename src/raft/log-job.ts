@@ -1,13 +1,15 @@
 /**
- * What the Raft thread asks of the log's writer thread, as bytes in shared memory, and in the journal (log-journal.ts): part of the log's format.
+ * A write job that the Raft thread sends to the log's writer thread. The same bytes are used in shared memory and in
+ * the journal (log-journal.ts), so they are part of the log's stored format.
  *
  * ```
  * u8   1: sync
  * u32  number of operations, each: u8 operation, u8 key length, u32 value length, key, value
  * ```
  *
- * `put` and `delete` are one atomic batch, in order. The value of `lower` is written to the tail mark and synced before the batch,
- * that of `raise` is written after it, when the job is done; a job that is read from the journal has `put` and `delete` only to do.
+ * The `put` and `delete` operations form one atomic, ordered batch. The value of `lower` is written to the tail mark
+ * and synced before the batch. The value of `raise` is written after the job is acknowledged. Replaying the journal
+ * performs only `put` and `delete`.
  */
 import type { Entry } from './core/types.ts';
 import { encodePackInto, packBytes } from './entry-codec.ts';

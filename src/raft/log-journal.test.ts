@@ -53,7 +53,7 @@ test('records of an earlier epoch are not seen, wherever they begin', () => {
   journal.restart();
   expect([journal.isEmpty, journal.epoch]).toEqual([true, 2]);
   expect(read(2)).toEqual([]);
-  // As long as the record that it replaces, so that an old one follows exactly.
+  // The new record has the length of the one that it overwrites, so an old record follows directly.
   journal.append(Buffer.from('ddd'));
   expect(journal.readBack().map(String)).toEqual(['ddd']);
   expect(read(2)).toEqual(['ddd']);

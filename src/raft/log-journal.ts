@@ -1,11 +1,11 @@
 /**
- * The journal in front of RocksDB: small jobs of the log's writer are durable when they are here, and RocksDB gets them later, many at once.
+ * The journal in front of RocksDB. A small job is durable once it is synced here, and reaches RocksDB later in a batch.
  *
- * A sync of a file that grows writes its inode too, and RocksDB compresses, frames and indexes each record; a file that has its size and its
- * blocks already, and is written over again and again, needs one write of one block. Measured for 300 bytes: half the time and
- * half the CPU.
+ * Syncing a growing file also writes its inode, and RocksDB frames and indexes each record. A preallocated file that is
+ * overwritten in place needs a single block write. For 300 bytes, this halves both latency and CPU time.
  *
- * Format: the file JOURNAL beside RocksDB's, always of {@link journalBytes}, little-endian; records from its beginning on:
+ * Format: the file JOURNAL in the log directory, always {@link journalBytes} long, holds little-endian records from
+ * offset 0:
  *
  * ```
  *  0  u32  CRC-32 of the rest of the record
@@ -15,12 +15,13 @@
  * 18       the job, as in log-job.ts
  * ```
  *
- * RocksDB has the epoch that counts, at "j": u48 epoch, u32 CRC-32; absent: 0. At a checkpoint all jobs of the epoch, and the next epoch,
- * go into RocksDB in one synced batch; then the journal begins again at its beginning. Hence:
+ * RocksDB stores the current epoch at key "j": u48 epoch, u32 CRC-32; 0 if absent. A checkpoint writes all jobs of the
+ * epoch and the next epoch number to RocksDB in one synced batch. The journal then restarts at offset 0. Therefore:
  *
- * - What RocksDB has is synced, and older than everything in the journal that bears its epoch.
- * - Jobs replace and delete by key. To do them once more, in order and to the end, changes nothing.
- * - The first record that is torn, or of another epoch, is the end. Whether something acknowledged came behind it is for the tail mark to say.
+ * - RocksDB's content is synced, and older than every journal record of the current epoch.
+ * - Jobs put and delete by key, so replaying all of them in order is idempotent.
+ * - The journal ends at the first record that is torn or of another epoch. The tail mark reveals whether acknowledged
+ *   writes followed it.
  */
 import {
   closeSync,
@@ -37,26 +38,26 @@ import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 
 export const journalBytes = 512 << 10;
-/** Larger jobs go into RocksDB at once: there the bytes count, not the write. */
+/** Larger jobs go directly to RocksDB, because their size outweighs the overhead of a write. */
 export const maxJournaledBytes = 16 << 10;
 const headerBytes = 18;
 
 export class LogJournal {
   readonly #file: number;
   readonly #record = Buffer.allocUnsafe(headerBytes + maxJournaledBytes);
-  /** What was read last. One for all times: under load the journal is read several times a second. */
+  /** The read buffer. It is reused, because the journal is read several times a second under load. */
   #content: Buffer | undefined;
   #epoch: number;
   #records = 0;
   #position = 0;
 
-  /** Creates the file where it is missing. @throws Error of the file system */
+  /** Creates the file if it is missing. Throws file system errors. */
   constructor(path: string, epoch: number) {
     this.#epoch = epoch;
     this.#file = openSync(path, constants.O_RDWR | constants.O_CREAT);
     const { size } = fstatSync(this.#file);
     if (size >= journalBytes) return;
-    // Zeros that are written, not a hole: the blocks must be there before the first job.
+    // Write real zeros, not a hole: the blocks must be allocated before the first job.
     writeAll(this.#file, Buffer.alloc(journalBytes - size), size);
     fsyncSync(this.#file);
     const folder = openSync(dirname(path), constants.O_RDONLY);
@@ -72,12 +73,12 @@ export class LogJournal {
     return this.#records === 0;
   }
 
-  /** The jobs of this epoch that are in the file, from the disk, until the next call; the next job goes behind them. */
+  /** Reads this epoch's jobs from the file. The buffers are valid until the next read. The next append follows them. */
   read(): Buffer[] {
     return this.#read(journalBytes);
   }
 
-  /** Of its first `until` bytes. */
+  /** Reads the jobs in the first `until` bytes. */
   #read(until: number): Buffer[] {
     this.#content ??= Buffer.allocUnsafeSlow(journalBytes);
     const bytes = this.#content;
@@ -99,7 +100,11 @@ export class LogJournal {
     return jobs;
   }
 
-  /** As {@link read}, of what this very object has written, and no more of the file. @throws Error when something of it is not there any more */
+  /**
+   * Like {@link read}, but reads only up to the current write position.
+   *
+   * @throws Error if a record is missing or damaged
+   */
   readBack(): Buffer[] {
     const written = this.#records;
     const jobs = this.#read(this.#position);
@@ -107,7 +112,7 @@ export class LogJournal {
     throw new Error(`Corruption: record ${jobs.length} of ${written} in the journal is not what was written`);
   }
 
-  /** False: there is no room for it. */
+  /** Returns false if the job is too large or the journal is full. */
   append(job: Uint8Array): boolean {
     const bytes = headerBytes + job.length;
     if (job.length > maxJournaledBytes || this.#position + bytes > journalBytes) return false;
@@ -127,7 +132,7 @@ export class LogJournal {
     fdatasyncSync(this.#file);
   }
 
-  /** RocksDB has everything, and the next epoch: begins at the beginning. */
+  /** Starts the next epoch at offset 0. RocksDB must already hold all jobs and the new epoch. */
   restart(): void {
     this.#epoch++;
     this.#records = 0;
@@ -144,7 +149,7 @@ function writeAll(file: number, bytes: Buffer, position: number): void {
     written += writeSync(file, bytes, written, bytes.length - written, position + written);
 }
 
-/** For a log that has none yet: what lies there belongs to another. */
+/** Called when creating a log, since an existing journal would belong to a different log. */
 export function removeJournal(path: string): void {
   rmSync(path, { force: true });
 }

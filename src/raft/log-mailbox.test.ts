@@ -8,7 +8,9 @@ import { RocksLogStorage } from './rocks-log-storage.ts';
 
 const job = { sync: true, operations: [] };
 
-/** Both ends in one thread. Blocking waits end at once, as if notified; `wake` ends the others. */
+/**
+ * Runs both ends in one thread. Blocking waits return at once, as if notified; `wake` resolves the asynchronous ones.
+ */
 function mailbox(jobsBefore = 0) {
   const memory = allocateMailbox(64);
   new Int32Array(memory.controlWords).fill(jobsBefore);
@@ -79,7 +81,7 @@ test('with a writer thread that is delayed at random, no write is reported early
   for (let index = 1; index <= writes; index++) {
     const entries = [{ index, term: 1, kind: 'command', origin: 1, sequence: index, command } as const];
     await new Promise<void>((resolve) => {
-      // Most are not synced: the race needs a fast disk.
+      // Most writes are not synced, because the race needs a fast disk.
       log.write({ entries, sync: index % 500 === 0 }, () => {
         const [asked, answered] = [Atomics.load(words, 0), Atomics.load(words, 1)];
         if (answered !== asked) early++;

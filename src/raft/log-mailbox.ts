@@ -1,18 +1,18 @@
 /**
- * The handover of log jobs from the Raft thread to the writer thread, through shared memory. Jobs go in order, one at
- * a time. The simulator runs both ends of this file.
+ * Passes log jobs from the Raft thread to the writer thread through shared memory, in order and one at a time. The
+ * simulator runs both ends.
  *
  * Invariant: a job is reported as done, and its memory reused, only after the control word `answered` was read with
  * that job's number. A wake-up proves nothing: the notification for the previous job may arrive at any later time.
  *
- * Atomics cost less than messages. Round trip on two busy cores, median / 99th percentile / CPU: postMessage
- * 23 / 120 / 35 µs, Atomics 6 / 38 / 9 µs.
+ * Atomics cost less than messages. Round trip on two busy cores, median / 99th percentile / CPU: postMessage 23 / 120 /
+ * 35 µs, Atomics 6 / 38 / 9 µs.
  */
 import { encodeJob, jobBytes, type LogJob } from './log-job.ts';
 
 /** The longest time for which the Raft thread blocks on a job. */
 const maxBlockMs = 1;
-/** Only jobs up to this size are awaited by blocking. Larger ones mean load, and the thread has other work then. */
+/** The Raft thread blocks only for jobs up to this size. Larger jobs indicate load, when the thread has other work. */
 const maxBlockBytes = 2 << 10;
 
 /** Positions of the control words. Job numbers are stored modulo 2^32. A length of 0 in `bytes` stops the writer. */
@@ -23,12 +23,12 @@ export interface MailboxMemory {
   readonly controlWords: SharedArrayBuffer;
 }
 
-/** Jobs larger than `bytes` travel in memory of their own. */
+/** Jobs larger than `bytes` are passed in a separate buffer. */
 export function allocateMailbox(bytes = 1 << 20): MailboxMemory {
   return { shared: new SharedArrayBuffer(bytes), controlWords: new SharedArrayBuffer(20) };
 }
 
-/** The part of `Atomics` that sleeps and wakes. Any wait may end late, or without a reason. */
+/** The subset of `Atomics` that sleeps and wakes. Any wait may end late or spuriously. */
 export interface Futex {
   wait(words: Int32Array, index: number, value: number, timeoutMs?: number): string;
   waitAsync(words: Int32Array, index: number, value: number): { value: string | Promise<string> };
@@ -37,9 +37,9 @@ export interface Futex {
 
 export interface SenderOptions {
   readonly futex: Futex;
-  /** Passes a job that does not fit to the writer. */
+  /** Sends the writer a job that does not fit in the mailbox. */
   readonly sendLarge: (job: SharedArrayBuffer) => void;
-  /** A job's `done` has thrown. */
+  /** Called if a job's `done` callback throws. */
   readonly onError: (error: Error) => void;
 }
 
@@ -57,7 +57,7 @@ export class MailboxSender {
   readonly #queue: Queued[] = [];
   #asked: number;
   #running: Queued | undefined;
-  /** The last job took at most {@link maxBlockMs}. */
+  /** Whether the last job took at most {@link maxBlockMs}. */
   #isQuick = false;
   #beforeStop: (() => void) | undefined;
 
@@ -68,7 +68,7 @@ export class MailboxSender {
     this.#asked = Atomics.load(this.#words, control.asked) >>> 0;
   }
 
-  /** Ends {@link MailboxReceiver.waitUntilOpened}. */
+  /** Unblocks {@link MailboxReceiver.waitUntilOpened}. */
   open(): void {
     Atomics.store(this.#words, control.opened, 1);
     this.#options.futex.notify(this.#words, control.opened);
@@ -105,7 +105,7 @@ export class MailboxSender {
     return this.#running?.sinceMs;
   }
 
-  /** Takes no more jobs. When the queued ones are done, calls `beforeStop` and tells the writer to stop. */
+  /** Stops accepting jobs. When the queued ones are done, calls `beforeStop` and signals the writer to stop. */
   close(beforeStop: () => void): void {
     if (this.#beforeStop) return;
     this.#beforeStop = beforeStop;
@@ -167,7 +167,7 @@ export class MailboxSender {
   }
 }
 
-/** The encoded job in memory that another thread can read. */
+/** Encodes the job into shared memory. */
 export function shareJob(job: LogJob): SharedArrayBuffer {
   const bytes = new SharedArrayBuffer(jobBytes(job));
   encodeJob(new Uint8Array(bytes), job);
@@ -204,7 +204,7 @@ export class MailboxReceiver {
     return bytes <= this.#mailbox.length ? this.#mailbox.subarray(0, bytes) : Buffer.from(this.#receiveLarge());
   }
 
-  /** Blocks until {@link poll} has something. */
+  /** Blocks until {@link poll} returns a job or 'stop'. */
   take(): Buffer | 'stop' {
     for (;;) {
       const job = this.poll();
@@ -213,12 +213,12 @@ export class MailboxReceiver {
     }
   }
 
-  /** All jobs that were taken are in the database. */
+  /** Reports that all jobs taken so far are in the database. */
   settle(): void {
     Atomics.store(this.#words, control.settled, this.#taken);
   }
 
-  /** The job that was taken last is on disk. */
+  /** Reports that the last job taken is on disk. */
   answer(): void {
     Atomics.store(this.#words, control.answered, this.#taken);
     this.#futex.notify(this.#words, control.answered);

@@ -1,14 +1,14 @@
 /**
- * The log in a new database. RocksDB removes what was deleted when it suits it, and until then anybody can read it in its files. So the log's
- * writer thread writes what is left of the log into a folder beside, which then takes the place of the old one:
+ * Moves the log into a new database to erase deleted entries, which otherwise stay readable in RocksDB's files until it
+ * compacts them. The writer thread writes the remaining log to a sibling directory, which then replaces the old one:
  *
  * ```
  * log         the log
- * log.next    a new one that is being written
- * log.old     the one before, while it is removed
+ * log.next    the new log, while it is written
+ * log.old     the previous log, while it is removed
  * ```
  *
- * `log.old` without `log` says that a crash came between the two renames: then `log.next` is complete.
+ * `log.old` without `log` means a crash between the two renames. `log.next` is complete in that case.
  */
 import { existsSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -21,17 +21,17 @@ export function nextFolder(dir: string): string {
 
 const oldFolder = (dir: string) => `${dir}.old`;
 
-/** Puts right what a crash has left between two names. To be called before anybody looks for a log. */
+/** Completes a renewal that crashed between its two renames. Must be called before looking for a log. */
 export function finishRenewal(dir: string): void {
   if (!existsSync(dir) && existsSync(oldFolder(dir)) && existsSync(nextFolder(dir))) renameSync(nextFolder(dir), dir);
 }
 
-/** Only by who has the log open: so nobody else is renewing it. */
+/** Removes the leftovers of a renewal. The caller must have the log open, which rules out a concurrent renewal. */
 export async function removeRemains(dir: string): Promise<void> {
   for (const folder of [nextFolder(dir), oldFolder(dir)]) await rm(folder, { recursive: true, force: true });
 }
 
-/** Both databases are closed, and the next one is complete. The old one is still to be removed. */
+/** Swaps in the next log. Both databases must be closed and the next one complete. The caller removes the old one. */
 export async function takeNext(dir: string): Promise<void> {
   renameSync(dir, oldFolder(dir));
   renameSync(nextFolder(dir), dir);

@@ -1,4 +1,4 @@
-/** The suite that every log storage must pass; `reopen` is a clean end and a new start. */
+/** The suite that every log storage must pass. `reopen` closes the storage cleanly and opens it again. */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -95,7 +95,7 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
     const next = (index: number) =>
       storage.write({ entries: [entry(index, 1)], sync: true }, () => {
         done.push(index);
-        // Where the disk was quick, this comes back to an idle storage; else several wait for it.
+        // On a fast disk these writes find the storage idle; otherwise several of them queue.
         if (index % 3 === 0 && index < 90) for (const step of [1, 2, 3]) next(index + step);
         if (index === 90) all.resolve();
       });
@@ -132,7 +132,7 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
   test('erase leaves what was not cut off, and writes go on while it lasts', async () => {
     await write({ entries: [...range(1, 5, 1), ...range(6, 9, 2)], hardState: { term: 2, vote: 1, commit: 8 } });
     storage.compact({ index: 7, term: 2 }, 6);
-    // It need not be prepared, as below.
+    // Preparing is optional: the erase further below skips it.
     while (!storage.prepareErase()) await new Promise((resolve) => setTimeout(resolve, 10));
     const erased = Promise.withResolvers<void>();
     expect(storage.erase(6, erased.resolve)).toBe(true);
@@ -175,7 +175,7 @@ describe('RocksLogStorage', () => {
     await expect(RocksLogStorage.open(dir, { clusterId: 'd', memberId: 1 })).rejects.toThrow(/of cluster "c"/);
   });
 
-  /** Files that have the text. RocksDB may remove some of them meanwhile. */
+  /** Returns the files that contain the text. RocksDB may delete files during the search. */
   const filesWith = (text: string) =>
     readdirSync(dir, { recursive: true, encoding: 'utf8' })
       .map((name) => join(dir, name))
@@ -199,7 +199,7 @@ describe('RocksLogStorage', () => {
     const large = (index: number, text: string) => ({ ...entry(index, 1), command: Buffer.from(text.repeat(20_000)) });
     await write({ entries: [{ ...entry(1, 1), command: Buffer.from('small secret') }] });
     expect(filesWith('small secret')).toEqual([join(dir, 'JOURNAL')]);
-    // Several write buffers, so that there are tables, too.
+    // Fill several write buffers, so that tables are written too.
     const random = () => randomBytes(10).toString('hex');
     for (let index = 2; index < 60; index++) await write({ entries: [large(index, `large secret ${random()}`)] });
     await write({ entries: range(60, 61, 1) });

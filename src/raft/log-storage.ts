@@ -1,13 +1,13 @@
-/** What the node loop needs of a disk. One suite (log-storage.test.ts) tests every implementation. */
+/** The storage interface of the node loop. One suite (log-storage.test.ts) tests every implementation. */
 import type { LogReader } from './core/log.ts';
 import type { Entry, HardState, SnapshotMeta } from './core/types.ts';
 
 /** One atomic batch. */
 export interface LogWrite {
   readonly hardState?: HardState | undefined;
-  /** Contiguous; they replace whatever the log has from the first one's index on. */
+  /** Contiguous entries. They replace the log from the first one's index on. */
   readonly entries?: readonly Entry[] | undefined;
-  /** A snapshot that was received: the log becomes empty and begins after it. Applied before `entries`. */
+  /** A received snapshot. The log is emptied and restarts after its index. Applied before `entries`. */
   readonly snapshot?: SnapshotMeta | undefined;
   readonly sync: boolean;
 }
@@ -15,45 +15,50 @@ export interface LogWrite {
 export interface LogStorage extends LogReader {
   hardState(): HardState;
   /**
-   * Calls `done` when the batch is on disk, perhaps before it returns. One write at a time; reads show the batch
-   * from the call of `done` at the latest. A write that fails is fatal: implementations throw or never call `done`.
+   * Calls `done` when the batch is on disk, possibly before returning. Only one write may be in progress. Reads show
+   * the batch at the latest when `done` is called. A failed write is fatal: implementations throw or never call `done`.
    */
   write(batch: LogWrite, done: () => void): void;
   /**
-   * Records a snapshot of the state machine that this member took, and cuts off entries up to `cutIndex` (at most the snapshot's index).
-   * Never while a write is under way. Reads show it at once; `done` is called when it is durable, perhaps before `compact` returns:
-   * only then may older snapshot files be removed. A snapshot that is not newer changes nothing, and `done` is called.
+   * Records a local snapshot and discards the entries up to `cutIndex`, capped at the snapshot's index. Must not be
+   * called during a write. Reads reflect it at once. `done` is called when it is durable, possibly before `compact`
+   * returns; only then may older snapshot files be removed. An outdated snapshot changes nothing, but `done` is still
+   * called.
    */
   compact(snapshot: SnapshotMeta, cutIndex: number, done?: () => void): void;
-  /** Loads what {@link erase} needs, so that writes wait for less. False: it is not there yet, ask again soon. */
+  /**
+   * Loads what {@link erase} needs, to shorten the pause in writes. Returns false if it is not ready; the caller
+   * retries.
+   */
   prepareErase(): boolean;
   /**
-   * Entries up to `index` were cut off: now they leave the disk, too, where until then they can be found in its files. Never while a write is under way;
-   * writes that come meanwhile are done after it. False: too much of the log is left to do that now, and `done` will not be called.
+   * Removes the compacted entries up to `index` from the files on disk, where they may still be readable. Must not be
+   * called during a write; writes that arrive meanwhile wait. Returns false, and never calls `done`, if the remaining
+   * log is too large to rewrite now.
    */
   erase(index: number, done: () => void): boolean;
-  /** The highest index that was erased; 0: none. */
+  /** Returns the highest erased index, or 0. */
   erasedTo(): number;
   /**
-   * Since when (performance.now()) the oldest write that is not on disk yet has been waiting; undefined while none is. A leader whose
-   * disk stands still is of no use to clients: this is how the node notices.
+   * Returns when (performance.now()) the oldest unfinished write was submitted, or undefined if there is none. The node
+   * uses it to detect a stalled disk, with which a leader cannot serve clients.
    */
   pendingSinceMs(): number | undefined;
   close(): Promise<void>;
 }
 
 /**
- * - `corrupt`: bytes on disk are not what was written. This member's data must be rebuilt from healthy members.
- * - `io`: the disk refused a read or a write. What is on it is known only after a new start.
- * - `no-space`: as `io`, and the cure is room.
- * - `format`: written by a program that this one does not understand.
- * - `identity`: the folder belongs to another member or cluster; `found` says to whom.
- * - `replaced`: the member has been taken in anew, with another folder: this one is out of date for good.
- * - `in-use`: another process, or this one, has it open.
+ * - `corrupt`: the bytes on disk differ from what was written. The member must be rebuilt from healthy members.
+ * - `io`: a read or write failed. The state of the disk is unknown until a restart.
+ * - `no-space`: like `io`, but the remedy is to free disk space.
+ * - `format`: the data is in an unsupported format.
+ * - `identity`: the directory belongs to the other member or cluster named in `found`.
+ * - `replaced`: the member was re-added with another directory, so this one is permanently obsolete.
+ * - `in-use`: this or another process has the log open.
  */
 export type StorageErrorReason = 'corrupt' | 'io' | 'no-space' | 'format' | 'identity' | 'replaced' | 'in-use';
 
-/** A disk that cannot be trusted. Fatal: the process ends with the message, which says file, index and what to do. */
+/** A fatal storage failure. The process exits with the message, which names the file, the index and the remedy. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly reason: StorageErrorReason;
@@ -66,7 +71,9 @@ export class StorageError extends Error {
   }
 }
 
-/** A StorageError, also behind other errors or when it comes from another thread and has lost its class; otherwise undefined. */
+/**
+ * Finds a StorageError in the cause chain. It matches by name, because an error from another thread loses its class.
+ */
 export function findStorageError(error: unknown): StorageError | undefined {
   for (let at = error; at instanceof Error; at = at.cause) if (at.name === 'StorageError') return at as StorageError;
   return undefined;
@@ -80,7 +87,7 @@ export function storageErrorReason(error: unknown): StorageErrorReason | undefin
 const newerFormat =
   /unsupported (format_version|checksum type)|Unknown Footer version|VersionEdit: (unknown tag|.*not supported)|unknown WriteBatch tag/i;
 
-/** What an error of the operating system or of RocksDB means. */
+/** Classifies an error from the operating system or RocksDB. */
 export function reasonOf(error: unknown): StorageErrorReason {
   if (error instanceof StorageError) return error.reason;
   const texts: string[] = [];
@@ -92,7 +99,7 @@ export function reasonOf(error: unknown): StorageErrorReason {
   if (newerFormat.test(text)) return 'format';
   // RocksDB reports a missing table as corruption, but a missing blob file as an I/O error.
   if (/\d\.blob: No such file/.test(text)) return 'corrupt';
-  // While it opens a database, it reports every table that it cannot read as corruption.
+  // While opening a database, RocksDB reports every unreadable table as corruption, even after an I/O error.
   if (/IO error: (?!No such file)/.test(text)) return 'io';
   return /Corruption|checksum mismatch/i.test(text) ? 'corrupt' : 'io';
 }

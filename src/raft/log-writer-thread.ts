@@ -1,4 +1,4 @@
-/** The log's writer thread; see log-writer.ts. It sleeps until there is a job, and all it does is write. */
+/** The log's writer thread; see log-writer.ts. It blocks until a job arrives, and does nothing but write. */
 import { closeSync, constants, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { basename } from 'node:path';
@@ -24,10 +24,13 @@ const tail = openSync(tailPath, constants.O_RDWR | constants.O_CREAT);
 const journal = new LogJournal(journalPath, epoch);
 parentPort!.postMessage('opened');
 makeThreadUrgent();
-// All code is loaded, and no timer will ever fire here.
+// Flush now: all code is loaded, and this thread never returns to the event loop to run a timer.
 flushCompileCache();
 
-/** Returns the tail mark to write next; a copy, as the job's memory is the Raft thread's again when it has the answer. */
+/**
+ * Returns the tail mark to write next. It is a copy, because the Raft thread reuses the job's memory once the job is
+ * acknowledged.
+ */
 function perform(job: Buffer): Buffer | undefined {
   let raise: Buffer | undefined;
   for (const { code, value } of decodeJob(job)) {
@@ -42,7 +45,7 @@ function perform(job: Buffer): Buffer | undefined {
   return raise;
 }
 
-/** Everything up to this job goes into RocksDB. */
+/** Writes all journaled jobs, and `job` if given, to RocksDB. */
 function checkpoint(job?: Buffer): void {
   const jobs = journal.readBack();
   if (job) jobs.push(job);
@@ -51,7 +54,7 @@ function checkpoint(job?: Buffer): void {
   mailbox.settle();
 }
 
-/** After a failed sync nobody knows what is on disk: the only safe answer is to end and read it again. */
+/** After a failed sync the state of the disk is unknown. The only safe response is to exit and read it again. */
 function orEnd<T>(write: () => T): T {
   try {
     return write();
@@ -72,7 +75,7 @@ for (;;) {
   orEnd(() => {
     const raise = perform(job);
     mailbox.answer();
-    // Nobody waits for it: it is not synced either, and may be behind.
+    // The raised mark is neither awaited nor synced, because it is allowed to lag.
     if (raise) writeSync(tail, raise, 0, raise.length, 0);
   });
 }

@@ -1,12 +1,12 @@
 /**
- * The Raft thread's side of the log's writer thread: jobs go in order, one at a time, and no fsync holds up a heartbeat. While one job is
- * written, the node collects everything else into its next: group commit.
+ * The Raft thread's handle on the log's writer thread. Jobs run in order, one at a time, and no fsync delays a
+ * heartbeat. While one job is written, the node batches further writes into the next (group commit).
  *
- * The binding writes on the calling thread, hence the thread. Even small jobs go there (log-mailbox.ts): a disk that
- * was fast a moment ago may hang now.
+ * The thread exists because the binding writes on the calling thread. Even small jobs go there (log-mailbox.ts), since
+ * a disk that was fast a moment ago may hang now.
  *
- * Small jobs are synced in the journal (log-journal.ts) and come into RocksDB later, large ones at once. The last thing that a writer may do is to
- * write the log into another database (log-renewal.ts).
+ * Small jobs are synced to the journal (log-journal.ts) and reach RocksDB later; large ones go there directly. As its
+ * final act, a writer may write the log to a new database (log-renewal.ts).
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
@@ -24,7 +24,7 @@ function epochRecord(epoch: number): Change {
   return { key: Buffer.from('j'), value: bytes };
 }
 
-/** The batch that puts the jobs of an epoch into RocksDB and begins the next epoch. */
+/** Returns the batch that writes an epoch's jobs to RocksDB and starts the next epoch. */
 export function checkpointChanges(jobs: readonly Buffer[], epoch: number): Change[] {
   const changes: Change[] = [];
   for (const job of jobs) {
@@ -37,7 +37,7 @@ export function checkpointChanges(jobs: readonly Buffer[], epoch: number): Chang
   return changes;
 }
 
-/** What the journal has and RocksDB has not, and the epoch with which the next writer begins once that is written. */
+/** Returns the journaled changes that RocksDB lacks, and the epoch for the next writer once they are written. */
 export function recoverJournal(path: string, epoch: number): { epoch: number; changes: Change[] } {
   const journal = new LogJournal(path, epoch);
   const jobs = journal.read();
@@ -49,14 +49,15 @@ export function recoverJournal(path: string, epoch: number): { epoch: number; ch
 export { finishRenewal, removeJournal, removeRemains, takeNext };
 
 /**
- * Raised with every change of what a writer and its thread say to each other. The thread's file is read again for the next log, and may be of a version that
- * was installed since: then the log stays where it is until this member begins again.
+ * Increment with every change to the protocol between LogWriter and its thread. A renewal loads the thread's file
+ * again, which may come from a version installed since the start. On a mismatch, renewal is skipped until the member
+ * restarts.
  */
 export const writerProtocol = 2;
 
-/** To the thread, once its code is loaded and nobody else writes the log. */
+/** Sent to the thread once its code is loaded and no other writer is active. */
 export interface OpenLog {
-  /** Of the journal. */
+  /** The journal's epoch. */
   readonly epoch: number;
 }
 
@@ -68,14 +69,14 @@ export interface LogWriterData extends MailboxMemory {
   readonly port: MessagePort;
 }
 
-/** A whole log: its job only puts. */
+/** A complete log, as a job that contains only puts. */
 export interface LogContent {
   readonly job: LogJob;
-  /** Its tail mark. */
+  /** The log's tail mark. */
   readonly mark: Uint8Array;
 }
 
-/** To the thread, right before its end: where the log is to be, and what it is, as a job. */
+/** Sent to the thread just before it stops: the directory and content of the next log. */
 export interface NextLog {
   readonly dir: string;
   readonly job: SharedArrayBuffer;
@@ -86,13 +87,13 @@ export interface LogWriterOptions {
   readonly dir: string;
   readonly tailPath: string;
   readonly journalPath: string;
-  /** Default log-writer-thread.ts beside this file; for bundles. */
+  /** Overrides the thread's entry file in bundles. Default: log-writer-thread.ts beside this file. */
   readonly workerUrl?: URL | undefined;
-  /** The writer failed; no job is done any more. */
+  /** Called if the writer fails. No further job completes. */
   readonly onError: (error: Error) => void;
 }
 
-/** Begins to load its code when it is made, and to write when it is told to {@link LogWriter.open}. */
+/** Starts loading the thread's code on construction, and starts writing after {@link LogWriter.open}. */
 export class LogWriter {
   readonly #worker: Worker;
   readonly #mailbox: MailboxSender;
@@ -128,12 +129,12 @@ export class LogWriter {
     this.#ended = new Promise((resolve) => this.#worker.once('exit', () => resolve()));
   }
 
-  /** Stays false where the code is gone, or of another version. */
+  /** Stays false if the thread's file is missing or from another version. */
   get isLoaded(): boolean {
     return this.#isLoaded;
   }
 
-  /** Resolves when the thread has the database open; never if it fails. */
+  /** Resolves when the thread has opened the database. Never settles if that fails. */
   open(log: OpenLog): Promise<void> {
     this.#isOpen = true;
     this.#port.postMessage(log);
@@ -141,18 +142,18 @@ export class LogWriter {
     return this.#opened.promise;
   }
 
-  /** Of one that was never told to open. */
+  /** Terminates a writer that was never opened. */
   async discard(): Promise<void> {
     await this.#worker.terminate();
     this.#port.close();
   }
 
-  /** Calls `done` when the job is on disk, with its number; they ascend. That may be before this returns. */
+  /** Calls `done` with the job's ascending number when the job is on disk, possibly before returning. */
   submit(job: LogJob, done: (number: number) => void): void {
     if (!this.#failed) this.#mailbox.submit(job, done);
   }
 
-  /** The job of this number and all before it are in RocksDB. */
+  /** The job with this number and all earlier ones are in RocksDB. */
   get settled(): number {
     return this.#mailbox.settled;
   }
@@ -161,7 +162,10 @@ export class LogWriter {
     return this.#mailbox.pendingSinceMs();
   }
 
-  /** Resolves when all jobs are done, `next` is in the folder for the next log, and the thread has ended; with false when the writer has failed. */
+  /**
+   * Resolves when all jobs are done, `next` is written to the next log's directory and the thread has exited. Resolves
+   * to false if the writer failed.
+   */
   async close(next?: LogContent): Promise<boolean> {
     this.#mailbox.close(() => {
       if (next)

@@ -1,10 +1,10 @@
-/** Changes of the membership through real threads, disks and TLS. */
+/** Tests membership changes with real threads, disks and TLS. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, test, vi } from 'vitest';
 import { TestCluster } from './test-cluster.ts';
 import { type MembershipChange, ProposalError, type RaftMember } from './types.ts';
 
-// Real threads on a machine that may be busy: nothing here is about time.
+// These tests use real threads on a possibly busy machine, and none of them measures time.
 vi.setConfig({ testTimeout: 180_000 });
 
 let cluster: TestCluster | undefined;
@@ -37,7 +37,7 @@ function inEffect(wanted: MembershipChange, members: readonly RaftMember[]): boo
   }
 }
 
-/** Through whichever member leads. What a change of leader left open is asked again, as an operator would. */
+/** Requests the change on the current leader, and retries after a leader change, as an operator would. */
 async function change(running: TestCluster, wanted: MembershipChange): Promise<readonly RaftMember[]> {
   for (;;) {
     const { node } = await running.leading();
@@ -53,7 +53,7 @@ async function change(running: TestCluster, wanted: MembershipChange): Promise<r
   }
 }
 
-/** Starts a new member and waits until it votes. */
+/** Starts a new member and waits until it is a voter. */
 async function grow(running: TestCluster, id: number): Promise<void> {
   const member = await running.announce(id);
   await running.start(id);
@@ -66,13 +66,13 @@ async function grow(running: TestCluster, id: number): Promise<void> {
   });
 }
 
-/** Sooner or later every member that runs knows these voters. */
+/** Waits until every running member reports these voters. */
 async function agree(running: TestCluster, expected: readonly number[]): Promise<void> {
   for (const { node } of running.members.values())
     await expect.poll(() => voters(node.members()), { timeout: 60_000 }).toEqual(expected);
 }
 
-/** Writes all the time, through all members, and knows at the end what must be there. */
+/** Writes continuously through all members, and records the acknowledged writes. */
 class Load {
   readonly acknowledged: string[] = [];
   readonly #running: TestCluster;
@@ -105,7 +105,7 @@ class Load {
     await this.#done;
   }
 
-  /** On every member that is left: nothing lost, nothing twice. */
+  /** Checks on every remaining member that no acknowledged write is lost or duplicated. */
   async check(): Promise<void> {
     while (this.acknowledged.length < 100) await delay(10);
     await this.stop();
@@ -214,7 +214,7 @@ test('a change is refused on any member with the reason', async () => {
     const { peers } = await (await running.leading()).node.status();
     return peers.some(({ id, active }) => id === third && !active);
   };
-  // It counts as silent once an election timeout has passed without an answer.
+  // A member counts as inactive after one election timeout without a response.
   await expect.poll(silent, { timeout: 60_000 }).toBe(true);
   const { node } = await cluster.leading();
   await expect(node.changeMembership({ type: 'remove', id: other }, within)).rejects.toMatchObject({

@@ -1,6 +1,4 @@
-/**
- * A log in memory, for tests and the simulator. It can crash: what was not synced is lost, all of it or a tail of it, as with a real disk.
- */
+/** An in-memory log for tests and the simulator. It can simulate a crash, which loses some or all unsynced writes. */
 import { limitBytes } from './core/log.ts';
 import type { Entry, HardState, SnapshotMeta } from './core/types.ts';
 import type { LogStorage, LogWrite } from './log-storage.ts';
@@ -8,7 +6,7 @@ import type { LogStorage, LogWrite } from './log-storage.ts';
 interface DiskState {
   readonly hardState: HardState;
   readonly snapshot: SnapshotMeta;
-  /** The last entry that was cut off. */
+  /** The last compacted entry. */
   readonly cut: SnapshotMeta;
   readonly entries: readonly Entry[];
 }
@@ -40,7 +38,7 @@ export class MemoryLogStorage implements LogStorage {
   #state: DiskState = emptyDisk;
   #durable: DiskState = emptyDisk;
   #unsynced: Operation[] = [];
-  /** When the batch is done is the test's choice; by default at once. */
+  /** Lets a test control when a batch completes. By default it completes at once. */
   readonly #complete: (finish: () => void) => void;
 
   readonly #nowMs: () => number;
@@ -117,7 +115,7 @@ export class MemoryLogStorage implements LogStorage {
     return this.#pendingSinceMs;
   }
 
-  /** Loses what was not synced but for its first `survivors` operations (writes that the system had flushed by itself). */
+  /** Drops the unsynced operations except the first `survivors`, which stand for writes that the kernel had flushed. */
   crash(survivors: number): void {
     for (const operation of this.#unsynced.slice(0, survivors)) this.#durable = perform(this.#durable, operation);
     this.#state = this.#durable;

@@ -38,7 +38,7 @@ test('it waits while somebody may have data, where a majority has it, and where 
   expect(five({ ...rest, 5: data(3, 1) })).toEqual({ type: 'wait', why: 'behind', ids: [5] });
   expect(five({ ...rest, 5: data(2, 9) })).toEqual({ type: 'begin', epoch: 7 });
   expect(five({ ...rest, 5: data(1, 1, 4) })).toEqual({ type: 'follow', id: 5, epoch: 4 });
-  // While voters change, either majority that is lost stops the cluster; learners may have the most.
+  // In a joint configuration, losing either majority stops the cluster. A learner may have the most complete log.
   const joint = { members: [], incoming: [3], outgoing: [1, 2, 3], learners: [4] };
   expect(five(rest, joint)).toEqual({ type: 'begin', epoch: 7 });
   expect(five({ ...rest, 4: data(2, 10) }, joint)).toEqual({ type: 'wait', why: 'behind', ids: [4] });
@@ -58,12 +58,12 @@ interface Disk {
   readonly end: LogEnd;
 }
 
-/** Members whose disks come and go, and who hear of each other late. */
+/** A model of members whose disks are lost and restored, and whose messages are delayed. */
 class Cluster {
   readonly ids: readonly number[];
   readonly #all: ReturnType<typeof voters>;
   readonly #disks = new Map<number, Disk>();
-  /** Taken out: they may come back. */
+  /** Removed disks, which may be put back. */
   readonly #drawer = new Map<number, Disk[]>();
   readonly #known = new Map<number, KnownEpoch>();
   readonly #proposed = new Map<number, number>();
@@ -97,7 +97,7 @@ class Cluster {
     this.#heard.get(id)!.clear();
   }
 
-  /** What a leader has sent comes late, when its disk is gone already. */
+  /** Simulates entries that arrive late, after the leader that sent them has lost its disk. */
   grow(id: number): void {
     const disk = this.#disks.get(id);
     if (disk?.epoch !== 1) return;
@@ -105,7 +105,7 @@ class Cluster {
     this.#disks.set(id, { ...disk, end: { lastTerm, lastIndex: lastIndex + 1 } });
   }
 
-  /** What `id` says to whoever asks. */
+  /** Returns the state that `id` reports to its peers. */
   #holding(id: number): Holding {
     const disk = this.#disks.get(id);
     const known = this.#known.get(id)!;
@@ -143,7 +143,7 @@ class Cluster {
     this.restart(id);
   }
 
-  /** Epochs in which a majority could come together, whichever disks are put back. */
+  /** Returns the epochs that could form a majority, given any combination of restored disks. */
   living(): number[] {
     const may = (id: number, epoch: number) =>
       [this.#disks.get(id), ...(this.#drawer.get(id) ?? [])].some(

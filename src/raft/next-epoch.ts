@@ -1,9 +1,11 @@
 /**
- * When a cluster whose majority has lost its data may go on in a new epoch by itself, with what one member has left. Pure; the simulator goes by it too.
+ * Decides when a cluster whose majority has lost its data may continue automatically in a new epoch, from one member's
+ * log. The decision is pure, and the simulator uses it too.
  *
- * Whoever has the most complete log proposes an epoch. Members without data adopt it, in a place that outlives their disks: from then on they take part in no
- * earlier epoch, even if their old disk comes back. As soon as all of them have, no majority of the old epoch can ever come together again, and the
- * proposer begins the new one. A member adopts the proposal of one proposer only, so of two that both believe to be the one at most one gets them all.
+ * The member with the most complete log proposes an epoch. Members without data adopt it and record it outside their
+ * data directory. From then on they take part in no earlier epoch, even if their old disk returns. Once all of them
+ * have adopted it, the old epoch can never form a majority again, and the proposer starts the new one. A member adopts
+ * proposals from only one proposer, so at most one of two competing proposers wins them all.
  */
 import { allMembers, quorumVote } from './core/quorum.ts';
 import type { Configuration } from './core/types.ts';
@@ -11,7 +13,7 @@ import type { Configuration } from './core/types.ts';
 /** The latest epoch that a member knows. */
 export interface KnownEpoch {
   readonly epoch: number;
-  /** Who was about to begin it; absent: it has begun. */
+  /** The member that proposed the epoch. Absent once the epoch has started. */
   readonly proposer?: number;
 }
 
@@ -20,19 +22,25 @@ export interface LogEnd {
   readonly lastIndex: number;
 }
 
-/** How another member stands. */
+/** The state of another member. */
 export type Holding =
-  /** It may have data. */
+  /** The member did not respond, and may have data. */
   | { readonly type: 'silent' }
   | { readonly type: 'blank'; readonly known: KnownEpoch }
   | { readonly type: 'data'; readonly epoch: number; readonly end: LogEnd };
 
 export type EpochPlan =
-  /** For these to answer, for these with data to elect a leader, or for the one that has more. */
+  /**
+   * Wait for the members in `ids`: to respond (`silent`), to elect a leader (`quorum`), or to propose because their log
+   * is more complete (`behind`).
+   */
   | { readonly type: 'wait'; readonly why: 'silent' | 'quorum' | 'behind'; readonly ids: readonly number[] }
-  /** The cluster has gone on without this member. */
+  /** Member `id` is already in a later epoch. */
   | { readonly type: 'follow'; readonly id: number; readonly epoch: number }
-  /** All others have answered, and this member is the one: an epoch is to be proposed, or these have not adopted it yet. */
+  /**
+   * All others have responded, and this member has the best log. It must propose an epoch to `ids`, which have not
+   * adopted it yet.
+   */
   | { readonly type: 'propose'; readonly ids: readonly number[] }
   | { readonly type: 'begin'; readonly epoch: number };
 
@@ -40,11 +48,14 @@ export interface DataHolder {
   readonly id: number;
   readonly epoch: number;
   readonly end: LogEnd;
-  /** What it has proposed so far. */
+  /** The epoch that this member has proposed, if any. */
   readonly proposed?: number | undefined;
 }
 
-/** `configuration`: the newest in the log of `self`, which has data and no leader. Whoever `others` lacks is silent. */
+/**
+ * `self` has data but no leader, and `configuration` is the newest in its log. Members missing from `others` count as
+ * silent.
+ */
 export function planNextEpoch(
   self: DataHolder,
   configuration: Configuration,
@@ -67,7 +78,9 @@ export function planNextEpoch(
   return { type: 'begin', epoch: self.proposed };
 }
 
-/** What a member without data knows from now on, when it has heard that of another; undefined: as before. */
+/**
+ * Returns the epoch that a member without data adopts after hearing `heard` from a peer, or undefined to keep `known`.
+ */
 export function adoptEpoch(known: KnownEpoch, heard: KnownEpoch): KnownEpoch | undefined {
   if (heard.proposer === undefined) {
     const isNews = heard.epoch > known.epoch || (heard.epoch === known.epoch && known.proposer !== undefined);
@@ -79,7 +92,7 @@ export function adoptEpoch(known: KnownEpoch, heard: KnownEpoch): KnownEpoch | u
 
 type Ranked = Pick<DataHolder, 'id' | 'end'>;
 
-/** Its log has more, or as much and it comes first. */
+/** Whether `one` has the more up-to-date log, or an equal log and the lower ID. */
 function isBetter(one: Ranked, other: Ranked): boolean {
   const { lastTerm, lastIndex } = one.end;
   return (lastTerm - other.end.lastTerm || lastIndex - other.end.lastIndex || other.id - one.id) > 0;
