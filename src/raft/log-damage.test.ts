@@ -142,7 +142,7 @@ const records = [
 ];
 
 describe('open', () => {
-  test.each(records)('finds any flipped bit in the $name, and names the file', async ({ key }) => {
+  test.each(records)('detects a flipped bit in the $name, and names the log directory', async ({ key }) => {
     await fill();
     for (const bit of [0, 34, 611]) {
       cpSync(log, join(dir, 'copy'), { recursive: true });
@@ -156,13 +156,13 @@ describe('open', () => {
     }
   });
 
-  test.each(records.filter(({ name }) => name !== 'snapshot record'))('finds a $name that is gone', async ({ key }) => {
+  test.each(records.filter(({ name }) => name !== 'snapshot record'))('detects a missing $name', async ({ key }) => {
     await fill();
     await changeRecord(key, () => undefined);
     expect((await openError()).reason).toBe('corrupt');
   });
 
-  test('finds damage in the middle of the write-ahead log, where RocksDB would silently end', async () => {
+  test('detects damage in the middle of the write-ahead log, where RocksDB would silently stop reading', async () => {
     await fillWriteAheadLog();
     await forgetJournal();
     const wal = databaseFile('.log');
@@ -179,7 +179,7 @@ describe('open', () => {
     }
   });
 
-  test('finds a write-ahead log that was cut short behind what was acknowledged', async () => {
+  test('detects a truncated write-ahead log that lacks acknowledged entries', async () => {
     await fillWriteAheadLog();
     await forgetJournal();
     const wal = databaseFile('.log');
@@ -187,7 +187,7 @@ describe('open', () => {
     expect((await openError()).message).toMatch(/synced|committed/);
   });
 
-  test('loses no write-ahead log as long as the journal has what was in it', async () => {
+  test('recovers a truncated write-ahead log from the journal', async () => {
     await fillWriteAheadLog();
     const wal = databaseFile('.log');
     writeFileSync(wal, readFileSync(wal).subarray(0, statSync(wal).size - 20));
@@ -196,7 +196,7 @@ describe('open', () => {
     await storage.close();
   });
 
-  test('does without a tail mark that cannot be read', async () => {
+  test('tolerates an unreadable tail mark', async () => {
     await fill();
     writeFileSync(join(log, 'TAIL'), flip(100)(readFileSync(join(log, 'TAIL'))));
     const storage = await RocksLogStorage.open(log, identity);
@@ -204,7 +204,7 @@ describe('open', () => {
     await storage.close();
   });
 
-  test('a log that was shortened on purpose is whole', async () => {
+  test('accepts a log that was shortened by an overwrite or a snapshot', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1) });
     await write(storage, { entries: range(4, 4, 2) });
@@ -215,7 +215,7 @@ describe('open', () => {
     await again.close();
   });
 
-  test('refuses a table of a newer format, which is no corruption', async () => {
+  test('reports a table of a newer format as a format error, not as corruption', async () => {
     await fill();
     const table = readFileSync(databaseFile('.sst'));
     // The footer ends with the format version and a magic number of 8 bytes.
@@ -224,7 +224,7 @@ describe('open', () => {
     expect((await openError()).reason).toBe('format');
   });
 
-  test.each(['.sst', '.blob', 'CURRENT'])('finds a missing %s file', async (ending) => {
+  test.each(['.sst', '.blob', 'CURRENT'])('detects a missing %s file', async (ending) => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: [{ ...entry(1, 1), command: new Uint8Array(100_000) }] });
     await storage.close();
@@ -232,7 +232,7 @@ describe('open', () => {
     expect((await openError()).reason).toBe('corrupt');
   });
 
-  test('does without an options file that cannot be read', async () => {
+  test('tolerates an unreadable options file', async () => {
     await fill();
     writeFileSync(join(databasePath(log), 'OPTIONS-000099'), 'nonsense');
     const storage = await RocksLogStorage.open(log, identity);
@@ -240,7 +240,7 @@ describe('open', () => {
     await storage.close();
   });
 
-  test('refuses a newer format version and another member, in words', async () => {
+  test("rejects a newer format version and another member's log, with the reason", async () => {
     await fill();
     const other = await RocksLogStorage.open(log, { clusterId: 'other', memberId: 7 }).catch((error) => error);
     expect(other).toMatchObject({ reason: 'identity', found: identity });
@@ -256,8 +256,8 @@ describe('open', () => {
   });
 });
 
-describe('a process that is killed', () => {
-  test('loses nothing, whatever it wrote last', async () => {
+describe('recovery after a killed process', () => {
+  test('keeps all acknowledged writes of every kind', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
     // This entry is too large for the journal, so it forces a checkpoint.
@@ -277,7 +277,7 @@ describe('a process that is killed', () => {
     await storage.close();
   });
 
-  test('loses nothing however often the journal has begun anew, and in whatever lives', async () => {
+  test('keeps all writes across many journal checkpoints and restarts', async () => {
     const command = new Uint8Array(3_000).fill(9);
     for (let life = 1, last = 0; life <= 3; life++) {
       const storage = await RocksLogStorage.open(log, identity);
@@ -294,7 +294,7 @@ describe('a process that is killed', () => {
     }
   });
 
-  test('a record that was torn, and of which nobody was told, is not there', async () => {
+  test('drops a torn record that was never acknowledged', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
     // Simulate a power loss before the next write was synced, so its tail mark was never written.
@@ -318,7 +318,7 @@ describe('a process that is killed', () => {
     await storage.close();
   });
 
-  test('finds any damage in what the journal alone has', async () => {
+  test('detects any damage to records that exist only in the journal', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
     await write(storage, { entries: range(8, 10, 2), hardState: { term: 2, vote: 7, commit: 8 } });
@@ -342,14 +342,14 @@ describe('a process that is killed', () => {
 });
 
 describe('a log that is in use', () => {
-  test('is refused in words', async () => {
+  test('cannot be opened again, and the error says why', async () => {
     const holder = await RocksLogStorage.open(log, identity);
     const error = await openError();
     expect([error.reason, error.message]).toEqual(['in-use', expect.stringContaining('this process has it open')]);
     await holder.close();
   });
 
-  test('is waited for while its holder may be ending', async () => {
+  test('is opened once its holder closes it within the timeout', async () => {
     const holder = await RocksLogStorage.open(log, identity);
     await write(holder, { entries: range(1, 3, 1) });
     const opening = RocksLogStorage.open(log, identity, { inUseTimeoutMs: 60_000 });
@@ -363,7 +363,7 @@ describe('a log that is in use', () => {
 });
 
 describe('reading', () => {
-  test('verifyPack finds what was damaged while the log is open', async () => {
+  test('verifyPack detects damage that occurs while the log is open', async () => {
     const before = await RocksLogStorage.open(log, identity);
     for (let first = 1; first < 40; first += 3) await write(before, { entries: range(first, first + 2, 1) });
     // The entries are still only in the journal, which the next open verifies.
@@ -382,7 +382,7 @@ describe('reading', () => {
 
 // Commit 8b724f9 wrote v3-erased. It and v3-layout2 were erased once, and their last entries are in the journal only.
 describe.each(['v1', 'v2', 'v3', 'v3-erased', 'v3-layout2'])('the fixture of %s', (version) => {
-  test('is opened, whatever the present format is', async () => {
+  test('opens with the current code', async () => {
     cpSync(join(import.meta.dirname, 'fixtures', version), dir, { recursive: true });
     const storage = await RocksLogStorage.open(log, identity);
     expect([storage.firstIndex(), storage.lastIndex()]).toEqual([5, 10]);
@@ -421,7 +421,7 @@ function smallDisk(): string | undefined {
   }
 }
 
-test('a full disk is reported as such, and nothing that was acknowledged is gone afterwards', async (context) => {
+test('a full disk is reported as such, and no acknowledged write is lost', async (context) => {
   const disk = smallDisk();
   if (!disk) return context.skip('needs root to mount a small tmpfs');
   try {

@@ -33,7 +33,7 @@ function rowsOf(path: string): string[] {
   return rows;
 }
 
-test('inspection leaves the database of layout 1 as it is', async () => {
+test('inspection does not modify a layout 1 database', async () => {
   const names = readdirSync(log).filter((name) => name !== 'JOURNAL');
   const contents = () => names.map((name) => readFileSync(join(log, name), 'hex'));
   const before = contents();
@@ -42,7 +42,7 @@ test('inspection leaves the database of layout 1 as it is', async () => {
   expect(existsSync(databasePath(log))).toBe(false);
 });
 
-test('after a crash in a conversion, the layout that CURRENT names counts', async () => {
+test('after a crash during conversion, CURRENT determines the layout', async () => {
   const before = rowsOf(log);
   await upgradeAndWrite();
   const after = rowsOf(log);
@@ -54,20 +54,26 @@ test('after a crash in a conversion, the layout that CURRENT names counts', asyn
   expect([rowsOf(join(dir, 'not-switched')), rowsOf(log)]).toEqual([before, after]);
 });
 
-test('a damaged CURRENT deletes nothing', async () => {
+test('a damaged CURRENT fails the open and deletes nothing', async () => {
   await upgradeAndWrite();
   writeFileSync(join(log, 'CURRENT'), 'MANIFEST-000001\n');
   expect(() => new LogDirectory(log)).toThrow('names no manifest');
   expect(existsSync(join(databasePath(log), 'CURRENT'))).toBe(true);
 });
 
-test.each([0, 1, 6, 7, 8])('RocksDB reads an image in which a row ends %i bytes before its block', async (left) => {
-  const overheadBytes = 25;
-  const sizes = [32_768 - overheadBytes - left, 127, 128, 100_000, 1];
-  const rows = sizes.map((size, index) => ({ key: Buffer.of(97 + index), value: Buffer.alloc(size, `row ${index}`) }));
-  await writeLogDirectory(log, rows, {});
-  expect(rowsOf(log)).toEqual(rows.flatMap(({ key, value }) => [key.toString('hex'), value.toString('hex')]));
-});
+test.each([0, 1, 6, 7, 8])(
+  'RocksDB reads an image in which a row ends %i bytes before the end of its block',
+  async (left) => {
+    const overheadBytes = 25;
+    const sizes = [32_768 - overheadBytes - left, 127, 128, 100_000, 1];
+    const rows = sizes.map((size, index) => ({
+      key: Buffer.of(97 + index),
+      value: Buffer.alloc(size, `row ${index}`),
+    }));
+    await writeLogDirectory(log, rows, {});
+    expect(rowsOf(log)).toEqual(rows.flatMap(({ key, value }) => [key.toString('hex'), value.toString('hex')]));
+  },
+);
 
 /** A script that prints the rows or the error, and keeps the database open until its stdin closes. */
 const released = `
@@ -100,7 +106,7 @@ describe.runIf(spawnSync('grep', ['-qw', 'avx2', '/proc/cpuinfo']).status === 0)
     expect(rowsOf(log)).toEqual(rows);
   });
 
-  test('keep this version out while they run', async () => {
+  test('lock this version out while they have the log open', async () => {
     const holder = spawn(process.execPath, ['-e', released, log], { cwd });
     onTestFinished(() => void holder.kill());
     await once(holder.stdout, 'data');

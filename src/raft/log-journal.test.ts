@@ -26,20 +26,20 @@ function read(epoch: number): string[] {
   return jobs;
 }
 
-test('has its size from the beginning and gives back what was appended, in order', () => {
+test('is preallocated, and returns the appended jobs in order', () => {
   written(3, ['one', '', 'three']).close();
   expect(statSync(path).size).toBe(journalBytes);
   expect(read(3)).toEqual(['one', '', 'three']);
 });
 
-test('a file that was cut short has its size again, and what is left of it', () => {
+test('a truncated file is restored to full size and keeps its intact records', () => {
   written(3, ['one', 'two']).close();
   truncateSync(path, 18 + 3 + 18 + 2);
   expect(read(3)).toEqual(['one']);
   expect(statSync(path).size).toBe(journalBytes);
 });
 
-test('appending goes on behind what was read', () => {
+test('appending continues after the records that were read', () => {
   written(1, ['one', 'two']).close();
   const journal = new LogJournal(path, 1);
   journal.read();
@@ -48,7 +48,7 @@ test('appending goes on behind what was read', () => {
   journal.close();
 });
 
-test('records of an earlier epoch are not seen, wherever they begin', () => {
+test('ignores records of an earlier epoch, even at a record boundary', () => {
   const journal = written(1, ['aaa', 'bbb', 'ccc']);
   journal.restart();
   expect([journal.isEmpty, journal.epoch]).toEqual([true, 2]);
@@ -61,7 +61,7 @@ test('records of an earlier epoch are not seen, wherever they begin', () => {
   journal.close();
 });
 
-test('any flipped bit ends it there, and whoever wrote it notices', () => {
+test('a flipped bit ends reading at that record, and readBack reports corruption', () => {
   const journal = written(1, ['first', 'second', 'third']);
   const whole = readFileSync(path);
   const [begin, end] = [18 + 5, 18 + 5 + 18 + 6];
@@ -78,7 +78,7 @@ test('any flipped bit ends it there, and whoever wrote it notices', () => {
   journal.close();
 });
 
-test('takes no job that is too large, and none when it is full', () => {
+test('refuses an oversized job, and any job when it is full', () => {
   const journal = new LogJournal(path, 1);
   expect(journal.append(Buffer.alloc(maxJournaledBytes + 1))).toBe(false);
   const job = Buffer.alloc(maxJournaledBytes, 5);

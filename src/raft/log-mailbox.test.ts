@@ -28,7 +28,7 @@ function mailbox(jobsBefore = 0) {
   };
 }
 
-test('a wake-up without an answer reports nothing', async () => {
+test('a spurious wake-up does not complete a job', async () => {
   const { sender, receiver, wake } = mailbox();
   let done = 0;
   for (let count = 0; count < 50; count++) {

@@ -70,7 +70,7 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
     expect(storage.hardState()).toEqual({ term: 0, vote: 0, commit: 0 });
   });
 
-  test('has entries and hard state after reopening', async () => {
+  test('keeps entries and hard state across a reopen', async () => {
     await write({ entries: range(1, 3, 1), hardState: { term: 1, vote: 2, commit: 2 } });
     await write({ entries: range(4, 5, 2) });
     await reopen();
@@ -89,7 +89,7 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
     expect(storage.term(5)).toBeUndefined();
   });
 
-  test('writes are done in their order, also those that are given while one is done', async () => {
+  test('completes writes in order, including those submitted from a completion callback', async () => {
     const done: number[] = [];
     const all = Promise.withResolvers<void>();
     const next = (index: number) =>
@@ -105,13 +105,13 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
     expect(storage.lastIndex()).toBe(90);
   });
 
-  test('entries stops at the byte limit but gives at least one', async () => {
+  test('entries stops at the byte limit but returns at least one entry', async () => {
     await write({ entries: range(1, 9, 1) });
     expect(storage.entries(2, 9, 1)).toEqual([entry(2, 1)]);
     expect(storage.entries(2, 9, 110).length).toBe(2);
   });
 
-  test('compact keeps the tail, the terms at its edge and the snapshot', async () => {
+  test('compact keeps the tail, the term of the last compacted entry and the snapshot', async () => {
     await write({ entries: [...range(1, 5, 1), ...range(6, 9, 2)] });
     storage.compact({ index: 7, term: 2 }, 5);
     const check = () => {
@@ -129,7 +129,7 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
     check();
   });
 
-  test('erase leaves what was not cut off, and writes go on while it lasts', async () => {
+  test('erase keeps the uncompacted entries and accepts concurrent writes', async () => {
     await write({ entries: [...range(1, 5, 1), ...range(6, 9, 2)], hardState: { term: 2, vote: 1, commit: 8 } });
     storage.compact({ index: 7, term: 2 }, 6);
     // Preparing is optional: the erase further below skips it.
@@ -153,7 +153,7 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
     expect([storage.firstIndex(), storage.lastIndex(), storage.term(12)]).toEqual([13, 12, 3]);
   });
 
-  test('a received snapshot replaces the log, and entries go on behind it', async () => {
+  test('a received snapshot replaces the log, and entries continue after it', async () => {
     await write({ entries: range(1, 5, 1) });
     await write({ snapshot: { index: 20, term: 3 }, hardState: { term: 3, vote: 0, commit: 20 } });
     expect([storage.firstIndex(), storage.lastIndex(), storage.term(20)]).toEqual([21, 20, 3]);
@@ -169,7 +169,7 @@ describe('RocksLogStorage', () => {
     storage = await RocksLogStorage.open(dir, identity);
   });
 
-  test('open refuses the folder of another member or cluster', async () => {
+  test('open refuses the directory of another member or cluster', async () => {
     await storage.close();
     await expect(RocksLogStorage.open(dir, { clusterId: 'c', memberId: 2 })).rejects.toThrow(/belongs to member 1/);
     await expect(RocksLogStorage.open(dir, { clusterId: 'd', memberId: 1 })).rejects.toThrow(/of cluster "c"/);
@@ -181,7 +181,7 @@ describe('RocksLogStorage', () => {
       .map((name) => join(dir, name))
       .filter((path) => existsSync(path) && spawnSync('grep', ['-qaF', text, path]).status === 0);
 
-  test('where the code of the next writer is gone the log stays where it is, and is written', async () => {
+  test("if the writer's source file is gone, prepareErase stays false and writes continue", async () => {
     await storage.close();
     const file = join(dir, 'writer.mjs');
     writeFileSync(file, `import ${JSON.stringify(new URL('./log-writer-thread.ts', import.meta.url).href)};`);
@@ -195,7 +195,7 @@ describe('RocksLogStorage', () => {
     expect(storage.lastIndex()).toBe(5);
   });
 
-  test('what was erased is in no file any more: journal, write-ahead log, tables and blob files', async () => {
+  test('erased entries remain in no journal, write-ahead log, table or blob file', async () => {
     const large = (index: number, text: string) => ({ ...entry(index, 1), command: Buffer.from(text.repeat(20_000)) });
     await write({ entries: [{ ...entry(1, 1), command: Buffer.from('small secret') }] });
     expect(filesWith('small secret')).toEqual([join(dir, 'JOURNAL')]);
@@ -212,7 +212,7 @@ describe('RocksLogStorage', () => {
     expect(readdirSync(dirname(dir)).filter((name) => name.startsWith(basename(dir)))).toEqual([basename(dir)]);
   });
 
-  test('a crash between the two names of a new database costs nothing', async () => {
+  test('a crash between the two renames of a renewal loses nothing', async () => {
     await write({ entries: range(1, 3, 1) });
     await storage.close();
     renameSync(dir, `${dir}.next`);
@@ -222,7 +222,7 @@ describe('RocksLogStorage', () => {
     expect(existsSync(`${dir}.old`)).toBe(false);
   });
 
-  test('reads entries that are not in memory any more', async () => {
+  test('reads entries that were evicted from memory', async () => {
     const large = Buffer.alloc(8 << 20, 1);
     for (let index = 1; index <= 6; index++) await write({ entries: [{ ...entry(index, 1), command: large }] });
     expect(storage.entries(1, 3, Number.POSITIVE_INFINITY).map(({ index }) => index)).toEqual([1, 2]);

@@ -161,7 +161,7 @@ test('a dead voter is replaced in one step, under load, and the membership survi
   expect(await node.propose(Buffer.from('after'))).toBeGreaterThan(0);
 });
 
-test('a leader removes itself: the others go on, and it knows', async () => {
+test('a leader removes itself, reports the removal, and the others elect a new leader', async () => {
   cluster = await TestCluster.create(3, options);
   await cluster.startAll();
   const first = await cluster.leader();
@@ -190,7 +190,7 @@ test('a member moves to another address', async () => {
   expect(node.members().find(({ id }) => id === moved)!.address).toBe(address);
 });
 
-test('a change is refused on any member with the reason', async () => {
+test('an invalid change is refused with its reason, on leader and follower', async () => {
   cluster = await TestCluster.create(3, options);
   await cluster.startAll();
   const leader = await cluster.leader();
@@ -223,7 +223,7 @@ test('a change is refused on any member with the reason', async () => {
   });
 });
 
-test('a member that was removed while it was away is told when it is back, and disturbs nobody', async () => {
+test('a member removed while it was down learns of it on restart, and causes no election', async () => {
   cluster = await TestCluster.create(3, options);
   await cluster.startAll();
   const leader = await cluster.leader();

@@ -18,7 +18,7 @@ const others = (holdings: Record<number, Holding>) =>
   new Map(Object.entries(holdings).map(([id, holding]) => [Number(id), holding]));
 const self = { id: 3, epoch: 1, end: end(2, 9) };
 
-test('one of three with data proposes an epoch, and begins it when both others have adopted it from this one', () => {
+test('the only member of three with data proposes an epoch, and starts it once both others have adopted its proposal', () => {
   const plan = (one: Holding, two: Holding, proposed?: number) =>
     planNextEpoch({ ...self, proposed }, voters(1, 2, 3), others({ 1: one, 2: two }));
   expect(plan(blank(), blank())).toEqual({ type: 'propose', ids: [1, 2] });
@@ -28,7 +28,7 @@ test('one of three with data proposes an epoch, and begins it when both others h
   expect(plan(blank(7, 3), blank(7, 2), 7)).toEqual({ type: 'propose', ids: [2] });
 });
 
-test('it waits while somebody may have data, where a majority has it, and where another one has more', () => {
+test('a member waits if a peer is silent, a majority has data, or a peer has a more complete log', () => {
   const five = (holdings: Record<number, Holding>, configuration = voters(1, 2, 3, 4, 5)) =>
     planNextEpoch({ ...self, proposed: 7 }, configuration, others(holdings));
   const rest = { 1: blank(7, 3), 2: blank(7, 3), 4: blank(7, 3) };
@@ -44,7 +44,7 @@ test('it waits while somebody may have data, where a majority has it, and where 
   expect(five({ ...rest, 4: data(2, 10) }, joint)).toEqual({ type: 'wait', why: 'behind', ids: [4] });
 });
 
-test('adoptEpoch: one proposer only, until an epoch has begun', () => {
+test('adoptEpoch accepts only one proposer until an epoch has started', () => {
   expect(adoptEpoch({ epoch: 1 }, { epoch: 5, proposer: 3 })).toEqual({ epoch: 5, proposer: 3 });
   expect(adoptEpoch({ epoch: 5, proposer: 3 }, { epoch: 9, proposer: 4 })).toBeUndefined();
   expect(adoptEpoch({ epoch: 5, proposer: 3 }, { epoch: 9, proposer: 3 })).toEqual({ epoch: 9, proposer: 3 });
@@ -158,7 +158,7 @@ class Cluster {
   }
 }
 
-test('whatever disks are lost and come back, and whoever hears what when: never can two epochs acknowledge', () => {
+test('two epochs can never both form a majority, under any disk losses, restores and message delays', () => {
   const id = fc.nat({ max: 4 });
   const step = fc.oneof(
     {
