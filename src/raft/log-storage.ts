@@ -108,12 +108,12 @@ export const remedies: Record<StorageErrorReason, string> = {
   corrupt:
     'If the other members are healthy, stop this one, move its Raft folder away and start it again: it is rebuilt from them.',
   io: 'Check the disk and its mount (dmesg), then start this member again: it reads what the disk really has.',
-  'no-space': 'Make room on this disk, then start this member again.',
+  'no-space': 'Free space on this disk, then start this member again.',
   format: 'Start the version of the program that wrote it, or a newer one.',
-  identity: 'Check the data folder in the configuration.',
-  replaced: 'Move the data folder away and start this member again: it is rebuilt from the others.',
+  identity: 'Check the data directory in the configuration.',
+  replaced: 'Move the data directory away and start this member again: it is rebuilt from the others.',
   'in-use':
-    'Stop the process that has it open (fuser), or wait until it has ended: one that was killed ends when its disk has answered.',
+    'Stop the process that has it open (see fuser), or wait for it to exit: a killed process exits only when its disk I/O completes.',
 };
 
 export interface MemberIdentity {
