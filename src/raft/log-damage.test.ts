@@ -438,7 +438,7 @@ test('a full disk is reported as such, and no acknowledged write is lost', async
     };
     const error = await Promise.race([failed.promise, fillUp()]);
     expect((error as unknown as { reason: StorageErrorReason }).reason).toBe('no-space');
-    expect((error as Error).message).toMatch(/Make room/);
+    expect((error as Error).message).toMatch(/Free space/);
     await storage.close();
     execFileSync('mount', ['-o', 'remount,size=64m', disk]);
     // A failed write ends the process in production, and the binding cannot reopen the same path, so use a copy.
