@@ -1,4 +1,4 @@
-/** The node loop over a network and disks in memory, with a clock of its own: what it adds to the core. */
+/** Tests what the node loop adds to the core, with an in-memory network, in-memory disks and a fake clock. */
 import { expect, test } from 'vitest';
 import { Prng } from '../lib/prng.ts';
 import { emptyConfiguration, initialConfiguration } from './core/configuration.ts';
@@ -16,17 +16,17 @@ interface Member {
   readonly failures: ProposalFailure[];
   readonly peerSets: PeerSet[];
   readonly restored: number[];
-  /** Reads that were answered. */
+  /** The IDs of the completed reads. */
   readonly reads: number[];
   applied: string[];
   removed: boolean;
   diskHangs: boolean;
-  /** How often snapshots older than the log's were of no use any more. */
+  /** The number of `onSnapshotsUnused` calls. */
   timesUnused: number;
   readonly snapshotsOnTheirWay: (() => void)[];
 }
 
-/** Messages arrive at once, in order; what is scheduled runs when `settle` is called. */
+/** Delivers messages at once and in order. Scheduled callbacks run when `settle` is called. */
 class Net {
   readonly members = new Map<number, Member>();
   readonly cut = new Set<number>();
@@ -221,7 +221,7 @@ test('a read that was lost with the change of the leader is asked again as soon 
   leader.loop.transferLeadership(successor.loop.core.id);
   net.settle();
   net.cut.clear();
-  // By then the new leader has been heard; the question would be repeated after 150.
+  // Long enough to hear from the new leader, but shorter than the 150 ms retry interval.
   net.pass(70);
   expect(follower.reads).toEqual([1]);
 });
@@ -238,7 +238,7 @@ test('a leader whose disk stands still hands leadership over and stands for no e
   net.pass(50);
   expect(leader.loop.core.role).not.toBe('leader');
   const next = net.leader();
-  // Nothing was lost by it, and others go on.
+  // No write was lost, and the other members continue.
   expect(next.applied).toEqual(['a']);
   net.propose(next, 'b');
   net.pass(100);
@@ -267,10 +267,11 @@ test('a cluster whose members all stand still now and then does not pass leaders
     const leader = [...net.members.values()].find(({ loop }) => loop.core.role === 'leader');
     if (leader && leader !== last) changes++;
     last = leader ?? last;
-    // Who leads is the one with the work.
+    // Only the leader is under load, so only the leader stalls.
     for (const member of net.members.values()) member.loop.checkProgress(member === leader ? 2_001 : 0, 2_000);
   }
-  // Each once at once, then after 10 and 20 seconds of leading: without that rule there are over a hundred.
+  // Each member transfers once at once, then after 10 and 20 seconds. Without the backoff there are over a hundred
+  // changes.
   expect(changes).toBeLessThanOrEqual(8);
   expect(changes).toBeGreaterThan(3);
 });
@@ -337,7 +338,7 @@ test('the log is kept while a snapshot is on its way and while a follower needs 
   expect(leader.loop.core.log.firstIndex()).toBe(first);
   leader.snapshotsOnTheirWay[0]!();
   net.pass(500);
-  // One snapshot was enough, and now the log is cut off.
+  // One snapshot was enough, and the log can be compacted again.
   expect(follower.restored.length).toBe(1);
   expect(leader.snapshotsOnTheirWay.length).toBe(1);
   expect(follower.loop.core.log.lastIndex()).toBe(leader.loop.core.log.lastIndex());

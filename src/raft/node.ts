@@ -1,9 +1,11 @@
 /**
- * The node loop: runs the core over a disk, a network and an application. It has no timers, threads or sockets of its own, so the
- * simulator runs this very code.
+ * The node loop: connects the core to a disk, a network and an application. It has no timers, threads or sockets of its
+ * own, so the simulator runs the same code.
  *
- * Order within one round (see core/ready.ts): committed entries and reads to the application, where somebody waits for them → immediate
- * messages, so that followers write while this member does (dissertation, 10.2.1) → write → what depends on the write. Inputs only mark work; `schedule` runs one round for everything that a turn of the event loop brought.
+ * Each round (see core/ready.ts) first passes reads and committed entries to the application, where callers wait. It
+ * then sends the immediate messages, so that followers write in parallel with this member (dissertation, 10.2.1), then
+ * writes, and finally sends the messages that depend on the write. Inputs only record work; `schedule` runs one round
+ * per event loop turn.
  */
 import { assert } from '../lib/assert.ts';
 import type { Prng } from '../lib/prng.ts';
@@ -25,27 +27,28 @@ import { type PendingProposal, type ProposalFailure, ProposalTracker } from './p
 import { type PendingRead, ReadTracker } from './read-tracker.ts';
 import type { RaftPeer, RaftStatus } from './types.ts';
 
-/** Commands in one forward or one append to the own log. */
+/** The target size of the commands in one forward or one local append. */
 const maxBatchBytes = 1 << 20;
-/** Entries handed to the application that it has not applied yet. */
+/** The limits on entries that the application has received but not applied. */
 const maxUnappliedBytes = 16 << 20;
 const maxUnappliedBatches = 256;
 /**
- * News of a commit wait this long for entries that take them along, unless somebody at the follower waits for them or there was no commit for longer
- * than that: what follows so slowly would only make those wait who watch at a follower.
+ * How long a commit update waits to be piggybacked on entries. It is sent at once if a caller on the follower waits for
+ * it, or if the previous commit is older than this: at such a low write rate, waiting would only delay the followers'
+ * watchers.
  */
 const commitNewsMs = 2;
-/** By then a master has compiled most of what it needs; see {@link RaftLimits.warmAfterTicks}. */
+/** By this age a master has compiled most of its hot code; see {@link RaftLimits.warmAfterTicks}. */
 const warmAfterMs = 30_000;
 const expireEveryTicks = 5;
 const autopilotEveryTicks = 20;
-/** For how long a learner must have kept up before it becomes a voter by itself; default. */
+/** The default time for which a learner must be caught up before it is promoted automatically. */
 const defaultAutopilotStableMs = 1_000;
-/** The log is kept for followers that need it, up to so many times `keptEntries`. */
+/** The log is retained for lagging followers up to this multiple of `keptEntries`. */
 const maxKeptFactor = 10;
-/** A write that takes longer, or longer than two election timeouts, is a disk that stands still. */
+/** The disk counts as stalled when a write takes longer than both this and two election timeouts. */
 const minDiskStallMs = 1_000;
-/** Where all disks are slow, a write has stalled only when it takes this many times as long as is usual. */
+/** If all disks are slow, a write counts as stalled only at this multiple of the typical duration. */
 const diskStallFactor = 4;
 /** See {@link RaftLimits.stallTicks} and {@link RaftLimits.maxDiskTicks}. */
 const replicationStallMs = 2_000;
@@ -53,73 +56,74 @@ const maxDiskMs = 5_000;
 
 export interface Forward {
   readonly term: number;
-  /** The life of the process that proposes, and its own number of this message. */
+  /** The ID of the proposing process, and its number for this forward. */
   readonly origin: number;
   readonly attempt: number;
   readonly proposals: readonly ProposedEntry[];
 }
 
 export interface ForwardRefusal {
-  /** `refused`: a membership change that is not allowed; never asked again. */
+  /** `refused` means that a membership change is not allowed. It is never retried. */
   readonly reason: 'not-leader' | 'overloaded' | 'refused';
-  /** For people; given with `refused`. */
+  /** A human-readable explanation, set with `refused`. */
   readonly message?: string | undefined;
   readonly origin: number;
   readonly attempt: number;
 }
 
-/** Whom the network must know. */
+/** The peers that the transport must know. */
 export interface PeerSet {
-  /** All members of the adopted configuration (of both sides of a joint one) but this one. */
+  /** All other members of the configuration in effect, including both sides of a joint one. */
   readonly peers: readonly RaftPeer[];
   /**
-   * Log index of the newest configuration that is known to be committed here; 1 for the one of the first start (no change can stand
-   * there, it is the place of the first leader's empty entry), 0 for a member that was told to join and knows none.
+   * The log index of the newest configuration known to be committed. It is 1 for the bootstrap configuration (index 1
+   * is the first leader's empty entry, so no change can be there), and 0 for a joining member that has none.
    */
   readonly configurationIndex: number;
-  /** Where the adopted configuration has this member; undefined: it is not in it. */
+  /** This member's address in the configuration in effect; undefined if it is not a member. */
   readonly ownAddress?: string | undefined;
 }
 
 /**
- * The network. Everything may be lost; what arrives is what was sent.
+ * The network. Messages may be lost, but are never altered.
  *
- * Who may speak: any member of the same cluster, also one that is not among the peers, because it may know a newer configuration.
- * So a stream begins with what the caller says of itself, and caller.ts judges it. One that was removed is answered so, with our configuration
- * index: {@link NodeLoop.removed}. One that is not known yet is answered at the address it gave, until {@link Transport.setPeers} says better.
+ * Any member of the same cluster may connect, even one that is not among the peers, because it may know a newer
+ * configuration. A stream therefore starts with the caller's identity, which caller.ts checks. A removed caller is told
+ * of its removal and of the local configuration index; see {@link NodeLoop.removed}. Responses to an unknown caller go
+ * to the address that it reported, until {@link Transport.setPeers} provides one.
  */
 export interface Transport {
-  /** Called at the start and whenever the configuration, or what is known as committed of it, changes. Addresses may change. */
+  /** Called at startup and whenever the configuration or its commit status changes. Addresses may change. */
   setPeers(set: PeerSet): void;
   send(to: number, messages: readonly Message[]): void;
-  /** What was sent may wait for more until then, but not beyond the present turn of the event loop. */
+  /** Sends the buffered messages. Without a flush they are buffered at most until the end of the event loop turn. */
   flush(): void;
-  /** False: certainly not sent. Must never deliver a forward twice. */
+  /** Returns false if the forward was certainly not sent. A forward must never be delivered twice. */
   forward(to: number, forward: Forward): boolean;
   refuse(to: number, refusal: ForwardRefusal): void;
-  /** Brings the snapshot's content, then `message`, to the peer. */
+  /** Transfers the snapshot's content to the peer, followed by `message`. */
   sendSnapshot(to: number, message: Message, done: (ok: boolean) => void): void;
 }
 
-/** The other side of the border, in the API thread. */
+/** The node loop's view of the application, which runs in the API thread. */
 export interface Application {
-  /** In log order; answered by `applied`. */
+  /** Delivers entries in log order. The application confirms them with `applied`. */
   committed(entries: readonly Entry[]): void;
-  /** Replace the state by this snapshot, which is on disk; answered by `restored`. */
+  /** Replaces the state with this snapshot, which is on disk. The application confirms with `restored`. */
   restore(snapshot: SnapshotMeta): void;
   proposalsFailed(failures: readonly ProposalFailure[]): void;
   readsReady(reads: readonly PendingRead[], index: number): void;
   readsFailed(reads: readonly PendingRead[], message: string): void;
   leadership(term: number, leaderId: number): void;
-  /** Others say that they have gone on without this member. */
+  /** Called when a peer reports that this member was removed. */
   removed(): void;
 }
 
 export interface NodeLoopOptions {
   readonly memberId: number;
-  /** Of the first start; later the disk knows better. Empty for a member that was told to join. */
+  /** The bootstrap configuration; on later starts the stored one applies. Empty for a joining member. */
   readonly configuration: Configuration;
-  /** For how long a learner must have kept up before it becomes a voter by itself; default 1,000. */
+  /** How long a learner must be caught up before it is promoted automatically; default 1,000. */
   readonly autopilotStableMs?: number | undefined;
   readonly tickMs: number;
   readonly heartbeatIntervalMs: number;
@@ -128,18 +132,20 @@ export interface NodeLoopOptions {
   readonly introductionMs?: number;
   readonly keptEntries: number;
   readonly limits?: Partial<RaftLimits>;
-  /** Random, never used before by any member. */
+  /** A random ID of this process, never used before by any member. */
   readonly origin: number;
   readonly prng: Prng;
   readonly storage: LogStorage;
   readonly transport: Transport;
   readonly application: Application;
   readonly nowMs: () => number;
-  /** Snapshots older than that of the log are of no use any more: the application reads none of them either. */
+  /**
+   * Called when snapshots older than the log's current one may be deleted, because the application is not reading any.
+   */
   readonly onSnapshotsUnused: () => void;
-  /** Runs the callback soon, and not within the call that asked for it. */
+  /** Runs the callback soon, but never synchronously. */
   readonly schedule: (callback: () => void) => void;
-  /** Runs the callback after that time. Absent: followers hear of commits at once. */
+  /** Runs the callback after `delayMs`. If absent, commit updates are sent to followers at once. */
   readonly later?: ((callback: () => void, delayMs: number) => void) | undefined;
 }
 
@@ -150,7 +156,7 @@ export class NodeLoop {
   readonly #reads: ReadTracker;
   readonly #unapplied = new Inflights(maxUnappliedBatches, maxUnappliedBytes);
   #appliedIndex: number;
-  /** The newest snapshot that the application was told to restore and has not; 0 = none. */
+  /** The index of the newest snapshot that the application has yet to restore, or 0. */
   #restoringIndex = 0;
   #scheduled = false;
   #running = false;
@@ -163,7 +169,7 @@ export class NodeLoop {
   #forgetting: { readonly index: number; readonly done: (ok: boolean) => void } | undefined;
   #writing = false;
   #newsWaits = false;
-  /** The highest commit index that was looked at, and when it was reached. */
+  /** The highest commit index seen, and when it was reached. */
   #commit = { index: 0, atMs: Number.NEGATIVE_INFINITY };
   readonly #peers: PeerBook;
   readonly #handOver = new HandOver();
@@ -235,9 +241,9 @@ export class NodeLoop {
   }
 
   receiveRefusal({ reason, message, origin, attempt }: ForwardRefusal): void {
-    // A refusal may come after a restart; attempts are counted anew in every life.
+    // A refusal may be meant for the process before a restart, and attempt numbers start again in every process.
     if (origin !== this.#options.origin) return;
-    // What waits again is sent at the next tick, so that a refusing peer is not asked in a busy loop.
+    // Requeued proposals wait for the next tick, so that a refusing peer is not retried in a busy loop.
     if (reason === 'overloaded') this.#proposals.overloaded(attempt);
     else if (reason === 'refused') this.#proposals.rejected(attempt, message ?? 'the leader refused it');
     else this.#proposals.refused(attempt);
@@ -248,7 +254,7 @@ export class NodeLoop {
     this.#schedule();
   }
 
-  /** The peer's process has ended, as far as the network can tell; see {@link Raft.reportGone}. */
+  /** Records that a peer is running, and the facts that it reports; see {@link Raft.meet}. */
   peerMet(id: number, certainty: Certainty | undefined): void {
     this.core.meet(id, certainty);
     this.#schedule();
@@ -260,19 +266,19 @@ export class NodeLoop {
   }
 
   /**
-   * A peer says that this member is in no configuration since the committed one at `configurationIndex`: it stops standing for election
-   * until a leader speaks to it again. Ignored where this member knows a newer configuration than the peer.
+   * Handles a peer's report that the committed configuration at `configurationIndex` excludes this member, which stops
+   * campaigning until a leader contacts it again. Ignored unless the peer's configuration is newer than the local one.
    */
   removed(configurationIndex: number): void {
     if (this.core.reportRemoved(configurationIndex)) this.#options.application.removed();
   }
 
   /**
-   * The host's view of its own progress: for how long the application's thread has been silent. A leader whose application or disk
-   * stands still is of no use to clients, so it gives leadership to a voter that is caught up and does make progress, if there is one and it
-   * did not do so a moment ago; and it stands for no election until both go on.
+   * Checks whether the application or the disk is stalled. A stalled leader cannot serve clients, so it transfers
+   * leadership to a healthy, caught-up voter, if there is one and the backoff in hand-over.ts allows it. A stalled
+   * member does not campaign.
    *
-   * Returns what stands still, or undefined; to be called a few times per `limitMs`.
+   * Returns the stalled component, or undefined. Must be called several times per `applicationLimitMs`.
    */
   checkProgress(applicationSilentMs: number, applicationLimitMs: number): StallReason | undefined {
     const { core } = this;
@@ -282,7 +288,7 @@ export class NodeLoop {
     const diskLimitMs = Math.max(minDiskStallMs, 2 * this.#options.electionTimeoutMs[1]);
     const stalled =
       applicationSilentMs > applicationLimitMs ? 'application' : diskSilentMs > diskLimitMs ? 'disk' : undefined;
-    // A member alone has nobody to give it to.
+    // A single voter has no successor.
     const alone = core.configuration.incoming.length === 1;
     const isUsual = (diskTicks: number) =>
       stalled === 'disk' && diskSilentMs <= diskStallFactor * diskTicks * this.#options.tickMs;
@@ -316,7 +322,7 @@ export class NodeLoop {
   }
 
   restored(index: number): void {
-    // Another snapshot may have come meanwhile; nothing may be applied between the two.
+    // A newer snapshot may have arrived meanwhile, and no entry may be applied between the two.
     if (index >= this.#restoringIndex) {
       this.#restoringIndex = 0;
       this.#freeSnapshots();
@@ -324,20 +330,20 @@ export class NodeLoop {
     this.applied(index);
   }
 
-  /** An application that is behind may have to read several one after the other. */
+  /** Keeps old snapshots while a restore is pending: a slow application may have to read several in turn. */
   #freeSnapshots(): void {
     if (this.#restoringIndex === 0) this.#options.onSnapshotsUnused();
   }
 
-  /** The application has written a snapshot of its state as of `snapshot` to disk. */
+  /** Records that the application has written a snapshot at this index and term to disk. */
   snapshotTaken({ index, term }: Pick<SnapshotMeta, 'index' | 'term'>): void {
     this.#compaction = { index, term, configuration: this.core.log.configurations.at(index).configuration };
     this.#compact();
   }
 
   /**
-   * Nothing of the entries up to `index` is to stay on this member's disk. Who answers and still needs some of them gets them first. `done` with
-   * false: the application has to take a snapshot, and to ask again.
+   * Erases the entries up to `index` from this member's disk, once no active follower needs them. If `done` receives
+   * false, the application must take a snapshot and call again.
    */
   forget(index: number, done: (ok: boolean) => void): void {
     assert(!this.#forgetting, 'one thing is forgotten at a time');
@@ -351,7 +357,7 @@ export class NodeLoop {
     return begun;
   }
 
-  /** Nothing is done any more, not even when a write that is under way ends. */
+  /** Stops all processing, including the completion of a write in progress. */
   stop(): void {
     this.#stopped = true;
   }
@@ -435,7 +441,7 @@ export class NodeLoop {
     later(() => {
       this.#newsWaits = false;
       if (this.#stopped) return;
-      // Most often what came meanwhile has told it.
+      // Usually an append sent meanwhile has already carried the commit index.
       if (this.core.isCommitUntold(index)) {
         this.core.tellCommit(index);
         this.#schedule();
@@ -444,12 +450,12 @@ export class NodeLoop {
   }
 
   #handle({ messages, committed, reads, write }: Ready): void {
-    // Who is new must be known before something is sent to it.
+    // The transport must know a new member before a message is sent to it.
     this.#tellPeers();
     for (const { context, index } of reads) {
       const safe = this.#reads.answered(context);
       if (safe.length > 0) this.#options.application.readsReady(safe, index);
-      // What came meanwhile begins its own round.
+      // Reads that arrived meanwhile start their own round.
       this.#reads.begin(this.#options.nowMs(), this.#options.electionTimeoutMs[0], (next) => this.core.readIndex(next));
     }
     if (committed.length > 0) this.#handOut(committed);
@@ -495,7 +501,7 @@ export class NodeLoop {
 
   #send(messages: readonly Message[]): void {
     if (messages.length === 0) return;
-    // Mostly one message, or one for each peer: a map would be most of the work.
+    // There is usually at most one message per peer, so arrays are cheaper than a map.
     const peers: number[] = [];
     const batches: Message[][] = [];
     for (const message of messages) {
@@ -526,7 +532,7 @@ export class NodeLoop {
     });
   }
 
-  /** Sends what waits to where it can be decided. */
+  /** Appends the waiting proposals on a leader, or forwards them to the leader. */
   #dispatch(): void {
     while (this.#proposals.waitingCount > 0 && this.#canDispatch()) {
       const taken = this.#proposals.take(maxBatchBytes);
@@ -559,7 +565,7 @@ export class NodeLoop {
     }
   }
 
-  /** A change of the membership comes alone. */
+  /** A membership change is always alone in its batch. */
   #proposeHere(proposals: readonly ProposedEntry[]): ChangeResult {
     const [first] = proposals;
     if (first?.kind !== 'change') return this.core.propose(proposals);
@@ -569,7 +575,7 @@ export class NodeLoop {
     return this.core.changeMembership(change, first.origin, first.sequence);
   }
 
-  /** Learners that were added to become voters do so; see core/autopilot.ts. */
+  /** Promotes the learners that are due; see core/autopilot.ts. */
   #autopilot(): void {
     const { autopilotStableMs = defaultAutopilotStableMs, tickMs } = this.#options;
     const change = this.core.autopilotChange(Math.ceil(autopilotStableMs / tickMs));
@@ -581,8 +587,9 @@ export class NodeLoop {
   }
 
   /**
-   * A transfer under way needs the log from its snapshot on, so cutting off waits for it; a write under way, likewise. What followers
-   * that answer still need stays, so that none falls from one snapshot into the next.
+   * Compaction waits for writes and snapshot transfers, because a transfer needs the log after its snapshot. Entries
+   * that active followers need are retained, within a limit, so that a follower does not need one snapshot after
+   * another.
    */
   #compact(): void {
     if (!this.#compaction || this.#transfers > 0 || this.#writing) return;
@@ -649,7 +656,7 @@ export class NodeLoop {
   }
 }
 
-/** A folder that is new remembers with what it began, whatever the options say later. */
+/** Stores the bootstrap configuration in a new log, so that later changes of the options have no effect. */
 function keepFirstConfiguration(storage: LogStorage, configuration: Configuration): void {
   const isNew = storage.lastIndex() === 0 && storage.hardState().term === 0;
   if (isNew && !storage.snapshot().configuration) storage.compact({ index: 0, term: 0, configuration }, 0);

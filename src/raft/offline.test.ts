@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { inspectFolder } from './offline.ts';
 import { RocksLogStorage } from './rocks-log-storage.ts';
 
-/** Braces among the four bytes before the record: found as a cluster that could not be started again, one in sixty. */
+/** Finds an identity whose record checksum contains a brace, which must not be mistaken for the start of the JSON. */
 function identityWithBraceInChecksum() {
   for (let n = 0; ; n++) {
     const identity = { clusterId: `c-${n}#1`, memberId: 1 };

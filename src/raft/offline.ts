@@ -1,6 +1,6 @@
 /**
- * A member's folder while nobody runs on it: what is in it, all of its state, or a folder made from a state. For recovery and restore;
- * RocksDB's lock keeps these away from a folder that is in use.
+ * Offline operations on a member's data directory, for recovery and restore: inspecting it, replaying its state and
+ * seeding it from a state. RocksDB's lock keeps them out of a directory that is in use.
  */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -28,13 +28,13 @@ const openingBrace = 0x7b;
 export interface FolderReport {
   readonly dataDir: string;
   readonly state: 'missing' | 'ok' | 'damaged';
-  /** What is wrong with a damaged one. */
+  /** Describes the problem of a damaged directory. */
   readonly problem?: string;
-  /** Of that problem, where it is known. Only `corrupt` is proof of damage. */
+  /** The problem's reason, if known. Only `corrupt` is proof of damage. */
   readonly problemReason?: StorageErrorReason | undefined;
   readonly identity?: MemberIdentity;
   readonly term: number;
-  /** What this member knew to be committed; more may be. */
+  /** The commit index known to this member. Later entries may be committed too. */
   readonly commitIndex: number;
   readonly snapshotIndex: number;
   readonly firstIndex: number;
@@ -44,7 +44,7 @@ export interface FolderReport {
 
 const nothing = { term: 0, commitIndex: 0, snapshotIndex: 0, firstIndex: 0, lastIndex: 0, lastTerm: 0 };
 
-/** Reads every entry and the whole snapshot, so that damage is found now. */
+/** Reads the whole snapshot and every entry after it, to detect damage. */
 export async function inspectFolder(dataDir: string): Promise<FolderReport> {
   let identity: MemberIdentity | undefined;
   try {
@@ -87,7 +87,11 @@ export interface Replayed {
   readonly configuration: Configuration | undefined;
 }
 
-/** Brings a state machine to the last entry of the log, also past what was known to be committed. @throws StorageError */
+/**
+ * Replays the log into a state machine up to its last entry, including entries not known to be committed.
+ *
+ * @throws StorageError
+ */
 export async function replayFolder(
   dataDir: string,
   identity: MemberIdentity,
@@ -110,8 +114,9 @@ export async function replayFolder(
 }
 
 /**
- * Makes the folder of a member that begins with this state, as if all of it had come as a snapshot at `index`.
- * @throws Error when the folder holds a log already
+ * Creates a member's data directory with this state, as if it had received a snapshot at `meta.index`.
+ *
+ * @throws Error if the directory already holds a log or a snapshot
  */
 export async function seedFolder(
   dataDir: string,
@@ -141,7 +146,11 @@ export async function seedFolder(
   );
 }
 
-/** Leaves the log in the layout that earlier versions read. False: there is no log. @throws StorageError */
+/**
+ * Converts the log to the layout that older versions read. Returns false if there is no log.
+ *
+ * @throws StorageError
+ */
 export async function downgradeLog(dataDir: string): Promise<boolean> {
   const identity = await readIdentity(dataDir);
   if (!identity) return false;
@@ -172,7 +181,10 @@ function* entriesFrom(log: RocksLogStorage, first: number): Generator<Entry> {
   }
 }
 
-/** Undefined: there is no log. The record is JSON, behind four bytes of checksum from format 2 on; opening the log checks it. */
+/**
+ * Returns undefined if there is no log. The record is JSON, since format 2 preceded by a four-byte checksum that is
+ * verified when the log is opened.
+ */
 async function readIdentity(dataDir: string): Promise<MemberIdentity | undefined> {
   const dir = join(dataDir, 'log');
   finishRenewal(dir);
@@ -182,7 +194,7 @@ async function readIdentity(dataDir: string): Promise<MemberIdentity | undefined
     directory = new LogDirectory(dir);
     const [owner] = await directory.db.getMany([Buffer.from('i')]);
     if (!owner) return undefined;
-    // A checksum may hold any byte, a brace too; the fifth byte of a record of format 1 is the "i" of "clusterId".
+    // A checksum may contain a brace, so test the fifth byte: in format 1 it is part of "clusterId".
     const json = owner[checksumBytes] === openingBrace ? owner.subarray(checksumBytes) : owner;
     return JSON.parse(json.toString()) as MemberIdentity;
   } catch (cause) {

@@ -1,6 +1,6 @@
 /**
- * Whom the network must know, as the configuration changes: members of the adopted one, and for a moment those who left it, so that the
- * leader can still tell them.
+ * Tracks the peers that the transport must know: the members of the configuration in effect and, briefly, those just
+ * removed, so that the leader can still notify them.
  */
 
 import { peerOf } from './core/configuration.ts';
@@ -22,7 +22,7 @@ export class PeerBook {
     this.#selfId = selfId;
   }
 
-  /** What the network must be told; undefined: what it knows is still right. */
+  /** Returns the new peer set, or undefined if it has not changed. */
   update(configurations: ConfigurationHistory, committed: number, nowTick: number): PeerSet | undefined {
     const { configuration } = configurations.current;
     const known = configurations.at(committed);

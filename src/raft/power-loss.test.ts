@@ -1,6 +1,6 @@
 /**
- * The log on ext4 on a loop device. A copy of the device's image has what was sent to the device and nothing of the
- * page cache above it: the disk after a power loss.
+ * Runs the log on ext4 on a loop device. A copy of the image holds what reached the device but not the page cache, like
+ * a disk after a power loss.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -30,16 +30,16 @@ afterEach(() => {
 
 function mount(path: string): boolean {
   mkdirSync(path);
-  // The file system makes nothing durable by itself.
+  // These options keep the file system from making data durable on its own.
   if (spawnSync('mount', ['-o', 'loop,commit=600,noauto_da_alloc', `${path}.img`, path]).status !== 0) return false;
   mounts.push(path);
   return true;
 }
 
-/** A directory with what would be left if the power failed now. */
+/** Returns a directory with the files that would survive a power loss now. */
 function afterPowerLoss(): string {
   const copy = join(mkdtempSync(join(dir, 'copy-')), 'disk');
-  // Until the copy shows one moment.
+  // Repeat until the image did not change during the copy.
   do execFileSync('cp', ['--sparse=always', `${disk}.img`, `${copy}.img`]);
   while (spawnSync('cmp', ['-s', `${disk}.img`, `${copy}.img`]).status === 1);
   expect(mount(copy)).toBe(true);
@@ -84,7 +84,7 @@ test('acknowledged entries survive after an upgrade, a flush, an erasure and a d
   };
   await append(100_000);
   await check();
-  // More than a write buffer, then one for the journal.
+  // The first entry exceeds a write buffer, and the last is small enough for the journal.
   for (const bytes of [5 << 20, 100_000, 100_000, 100]) await append(bytes);
   await check();
   log.compact({ index: 13, term: 2 }, 13);

@@ -1,21 +1,23 @@
 /**
- * The proposals of this process that are not settled yet, and what can be proven about them.
+ * Tracks this process's unsettled proposals and what can be proven about them.
  *
- * A proposal is *waiting* (certainly not in any log) or *sent*: appended by this member as leader, or forwarded, in a term T that the
- * receiver checks. A sent one may be in the log until it is seen committed, or until one of these proves that it never will be:
+ * A proposal is either *waiting* (certain never to commit unless sent again) or *sent*: appended by this member as
+ * leader, or forwarded, in a term T that the receiver checks. A sent proposal stays open until it is seen committed, or
+ * until one of these proves that it never will be:
  *
  * - the receiver refused the attempt;
- * - an entry of a term above T was committed here: the log's terms ascend, so every entry of T that will ever be committed came before.
+ * - an entry with a term above T was committed here. Terms ascend in the log, so every entry of T that will ever commit
+ *   came before it.
  *
- * Then it is waiting again. So no proposal is ever in the log twice, and `unknown` is said only when nothing is proven by the deadline
- * (or when a snapshot jumped over the place where the proof would be).
+ * Only then is it requeued, so no proposal commits twice. The result is `unknown` only if nothing is proven by the
+ * deadline, or if a snapshot skipped the entries that would hold the proof.
  */
 import type { Entry, ProposedEntry } from './core/types.ts';
 import type { ProposalErrorCode } from './types.ts';
 
 export interface PendingProposal {
   readonly proposed: ProposedEntry;
-  /** On the loop's clock. */
+  /** Measured on the node loop's clock. */
   readonly deadlineMs: number;
 }
 
@@ -51,8 +53,8 @@ export class ProposalTracker {
   }
 
   /**
-   * Some of what waits, at least one when any does; a membership change comes alone, since it is refused alone. The caller must give it
-   * to `sent`, `keep` or `failed`.
+   * Takes a batch of waiting proposals, at least one if any wait. A membership change forms its own batch, so that its
+   * refusal affects no others. The caller must pass the batch to `sent`, `keep` or `failed`.
    */
   take(maxBytes: number): readonly PendingProposal[] {
     let bytes = 0;
@@ -80,17 +82,17 @@ export class ProposalTracker {
     this.#fail(taken.map(({ proposed }) => ({ sequence: proposed.sequence, code, message })));
   }
 
-  /** The receiver says that this attempt did not come into its log. Returns what was in it and waits again. */
+  /** Requeues an attempt that the receiver did not append. Returns the number of requeued proposals. */
   refused(attempt: number): number {
     return this.#release((sent) => sent.attempt === attempt);
   }
 
-  /** The receiver says so because it has too much to do. */
+  /** Fails an attempt that the receiver refused because it is overloaded. */
   overloaded(attempt: number): void {
     this.#failAttempt(attempt, 'overloaded', 'the leader has too many proposals in flight; try again later');
   }
 
-  /** The receiver says that this attempt is not allowed: nothing that trying again could change. */
+  /** Fails an attempt that the receiver does not allow. A retry would not help. */
   rejected(attempt: number, message: string): void {
     this.#failAttempt(attempt, 'refused', message);
   }
@@ -101,7 +103,7 @@ export class ProposalTracker {
     this.failed(shed, code, message);
   }
 
-  /** Entries were committed, in log order. True: some proposals are proven not to be in the log and wait again. */
+  /** Processes committed entries in log order. Returns whether any proposals were proven lost and requeued. */
   committed(entries: readonly Entry[]): boolean {
     let released = 0;
     for (const { origin, sequence, term } of entries) {
@@ -113,7 +115,10 @@ export class ProposalTracker {
     return released > 0;
   }
 
-  /** A snapshot that ends in `term` replaced the log: what was sent up to then may be in it. */
+  /**
+   * Called when a snapshot ending in `term` replaces the log. It may contain the proposals sent up to that term, so
+   * they fail with `unknown`.
+   */
   restored(term: number): void {
     this.#committedTerm = Math.max(this.#committedTerm, term);
     const lost = [...this.#sent.values()].filter((sent) => sent.term <= term);

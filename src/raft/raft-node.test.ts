@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import { TestCluster } from './test-cluster.ts';
 
-// Real threads on a machine that may be busy: nothing here is about time.
+// These tests use real threads on a possibly busy machine, and none of them measures time.
 vi.setConfig({ testTimeout: 180_000 });
 
 let cluster: TestCluster | undefined;
@@ -100,12 +100,12 @@ test('a member that was away too long catches up by a snapshot, and restarts fro
   await cluster.stop(3);
   const leader = await cluster.leader();
   const { node, machine } = cluster.members.get(leader)!;
-  // For one that answered a moment ago the log is kept.
+  // The leader retains the log for a follower that is still active.
   const answers = async () => (await node.status()).peers.find(({ id }) => id === 3)?.active;
   await expect.poll(answers).toBe(false);
   for (let round = 0; round < 6; round++)
     await Promise.all(Array.from({ length: 40 }, (_, number) => node.propose(command(`${round}-${number}`))));
-  // The log is cut off when the snapshot is on disk; before, the log is all that the late one needs.
+  // Wait for the compaction. Until then the late member could catch up from the log alone.
   await expect.poll(async () => (await node.status()).firstIndex, { timeout: 10_000 }).toBeGreaterThan(1);
   expect(machine.snapshots).toBeGreaterThan(0);
   const late = await cluster.start(3);

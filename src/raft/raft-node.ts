@@ -1,8 +1,9 @@
 /**
- * The API thread's side of a member: hands committed entries to the state machine, settles the promises of proposals and reads,
- * takes snapshots.
+ * The API thread's side of a member: passes committed entries to the state machine, settles the promises of proposals
+ * and reads, and takes snapshots.
  *
- * Invariants: entries reach the state machine in order and once; a proposal's promise settles with the result of its own entry here.
+ * Invariants: entries reach the state machine once and in order; a proposal resolves with the result of applying its
+ * own entry on this member.
  */
 import type { Worker } from 'node:worker_threads';
 import type { Logger } from '../lib/logger.ts';
@@ -35,23 +36,27 @@ const maxInflightProposals = 16_384;
 const maxInflightBytes = 64 << 20;
 const maxWaitingReads = 65_536;
 /**
- * The Raft thread hears of progress only so often: it allows sixteen times as many bytes to be under way, and twice as many batches as come
- * here when the most is told together (committed-outbox.ts).
+ * How often apply progress is reported to the Raft thread. That thread allows sixteen times as many unapplied bytes,
+ * and twice as many batches even at the outbox's maximum batching (committed-outbox.ts), so it never stalls on a
+ * missing report.
  */
 const toldEveryBatches = 16;
 const toldEveryBytes = 1 << 20;
-/** Of commands that are applied in one turn of the event loop. The Raft thread tells less at a time, unless they are compressed. */
+/**
+ * The bytes of commands applied per event loop turn. Deliveries are usually smaller, unless the commands are
+ * compressed.
+ */
 const portionBytes = 2 << 20;
 const noCommand = new Uint8Array(0);
 const nothing = () => undefined;
-/** Synced writes in a row that a proposal may have to wait for when the leader changes. */
+/** The number of sequential synced writes that a proposal may wait for during a leader change. */
 const writesPerFailover = 6;
 const maxDefaultTimeoutMs = 30_000;
 const sweepIntervalMs = 100;
 const transferRepeatMs = 200;
 const forgetRepeatMs = 2_000;
 const stopTimeoutMs = 3_000;
-/** The Raft thread judges deadlines; when it is silent itself, this thread does so after this much more. */
+/** The Raft thread enforces deadlines. If it is unresponsive, this thread does so after this extra delay. */
 const silentThreadGraceMs = 1_000;
 
 interface Waiter<T> {
@@ -86,15 +91,15 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   readonly #answers = new Map<number, (message: FromWorker) => void>();
 
   readonly #memberListeners = new Set<(members: readonly RaftMember[]) => void>();
-  /** The applied one. */
+  /** The last applied configuration. */
   #configuration: Configuration = emptyConfiguration;
   #removed = false;
   #health: RaftHealth = { warnings: [], diskMs: 0 };
   #appliedIndex = 0;
   #appliedTerm = 0;
-  /** What the Raft thread has said since it told entries of which some are still to be applied. */
+  /** Messages from the Raft thread that are held back until the remaining portions of a delivery are applied. */
   #behindPortions: FromWorker[] | undefined;
-  /** Applied since the Raft thread was told. */
+  /** The batches and bytes applied since the last progress report. */
   #untoldBatches = 0;
   #untoldBytes = 0;
   #told = { term: 0, leaderId: 0 };
@@ -105,7 +110,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   #forgetting = Promise.resolve();
   #restores = Promise.resolve();
   #stopped = false;
-  /** Settled when the member listens and has applied what it knew as committed when it started. */
+  /** Resolves when the member is listening and has applied the entries that it knew to be committed at startup. */
   readonly started: Promise<void>;
   #startTarget = Number.POSITIVE_INFINITY;
   #listening = false;
@@ -168,7 +173,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     return promise;
   }
 
-  /** Returns what ends it. */
+  /** Returns a function that removes the abort listener. */
   #abortable(sequence: number, signal: AbortSignal): () => void {
     const abort = () => {
       const queued = this.#outgoing.findIndex(({ proposed }) => proposed.sequence === sequence);
@@ -216,7 +221,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   async status(): Promise<RaftStatus> {
     const answer = await this.#ask((requestId) => ({ type: 'status', requestId }));
     if (answer.type !== 'status') throw new ProposalError('stopped', 'this member has stopped');
-    // The state machine is here, so this thread knows best how far it is.
+    // The state machine runs in this thread, so the applied index here is the current one.
     return { ...answer.status, appliedIndex: this.#appliedIndex, isLeader: this.#leadership.isLeader };
   }
 
@@ -240,7 +245,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     const done = this.onLeadership((leadership) => reached(leadership) && resolve());
     const timeoutMs = options.timeoutMs ?? this.#defaultTimeoutMs;
     let begun = false;
-    // The target may be a moment behind, or the leader may change: ask until it is there.
+    // Retry until the transfer completes: the target may lag briefly, or the leader may change.
     const ask = async () => {
       const answer = await this.#ask((requestId) => ({ type: 'transfer', requestId, target: memberId ?? 0 }));
       if (answer.type !== 'transfer-begun') reject(new ProposalError('stopped', 'this member has stopped'));
@@ -282,7 +287,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   async changeMembership(change: MembershipChange, options: CallOptions = {}): Promise<readonly RaftMember[]> {
     const { timeoutMs = this.#defaultTimeoutMs } = options;
     const untilMs = performance.now() + timeoutMs;
-    // It settles when the first entry of the change is applied; from there on every leader sees it through.
+    // This resolves when the change's first entry is applied. From then on, any leader completes the change.
     await this.#propose('change', encodeChange(change), options);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const check = () => {
@@ -323,7 +328,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       const answer = await this.#ask((requestId) => ({ type: 'forget', requestId, index }));
       if (answer.type !== 'forgotten') throw new ProposalError('stopped', 'this member has stopped');
       if (answer.ok) return;
-      // The first refusal only says that there is no snapshot yet; another one, that much is written.
+      // The first refusal only means that no snapshot covers the index yet. Later ones mean a high write rate, so wait.
       if (tries > 0) await new Promise((resolve) => setTimeout(resolve, forgetRepeatMs));
       while (this.#snapshot) await this.#snapshot;
       if (this.#maySnapshot() && this.#appliedIndex >= index) await this.#takeSnapshot();
@@ -467,7 +472,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     });
   }
 
-  /** Each word to the other thread wakes it, so only some progress is worth one. */
+  /** Each message wakes the Raft thread, so progress is reported in batches. */
   #tellApplied(bytes: number): void {
     this.#untoldBytes += bytes;
     if (++this.#untoldBatches < toldEveryBatches && this.#untoldBytes < toldEveryBytes) return;
@@ -492,7 +497,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       this.#updateLeadership();
       this.#checkStarted();
     };
-    // A second snapshot may come while the first is read: one after the other.
+    // A second snapshot may arrive while the first is being read, so restores are serialized.
     this.#restores = this.#restores.then(restored).catch((error: Error) => this.#fatal(error));
   }
 
@@ -592,16 +597,19 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     if (this.#snapshotSchedule.due && !this.#snapshot && this.#maySnapshot()) void this.#takeSnapshot();
   }
 
-  /** A member that joined does not know who belonged to the cluster before the log named it; whoever restored such a snapshot would not either. */
+  /**
+   * A joining member does not know the membership until it applies a configuration. An earlier snapshot would lack it,
+   * and so would any member that restored that snapshot.
+   */
   #maySnapshot(): boolean {
     return !this.#stopped && this.#configuration.members.length > 0;
   }
 
-  /** One at a time. */
+  /** The caller must ensure that no other snapshot is in progress. */
   #takeSnapshot(): Promise<void> {
     this.#snapshotSchedule.restart();
     const snapshot = { index: this.#appliedIndex, term: this.#appliedTerm, configuration: this.#configuration };
-    // The state machine takes the state of this very moment; the chunks may be read later.
+    // The state machine captures its state now, even though the chunks are read later.
     const chunks = this.#stateMachine.snapshot({ inTurn: true });
     this.#snapshot = this.#writeSnapshot(snapshot, chunks).then(
       () => {
@@ -634,7 +642,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     await writer.finish();
   }
 
-  /** Notes how large the state is as a snapshot, when all of it has passed. */
+  /** Passes the chunks through, and records the snapshot's total size at the end. */
   async *#measured(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     let bytes = 0;
     for await (const chunk of chunks) {
