@@ -171,7 +171,7 @@ function started(size: number): { net: Net; leader: Member; follower: Member } {
   return { net, leader, follower: [...net.members.values()].find((member) => member !== leader)! };
 }
 
-test('a change that is refused is refused where it was asked for, alone among proposals of the same turn', () => {
+test('a refused change fails on the requesting member, without affecting proposals of the same turn', () => {
   const { net, follower } = started(3);
   net.propose(follower, 'before');
   net.change(follower, { type: 'remove', id: 9 });
@@ -181,7 +181,7 @@ test('a change that is refused is refused where it was asked for, alone among pr
   expect(follower.applied).toEqual(['before', 'after']);
 });
 
-test('a learner that was added to vote does so by itself, and the network knows it from its entry on', () => {
+test('a learner added with promote is announced to the transport at once, and becomes a voter automatically', () => {
   const { net, leader } = started(3);
   const joined = net.start(4, 0);
   expect(joined.peerSets).toEqual([{ peers: [], configurationIndex: 0 }]);
@@ -192,7 +192,7 @@ test('a learner that was added to vote does so by itself, and the network knows 
   expect(joined.peerSets.at(-1)!.peers.map(({ id }) => id)).toEqual([1, 2, 3]);
 });
 
-test('a snapshot is kept until an application that is behind has read it, also when a newer one has come', () => {
+test('a snapshot is kept until a slow application has restored it, even if a newer one arrives', () => {
   const { net, leader, follower } = started(3);
   net.holdRestores = true;
   for (const text of ['a', 'b']) {
@@ -212,7 +212,7 @@ test('a snapshot is kept until an application that is behind has read it, also w
   expect(follower.timesUnused).toBe(1);
 });
 
-test('a read that was lost with the change of the leader is asked again as soon as the next one is known', () => {
+test('a read lost in a leader change is retried as soon as the new leader is known', () => {
   const { net, leader, follower } = started(3);
   const successor = [...net.members.values()].find((member) => member !== leader && member !== follower)!;
   net.cut.add(follower.loop.core.id);
@@ -226,7 +226,7 @@ test('a read that was lost with the change of the leader is asked again as soon 
   expect(follower.reads).toEqual([1]);
 });
 
-test('a leader whose disk stands still hands leadership over and stands for no election until it moves', () => {
+test('a leader with a stalled disk transfers leadership and does not campaign', () => {
   const { net, leader } = started(3);
   leader.diskHangs = true;
   net.propose(leader, 'a');
@@ -246,7 +246,7 @@ test('a leader whose disk stands still hands leadership over and stands for no e
   expect(leader.loop.core.mayCampaign).toBe(false);
 });
 
-test('a leader whose application is silent hands leadership over; a member alone keeps it', () => {
+test('a leader with a stalled application transfers leadership, unless it is the only member', () => {
   const { net, leader } = started(3);
   expect(leader.loop.checkProgress(2_001, 2_000)).toBe('application');
   net.pass(50);
@@ -259,7 +259,7 @@ test('a leader whose application is silent hands leadership over; a member alone
   expect(alone.leader.loop.core.role).toBe('leader');
 });
 
-test('a cluster whose members all stand still now and then does not pass leadership around', () => {
+test('leadership does not keep rotating when every leader stalls', () => {
   const { net } = started(3);
   let changes = 0;
   let last: Member | undefined;
@@ -276,7 +276,7 @@ test('a cluster whose members all stand still now and then does not pass leaders
   expect(changes).toBeGreaterThan(3);
 });
 
-test('leadership is not given to a member that stands still itself', () => {
+test('leadership is not transferred to a stalled member', () => {
   const { net, leader, follower } = started(3);
   for (const member of net.members.values()) if (member !== leader) member.loop.checkProgress(2_001, 2_000);
   net.pass(100);
@@ -290,7 +290,7 @@ test('leadership is not given to a member that stands still itself', () => {
   expect(net.leader()).toBe(follower);
 });
 
-test('a snapshot that cannot be sent is tried again later and later', () => {
+test('a failing snapshot transfer is retried with backoff', () => {
   const { net, leader, follower } = started(3);
   net.cut.add(follower.loop.core.id);
   for (let number = 0; number < 30; number++) net.propose(leader, `x${number}`);
@@ -310,7 +310,7 @@ test('a snapshot that cannot be sent is tried again later and later', () => {
   expect(follower.loop.core.log.lastIndex()).toBe(log.lastIndex());
 });
 
-test('the log is kept while a snapshot is on its way and while a follower needs what comes behind it', () => {
+test('the log is not compacted during a snapshot transfer, or while a follower needs the entries after it', () => {
   const { net, leader, follower } = started(3);
   const write = (count: number) => {
     for (let number = 0; number < count; number++) net.propose(leader, `x${number}`);
@@ -348,7 +348,7 @@ test('the log is kept while a snapshot is on its way and while a follower needs 
   expect(leader.loop.core.log.firstIndex()).toBeGreaterThan(first);
 });
 
-test('a removed member that is told so says it to its application, unless it knows better', () => {
+test('a member notifies its application of a reported removal, unless its own configuration is newer', () => {
   const { net, leader, follower } = started(3);
   const id = follower.loop.core.id;
   net.cut.add(id);

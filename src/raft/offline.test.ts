@@ -16,7 +16,7 @@ function identityWithBraceInChecksum() {
   }
 }
 
-test('whose folder it is can be read whatever bytes the checksum has', async () => {
+test('inspectFolder reads the identity even if its checksum contains a brace', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'trimast-offline-'));
   try {
     const identity = identityWithBraceInChecksum();

@@ -15,7 +15,7 @@ const entry = (index: number, configuration: Configuration) => ({
   command: encodeConfiguration(configuration),
 });
 
-test('the first configuration counts as index 1, none as 0', () => {
+test('the bootstrap configuration has index 1, and an empty one index 0', () => {
   const book = new PeerBook(1);
   const joining = new ConfigurationHistory({ index: 0, configuration: emptyConfiguration });
   expect(book.update(joining, 0, 0)).toEqual({ peers: [], configurationIndex: 0 });
@@ -24,7 +24,7 @@ test('the first configuration counts as index 1, none as 0', () => {
   expect(book.update(first, 0, 1)).toBeUndefined();
 });
 
-test('new members and addresses are told when adopted, the index when committed', () => {
+test('reports new members and addresses when appended, and the configuration index when committed', () => {
   const book = new PeerBook(1);
   const history = new ConfigurationHistory({ index: 0, configuration: of(1, 2) });
   book.update(history, 0, 0);
@@ -33,7 +33,7 @@ test('new members and addresses are told when adopted, the index when committed'
   expect(book.update(history, 5, 2)).toEqual({ peers: [peer(2, 7), peer(3)], configurationIndex: 5 });
 });
 
-test('who leaves stays reachable for a moment, and not when it comes back meanwhile', () => {
+test('a removed member stays a peer briefly, and is listed once if it rejoins meanwhile', () => {
   const book = new PeerBook(1);
   const history = new ConfigurationHistory({ index: 0, configuration: of(1, 2, 3) });
   book.update(history, 0, 0);

@@ -23,7 +23,7 @@ function sentInTerm2(): { tracker: ProposalTracker; failures: ProposalFailure[] 
   return { tracker, failures };
 }
 
-test('what is seen committed is settled, the rest waits again once a later term is committed', () => {
+test('a committed proposal is settled, and the others are requeued once a later term commits', () => {
   const { tracker } = sentInTerm2();
   expect(tracker.committed([committed(5, 2, 1)])).toBe(false);
   expect([tracker.sentCount, tracker.waitingCount]).toEqual([1, 0]);
@@ -31,14 +31,14 @@ test('what is seen committed is settled, the rest waits again once a later term 
   expect([tracker.sentCount, tracker.waitingCount]).toEqual([0, 1]);
 });
 
-test('a refusal releases its own attempt only', () => {
+test('a refusal requeues only the proposals of its own attempt', () => {
   const { tracker } = sentInTerm2();
   expect(tracker.refused(10)).toBe(0);
   expect(tracker.refused(11)).toBe(2);
   expect(tracker.waitingCount).toBe(2);
 });
 
-test('at the deadline what waits fails as no-leader, what was sent as unknown', () => {
+test('at the deadline, waiting proposals fail with no-leader and sent ones with unknown', () => {
   const { tracker, failures } = sentInTerm2();
   tracker.add([pending(3)]);
   tracker.expire(100);
@@ -49,7 +49,7 @@ test('at the deadline what waits fails as no-leader, what was sent as unknown', 
   ]);
 });
 
-test('a snapshot makes unknown what it may contain, and nothing later', () => {
+test('a snapshot fails the proposals that it may contain with unknown, but not those of later terms', () => {
   const { tracker, failures } = sentInTerm2();
   tracker.add([pending(3)]);
   tracker.sent(tracker.take(1_000), 4, 12);

@@ -14,7 +14,7 @@ afterEach(async () => {
 
 const command = (text: string) => Buffer.from(text);
 
-test('three members elect a leader and a proposal on a follower is applied on all, result and all', async () => {
+test('three members elect a leader, and a proposal on a follower returns its result and is applied on all', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   const leader = await cluster.leader();
@@ -26,7 +26,7 @@ test('three members elect a leader and a proposal on a follower is applied on al
   for (const { machine } of cluster.members.values()) expect(machine.items).toEqual(['a', 'b']);
 });
 
-test('compressed commands are applied in portions, in order, and count for snapshots as what they stand for', async () => {
+test('compressed commands are applied in order in portions, and count towards snapshots by their uncompressed size', async () => {
   cluster = await TestCluster.create(3, { snapshotEveryBytes: 20 << 20 });
   await cluster.startAll();
   const { node, machine } = cluster.members.get(await cluster.leader())!;
@@ -44,7 +44,7 @@ test('compressed commands are applied in portions, in order, and count for snaps
   }
 });
 
-test('a read barrier on any member shows what was acknowledged elsewhere', async () => {
+test('after a read barrier, every member sees the writes acknowledged elsewhere', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   const leader = await cluster.leader();
@@ -57,7 +57,7 @@ test('a read barrier on any member shows what was acknowledged elsewhere', async
   }
 });
 
-test('after the leader stops another one takes over and no acknowledged proposal is lost or doubled', async () => {
+test('when the leader stops, another takes over and no acknowledged proposal is lost or duplicated', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   const first = await cluster.leader();
@@ -79,7 +79,7 @@ test('after the leader stops another one takes over and no acknowledged proposal
   expect(back.machine.items).toEqual(follower.machine.items);
 });
 
-test('everything is there after all members were stopped and started', async () => {
+test('the state survives a restart of all members', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   await cluster.leader();
@@ -93,7 +93,7 @@ test('everything is there after all members were stopped and started', async () 
   }
 });
 
-test('a member that was away too long catches up by a snapshot, and restarts from it', async () => {
+test('a member that was down too long catches up from a snapshot, and restarts from it', async () => {
   cluster = await TestCluster.create(3, { snapshotEveryEntries: 50, keptEntries: 10 });
   await cluster.startAll();
   await cluster.leader();
@@ -119,7 +119,7 @@ test('a member that was away too long catches up by a snapshot, and restarts fro
   expect(again.machine.items).toEqual(machine.items);
 });
 
-test('leadership moves to the member that was asked for', async () => {
+test('leadership is transferred to the requested member', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   const first = await cluster.leader();
@@ -128,7 +128,7 @@ test('leadership moves to the member that was asked for', async () => {
   expect(await cluster.leader()).toBe(target);
 });
 
-test('without a majority a proposal fails with no-leader or unknown, and works again after', async () => {
+test('without a quorum a proposal fails with no-leader or unknown, and succeeds once the quorum is back', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   await cluster.leader();
@@ -143,7 +143,7 @@ test('without a majority a proposal fails with no-leader or unknown, and works a
   expect(await node.propose(command('y'))).toBeGreaterThan(0);
 });
 
-test('one member alone is a cluster', async () => {
+test('a single member serves writes and reads', async () => {
   cluster = await TestCluster.create(1);
   await cluster.startAll();
   await cluster.leader();
@@ -153,7 +153,7 @@ test('one member alone is a cluster', async () => {
   expect((await node.status()).isLeader).toBe(true);
 });
 
-test('garbage on the port disturbs nothing', async () => {
+test('garbage sent to the Raft port does not disrupt the cluster', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   const leader = await cluster.leader();
