@@ -346,7 +346,7 @@ export class NodeLoop {
    * false, the application must take a snapshot and call again.
    */
   forget(index: number, done: (ok: boolean) => void): void {
-    assert(!this.#forgetting, 'one thing is forgotten at a time');
+    assert(!this.#forgetting, 'only one forget may be in progress');
     this.#forgetting = { index, done };
     this.#forget();
   }

@@ -189,7 +189,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     if (this.#stopped) reject(new ProposalError('stopped', 'this member has stopped'));
     else if (options.signal?.aborted) reject(new ProposalError('refused', 'the caller gave up'));
-    else if (this.#readCount >= maxWaitingReads) reject(new ProposalError('overloaded', 'too many reads wait'));
+    else if (this.#readCount >= maxWaitingReads) reject(new ProposalError('overloaded', 'too many reads are waiting'));
     else {
       const timeoutMs = options.timeoutMs ?? this.#defaultTimeoutMs;
       const open = this.#openReadBatch(timeoutMs);
@@ -298,7 +298,10 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       else if (this.#stopped) reject(new ProposalError('unknown', 'this member has stopped; the change goes on'));
     };
     const done = this.onMembers(check);
-    const late = new ProposalError('unknown', `begun, but not complete within ${timeoutMs} ms; it goes on`);
+    const late = new ProposalError(
+      'unknown',
+      `the change has started but did not complete within ${timeoutMs} ms; it goes on`,
+    );
     const timer = setTimeout(() => reject(late), Math.max(0, untilMs - performance.now()));
     const abort = () => reject(new ProposalError('unknown', 'the caller gave up; the change goes on'));
     options.signal?.addEventListener('abort', abort, { once: true });
@@ -352,8 +355,10 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     this.#end(new ProposalError('stopped', 'this member was stopped'));
     this.#post({ type: 'stop', downgradeLog });
     const hung = setTimeout(() => {
-      this.#logger.warn({ stopTimeoutMs }, 'the Raft thread does not stop by itself; ending it');
-      this.#worker.terminate().catch((error: Error) => this.#logger.error({ err: error }, 'it cannot be ended'));
+      this.#logger.warn({ stopTimeoutMs }, 'the Raft thread did not stop in time; terminating it');
+      this.#worker
+        .terminate()
+        .catch((error: Error) => this.#logger.error({ err: error }, 'cannot terminate the Raft thread'));
     }, stopTimeoutMs);
     await exited;
     clearTimeout(hung);
@@ -689,7 +694,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       // Not started yet: the caller of startRaftNode gets the error.
       this.#worker
         .terminate()
-        .catch((cause: Error) => this.#logger.error({ err: cause }, 'the Raft thread does not end'));
+        .catch((cause: Error) => this.#logger.error({ err: cause }, 'cannot terminate the Raft thread'));
       return;
     }
     this.#onFatal(error);
