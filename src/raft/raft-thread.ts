@@ -1,8 +1,8 @@
 /**
- * The Raft thread: timers and the messages of the API thread around the node loop. It never waits for the API thread,
- * so a long task there delays no heartbeat; but a leader whose API thread or disk stalls transfers leadership.
+ * The Raft thread: drives the node loop with timers and the API thread's messages. It never waits for the API thread,
+ * so a long task there delays no heartbeat. A leader whose API thread or disk stalls transfers leadership.
  *
- * Disk and network are passed in, by worker.ts and by the simulator.
+ * The disk and the network are injected, by worker.ts or by the simulator.
  */
 import { Prng } from '../lib/prng.ts';
 import { CommittedOutbox } from './committed-outbox.ts';
@@ -20,13 +20,19 @@ import type { GrpcTransportOptions } from './transport/grpc-transport.ts';
 import type { Stranger } from './types.ts';
 
 const tickMs = 10;
-/** After a pause of this process at most this many ticks are made up for, so that what peers sent meanwhile is seen first. */
+/**
+ * After a process pause, at most this many ticks are replayed, so that queued peer messages are handled before a
+ * timeout.
+ */
 const maxCatchUpTicks = 3;
 const pingIntervalMs = 250;
-/** So long after its start a member waits for others that do not answer, before it takes part in elections. Those that run answer within a few round trips. */
+/**
+ * How long a starting member waits for silent peers before it takes part in elections. Running peers respond within a
+ * few round trips.
+ */
 const introductionMs = 1_000;
 
-/** The part of a MessagePort to the API thread that is used. */
+/** The subset of MessagePort that is used to talk to the API thread. */
 export interface ApiPort {
   postMessage(message: FromWorker): void;
   postMessage(message: FromWorker, transfer: ArrayBuffer[]): void;
@@ -34,7 +40,7 @@ export interface ApiPort {
   off(event: 'message', listener: (message: ToWorker) => void): unknown;
 }
 
-/** What the network reports to the thread. */
+/** The transport's callbacks into the Raft thread. */
 export type TransportEvents = Required<
   Pick<
     GrpcTransportOptions,
@@ -52,13 +58,15 @@ export interface ThreadHost<Network extends ThreadTransport> {
   readonly port: ApiPort;
   readonly storage: LogStorage;
   readonly createTransport: (events: TransportEvents) => Network;
-  /** Ends the thread with this error. */
+  /** Terminates the thread with this error. */
   readonly fail: (error: Error) => void;
-  /** The simulator varies these. */
+  /** Overrides for the simulator. */
   readonly tuning?: Pick<NodeLoopOptions, 'limits' | 'introductionMs'>;
 }
 
-/** The step before {@link RaftThread}: resolves when the API thread has restored the log's snapshot. */
+/**
+ * Must complete before a {@link RaftThread} is created. Resolves when the API thread has restored the log's snapshot.
+ */
 export async function restoreApplication(port: ApiPort, options: WorkerData, storage: LogStorage): Promise<void> {
   const snapshot = storage.snapshot();
   await removeUnknownSnapshots(options.dataDir, snapshot);
@@ -144,7 +152,7 @@ export class RaftThread<Network extends ThreadTransport> {
     const { role, leaderId, term } = loop.core;
     for (let count = 0; count < Math.min(dueTicks, maxCatchUpTicks); count++) loop.tick();
     if (loop.core.role === role) return;
-    // How late this thread was says whose fault it is.
+    // `lateMs` shows whether this thread was delayed itself, rather than its peers.
     const fields = { term, lateMs: (dueTicks - 1) * tickMs };
     if (role === 'leader') this.#log.warn(fields, 'stepped down: no quorum responds to heartbeats and stores entries');
     else if (role === 'follower')
@@ -205,7 +213,7 @@ export class RaftThread<Network extends ThreadTransport> {
         break;
       case 'refuse':
       case 'stop':
-        // The host owns disk and network, and stops this thread with them.
+        // The host handles these messages, because it owns the disk and the network.
         break;
     }
   }
@@ -218,7 +226,7 @@ export class RaftThread<Network extends ThreadTransport> {
           for (const forward of forwards) this.loop.receiveForward(from, forward);
           for (const refusal of refusals) this.loop.receiveRefusal(refusal);
         } catch (error) {
-          // Not the stream's fault: it would only be opened again, and again.
+          // The stream is not at fault, and throwing would only make it reconnect forever.
           fail(error as Error);
         }
       },
@@ -272,7 +280,10 @@ function portApplication(port: ApiPort, isAwaited: (entries: readonly Entry[]) =
   };
 }
 
-/** What a turn of the event loop brings first is dealt with at once: often it is all. What comes after it in the same turn waits for the turn's end. */
+/**
+ * Runs the first callback of an event loop turn as a microtask, because it is often the only one. Later callbacks wait
+ * for the end of the turn, so that their work is batched.
+ */
 function turnScheduler(): (callback: () => void) => void {
   let begun = false;
   const ended = () => {

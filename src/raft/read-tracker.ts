@@ -1,23 +1,23 @@
 /**
- * Read barriers of this process. All that come while a round is under way share the next one; a round without an answer is
- * repeated under a new number (reads change nothing, so that is always safe).
+ * Tracks this process's read barriers. All reads that arrive during a round share the next one. An unanswered round is
+ * retried with a new context, which is always safe because reads change nothing.
  *
- * An answer counts for every read that was there when its question was asked, also when the question was repeated meanwhile: where answers take
- * longer than the repetition, no read would ever be answered otherwise.
+ * A response covers every read that was waiting when its request was sent, even if the request has since been retried.
+ * Otherwise no read would complete when responses take longer than the retry interval.
  */
 export interface PendingRead {
   readonly requestId: number;
   readonly deadlineMs: number;
 }
 
-/** A read with the number of the first question that covers it. */
+/** A read, with the context of the first request that covers it. */
 interface AskedRead {
   readonly read: PendingRead;
   readonly context: number;
 }
 
 export class ReadTracker {
-  /** Numbers differ between process lives, so that a late answer to an earlier life means nothing. */
+  /** Starts at a different value in each process, so that a late response to a previous process is ignored. */
   #context: number;
   #queued: PendingRead[] = [];
   #asked: AskedRead[] = [];
@@ -31,7 +31,7 @@ export class ReadTracker {
     this.#queued.push(read);
   }
 
-  /** Asks when there is something to ask. `ask` returns false when no leader is known. */
+  /** Sends a read-index request if one is due. `ask` returns false if no leader is known. */
   begin(nowMs: number, repeatAfterMs: number, ask: (context: number) => boolean): void {
     if (this.#asked.length > 0 && nowMs < this.#repeatAtMs) return;
     if (this.#asked.length === 0 && this.#queued.length === 0) return;
@@ -42,12 +42,12 @@ export class ReadTracker {
     this.#repeatAtMs = nowMs + repeatAfterMs;
   }
 
-  /** There is another leader: what the last one was asked may never be answered. The next {@link begin} asks again. */
+  /** Makes the next {@link begin} retry at once, because the previous leader may never respond. */
   leaderChanged(): void {
     this.#repeatAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The reads that the answer to `context` makes safe. */
+  /** Removes and returns the reads covered by the response to `context`. */
   answered(context: number): readonly PendingRead[] {
     if (context > this.#context) return [];
     const safe = this.#asked.filter((asked) => asked.context <= context).map(({ read }) => read);

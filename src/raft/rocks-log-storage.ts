@@ -1,26 +1,31 @@
 /**
- * The log in RocksDB. Recent entries and all terms are in memory too, so that replication and apply read no disk; writes go to a
- * thread of their own (log-writer.ts). log-directory.ts says where the files lie.
+ * The Raft log in RocksDB. Recent entries and all terms are also in memory, so that replication and apply normally read
+ * no disk. Writes go to a separate thread (log-writer.ts). log-directory.ts describes the files.
  *
- * Format, version 3 (key -> value; numbers big-endian in keys, little-endian in values; "sealed" is u32 CRC-32 of the rest, then JSON):
+ * Format, version 3 (key -> value; numbers big-endian in keys, little-endian in values; "sealed" is u32 CRC-32 of the
+ * rest, then JSON):
  *
  * ```
  * "v"              sealed {"version":3}
- * "i"              sealed {"clusterId":"...","memberId":1}    whose log this is
+ * "i"              sealed {"clusterId":"...","memberId":1}    the log's owner
  * "h"              u48 term, u48 vote, u48 commit, u32 CRC-32 of the 18 bytes before
  * "j"              u48 epoch of the journal, u32 CRC-32 of it
- * "f"              sealed {"index":N}    entries up to it are in no file any more; absent: never asked for
+ * "f"              sealed {"index":N}    entries up to N are erased from all files; absent if never erased
  * "s"              sealed {"snapshot":{index, term, configuration},"cut":{index, term}}
  * "e" u64 index    a pack of entries as in entry-codec.ts, the first of which has this index
  * ```
  *
- * A pack counts up to where the next one begins: entries that are replaced may stay at the end of the pack before. So [1..9], then 4 and 5
- * again in a later term, is "e1" 1..9 and "e4" 4..5, and the log ends at 5. Packs that begin later are deleted in the same batch.
- * What was written last may be in the journal only (log-journal.ts); when the log is opened, it goes into RocksDB. Version 2 had no journal.
- * Version 1 had "1" at "v", records without seals, and one record for each entry; it is rewritten when it is opened.
+ * A pack is valid up to the start of the next one, so overwritten entries may remain at its end. For example, writing
+ * 1..9 and then 4..5 in a later term stores "e1" 1..9 and "e4" 4..5, and the log ends at 5. Packs that start at or
+ * after the overwrite are deleted in the same batch. The latest writes may be only in the journal (log-journal.ts),
+ * which is replayed into RocksDB on open.
  *
- * Invariants: entries are contiguous from cut index + 1; the file of the recorded snapshot exists; cut index <= snapshot index; the
- * log reaches its tail mark (tail-mark.ts). One `write` is one record of the journal, or one RocksDB batch: one sync.
+ * Version 2 has no journal. Version 1 has "1" at "v", unsealed records and one record per entry; it is rewritten on
+ * open.
+ *
+ * Invariants: entries are contiguous from cut index + 1; the recorded snapshot's file exists; cut index <= snapshot
+ * index; the log reaches its tail mark (tail-mark.ts). Each `write` is one journal record or one RocksDB batch, with
+ * one sync.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -48,9 +53,9 @@ import { TermRuns } from './term-runs.ts';
 export const logFormatVersion = 3;
 /** Recent entries kept in memory: at most this many bytes of commands and headers. */
 const cacheLimitBytes = 4 << 20;
-/** A pack is closed when it has this much, so that reading one entry reads little else. */
+/** The maximum size of a pack with several entries, so that reading one entry reads little else. */
 const packLimitBytes = 256 << 10;
-/** Packs in one read of the disk. */
+/** The number of packs fetched per database read. */
 const readPacks = 8;
 const scanRows = 1000;
 const inUseRetryMs = 50;
@@ -69,13 +74,13 @@ interface HeldJob {
 }
 
 export interface RocksLogStorageOptions {
-  /** The writer thread's entry file, where bundling has moved it. */
+  /** Overrides the writer thread's entry file in bundles. */
   readonly writerUrl?: URL | undefined;
-  /** A write failed. By default thrown where nobody catches it: the thread ends. */
+  /** Called if a write fails. By default the error is thrown uncaught, which terminates the thread. */
   readonly onError?: ((error: Error) => void) | undefined;
-  /** How long to wait for a process that has the log open and may be ending. Default 0. */
+  /** How long to wait for another process to release the log, in case it is exiting. Default 0. */
   readonly inUseTimeoutMs?: number | undefined;
-  /** Nothing will be written, and the log of an earlier version stays readable for that version. */
+  /** Forbids writes, and keeps an older version's log in the layout that this older version reads. */
   readonly isReadOnly?: boolean | undefined;
 }
 
@@ -103,7 +108,7 @@ function seal(value: unknown): Buffer {
   return Buffer.concat([head, json]);
 }
 
-/** Cuts entries into packs. */
+/** Splits entries into packs. */
 function inPacks(entries: readonly Entry[]): (readonly Entry[])[] {
   const packs: (readonly Entry[])[] = [];
   let begin = 0;
@@ -128,17 +133,17 @@ export class RocksLogStorage implements LogStorage {
   readonly #identity: MemberIdentity;
   readonly #options: RocksLogStorageOptions;
   #writer!: LogWriter;
-  /** Will be the writer of the next database. */
+  /** The preloaded writer for the next database. */
   #nextWriter: LogWriter | undefined;
-  /** What waits while the log moves into a new database; undefined: it does not. */
+  /** The jobs held back while the log moves to a new database; undefined at other times. */
   #held: HeldJob[] | undefined;
   #renewal = Promise.resolve();
-  /** Until nothing is left of the old database. */
+  /** True from the start of a renewal until the old database is removed. */
   #isRenewing = false;
   #erasedTo = 0;
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
   #snapshot: SnapshotMeta = { index: 0, term: 0 };
-  /** Index of the last entry that was cut off. */
+  /** The index of the last compacted entry. */
   #cut = 0;
   #last = 0;
   #terms = new TermRuns(0, 0);
@@ -147,7 +152,7 @@ export class RocksLogStorage implements LogStorage {
   /** First indexes of packs that may be in the journal only, with the number of the job that wrote them. */
   #journaled: { readonly first: number; readonly job: number }[] = [];
   #epoch = 0;
-  /** The last entries, up to `#last`. */
+  /** The most recent entries, ending at `#last`. */
   #cache: Entry[] = [];
   #cacheBytes = 0;
   #hasFailed = false;
@@ -159,7 +164,8 @@ export class RocksLogStorage implements LogStorage {
   }
 
   /**
-   * Opens or creates. A folder of another cluster or member is refused.
+   * Opens or creates the log. A directory of another cluster or member is refused.
+   *
    * @throws StorageError
    */
   static async open(
@@ -230,7 +236,7 @@ export class RocksLogStorage implements LogStorage {
   entries(low: number, high: number, maxBytes: number): readonly Entry[] {
     const cacheFirst = this.#last - this.#cache.length + 1;
     if (low >= cacheFirst) return limitBytes(this.#cache.slice(low - cacheFirst, high - cacheFirst), maxBytes);
-    // What the journal has and RocksDB has not is far less than what is in memory.
+    // RocksDB has these entries: those only in the journal are far fewer than the cache holds.
     return limitBytes(this.#read(low, Math.min(high, cacheFirst, low + scanRows), maxBytes), maxBytes);
   }
 
@@ -240,7 +246,7 @@ export class RocksLogStorage implements LogStorage {
     const first = entries[0]?.index;
     const lastAfter = entries.at(-1) ?? snapshot ?? this.#lastEntry();
     const untouched = snapshot?.index ?? (first === undefined ? this.#last : first - 1);
-    // It is synced before the batch, so it may speak only of the hard state that is on disk already.
+    // The lowered mark is synced before the batch, so it must use the hard state that is already on disk.
     if (untouched < this.#last)
       operations.push({ type: 'lower', value: this.#mark(this.#hardState, this.#edge(untouched)) });
     if (hardState)
@@ -296,7 +302,7 @@ export class RocksLogStorage implements LogStorage {
 
   erase(index: number, done: () => void): boolean {
     assert(index <= this.#cut, 'only what was cut off is erased', { index, cut: this.#cut });
-    // While the databases change places, nothing can be read but what is in memory.
+    // While the databases are swapped only the cache is readable, so it must hold the whole remaining log.
     if (this.#isRenewing || this.#last - this.#cache.length > this.#cut) return false;
     this.#held = [];
     this.#isRenewing = true;
@@ -316,14 +322,15 @@ export class RocksLogStorage implements LogStorage {
     return this.#held?.[0]?.sinceMs ?? this.#writer.pendingSinceMs();
   }
 
-  /** For the scrubber: first indexes of what is on disk now. */
+  /** Returns the first index of each stored pack, for the scrubber. */
   packs(): readonly number[] {
     return this.#packs.slice();
   }
 
   /**
-   * Reads a pack from disk, without waiting for the disk, and verifies it. Resolves with its bytes; 0 when it is not there yet, or has been
-   * removed meanwhile.
+   * Reads a pack asynchronously and verifies it. Resolves with its size, or 0 if it is not in RocksDB yet or has been
+   * removed.
+   *
    * @throws StorageError
    */
   async verifyPack(first: number): Promise<number> {
@@ -344,7 +351,7 @@ export class RocksLogStorage implements LogStorage {
     return bytes?.length ?? 0;
   }
 
-  /** `downgrade`: leaves the log in the layout that earlier versions read. */
+  /** With `downgrade`, converts the log to the layout that older versions read. */
   async close({ downgrade = false }: { readonly downgrade?: boolean | undefined } = {}): Promise<void> {
     await this.#renewal;
     await Promise.all([this.#writer.close(), this.#nextWriter?.discard()]);
@@ -359,7 +366,7 @@ export class RocksLogStorage implements LogStorage {
     try {
       this.#directory.close();
     } catch (error) {
-      // RocksDB repeats the failure that was reported already.
+      // On close, RocksDB repeats a failure that was already reported.
       if (!this.#hasFailed) throw error;
     }
   }
@@ -370,7 +377,9 @@ export class RocksLogStorage implements LogStorage {
     else this.#writer.submit(job, done);
   }
 
-  /** Puts what the log is now into a new database. Nothing of it changes before the jobs that wait are done, but that more may be cut off. */
+  /**
+   * Copies the current log into a new database. Writes are held back meanwhile, so only compaction can change the log.
+   */
   async #renew(index: number): Promise<void> {
     const packs = inPacks(this.#cache.slice());
     const put = (key: string, value: Buffer): JobOperation => ({ type: 'put', key: Buffer.from(key), value });
@@ -386,9 +395,9 @@ export class RocksLogStorage implements LogStorage {
     const mark = this.#mark(this.#hardState, this.#lastEntry());
     this.#packs = packs.map((pack) => pack[0]!.index);
     this.#journaled = [];
-    // The writers close last and open first, so that this thread never waits for the disk.
+    // The writer threads do the last close and the first open, which sync, so this thread never waits for the disk.
     this.#directory.close();
-    // One that has failed has said so, and nothing more is done here.
+    // A failed writer has already reported its error, so the renewal never completes.
     if (!(await this.#writer.close({ job: { sync: true, operations }, mark }))) return await new Promise(() => {});
     await takeNext(this.#dir);
     this.#epoch = 0;
@@ -421,7 +430,7 @@ export class RocksLogStorage implements LogStorage {
     return { index: this.#last, term: this.#terms.term(this.#last)! };
   }
 
-  /** The last entry at or before `index` that the log knows. */
+  /** Returns the index and term of the entry at `index`, clamped to the range of the log. */
   #edge(index: number): SnapshotMeta {
     const at = Math.max(this.#cut, Math.min(index, this.#last));
     return { index: at, term: this.#terms.term(at)! };
@@ -449,7 +458,7 @@ export class RocksLogStorage implements LogStorage {
     this.#cacheBytes = 0;
   }
 
-  /** One pack. */
+  /** Adds one pack to the in-memory state. */
   #append(entries: readonly Entry[]): void {
     const first = entries[0]!.index;
     while (this.#packs.length > 0 && this.#packs.at(-1)! >= first) this.#packs.pop();
@@ -484,7 +493,7 @@ export class RocksLogStorage implements LogStorage {
     }
   }
 
-  /** At least one entry, and about `maxBytes`. */
+  /** Reads about `maxBytes` of entries from RocksDB, and at least one entry. */
   #read(low: number, high: number, maxBytes: number): Entry[] {
     const entries: Entry[] = [];
     let position = this.#packs.findLastIndex((first) => first <= low);
@@ -537,7 +546,10 @@ export class RocksLogStorage implements LogStorage {
     return Array.from({ length: count }, (_, position) => bytes.readUIntLE(position * 6, 6));
   }
 
-  /** RocksDB's lock belongs to a process until its last thread has ended, which after SIGKILL may be a write of the disk later. */
+  /**
+   * Retries while the log is in use. A killed process holds RocksDB's lock until its last thread exits, which may wait
+   * for a disk write.
+   */
   async #open(inUseTimeoutMs: number): Promise<void> {
     for (const deadlineMs = performance.now() + inUseTimeoutMs; ; ) {
       try {
@@ -641,7 +653,7 @@ export class RocksLogStorage implements LogStorage {
       throw this.#error('corrupt', `it knows snapshot ${this.#snapshot.index}, but ${snapshotIndex} was recorded`);
   }
 
-  /** Reads every entry once: builds terms and cache, and finds damage at start instead of when it is needed. */
+  /** Reads every entry once, to build the term index and the cache and to detect damage at startup. */
   #loadEntries(): void {
     for (let from = 0; ; ) {
       const rows = this.#query(entryKey(from), entryKey(2 ** 48), readPacks);
@@ -658,7 +670,7 @@ export class RocksLogStorage implements LogStorage {
 
   // --- earlier versions ---
 
-  /** A program of version 2 would not see what is in a journal: from here on it refuses this log. */
+  /** Raises the format version, so that a format 2 reader, which would ignore the journal, refuses this log. */
   #beginJournal(isV1: boolean): void {
     removeJournal(this.#journalPath);
     if (!isV1) this.#db.write([sealedRow('v', { version: logFormatVersion })]);
@@ -669,7 +681,7 @@ export class RocksLogStorage implements LogStorage {
     return { snapshot: { index: numbers[0], term: numbers[1] }, cut: { index: numbers[2], term: numbers[3] } };
   }
 
-  /** One batch: a crash leaves version 1 or version 2. */
+  /** Uses one batch, so a crash leaves either version 1 or the current version. */
   #upgradeFromV1(identity: MemberIdentity): void {
     const changes: Change[] = [];
     for (;;) {

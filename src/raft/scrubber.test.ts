@@ -26,7 +26,7 @@ beforeEach(async () => {
     });
     await new Promise<void>((resolve) => storage.write({ entries, sync: true }, resolve));
   }
-  // From here on RocksDB has what the journal had.
+  // Reopening moves the journal's content into RocksDB.
   await storage.close();
   storage = await RocksLogStorage.open(join(dir, 'log'), identity);
   const writer = await SnapshotWriter.create(dir, snapshot, 'own');

@@ -1,8 +1,8 @@
 /**
- * Reads the kept log and the snapshot file again and again, slowly, so that rot is found while other members still have what it
- * destroyed, and not when this member restarts or must send what it no longer has. All reads run on threads of the pool.
+ * Slowly and repeatedly verifies the retained log and the snapshot file. Bit rot is thus found while other members
+ * still have the data, and not only when this member restarts or must send it. All reads run on the thread pool.
  *
- * What is in RocksDB's memory or in the system's page cache is read from there; what has been evicted comes from the disk.
+ * Data in RocksDB's memory or the page cache is read from there; only evicted data comes from the disk.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SnapshotMeta } from './core/types.ts';
@@ -11,7 +11,7 @@ import { snapshotPath, verifySnapshot } from './snapshot-file.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 export const defaultScrubBytesPerSecond = 4 << 20;
-/** Between the end of one round and the beginning of the next. */
+/** The pause between two rounds. */
 export const scrubPauseMs = 10 * 60_000;
 const burstBytes = 1 << 20;
 
@@ -19,7 +19,11 @@ const burstBytes = 1 << 20;
 export interface ScrubbedLog {
   snapshot(): SnapshotMeta;
   packs(): readonly number[];
-  /** Resolves with the bytes that were read. @throws StorageError */
+  /**
+   * Resolves with the number of bytes read.
+   *
+   * @throws StorageError
+   */
   verifyPack(first: number): Promise<number>;
 }
 
@@ -28,7 +32,7 @@ export interface ScrubberOptions {
   readonly dataDir: string;
   readonly bytesPerSecond: number;
   readonly pauseMs: number;
-  /** Ends the scrubber. */
+  /** Called once, after which the scrubber stops. */
   readonly onDamage: (error: StorageError) => void;
   readonly nowMs?: () => number;
 }
@@ -71,7 +75,7 @@ export class Scrubber {
     try {
       await verifySnapshot(snapshotPath(this.#options.dataDir, snapshot), snapshot, (bytes) => this.#pace(bytes));
     } catch (error) {
-      // A newer snapshot may have taken its place, and its file is gone.
+      // Ignore the error if a newer snapshot has replaced this one, whose file may have been deleted.
       if (error instanceof StorageError && log.snapshot().index === snapshot.index) throw error;
       if (!(error instanceof StorageError)) throw error;
     }

@@ -1,21 +1,21 @@
 /**
- * For how long another thread has not answered, in time in which this one was running itself: what stops the whole process, or leaves no processor
- * to any of its threads, says nothing about the other. Pure: time comes in.
+ * Measures how long another thread has been unresponsive, counting only time in which this thread ran. A pause or CPU
+ * starvation of the whole process says nothing about the other thread. It is pure: the caller passes the time.
  */
 export class Silence {
   readonly #intervalMs: number;
   #lastMs: number;
   #silentMs = 0;
 
-  /** Asked about every `intervalMs`. */
+  /** `intervalMs` is the expected interval between pings. */
   constructor(intervalMs: number, nowMs: number) {
     this.#intervalMs = intervalMs;
     this.#lastMs = nowMs;
   }
 
-  /** It is asked once more. Returns for how long it has been silent. */
+  /** Records a ping, and returns how long the other thread has been silent. */
   asked(nowMs: number): number {
-    // A timer that comes late says that this thread did not run.
+    // A late timer means that this thread did not run, so the increment is capped.
     this.#silentMs += Math.min(nowMs - this.#lastMs, 2 * this.#intervalMs);
     this.#lastMs = nowMs;
     return this.#silentMs;

@@ -1,4 +1,4 @@
-/** A disk whose fsync hangs: the Raft thread goes on ticking, sends heartbeats and gives leadership away. */
+/** When an fsync hangs, the Raft thread must keep ticking, send heartbeats and transfer leadership. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-/** Syncs of files below the folder that the file $HANG_FILE names wait until that file is empty or gone. */
+/**
+ * A preload library that blocks syncs under the directory named in the file $HANG_FILE, until that file is empty or
+ * gone.
+ */
 const shim = `
 #define _GNU_SOURCE
 #include <dlfcn.h>

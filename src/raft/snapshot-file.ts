@@ -1,5 +1,5 @@
 /**
- * Snapshots as files: `snapshot-<index>-<term>` in the member's folder. Version 1, little-endian:
+ * Snapshot files: `snapshot-<index>-<term>` in the member's data directory. Version 1, little-endian:
  *
  * ```
  *  0  8 bytes  "TRISNAP1"
@@ -10,7 +10,7 @@
  * then the end: u32 0, u32 number of chunks
  * ```
  *
- * A file gets its name only when it is complete and synced: written as `*.tmp`, fsync, rename, fsync of the folder.
+ * A file gets its final name only when it is complete and synced: write `*.tmp`, fsync, rename, fsync the directory.
  */
 import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { reasonOf, remedies, StorageError } from './log-storage.ts';
 
 const magic = Buffer.from('TRISNAP1');
 const headerBytes = 24;
-/** No chunk of ours is larger than 1 MiB; more is damage. */
+/** Chunks are written with at most 1 MiB, so a length over this limit means damage. */
 const maxChunkBytes = 16 << 20;
 
 export function snapshotPath(dir: string, { index, term }: SnapshotMeta): string {
@@ -44,7 +44,7 @@ function pair(first: number, second: number): Buffer {
   return bytes;
 }
 
-/** Makes new names in a folder last. */
+/** Syncs a directory, which makes its new entries durable. */
 export async function syncFolder(dir: string): Promise<void> {
   const folder = await open(dir, 'r');
   await folder.sync();
@@ -67,7 +67,7 @@ export class SnapshotWriter {
     this.#sync = new GradualSync(file);
   }
 
-  /** `tag` tells concurrent writers of the same snapshot apart. */
+  /** `tag` distinguishes concurrent writers of the same snapshot. */
   static async create(dir: string, meta: SnapshotMeta, tag: string): Promise<SnapshotWriter> {
     await mkdir(dir, { recursive: true });
     const tmpPath = `${snapshotPath(dir, meta)}.${tag}.tmp`;
@@ -117,7 +117,7 @@ function damaged(what: string): StorageError {
   return new StorageError('corrupt', `${what}. ${remedies.corrupt}`);
 }
 
-/** A snapshot that the log names and that is not there is damage, too. */
+/** A missing file counts as corruption, because the log refers to it. */
 function unreadable(path: string, cause: Error): StorageError {
   const reason = (cause as { code?: string }).code === 'ENOENT' ? 'corrupt' : reasonOf(cause);
   return new StorageError(reason, `snapshot "${path}" cannot be read: ${cause.message}. ${remedies[reason]}`, {
@@ -138,7 +138,9 @@ async function readExactly(file: FileHandle, length: number, path: string): Prom
   return target;
 }
 
-/** Every version keeps the header's checksum in the same place, which tells a newer format from damage. */
+/**
+ * Every format version keeps the header's checksum in the same place, which distinguishes a newer format from damage.
+ */
 function checkHeader(header: Buffer, meta: SnapshotMeta, path: string): void {
   if (header.equals(encodeHeader(meta))) return;
   const format = header.subarray(0, magic.length);
@@ -150,7 +152,11 @@ function checkHeader(header: Buffer, meta: SnapshotMeta, path: string): void {
   );
 }
 
-/** The chunks in order, each verified before it is given. @throws StorageError when the file is damaged. */
+/**
+ * Yields the chunks in order, verifying each one first.
+ *
+ * @throws StorageError if the file is damaged
+ */
 export async function* readSnapshot(path: string, meta: SnapshotMeta): AsyncGenerator<Buffer> {
   const file = await open(path, 'r').catch((cause: Error) => {
     throw unreadable(path, cause);
@@ -176,7 +182,8 @@ export async function* readSnapshot(path: string, meta: SnapshotMeta): AsyncGene
 }
 
 /**
- * Reads a whole snapshot for its checksums; `pace` is called after each chunk and may hold it up.
+ * Verifies all checksums of a snapshot. `pace` is awaited after each chunk, to limit the rate.
+ *
  * @throws StorageError
  */
 export async function verifySnapshot(
@@ -187,7 +194,7 @@ export async function verifySnapshot(
   for await (const chunk of readSnapshot(path, meta)) await pace(chunk.length);
 }
 
-/** Snapshots, and parts of such, that are older than `keep`. */
+/** Removes the complete and partial snapshots that are older than `keep`. */
 export async function removeOtherSnapshots(dir: string, keep: SnapshotMeta): Promise<void> {
   const kept = snapshotPath('', keep);
   for (const name of await readdir(dir)) {
@@ -196,7 +203,10 @@ export async function removeOtherSnapshots(dir: string, keep: SnapshotMeta): Pro
   }
 }
 
-/** At start, before anything is written: unfinished files, and snapshots that the log does not know. Parts of newer ones may go on. */
+/**
+ * Removes unfinished files and snapshots that the log does not record. Partial transfers of newer snapshots are kept,
+ * so that they can resume. Must run at startup, before any snapshot is written.
+ */
 export async function removeUnknownSnapshots(dir: string, known: SnapshotMeta): Promise<void> {
   await mkdir(dir, { recursive: true });
   for (const name of await readdir(dir)) {

@@ -1,15 +1,16 @@
 /**
- * How fast a member writes a snapshot of its own. Nobody waits for it: writes of clients go first, on the thread and on the disk. So it has a rate, and
- * it rests while a leader is replaced: all members write theirs at the same time, and what has waited for the leader comes at once. Pure.
+ * Paces the writing of a local snapshot. No caller waits for it, so client writes take priority on the thread and the
+ * disk. Writing is rate-limited, and pauses after a leader change: all members write snapshots at about the same time,
+ * and the requests that waited for a leader arrive in a burst. It is pure.
  */
 import { TokenBucket } from './token-bucket.ts';
 
-/** A snapshot up to this size has no rate. */
+/** A snapshot up to this size is not rate-limited. */
 const unpacedBytes = 8 << 20;
-/** And one up to this size is written at once, whatever happens. */
+/** A snapshot up to this size never pauses. */
 const smallBytes = 1 << 20;
 const restMs = 1_000;
-/** Of one snapshot: the log grows meanwhile, also where leaders change all the time. */
+/** The total pause per snapshot is limited, because the log keeps growing even if the leader changes constantly. */
 const mostRestMs = 5_000;
 
 export class SnapshotPace {
@@ -23,7 +24,10 @@ export class SnapshotPace {
     this.#bucket = new TokenBucket(unpacedBytes, nowMs);
   }
 
-  /** For how many ms to pause after so much more was written. `leaderChangedMs`: when a leader was last lost or found. */
+  /**
+   * Returns the milliseconds to pause after writing `bytes`. `leaderChangedMs` is when a leader was last lost or
+   * elected.
+   */
   wrote(bytes: number, nowMs: number, leaderChangedMs: number): number {
     this.#bytes += bytes;
     const wantedMs = this.#bytes > smallBytes ? Math.max(0, leaderChangedMs + restMs - nowMs) : 0;

@@ -1,7 +1,8 @@
 /**
- * A snapshot file on its way here: its first bytes, in `snapshot-<index>-<term>.part`. What an attempt has brought stays for the next one, whoever
- * makes it: members write the same bytes for the same state, so that leaders who follow each other need not begin anew. It becomes a snapshot when
- * its checksum is that of the last sender's file and it reads as one; otherwise nothing of it stays.
+ * A partly received snapshot, in `snapshot-<index>-<term>.part`. The bytes are kept for the next attempt, even from
+ * another sender: members write identical bytes for the same state, so a new leader can resume the transfer. The file
+ * becomes a snapshot if its checksum matches the last sender's file and its content verifies. Otherwise it is
+ * discarded.
  */
 import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -39,7 +40,10 @@ export class SnapshotPart {
     this.#checksum = checksum;
   }
 
-  /** Goes on with what earlier attempts brought of this snapshot; parts of others are removed. One at a time. */
+  /**
+   * Resumes any earlier transfer of this snapshot, and removes the partial files of others. Only one may be open at a
+   * time.
+   */
   static async open(dir: string, meta: SnapshotMeta): Promise<SnapshotPart> {
     await mkdir(dir, { recursive: true });
     const path = `${snapshotPath(dir, meta)}.part`;
@@ -71,8 +75,10 @@ export class SnapshotPart {
   }
 
   /**
-   * Verifies and gives it its name.
-   * @throws Error when the transfer was not exact; StorageError `corrupt` when it was, but what was sent is no good snapshot
+   * Verifies the file and renames it to its final name.
+   *
+   * @throws Error if the received bytes differ from the sender's file; StorageError `corrupt` if they match but are not
+   * a valid snapshot
    */
   async finish(fileBytes: number, fileChecksum: number): Promise<void> {
     if (this.#bytes !== fileBytes || this.#checksum !== fileChecksum) {
@@ -93,7 +99,7 @@ export class SnapshotPart {
     await syncFolder(this.#dir);
   }
 
-  /** Keeps what is there for the next attempt. */
+  /** Closes the file and keeps it for the next attempt. */
   async close(): Promise<void> {
     await this.#file.close();
   }

@@ -1,7 +1,8 @@
 /**
- * When a member takes the next snapshot of its state: after so many entries or bytes. A snapshot writes the whole state, whatever has changed,
- * so a large state waits until the log is twice as large, up to four times the limits. A very large one waits until the log is half as
- * large. That bounds both what is written for each write of a client and what a start has to read. Pure.
+ * Decides when to take the next snapshot: after a number of entries or bytes. A snapshot writes the whole state however
+ * little has changed, so a large state waits until the log is twice its size, up to four times the limits. A very large
+ * state waits until the log is half its size. This bounds both the write amplification and the replay at startup. It is
+ * pure.
  */
 const maxFactor = 4;
 const logToState = 2;
@@ -34,7 +35,7 @@ export class SnapshotSchedule {
     return this.#entries >= everyEntries * factor || this.#bytes >= everyBytes * factor;
   }
 
-  /** A snapshot has begun: what is applied from now on counts for the next one. */
+  /** Called when a snapshot starts. Later entries count towards the next one. */
   restart(): void {
     this.#entries = 0;
     this.#bytes = 0;
@@ -44,7 +45,7 @@ export class SnapshotSchedule {
     return this.#stateBytes;
   }
 
-  /** The whole state took this much as a snapshot, written or read. */
+  /** Records the size of the snapshot that was last written or read. */
   measured(stateBytes: number): void {
     this.#stateBytes = stateBytes;
   }

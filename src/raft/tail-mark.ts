@@ -1,9 +1,9 @@
 /**
- * A second, independent note of how far the log was synced. RocksDB's recovery ends at the first damaged record of its write-ahead
- * log, which is right for a write that power loss tore (nobody was promised anything), and wrong for rot in the middle of what was
- * acknowledged: that would be cut off without a word. The log must reach the mark; one that does not has lost what it had promised.
+ * An independent record of how far the log was synced. RocksDB's recovery stops at the first damaged record of its
+ * write-ahead log. That is right for a write torn by a power loss, which was never acknowledged, but would silently
+ * drop acknowledged entries after bit rot. A log that does not reach the mark has therefore lost acknowledged data.
  *
- * Format: the file TAIL beside the log's, little-endian:
+ * Format: the file TAIL in the log directory, little-endian:
  *
  * ```
  *  0  8 bytes  "TRITAIL1"
@@ -15,9 +15,9 @@
  * 38  u32      CRC-32 of bytes 0 to 37
  * ```
  *
- * Invariant: what the mark says was synced before the mark was written. It is written after each sync, without a sync of its own: after
- * a loss of power it may be old, never too new. Before a write that shortens the log it is lowered, and that is synced.
- * A mark that cannot be read says nothing.
+ * Invariant: everything that the mark records was synced before the mark was written. The mark is written after each
+ * sync but not synced itself, so after a power loss it may be stale, but never ahead. Before a write that shortens the
+ * log, the mark is lowered and synced. An unreadable mark is ignored.
  */
 import { crc32 } from 'node:zlib';
 

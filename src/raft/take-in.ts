@@ -1,7 +1,14 @@
-/** A member that has lost its data leaves and joins again, with the mark of its new disk: whatever it promised before does not count any more. */
+/**
+ * Removes a member that has lost its data and adds it again with its new disk ID, so that its earlier votes and
+ * acknowledgements no longer count.
+ */
 import type { CallOptions, RaftNode, RaftPeer } from './types.ts';
 
-/** Through any member; asked for again with the same mark, nothing changes. @throws ProposalError `refused` while the member seems to answer still */
+/**
+ * Works through any member. Repeating the call with the same disk ID changes nothing.
+ *
+ * @throws ProposalError `refused` while the old member still appears to respond
+ */
 export async function takeInAnew(
   raft: Pick<RaftNode<unknown>, 'members' | 'changeMembership'>,
   peer: RaftPeer,

@@ -1,7 +1,7 @@
 /**
- * The terms of a stretch of the log, kept as runs: terms change seldom, so the term of every index fits in a few numbers.
+ * The terms of a range of the log, run-length encoded because terms rarely change.
  *
- * Invariant: runs ascend in index and term; the first run begins at the first known index.
+ * Invariant: runs ascend in index and term, and the first run starts at the first known index.
  */
 import { assert } from '../lib/assert.ts';
 
@@ -12,7 +12,7 @@ export class TermRuns {
     this.#runs = [{ first: index, term }];
   }
 
-  /** The term of `index`, which must not be beyond what was added. */
+  /** Returns the term of `index`, which must not be beyond the last added entry. */
   term(index: number): number | undefined {
     let low = 0;
     let high = this.#runs.length - 1;
@@ -31,12 +31,12 @@ export class TermRuns {
     if (term > last.term) this.#runs.push({ first: index, term });
   }
 
-  /** Forgets everything from `index` on; `index` must not be the first. */
+  /** Drops the runs from `index` on. `index` must be after the first known index. */
   truncateFrom(index: number): void {
     while (this.#runs.length > 1 && this.#runs.at(-1)!.first >= index) this.#runs.pop();
   }
 
-  /** Makes `index` the first known one. */
+  /** Drops everything before `index`. */
   cutTo(index: number): void {
     const term = this.term(index)!;
     this.#runs = [{ first: index, term }, ...this.#runs.filter((run) => run.first > index)];

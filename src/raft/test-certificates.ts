@@ -1,4 +1,4 @@
-/** For tests: a CA and certificates of it, as PEM files in a folder. */
+/** For tests: creates a CA and issues certificates, as PEM files in a directory. */
 import 'reflect-metadata';
 import { webcrypto } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';

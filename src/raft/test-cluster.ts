@@ -21,7 +21,7 @@ export class ListMachine implements StateMachine<number> {
     return this.items.length;
   }
 
-  /** As if those that begin with a star were compressed. */
+  /** Treats a command that starts with `*` as compressed from 1 MiB. */
   bytesOf(command: Uint8Array): number {
     return command[0] === 0x2a ? 1 << 20 : command.length;
   }
@@ -92,7 +92,7 @@ export class TestCluster {
     return cluster;
   }
 
-  /** Gives a member an address and a certificate. Beyond the initial size it joins when it is started. */
+  /** Assigns a member an address and a certificate. A member beyond the initial size starts in join mode. */
   async announce(id: number): Promise<RaftPeer> {
     const peer = { id, name: `m${id}`, address: `${ownHost}:${await freePort()}` };
     this.peers[id - 1] = peer;
@@ -132,7 +132,7 @@ export class TestCluster {
     this.members.delete(id);
   }
 
-  /** Resolves with the leader's id once a member that runs leads. */
+  /** Resolves with the leader's ID once a running member is the leader. */
   leader(): Promise<number> {
     return new Promise((resolve) => {
       const ends: (() => void)[] = [];
@@ -147,12 +147,12 @@ export class TestCluster {
     });
   }
 
-  /** The member that leads now. */
+  /** Resolves with the current leader. */
   async leading(): Promise<TestMember> {
     return this.members.get(await this.leader())!;
   }
 
-  /** Some member that runs and does not lead. */
+  /** Returns a running member other than the leader. */
   follower(leaderId: number): TestMember {
     for (const [id, member] of this.members) if (id !== leaderId) return member;
     throw new Error('no follower runs');

@@ -1,9 +1,9 @@
-/** What the API thread and the Raft thread say to each other. Packs are entry-codec packs whose buffers are transferred, not copied. */
+/** The messages between the API thread and the Raft thread. Packs (entry-codec.ts) are transferred, not copied. */
 import type { Configuration, SnapshotMeta } from './core/types.ts';
 import type { ProposalFailure } from './proposal-tracker.ts';
 import type { RaftHealth, RaftNodeOptions, RaftStatus, RemovedPeer } from './types.ts';
 
-/** The part of a logger that both threads have; lines of the Raft thread are written by the API thread's logger. */
+/** The logger interface of both threads. The Raft thread's lines are written by the API thread's logger. */
 export interface Log {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
@@ -12,7 +12,7 @@ export interface Log {
 
 export type WorkerData = Omit<RaftNodeOptions, 'workerUrl' | 'logWriterUrl' | 'onFatal' | 'heapBytes'> & {
   readonly logWriterHref?: string | undefined;
-  /** Of this process life; marks its proposals in the log. */
+  /** The random ID of this process, which marks its proposals in the log. */
   readonly origin: number;
 };
 
@@ -20,24 +20,24 @@ export type ToWorker =
   | { readonly type: 'propose'; readonly pack: ArrayBuffer; readonly timeoutsMs: readonly number[] }
   | { readonly type: 'read'; readonly requestId: number; readonly timeoutMs: number }
   | { readonly type: 'applied'; readonly index: number }
-  /** The state machine has the snapshot that `opened` or `restore` named. */
+  /** The state machine has restored the snapshot named by `opened` or `restore`. */
   | { readonly type: 'restored'; readonly index: number }
   | { readonly type: 'snapshot-taken'; readonly snapshot: SnapshotMeta }
   | { readonly type: 'forget'; readonly requestId: number; readonly index: number }
   | { readonly type: 'transfer'; readonly requestId: number; readonly target: number }
   | { readonly type: 'status'; readonly requestId: number }
   | { readonly type: 'refuse'; readonly removed: readonly RemovedPeer[]; readonly durationMs: number }
-  /** `stateBytes`: of the latest snapshot. */
+  /** `stateBytes` is the size of the latest snapshot. */
   | { readonly type: 'pong'; readonly stateBytes?: number; readonly heapBytes?: number | undefined }
   | { readonly type: 'stop'; readonly downgradeLog?: boolean };
 
 export type FromWorker =
-  /** The log is open. `snapshot.index` 0: there is none to restore. */
+  /** The log is open. If `snapshot.index` is 0, there is no snapshot to restore. */
   | {
       readonly type: 'opened';
       readonly snapshot: SnapshotMeta;
       readonly commitIndex: number;
-      /** As of the snapshot. */
+      /** The configuration as of the snapshot. */
       readonly configuration: Configuration;
     }
   | { readonly type: 'listening' }
@@ -48,7 +48,7 @@ export type FromWorker =
   | { readonly type: 'reads-failed'; readonly requestIds: readonly number[]; readonly message: string }
   | { readonly type: 'leadership'; readonly term: number; readonly leaderId: number }
   | { readonly type: 'removed' }
-  /** `ok` false: it needs a newer snapshot. */
+  /** `ok` is false if the application must take a newer snapshot and retry. */
   | { readonly type: 'forgotten'; readonly requestId: number; readonly ok: boolean }
   | { readonly type: 'transfer-begun'; readonly requestId: number; readonly begun: boolean }
   | { readonly type: 'status'; readonly requestId: number; readonly status: Omit<RaftStatus, 'isLeader'> }

@@ -5,9 +5,9 @@ test('what fits into the burst waits for nothing, what does not is paid for in t
   const bucket = new TokenBucket(100, 0);
   expect(bucket.take(60, 1_000, 0)).toBe(0);
   expect(bucket.take(60, 1_000, 0)).toBe(20);
-  // 20 ms later the debt is paid and nothing is left.
+  // After 20 ms the debt is repaid and the bucket is empty.
   expect(bucket.take(50, 1_000, 20)).toBe(50);
-  // A slower rate counts from where it is asked for.
+  // A slower rate applies from the call that passes it.
   expect(bucket.take(10, 100, 70)).toBeGreaterThan(90);
 });
 

@@ -1,4 +1,7 @@
-/** Spends a rate: pure arithmetic, time comes in. What is taken may overdraw the bucket once; the next one waits for it. */
+/**
+ * A pure token bucket; the caller passes the time. A take may overdraw the bucket, and returns the pause that repays
+ * the debt.
+ */
 export class TokenBucket {
   readonly #burst: number;
   #tokens: number;
@@ -11,7 +14,7 @@ export class TokenBucket {
     this.#atMs = nowMs;
   }
 
-  /** Takes `amount`; returns for how many ms the taker must pause before it goes on, at `perSecond` tokens a second. */
+  /** Takes `amount` tokens, refilled at `perSecond`. Returns the milliseconds that the caller must pause. */
   take(amount: number, perSecond: number, nowMs: number): number {
     this.#tokens = Math.min(this.#burst, this.#tokens + ((nowMs - this.#atMs) * perSecond) / 1000) - amount;
     this.#atMs = nowMs;

@@ -1,4 +1,4 @@
-/** For tests: messages, entries and configurations as a reader wants to see them. */
+/** For tests: formats messages, entries and configurations as readable text. */
 import { decodeConfiguration } from './core/configuration.ts';
 import type { Configuration, Entry, Message } from './core/types.ts';
 

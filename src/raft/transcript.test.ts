@@ -6,7 +6,10 @@ import { Transcript } from './transcript.ts';
 
 const dir = join(dirname(fileURLToPath(import.meta.url)), 'testdata');
 
-/** Blocks of comments, a command, `----` and what it must print. RAFT_REWRITE=1 writes what it does print: review the diff. */
+/**
+ * A transcript consists of blocks: comments, a command, `----` and the expected output. RAFT_REWRITE=1 records the
+ * actual output; review the diff.
+ */
 function rewrite(source: string): string {
   const transcript = new Transcript();
   return source

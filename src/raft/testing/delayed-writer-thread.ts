@@ -1,4 +1,4 @@
-/** The real log writer thread, delayed at random before and after its atomic operations, with needless wake-ups. */
+/** The real log writer thread, with random delays around its atomic operations and with spurious wake-ups. */
 import { Prng } from '../../lib/prng.ts';
 
 const prng = new Prng(1);

@@ -1,4 +1,7 @@
-/** Started by slow-disk.test.ts with a shim that makes syncs hang for the folder named in $HANG_FILE. Prints what it saw, as JSON. */
+/**
+ * Started by slow-disk.test.ts with a shim that blocks syncs in the directory named in $HANG_FILE. Prints its
+ * observations as JSON.
+ */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestCluster } from '../test-cluster.ts';
@@ -16,7 +19,7 @@ const moved = new Promise<void>((resolve) =>
 );
 
 writeFileSync(flag, join(cluster.dir, `m${leaderId}`));
-// The followers are a majority: what a follower proposes is committed although the leader's own disk stands still.
+// The followers form a majority, so proposals commit although the leader's disk is stalled.
 let committedByHungLeader = 0;
 for (let count = 0; count < 10; count++) {
   await follower.node.propose(Buffer.from(`while hung ${count}`));
