@@ -11,7 +11,7 @@ function tracker() {
   return { reads, asked, begin };
 }
 
-test('what comes during a round waits for the next one', () => {
+test('a read that arrives during a round waits for the next round', () => {
   const { reads, asked, begin } = tracker();
   reads.add(read(1));
   begin(0);
@@ -23,7 +23,7 @@ test('what comes during a round waits for the next one', () => {
   expect(ids(reads.answered(asked[1]!))).toEqual([2]);
 });
 
-test('answers that always take longer than the repetition still count', () => {
+test('a response counts even if its request was already retried', () => {
   const { reads, asked, begin } = tracker();
   reads.add(read(1));
   begin(0);
@@ -35,7 +35,7 @@ test('answers that always take longer than the repetition still count', () => {
   expect(reads.answered(asked[2]!)).toEqual([]);
 });
 
-test('an answer makes no read safe that came after its question', () => {
+test('a response does not cover reads that arrived after its request', () => {
   const { reads, asked, begin } = tracker();
   reads.add(read(1));
   begin(0);
@@ -45,7 +45,7 @@ test('an answer makes no read safe that came after its question', () => {
   expect(ids(reads.answered(asked[1]!))).toEqual([2]);
 });
 
-test('numbers that were never asked for mean nothing', () => {
+test('a response with an unknown context is ignored', () => {
   const { reads, asked, begin } = tracker();
   reads.add(read(1));
   begin(0);
@@ -54,7 +54,7 @@ test('numbers that were never asked for mean nothing', () => {
   expect(ids(reads.answered(asked[0]!))).toEqual([1]);
 });
 
-test('without a leader nothing is asked, and late reads are given back', () => {
+test('expire returns overdue reads, whether or not they were sent to a leader', () => {
   const reads = new ReadTracker(0);
   reads.add(read(1, 100));
   reads.add(read(2, 300));

@@ -47,7 +47,7 @@ function start(onDamage: (error: StorageError) => void): Scrubber {
 
 const damage = () => new Promise<StorageError>((resolve) => start(resolve));
 
-test('reads all that is kept, round after round, and finds nothing where nothing is', async () => {
+test('reads the log and the snapshot in repeated rounds, and reports no damage in intact data', async () => {
   const found: StorageError[] = [];
   const one = start((error) => found.push(error));
   while (one.rounds < 3) await new Promise((resolve) => setTimeout(resolve, 5));
@@ -66,7 +66,7 @@ test('finds a flipped bit in an entry', async () => {
   expect(await damage()).toMatchObject({ reason: 'corrupt', message: expect.stringContaining('entries from 21 on') });
 });
 
-test.each(['a flipped bit', 'a missing tail', 'a missing file'])('finds %s of the snapshot', async (kind) => {
+test.each(['a flipped bit', 'a missing tail', 'a missing file'])('finds damage to the snapshot: %s', async (kind) => {
   const path = snapshotPath(dir, snapshot);
   const bytes = readFileSync(path);
   bytes[50_000]! ^= 1;

@@ -52,7 +52,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-test('a leader whose fsync hangs still sends heartbeats and commits with the others, then hands over', async (context) => {
+test('a leader whose fsync hangs keeps committing through its followers, then transfers leadership', async (context) => {
   const source = join(dir, 'shim.c');
   const library = join(dir, 'shim.so');
   writeFileSync(source, shim);

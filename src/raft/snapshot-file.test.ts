@@ -27,12 +27,12 @@ async function write(snapshot = meta): Promise<string> {
 
 const readAll = async (path: string) => (await Array.fromAsync(readSnapshot(path, meta))).map(String);
 
-test('readSnapshot gives the chunks that were written', async () => {
+test('readSnapshot yields the chunks that were written', async () => {
   expect(await readAll(await write())).toEqual(['first', 'second']);
   expect(readdirSync(dir)).toEqual(['snapshot-7-2']);
 });
 
-test('damage anywhere is found', async () => {
+test('damage at any byte is detected', async () => {
   const path = await write();
   const intact = readFileSync(path);
   for (let position = 0; position < intact.length; position++) {
@@ -45,7 +45,7 @@ test('damage anywhere is found', async () => {
   await expect(readAll(path)).rejects.toThrow(/cut short/);
 });
 
-test('an unfinished snapshot is removed at start, a finished one that the log knows stays', async () => {
+test('removeUnknownSnapshots keeps only the snapshot that the log records', async () => {
   await write();
   await SnapshotWriter.create(dir, { index: 9, term: 2 }, 'test').then((writer) => writer.write(Buffer.from('x')));
   await write({ index: 8, term: 2 });

@@ -26,7 +26,7 @@ async function bring(from: number, to: number): Promise<SnapshotPart> {
   return part;
 }
 
-test('attempts go on where those before have ended, and the last one makes a snapshot of it', async () => {
+test('each attempt resumes where the last one ended, and the final one completes the snapshot', async () => {
   await (await bring(0, 3_000)).close();
   await (await bring(3_000, 5_000)).close();
   await (await bring(5_000, sent.length)).finish(sent.length, crc32(sent));
@@ -34,7 +34,7 @@ test('attempts go on where those before have ended, and the last one makes a sna
   expect(readFileSync(join(dir, 'snapshot-7-2')).equals(sent)).toBe(true);
 });
 
-test('bytes of two senders that do not fit together are thrown away', async () => {
+test('mismatched bytes from two senders are discarded', async () => {
   await (await bring(0, 3_000)).close();
   const other = Buffer.from(sent);
   other[100]! ^= 1;
@@ -43,7 +43,7 @@ test('bytes of two senders that do not fit together are thrown away', async () =
   expect(readdirSync(dir)).toEqual([]);
 });
 
-test('parts of other snapshots go, also those that an older version has left', async () => {
+test('opening removes other partial files, including those left by an older version', async () => {
   for (const name of ['snapshot-5-1.part', 'snapshot-7-2.from-3.part']) writeFileSync(join(dir, name), 'x');
   await (await bring(0, 10)).close();
   expect(readdirSync(dir)).toEqual(['snapshot-7-2.part']);

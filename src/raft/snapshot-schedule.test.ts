@@ -3,7 +3,7 @@ import { SnapshotSchedule } from './snapshot-schedule.ts';
 
 const limits = { everyEntries: 10, everyBytes: 1_000 };
 
-test('a snapshot is due after so many entries or bytes since the last one began', () => {
+test('a snapshot is due after the entry or byte limit, counted from the start of the last one', () => {
   const schedule = new SnapshotSchedule(limits);
   schedule.applied(9, 900);
   expect(schedule.due).toBe(false);
@@ -15,7 +15,7 @@ test('a snapshot is due after so many entries or bytes since the last one began'
   expect(schedule.due).toBe(true);
 });
 
-test('a large state waits for more, but not for ever', () => {
+test('a larger state raises the limits', () => {
   const schedule = new SnapshotSchedule(limits);
   schedule.measured(1_000);
   schedule.applied(19, 1_999);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TokenBucket } from './token-bucket.ts';
 
-test('what fits into the burst waits for nothing, what does not is paid for in time', () => {
+test('an amount within the burst needs no pause, and an excess needs a proportional one', () => {
   const bucket = new TokenBucket(100, 0);
   expect(bucket.take(60, 1_000, 0)).toBe(0);
   expect(bucket.take(60, 1_000, 0)).toBe(20);
@@ -11,7 +11,7 @@ test('what fits into the burst waits for nothing, what does not is paid for in t
   expect(bucket.take(10, 100, 70)).toBeGreaterThan(90);
 });
 
-test('a long rest does not save up more than the burst', () => {
+test('an idle bucket accumulates no more than the burst', () => {
   const bucket = new TokenBucket(100, 0);
   expect(bucket.take(200, 1_000, 1_000_000)).toBe(100);
 });

@@ -26,7 +26,7 @@ function rewrite(source: string): string {
 }
 
 for (const name of readdirSync(dir)) {
-  test(`transcript ${name} happens as written`, () => {
+  test(`transcript ${name} produces the recorded output`, () => {
     const path = join(dir, name);
     const source = readFileSync(path, 'utf8');
     const actual = rewrite(source);
