@@ -301,7 +301,7 @@ export class RocksLogStorage implements LogStorage {
   }
 
   erase(index: number, done: () => void): boolean {
-    assert(index <= this.#cut, 'only what was cut off is erased', { index, cut: this.#cut });
+    assert(index <= this.#cut, 'only compacted entries can be erased', { index, cut: this.#cut });
     // While the databases are swapped only the cache is readable, so it must hold the whole remaining log.
     if (this.#isRenewing || this.#last - this.#cache.length > this.#cut) return false;
     this.#held = [];
@@ -372,7 +372,7 @@ export class RocksLogStorage implements LogStorage {
   }
 
   #submit(job: LogJob, done: (number: number) => void): void {
-    assert(!this.#options.isReadOnly, 'a read-only log is not written');
+    assert(!this.#options.isReadOnly, 'cannot write to a read-only log');
     if (this.#held) this.#held.push({ job, done, sinceMs: performance.now() });
     else this.#writer.submit(job, done);
   }
@@ -578,7 +578,7 @@ export class RocksLogStorage implements LogStorage {
     const known = isV1 ? 1 : (this.#unseal(version, 'format version') as { version: number }).version;
     if (known < 1 || known > logFormatVersion)
       throw this.#error('format', `it has format version ${known}, this program knows 1 to ${logFormatVersion}`);
-    if (!owner) throw this.#error('corrupt', 'the record of whose log this is is missing');
+    if (!owner) throw this.#error('corrupt', 'the record of its owner is missing');
     const found = (isV1 ? JSON.parse(owner.toString()) : this.#unseal(owner, "owner's record")) as MemberIdentity;
     if (found.clusterId !== identity.clusterId || found.memberId !== identity.memberId)
       throw this.#error(
