@@ -1,32 +1,33 @@
 /**
- * For tests: cores that are driven by a small language and tell what they do, line by line (see testdata/*.txt).
+ * For tests: drives Raft cores with a small command language and prints what they do (see testdata/*.txt).
  *
  * ```
- * nodes N [LIMIT=NUMBER]   N voters; limits: bytes (of an append), inflight (appends), window (bytes of them), uncommitted (bytes), reads.
- *                          A core's election timeout is 10 + its id ticks, its heartbeat 2 ticks
- * join ID                  a new member that knows nothing
- * stand ID                 it stands for election
- * elect ID                 the same, and all is delivered, without a word
- * tick ID COUNT            time passes at one
- * pass COUNT               time passes everywhere, all is delivered; heartbeats are not shown
- * propose ID TEXT...       at a leader, one entry per word
+ * nodes N [LIMIT=NUMBER]   start N voters. Limits: bytes (per append), inflight (appends), window (in-flight bytes),
+ *                          uncommitted (bytes), reads. The election timeout is 10 + ID ticks, the heartbeat 2 ticks
+ * join ID                  start an empty member in join mode
+ * stand ID                 make the member campaign
+ * elect ID                 campaign, deliver everything silently and print the status
+ * tick ID COUNT            advance one member's clock
+ * pass COUNT               advance all clocks and deliver everything; heartbeats are not printed
+ * propose ID TEXT...       propose one entry per word on a leader
  * read ID CONTEXT | transfer ID TARGET
- * add-learner ID NEW [promote] | promote ID MEMBER | remove ID MEMBER | replace ID OLD NEW | address ID MEMBER HOST:PORT [INDEX/TERM]
- *                          changes of the membership at the leader ID; INDEX/TERM: with which the log of who has moved ends
- * autopilot ID TICKS       what the leader would do by itself about learners that kept up for so long
- * stabilize                do what every core wants and deliver, until nothing is left
- * settle                   the same without a word
- * run ID                   do what one core wants; its messages wait in the network
- * write ID                 as run, but its disk keeps the write to itself; `written ID` ends that
- * deliver ID | drop ID     what waits for one; `again ID` delivers it and keeps a copy in the network
- * cut ID... | heal         nothing comes from or to these any more | everything does again
- * crash ID | restart ID    off | on again, from disk
- * snapshot ID KEPT         takes one of what it applied and keeps so many entries behind it
- * transferred ID TO ok|failed   the transfer of a snapshot has ended
- * unreachable ID TO        the stream to a peer broke
- * gone ID PEER             its process seems to have ended
- * met ID PEER              a process of PEER has called, and said what it is certain of
- * removed ID INDEX         a peer says: you are in no configuration since INDEX
+ * add-learner ID NEW [promote] | promote ID MEMBER | remove ID MEMBER | replace ID OLD NEW
+ * address ID MEMBER HOST:PORT [INDEX/TERM]
+ *                          membership changes on the leader ID; INDEX/TERM is the moved member's last entry
+ * autopilot ID TICKS       print the autopilot's change for learners that have been caught up for TICKS
+ * stabilize                process every Ready and deliver messages until all cores are idle
+ * settle                   like stabilize, but silently
+ * run ID                   process one core's Ready; its messages stay in the network
+ * write ID                 like run, but the disk write stays pending until `written ID`
+ * deliver ID | drop ID     deliver or drop the member's pending messages; `again ID` delivers and keeps them
+ * cut ID... | heal         isolate these members | end all isolation
+ * crash ID | restart ID    stop the member | start it again from its disk
+ * snapshot ID KEPT         snapshot the applied state and keep KEPT entries before it
+ * transferred ID TO ok|failed   report the outcome of a snapshot transfer
+ * unreachable ID TO        report a broken stream to a peer
+ * gone ID PEER             report that the peer's process appears to have exited
+ * met ID PEER              deliver the peer's introduction
+ * removed ID INDEX         report that the configuration at INDEX excludes the member
  * log ID | status ID | members ID | timeouts ID    print
  * ```
  */
@@ -89,7 +90,7 @@ export class Transcript {
   #lines: string[] = [];
   #silent = false;
 
-  /** Runs one command and returns what happened. */
+  /** Runs one command and returns its output. */
   run(command: string): string {
     this.#lines = [];
     const [verb = '', ...words] = command.trim().split(/\s+/);
@@ -282,7 +283,7 @@ export class Transcript {
     this.#print('status', this.#core(id));
   }
 
-  /** Where a leader was heard, as one that hands over would tell it, so that nobody's stickiness is in the way. */
+  /** After the first term, sends timeout-now as a leadership transfer would, to bypass leader stickiness. */
   #stand(core: Raft): void {
     const { id, term } = core;
     if (term > 0) core.step(message({ type: 'timeout-now', from: 0, to: id, term }));

@@ -1,9 +1,9 @@
 /**
- * The border between consensus and what it replicates. Nothing here knows what a command means.
+ * The interface between consensus and the application. Commands are opaque to Raft.
  *
  * The application (the API thread) owns a {@link StateMachine}; the Raft thread owns the log and the peers. Committed
- * entries come to the state machine in log order, exactly once per process life; the promise of a local `propose` settles
- * with what `apply` returned for that entry, so a proposer never reads before its write.
+ * entries reach the state machine in log order, exactly once per process. A local `propose` resolves with the result of
+ * `apply` for its entry, so a proposer always reads its own write.
  */
 import type { LifelineEnd } from '../lib/cluster-protocol/lifeline.ts';
 import type { MembershipChange, Peer } from './core/types.ts';
@@ -19,29 +19,36 @@ export interface CommittedEntry {
 }
 
 export interface StateMachine<Result> {
-  /** Pure and deterministic: every replica computes the same from the same entries. Called in log order. Throwing ends the process. */
+  /**
+   * Must be deterministic, so that every replica computes the same result. Called in log order. Throwing terminates the
+   * process.
+   */
   apply(entry: CommittedEntry): Result;
-  /** Of a command that is compressed: how many it stands for. By those snapshots are due, and a backlog is applied in portions. Default: its own. */
+  /**
+   * Returns a command's uncompressed size, which is used to schedule snapshots and to apply a backlog in portions.
+   * Defaults to the encoded size.
+   */
   bytesOf?(command: Uint8Array): number;
   /** Called once after each batch of `apply` calls; the place to wake watchers. */
   applied(lastIndex: number): void;
   /**
-   * The state as of the last applied entry, as chunks of at most 1 MiB. The state may move on while the chunks are read; the snapshot must not.
-   * `inTurn`: the caller is done with each chunk when it asks for the next, so all may lie in the same memory.
+   * Returns the state as of the last applied entry, in chunks of at most 1 MiB. Later changes must not affect the
+   * chunks. With `inTurn`, the caller is done with each chunk before it requests the next, so the chunks may share one
+   * buffer.
    */
   snapshot(options?: { readonly inTurn: boolean }): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  /** Replaces the whole state by that of a snapshot taken at `index`. */
+  /** Replaces the whole state with the snapshot taken at `index`. */
   restore(chunks: AsyncIterable<Uint8Array>, index: number): Promise<void>;
 }
 
 export type ProposalErrorCode =
-  /** Certainly not in the log and never will be. Safe to try again. */
+  /** The proposal will never be committed, so a retry is safe. */
   | 'refused'
-  /** Too many proposals in flight: certainly not in the log. Try again later. */
+  /** Too many proposals are in flight. The proposal will never be committed; retry later. */
   | 'overloaded'
-  /** No leader was known before the deadline: certainly not in the log. */
+  /** No leader accepted the proposal before the deadline. It will never be committed. */
   | 'no-leader'
-  /** It may or may not be committed; read before trying again. */
+  /** The proposal may or may not be committed. Read before retrying. */
   | 'unknown'
   | 'stopped';
 
@@ -57,7 +64,7 @@ export class ProposalError extends Error {
 
 export interface CallOptions {
   signal?: AbortSignal | undefined;
-  /** Default {@link defaultProposalTimeoutMs}, plus a few synced writes where the disk is slow. */
+  /** Default {@link defaultProposalTimeoutMs}, plus the time of a few synced writes on a slow disk. */
   timeoutMs?: number | undefined;
 }
 
@@ -68,13 +75,13 @@ export interface Leadership {
   readonly term: number;
   /** Undefined while no leader is known. */
   readonly leaderId: number | undefined;
-  /** This member leads and has committed an entry of its own term. */
+  /** Whether this member leads and has applied an entry of its own term. */
   readonly isLeader: boolean;
 }
 
 export interface RaftStatus extends Leadership {
   readonly memberId: number;
-  /** `removed`: the others have gone on without this member. */
+  /** `removed` means that the configuration no longer includes this member. */
   readonly role: 'leader' | 'follower' | 'candidate' | 'pre-candidate' | 'learner' | 'removed';
   readonly commitIndex: number;
   readonly appliedIndex: number;
@@ -83,41 +90,42 @@ export interface RaftStatus extends Leadership {
   readonly lastTerm: number;
   readonly snapshotIndex: number;
   readonly voters: readonly number[];
-  /** While the voters change: those of before, whose majority is needed too. */
+  /** During joint consensus: the outgoing voters, whose majority is needed too. */
   readonly formerVoters?: readonly number[];
   readonly learners: readonly number[];
-  /** On the leader: how far each peer is. */
+  /** On the leader: each peer's replication progress. */
   readonly peers: readonly { readonly id: number; readonly matchIndex: number; readonly active: boolean }[];
-  /** Of snapshots, by this process; for whoever wants to know whether it makes progress. */
+  /** The snapshot bytes that this process has received, as a sign of progress. */
   readonly receivedBytes?: number;
-  /** Who speaks in the name of a member and was refused here lately. */
+  /** The callers recently refused as duplicates of a member. */
   readonly strangers?: readonly Stranger[];
 }
 
-/** What a member has measured of its disk and its links; at most a quarter of a second old. */
+/** A member's measurements of its disk and links, refreshed every quarter of a second. */
 export interface RaftHealth {
   /** Why this member cannot serve writes although it knows a leader. */
   readonly problem?: string | undefined;
   /** Slow disks and bad links, in sentences for operators. */
   readonly warnings: readonly string[];
-  /** What a synced write typically takes, in steps of 10 ms. */
+  /** The typical duration of a synced write, in steps of 10 ms. */
   readonly diskMs: number;
 }
 
-/** Somebody with the id of a member that is another machine, or has another disk. */
+/** A caller that uses a member's ID, but has the wrong address or disk. */
 export interface Stranger {
   readonly id: number;
   readonly name: string;
   readonly address: string;
-  /** `elsewhere`: the member is at another address. `replaced`: it was taken in anew, with another disk. */
+  /** `elsewhere`: the member is configured at another address. `replaced`: it was re-added with another disk. */
   readonly why: 'elsewhere' | 'replaced';
 }
 
-/** What the store needs of consensus. The simulator and unit tests have implementations of their own. */
+/** The consensus operations that the store needs. The simulator and unit tests have their own implementations. */
 export interface Proposer<Result> {
   /**
-   * Settles once the command is committed and applied on this replica. Proposals of one turn of the event loop travel together.
-   * A follower forwards to the leader.
+   * Resolves once the command is committed and applied on this replica. The proposals of one event loop turn are
+   * batched. A follower forwards them to the leader.
+   *
    * @throws ProposalError
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Result>;
@@ -128,24 +136,23 @@ export interface Proposer<Result> {
    */
   readBarrier(options?: CallOptions): Promise<void>;
   leadership(): Leadership;
-  /** Calls back on every change of {@link Leadership}; the returned function ends that. */
+  /** Calls the listener on every change of {@link Leadership}. Returns a function that unsubscribes. */
   onLeadership(listener: (leadership: Leadership) => void): () => void;
 }
 
 /** A member of the applied configuration. */
 export interface RaftMember extends Peer {
-  /** Gets entries, but neither votes nor counts. */
+  /** A learner receives entries, but neither votes nor counts towards a quorum. */
   readonly learner: boolean;
-  /** A learner that becomes a voter by itself. */
+  /** Whether this learner is promoted automatically. */
   readonly promote?: boolean;
 }
 
-/** A running member. */
-/** A member that was removed. Its certificate could still speak for any member id. */
+/** A removed member. Its certificate could still be used to claim any member ID. */
 export interface RemovedPeer {
-  /** Of its certificate. */
+  /** The common name in its certificate. */
   readonly commonName: string;
-  /** That it had as a member. */
+  /** The name that it had as a member. */
   readonly name: string;
 }
 
@@ -154,47 +161,48 @@ export interface RaftNode<Result> extends Proposer<Result> {
   health(): RaftHealth;
   /** Hands leadership to `memberId`, or to the most advanced voter. */
   transferLeadership(memberId?: number, options?: CallOptions): Promise<void>;
-  /** Of the applied configuration; of both sides of a joint one. */
+  /** Returns the members of the applied configuration, including both sides of a joint one. */
   members(): readonly RaftMember[];
-  /** Calls back when {@link members} changes; the returned function ends that. */
+  /** Calls the listener when {@link members} changes. Returns a function that unsubscribes. */
   onMembers(listener: (members: readonly RaftMember[]) => void): () => void;
   /**
-   * Settles with the new members when the change is complete and applied here: for `replace` when the new member votes and the old one
-   * is out (Raft dissertation, chapter 4). One at a time in the whole cluster.
+   * Resolves with the new members once the change is complete and applied here. A `replace` is complete when the new
+   * member votes and the old one is removed (Raft dissertation, chapter 4). The cluster runs one change at a time.
    *
-   * @throws ProposalError `refused` with the reason; `unknown` when it was begun and not complete by the deadline: it goes on.
+   * @throws ProposalError `refused` with the reason; `unknown` if the change started but missed the deadline, in which
+   * case it continues.
    */
   changeMembership(change: MembershipChange, options?: CallOptions): Promise<readonly RaftMember[]>;
   /**
-   * Entries up to `index`, which is applied here, leave this member's disk: a snapshot takes their place, and their bytes are in no file any more. Resolves
-   * then, at once when it was so already; after followers that still need them have them.
+   * Replaces the entries up to the applied `index` with a snapshot, and erases their bytes from this member's files. It
+   * first waits for the active followers that still need them. Resolves at once if they are already erased.
    *
    * @throws ProposalError `stopped`
    */
   forget(index: number): Promise<void>;
   /**
-   * For `durationMs`, streams with these certificates are refused, open ones too, unless a member has that name. Each
-   * call replaces the last.
+   * For `durationMs`, refuses new and open streams with these certificates, unless a current member has that name. Each
+   * call replaces the previous list.
    */
   refusePeers(removed: readonly RemovedPeer[], durationMs: number): void;
   stop(options?: StopOptions): Promise<void>;
 }
 
 export interface RaftNodeOptions {
-  /** Both are checked on every peer stream: a member of another cluster is refused. */
+  /** Both IDs are checked on every peer stream, so a member of another cluster is refused. */
   readonly clusterId: string;
   readonly memberId: number;
-  /** All initial members, this one included. Of no meaning once the folder holds a configuration: that one counts. */
+  /** All initial members, including this one. Ignored once the data directory holds a configuration. */
   readonly members: readonly Peer[];
   /**
-   * This member comes to a cluster that exists: it starts empty and waits until the leader, told by `changeMembership`, sends it
-   * entries. Of `members` only its own name and address count then: what it tells those that it has not learned to know yet.
+   * Joins an existing cluster: the member starts empty and waits for entries, which the leader sends after a
+   * `changeMembership`. Only its own name and address in `members` are used, to introduce itself to peers.
    */
   readonly join?: boolean;
   readonly dataDir: string;
   /**
-   * Marks the data folder, at random: another one after every loss of the data. A member that has been taken in with one is heard with no other.
-   * Default none, as in earlier versions.
+   * A random ID of the data directory, regenerated whenever the data is lost. A member that was added with a disk ID is
+   * refused with any other. Default none, as in older versions.
    */
   readonly disk?: string;
   readonly listen: { readonly host: string; readonly port: number };
@@ -210,32 +218,38 @@ export interface RaftNodeOptions {
   /** Lowest and highest random election timeout; default [150, 300]. */
   readonly electionTimeoutMs?: readonly [number, number];
   /**
-   * A snapshot is taken after this many applied entries or bytes since the last; defaults 10,000 and 64 MiB, and up to four times as much until the
-   * bytes are twice those of the state.
+   * A snapshot is taken after this many applied entries or bytes; defaults 10,000 and 64 MiB. A large state raises both
+   * limits (snapshot-schedule.ts).
    */
   readonly snapshotEveryEntries?: number;
   readonly snapshotEveryBytes?: number;
-  /** Entries kept behind a snapshot for followers that lag; default 5,000. */
+  /** The number of entries retained before a snapshot for lagging followers; default 5,000. */
   readonly keptEntries?: number;
-  /** For how long a learner that was added to become a voter must have kept up before it does; default 1,000. */
+  /** How long a learner must be caught up before it is promoted automatically; default 1,000. */
   readonly autopilotStableMs?: number;
-  /** Most bytes of a snapshot that are written, or sent to a peer, in a second; default 64 MiB, and to a peer a quarter while entries for it wait. */
+  /**
+   * The rate limit for writing a snapshot or sending it to a peer; default 64 MiB per second. Sending drops to a
+   * quarter while entries for that peer are queued.
+   */
   readonly snapshotBytesPerSecond?: number;
-  /** Between two rounds of reading log and snapshot again in search of damage; default 10 minutes. */
+  /** The pause between two scrubs of the log and the snapshot; default 10 minutes. */
   readonly scrubPauseMs?: number;
   /** The size of the application's heap. A leader with a large one may pause for longer before it transfers leadership. */
   readonly heapBytes?: () => number;
-  /** Held by the caller at the host in `listen`, tied by the Raft thread: peers notice the end of this process at once. To be released when the member has started. */
+  /**
+   * Lets peers detect the exit of this process at once. The caller holds it on the `listen` host, the Raft thread ties
+   * it, and the caller releases it once the member has started.
+   */
   readonly lifeline?: LifelineEnd;
-  /** The Raft thread's entry file, where bundling has moved it; default worker.ts beside the node. */
+  /** Overrides the Raft thread's entry file in bundles; default worker.ts. */
   readonly workerUrl?: URL;
-  /** Likewise that of the log's writer thread; default log-writer-thread.ts. */
+  /** Overrides the log writer thread's entry file in bundles; default log-writer-thread.ts. */
   readonly logWriterUrl?: URL;
-  /** A broken invariant or disk. Must not return to normal work; the default logs it and ends the process. */
+  /** Called for a broken invariant or a disk failure. It must not resume normal work; the default logs and exits. */
   readonly onFatal?: (error: Error) => void;
 }
 
 export interface StopOptions {
-  /** Leaves the log in the layout that earlier versions read; see log-directory.ts. */
+  /** Converts the log to the layout that older versions read; see log-directory.ts. */
   readonly downgradeLog?: boolean;
 }

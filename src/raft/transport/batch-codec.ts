@@ -1,6 +1,6 @@
 /**
- * The messages of the Exchange stream (proto/trimast/raft/v1), read and written by hand: every write and every read of the cluster passes
- * here several times. Hello and the answers to it are few; generated code is good enough for them.
+ * A hand-written codec for the batches of the Exchange stream (proto/trimast/raft/v1), which every read and write of
+ * the cluster passes through several times. Hello and its responses are rare, and use generated code.
  */
 import { ForwardRefusal_Reason as Reason } from '../../gen/trimast/raft/v1/raft_pb.ts';
 import { ProtoReader, ProtoWriter } from '../../lib/lean-grpc/index.ts';
@@ -10,7 +10,7 @@ import { decodePack, encodePack } from '../entry-codec.ts';
 import type { Forward, ForwardRefusal } from '../node.ts';
 import { packOf, typeOfWire, wireTypeOf } from './message-codec.ts';
 
-/** What accumulated in one turn. */
+/** The messages that accumulated in one event loop turn. */
 export interface Received {
   readonly messages: readonly Message[];
   readonly forwards: readonly Forward[];
@@ -31,7 +31,7 @@ const reasons = new Map(
   Object.entries(reasonCodes).map(([reason, code]) => [code as number, reason as ForwardRefusal['reason']]),
 );
 
-/** An ExchangeRequest; the bytes hold until the next one is encoded. */
+/** Encodes an ExchangeRequest. The bytes are valid until the next call. */
 export function encodeBatch({ messages, forwards, refusals }: Received): Uint8Array {
   const batch = writer.begin().open(batchField);
   for (const message of messages) writeMessage(message);
@@ -76,7 +76,7 @@ function writeMessage(message: Message): void {
   writer.close(start);
 }
 
-/** Undefined: this is a Hello, or something that this version does not know. */
+/** Returns undefined for a Hello, or for a request type that this version does not know. */
 export function decodeBatch(bytes: Uint8Array, from: number, to: number): Received | undefined {
   const reader = new ProtoReader(bytes);
   let batch: Received | undefined;
@@ -94,7 +94,7 @@ function readBatch(reader: ProtoReader, from: number, to: number): Received {
   while (reader.next()) {
     if (reader.field === 1) {
       const message = reader.message((inner) => readMessage(inner, from, to));
-      // A snapshot message counts only behind its content.
+      // A snapshot message is valid only after its content, which arrives through InstallSnapshot.
       if (message && message.type !== 'snapshot') messages.push(message);
     } else if (reader.field === 2) forwards.push(reader.message(readForward));
     else if (reader.field === 3) refusals.push(reader.message(readRefusal));
@@ -103,7 +103,7 @@ function readBatch(reader: ProtoReader, from: number, to: number): Received {
   return { messages, forwards, refusals };
 }
 
-/** Undefined for a type that this version does not know: it is skipped, as if it were lost. */
+/** Returns undefined for an unknown message type, which is then treated as a lost message. */
 function readMessage(reader: ProtoReader, from: number, to: number): Message | undefined {
   let wireType = 0;
   let term = 0;

@@ -1,4 +1,4 @@
-/** How masters connect to each other: mutual TLS where the organization in the certificate, not the host name, says who may speak. */
+/** Masters connect with mutual TLS, and are authorized by the certificate's organization, not by host name. */
 import type { PeerCertificate } from 'node:tls';
 import type { Hello } from '../../gen/trimast/raft/v1/raft_pb.ts';
 import type { TlsFiles } from '../../lib/grpc/service.ts';
@@ -7,20 +7,20 @@ import type { Certainty } from '../core/introduction.ts';
 export type PeerTls = TlsFiles & { readonly peerOrganization: string };
 
 /**
- * Of the messages in proto/trimast/raft/v1 and of the packs in them (entry-codec.ts). Version 1 had entries with a checksum over index
- * and term. Members of different versions refuse each other.
+ * The version of the messages in proto/trimast/raft/v1 and of their packs (entry-codec.ts). In version 1, an entry's
+ * checksum covered its index and term. Members with different versions refuse each other.
  */
 export const protocolVersion = 2;
 
-/** Largest stream message. A batch is flushed long before; a single entry must fit. */
+/** The maximum size of a stream message. Batches are much smaller, but any single entry must fit. */
 export const maxStreamMessageBytes = 64 << 20;
 
-/** A silent connection is asked for a sign of life after this time, and given up when none comes within as much again. */
+/** An idle connection is pinged after this time, and closed if no response arrives within the same time again. */
 export const keepaliveMs = 1_000;
 
 /**
- * A member's address may change and need not be in its certificate: the certificate must come from our CA and name the organization.
- * Which member answers is checked in the first message of the stream.
+ * Checks that a certificate, already verified against the cluster CA, names the organization. A member's address may
+ * change and need not be in its certificate. The member's identity is checked in the stream's first message.
  */
 export function wrongOrganization(certificate: PeerCertificate, peerOrganization: string): Error | undefined {
   const organizations = [certificate.subject.O].flat();
@@ -28,7 +28,7 @@ export function wrongOrganization(certificate: PeerCertificate, peerOrganization
   return new Error(`the peer's certificate has organization "${organizations}", not "${peerOrganization}"`);
 }
 
-/** What a member says of itself at the beginning of every stream. */
+/** The identity that a member sends at the start of every stream. */
 export interface Self {
   readonly clusterId: string;
   readonly memberId: number;
@@ -36,13 +36,13 @@ export interface Self {
   readonly address: string;
   /** Log index of the newest configuration that is known to be committed here. */
   configurationIndex: number;
-  /** See src/lib/cluster-protocol/lifeline.ts; 0: there is none. */
+  /** See src/lib/cluster-protocol/lifeline.ts; 0 if there is no lifeline. */
   readonly lifelinePort: number;
-  /** Marks its data folder; see {@link RaftNodeOptions.disk}. */
+  /** The ID of the data directory; see {@link RaftNodeOptions.disk}. */
   readonly disk?: string;
-  /** By its own configuration it is at another address. */
+  /** Whether this member's own configuration has it at another address. */
   displaced?: boolean;
-  /** What it is certain of now. */
+  /** Returns the current facts for the introduction (core/introduction.ts). */
   readonly certainty?: (() => Certainty) | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Two members' transports over real TLS: what arrives, what overtakes, what is taken up again. */
+/** Tests transports over real TLS: delivery, the independence of the two lanes, and resumed snapshot transfers. */
 import {
   copyFileSync,
   mkdtempSync,
@@ -42,7 +42,7 @@ interface TestMember {
   readonly removedAt: number[];
   readonly corrupt: Error[];
   readonly gone: number[];
-  /** Resolves with the first message that fits. */
+  /** Resolves with the first matching message. */
   until(fits: (message: Message) => boolean): Promise<Message>;
 }
 
@@ -89,7 +89,7 @@ const peer = (id: number, address: string) => ({ id, name: `m${id}`, address });
 const know = (member: TestMember, configurationIndex: number, ...peers: ReturnType<typeof peer>[]) =>
   member.transport.setPeers({ peers, configurationIndex });
 
-/** Sends again and again, as Raft does, until it arrives. */
+/** Resends the message, as Raft does, until it arrives. */
 async function arrives(from: TestMember, to: TestMember, sent: Message): Promise<Message> {
   const arrived = to.until(({ type, context }) => type === sent.type && context === sent.context);
   const timer = setInterval(() => from.transport.send(sent.to, [sent]), 10);
@@ -117,7 +117,7 @@ test('members talk, a peer that moves is reached at its new address, one that is
   know(one, 0, peer(2, two.address));
   know(two, 0, peer(1, one.address));
   expect(await arrives(one, two, heartbeat(1, 2, 7))).toMatchObject({ from: 1, to: 2, term: 3 });
-  // The same id at another place: three speaks as member 3, so it is not taken for member 2.
+  // Member 3 replaces member 2 in the configuration.
   know(one, 1, peer(3, three.address));
   know(three, 1, peer(1, one.address));
   await arrives(one, three, heartbeat(1, 3, 8));
@@ -156,7 +156,7 @@ test('a peer whose process ends is seen gone; one that is out of reach, or whose
   await arrives(two, one, heartbeat(2, 1, 2));
   booth.cutAll();
   await arrives(one, two, heartbeat(1, 2, 3));
-  // Refused, but still heard: the way there is barred, the peer lives.
+  // Connections to the peer are refused, but its own streams are still open, so it is alive.
   booth.close();
   await new Promise((resolve) => setTimeout(resolve, 300));
   expect(one.gone).toEqual([]);
@@ -164,7 +164,7 @@ test('a peer whose process ends is seen gone; one that is out of reach, or whose
   await until(() => one.gone.includes(2));
 });
 
-/** Forwards connections, and can stop reading on those that carry much. */
+/** A TCP proxy that can stop reading on connections that exceed a byte limit. */
 async function tollbooth(
   target: string,
 ): Promise<{ address: string; stall: (limitBytes: number) => void; cutAll: () => void; close: () => void }> {
@@ -227,7 +227,7 @@ test('heartbeats arrive while the stream of entries stands still with every buff
     });
   await arrives(one, two, append(1));
   booth.stall(1 << 20);
-  // More than queue and socket buffers hold.
+  // Send more than the queue and the socket buffers hold.
   for (let count = 0; count < 64; count++) one.transport.send(2, [append(2)]);
   for (let context = 10; context < 20; context++) await arrives(one, two, heartbeat(1, 2, context));
 });

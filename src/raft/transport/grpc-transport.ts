@@ -1,6 +1,7 @@
 /**
- * The network of a member: a server for the peers' streams and a link to each peer. Peers come, go and move at run time; a caller that
- * this member does not know yet, because its configuration is newer than ours, is a guest and answered where it says it is.
+ * A member's transport: a server for incoming streams and a link to each peer. Peers are added, removed and moved at
+ * run time. An unknown caller that may have a newer configuration is a guest, and responses go to the address that it
+ * reports.
  */
 import type { PeerCertificate } from 'node:tls';
 import { type ClientTls, GrpcError, grpcStatus } from '../../lib/lean-grpc/index.ts';
@@ -20,36 +21,41 @@ import { PeerLink } from './peer-link.ts';
 import { DoubleCaller, PeerServer, RevokedCaller } from './peer-server.ts';
 import { sendSnapshot } from './snapshot-sender.ts';
 
-/** Callers that are in no configuration that this member knows; the oldest makes room. */
+/** The maximum number of callers outside the known configuration. The oldest is evicted first. */
 export const maxGuests = 8;
-/** Who spoke in another's name is told of for so long after its last call. */
+/** How long a refused duplicate of a member is reported after its last call. */
 const strangerMs = 60 * 60_000;
 
 export interface GrpcTransportOptions {
   readonly clusterId: string;
   readonly memberId: number;
-  /** This member's name, address and disk, told to peers. */
+  /** This member's name, address and disk, which are sent to peers. */
   readonly self: Pick<RaftPeer, 'name' | 'address' | 'disk'>;
   readonly tls: PeerTls;
   readonly dataDir: string;
   readonly logger: Log;
-  /** Where this process' lifeline is; default 0, there is none. */
+  /** The port of this process's lifeline; default 0, for none. */
   readonly lifelinePort?: number | undefined;
-  /** Default {@link defaultSnapshotBytesPerSecond}; a quarter of it while entries for the same peer wait. */
+  /**
+   * Default {@link defaultSnapshotBytesPerSecond}. A quarter of it applies while entries for the same peer are queued.
+   */
   readonly snapshotBytesPerSecond?: number | undefined;
   readonly onReceived: (from: number, received: Received) => void;
-  /** What this member is certain of now; peers are told. */
+  /** Returns the facts that this member reports to its peers (core/introduction.ts). */
   readonly certainty?: () => Certainty;
-  /** The peer's process is there, and says what it is certain of. */
+  /** Called when a stream to or from the peer opens, with the facts that the peer reports. */
   readonly onPeerMet?: (id: number, certainty: Certainty) => void;
   readonly onPeerLost: (id: number) => void;
-  /** Its lifeline is cut, or none of its streams is open and nobody listens at its address: its process has ended, most likely. */
+  /**
+   * Called when the peer's process has probably exited: its lifeline broke, or it has no open stream and refuses
+   * connections.
+   */
   readonly onPeerGone: (id: number) => void;
-  /** A peer says that this member is not part of the cluster any more, since that log index. */
+  /** Called when a peer reports that its configuration at this index excludes this member. */
   readonly onRemoved: (configurationIndex: number) => void;
-  /** A peer says that the member of this id has been taken in anew, since that log index: with another disk than this one. */
+  /** Called when a peer reports that its configuration at this index has this member with another disk. */
   readonly onReplaced?: ((configurationIndex: number) => void) | undefined;
-  /** A snapshot file of this member is damaged: a StorageError. */
+  /** Called with a StorageError when a local snapshot file is damaged. */
   readonly onCorrupt: (error: Error) => void;
 }
 
@@ -59,7 +65,7 @@ export class GrpcTransport implements Transport {
   readonly #tls: () => ClientTls;
   readonly #server: PeerServer;
   #known: PeerSet = { peers: [], configurationIndex: 0 };
-  /** Who was refused although it speaks in a member's name; by id, with the time. */
+  /** The callers that were refused as duplicates of a member, by ID, with the time of their last call. */
   readonly #strangers = new Map<number, { readonly stranger: Stranger; readonly atMs: number }>();
   readonly #links = new Map<number, PeerLink>();
   readonly #guests = new Map<number, RaftPeer>();
@@ -171,7 +177,7 @@ export class GrpcTransport implements Transport {
     this.#server.stop();
   }
 
-  /** The peer says that the file is damaged: see whether it is so here. */
+  /** Verifies the local file after a peer has reported it as damaged. */
   #verifyOwn(snapshot: SnapshotMeta): void {
     const { dataDir, onCorrupt } = this.#options;
     verifySnapshot(snapshotPath(dataDir, snapshot), snapshot).catch((error: Error) => {
@@ -181,7 +187,7 @@ export class GrpcTransport implements Transport {
     });
   }
 
-  /** Of snapshots, from anybody. */
+  /** The snapshot bytes received from all peers. */
   get receivedBytes(): number {
     return this.#server.receivedBytes;
   }
@@ -190,7 +196,7 @@ export class GrpcTransport implements Transport {
     return this.#known.peers.map(({ id, name, address }) => ({ id, name, address, down: this.#links.get(id)?.down }));
   }
 
-  /** Who called lately in the name of a member that is not there, or has another disk. */
+  /** Returns the recent callers that used a member's ID with the wrong address or disk. */
   strangers(): Stranger[] {
     const sinceMs = performance.now() - strangerMs;
     for (const [id, { atMs }] of this.#strangers) if (atMs < sinceMs) this.#strangers.delete(id);
@@ -207,7 +213,7 @@ export class GrpcTransport implements Transport {
 
   #accepts(caller: Caller, since: number | undefined): boolean {
     const verdict = judgeCaller(this.#known, caller, since);
-    // First, because a removed master must learn that it was removed.
+    // Checked before revocation, because a removed master must learn that it was removed.
     if (verdict === 'removed') return false;
     const { commonName = '' } = caller;
     if (this.#isRevoked(commonName)) throw new RevokedCaller(commonName);
@@ -217,7 +223,7 @@ export class GrpcTransport implements Transport {
       this.#strangers.set(caller.id, { stranger, atMs: performance.now() });
       throw new DoubleCaller(stranger, peer!.address);
     }
-    // It has moved meanwhile, as it said.
+    // The configuration now matches the caller, so it is no longer reported.
     if (this.#strangers.get(caller.id)?.stranger.address === caller.address) this.#strangers.delete(caller.id);
     if (peer) return true;
     if (this.#guests.get(caller.id)?.address === caller.address) return true;
@@ -228,12 +234,15 @@ export class GrpcTransport implements Transport {
     return true;
   }
 
-  /** A connection alone may break for many reasons; together with a refused one it means that the process is not there. */
+  /**
+   * A connection can break for many reasons. Only together with refused new connections does it show that the process
+   * is gone.
+   */
   #checkGone(id: number): void {
     if (this.#links.get(id)?.refused && !this.#server.hears(id)) this.#options.onPeerGone(id);
   }
 
-  /** Makes the links what peers and guests say. */
+  /** Opens and closes links to match the current peers and guests. */
   #connect(): void {
     if (!this.#started) return;
     const wanted = new Map([...this.#guests.values(), ...this.#known.peers].map((peer) => [peer.id, peer]));

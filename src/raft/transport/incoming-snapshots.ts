@@ -1,11 +1,11 @@
 /**
- * Which transfer may bring its snapshot here: one at a time, of the newest leader that came. One that leads no more may go on sending for
- * minutes and not know it, and a stream that broke may look alive here when its sender comes again.
+ * Admits one incoming snapshot transfer at a time, preferring the latest transfer of the newest leader. A deposed
+ * leader may keep sending for minutes, and a broken stream may still look open here when its sender reconnects.
  */
 export interface IncomingSnapshot {
   /** The sender's term as leader. */
   readonly term: number;
-  /** Another has come in its place: it should end soon. */
+  /** Called when another transfer preempts this one, which must then end promptly. */
   readonly giveUp: () => void;
 }
 
@@ -17,8 +17,8 @@ export class IncomingSnapshots {
   #current: Place | undefined;
 
   /**
-   * Resolves when those before it have ended, with what is to be called when this one has. Undefined: the transfer of a newer leader is
-   * under way.
+   * Waits for earlier transfers to end, and resolves with the function to call when this one ends. Resolves with
+   * undefined if a newer leader's transfer is in progress.
    */
   async take(incoming: IncomingSnapshot): Promise<(() => void) | undefined> {
     const before = this.#current;

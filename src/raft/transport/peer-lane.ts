@@ -1,8 +1,8 @@
 /**
- * One stream to one peer, opened again whenever it breaks, and a bounded queue in front of it.
+ * One self-reconnecting stream to one peer, with a bounded send queue.
  *
- * What accumulates in one turn of the event loop leaves as one stream message. When the stream is not open or does not drain,
- * messages are dropped beyond the limit: Raft repeats what matters. A forward that was not written is reported as refused.
+ * The messages of one event loop turn are sent as one stream message. Messages are dropped while the stream is closed
+ * or the queue is full; Raft retries what matters. A forward that was never written is reported as refused.
  */
 
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -20,18 +20,18 @@ import { certaintyOf, helloTo, type Self } from './channel.ts';
 
 const initialBackoffMs = 20;
 const maxBackoffMs = 500;
-/** A stream that was open for this long is opened again at once. */
+/** A stream that stayed open this long is reopened without backoff. */
 const steadyMs = 500;
-/** A peer that says that this member was removed is asked again after this long: it may be mistaken. */
+/** The delay before reconnecting to a peer that reported this member as removed, since the peer may be wrong. */
 const removedBackoffMs = 5_000;
 /**
- * From dialing to the peer's Welcome, the first time and at most. It grows when nobody answers: on an overloaded machine attempts that are
- * given up too early only make more handshakes.
+ * The initial and maximum time from dialing to the peer's Welcome. It doubles after each timeout, because on an
+ * overloaded machine giving up early only causes more handshakes.
  */
 const connectTimeoutMs = 1_500;
 const maxConnectTimeoutMs = 4_000;
 const maxQueueBytes = 32 << 20;
-/** A stream message is closed when it has this much. */
+/** A new stream message starts when a batch would exceed this size. */
 const batchBytes = 2 << 20;
 
 export interface LaneItem {
@@ -46,19 +46,19 @@ export interface PeerLaneOptions {
   readonly self: Self;
   readonly peer: RaftPeer;
   readonly lane: 'urgent' | 'bulk';
-  /** As the certificates are now. */
+  /** Returns the current certificates. */
   readonly tls: () => ClientTls;
   readonly logger: Log;
-  /** The stream is open, and the peer holds its lifeline at this port; 0: it has none. */
+  /** Called when the stream opens, with the port of the peer's lifeline (0 for none). */
   readonly onOpen: (lifelinePort: number, certainty: Certainty) => void;
-  /** The stream broke: what was written last may be lost. */
+  /** Called when the stream breaks. The latest writes may be lost. */
   readonly onLost: () => void;
-  /** {@link PeerLane.refused} has become true. */
+  /** Called when {@link PeerLane.refused} becomes true. */
   readonly onRefused: () => void;
-  /** A queued forward was dropped before it was written. */
+  /** Called for a queued forward that was dropped before it was written. */
   readonly onDropped: (forward: Forward) => void;
   readonly onRemoved: (configurationIndex: number) => void;
-  /** The same, because another disk has taken the place of this one. */
+  /** Called instead of `onRemoved` if this member was re-added with another disk. */
   readonly onReplaced?: ((configurationIndex: number) => void) | undefined;
 }
 
@@ -83,7 +83,7 @@ export class PeerLane {
     this.#connect();
   }
 
-  /** False: certainly not sent. */
+  /** Returns false if the item was certainly not sent. */
   send({ message, forward, refusal }: LaneItem, bytes: number): boolean {
     const batch = this.#enqueue(bytes);
     if (!batch) return false;
@@ -93,7 +93,7 @@ export class PeerLane {
     return true;
   }
 
-  /** The stream is not open, and the last attempt found nobody listening. */
+  /** Whether the stream is closed and the last connection attempt was refused. */
   get refused(): boolean {
     return this.#refused;
   }
@@ -103,17 +103,17 @@ export class PeerLane {
     return { forMs: performance.now() - this.#closedMs, reason: this.#loggedDown || 'no answer' };
   }
 
-  /** By itself at the end of the turn. */
+  /** Writes the queue now. Otherwise it is written in a microtask. */
   flush(): void {
     if (this.#queue.length > 0) this.#flush();
   }
 
-  /** More waits than the peer takes. */
+  /** Whether data is queued faster than the peer reads it. */
   get busy(): boolean {
     return this.#stream?.writable === false || this.#queuedBytes > batchBytes;
   }
 
-  /** The peer has just shown that it is up: try at once. */
+  /** Reconnects at once, because the peer has just shown that it is up. */
   wake(): void {
     if (this.#stopped || this.#stream) return;
     this.#backoffMs = initialBackoffMs;
@@ -217,7 +217,7 @@ export class PeerLane {
   #lost(error: Error): void {
     const { peer, lane, logger } = this.#options;
     clearTimeout(this.#timer);
-    // Both lanes fail alike; and what is wrong may change while it stays down.
+    // Both lanes fail alike, so only one logs. It logs again when the reason changes.
     const reason = withoutTime(error.message);
     if (lane === 'bulk' && this.#loggedDown !== reason)
       logger.warn(
@@ -228,7 +228,7 @@ export class PeerLane {
     const lasted = this.#open && performance.now() - this.#openedMs >= steadyMs;
     this.#teardown();
     if (this.#stopped) return;
-    // Whether anybody is still there is known from the next attempt, so that one does not wait.
+    // Reconnect at once, because the next attempt reveals whether the peer's process is gone.
     if (lasted) this.#connect();
     else this.#retry();
     const refused = error.cause !== undefined && (error.cause as { code?: string }).code === 'ECONNREFUSED';

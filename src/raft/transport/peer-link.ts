@@ -1,7 +1,7 @@
 /**
- * This member's way to one peer: two lanes, each with a connection of its own. Entries and proposals may fill every buffer on the way to
- * a peer that does not read; what is small and keeps the cluster alive (heartbeats, votes, acknowledgements) never waits behind them.
- * Raft allows the lanes to overtake each other; appends stay in order among themselves.
+ * The link to one peer: two lanes, each with its own connection. Entries and proposals may fill every buffer towards a
+ * peer that does not read, so heartbeats, votes and acknowledgements use a separate lane. Raft tolerates reordering
+ * between the lanes, and appends stay in order among themselves.
  */
 
 import { LifelineWatch } from '../../lib/cluster-protocol/lifeline.ts';
@@ -16,7 +16,7 @@ import type { RaftPeer } from '../types.ts';
 import type { Self } from './channel.ts';
 import { PeerLane } from './peer-lane.ts';
 
-/** What a message without entries takes, about. */
+/** The approximate size of a message without entries. */
 const messageBytes = 64;
 
 export interface PeerLinkOptions {
@@ -24,15 +24,15 @@ export interface PeerLinkOptions {
   readonly peer: RaftPeer;
   readonly tls: () => ClientTls;
   readonly logger: Log;
-  /** A stream broke: what was written last may be lost. */
+  /** Called when a stream breaks. The latest writes may be lost. */
   readonly onLost: () => void;
-  /** A stream is open: the peer says what it is certain of. */
+  /** Called when a stream opens, with the facts that the peer reports. */
   readonly onMet?: ((certainty: Certainty) => void) | undefined;
-  /** The peer's process has ended, says its lifeline; its streams may still seem to be open. */
+  /** Called when the lifeline shows that the peer's process has exited. Its streams may still look open. */
   readonly onEnded: () => void;
-  /** {@link PeerLink.refused} has become true. */
+  /** Called when either lane's connection attempts start to be refused. */
   readonly onRefused: () => void;
-  /** A queued forward was dropped before it was written. */
+  /** Called for a queued forward that was dropped before it was written. */
   readonly onDropped: (forward: Forward) => void;
   readonly onRemoved: (configurationIndex: number) => void;
   readonly onReplaced?: ((configurationIndex: number) => void) | undefined;
@@ -65,13 +65,13 @@ export class PeerLink {
     }
   }
 
-  /** Writes what was sent to the network. */
+  /** Writes the queued messages to the network. */
   flush(): void {
     this.#bulk.flush();
     this.#urgent.flush();
   }
 
-  /** False: certainly not sent. */
+  /** Returns false if the forward was certainly not sent. */
   forward(forward: Forward): boolean {
     let bytes = messageBytes;
     for (const proposal of forward.proposals) bytes += encodedBytes(proposal);
@@ -86,23 +86,23 @@ export class PeerLink {
     return this.#bulk.down ?? this.#urgent.down;
   }
 
-  /** More entries wait than the peer takes. */
+  /** Whether entries are queued faster than the peer reads them. */
   get busy(): boolean {
     return this.#bulk.busy;
   }
 
-  /** No stream to the peer is open, and the last attempt found nobody listening. */
+  /** Whether both lanes are closed and their last connection attempts were refused. */
   get refused(): boolean {
     return this.#urgent.refused && this.#bulk.refused;
   }
 
-  /** The peer has just shown that it is up: try at once. */
+  /** Reconnects at once, because the peer has just shown that it is up. */
   wake(): void {
     this.#urgent.wake();
     this.#bulk.wake();
   }
 
-  /** Aborted when the link is not used any more. */
+  /** Aborted when the link is stopped. */
   get signal(): AbortSignal {
     return this.#stop.signal;
   }

@@ -1,4 +1,4 @@
-/** Who may speak on the Raft port, and what anybody can do to it. */
+/** Tests the Raft port's authorization, and its limits against misbehaving clients. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
@@ -75,7 +75,7 @@ function openStream(tls: PeerTls) {
   return { stream, end };
 }
 
-/** The server's first answer: "welcome", "removed at N" or the status code. */
+/** Returns the server's first response: "welcome", "removed at N" or the status code. */
 function call(tls: PeerTls, value: TestHello): Promise<string> {
   const { stream, end } = openStream(tls);
   return new Promise<string>((resolve) => {
@@ -127,7 +127,7 @@ test('a removed member is told so, when it calls and while it is connected', asy
 test('a certificate of another CA may call nothing, and is told so', async () => {
   const foreign = await createTestCa(join(dir, 'foreign'));
   const tls = await foreign.issue('m2', 'trimast:masters');
-  // It trusts our CA, so that it is the server that refuses.
+  // The client trusts our CA, so the refusal comes from the server.
   expect(await call({ ...tls, caFile: serverTls.caFile }, hello)).toMatch(/PERMISSION_DENIED: .*not trusted here/);
 });
 
@@ -159,7 +159,7 @@ test('random bytes end their own connection only', async () => {
 test('connections beyond the limit are closed, and the limit is per connection not per life', async () => {
   const sockets = Array.from({ length: maxConnections + 20 }, () => connect(port, '127.0.0.1'));
   const closed = sockets.map((socket) => untilClosed(socket));
-  // At least those beyond the limit are closed before anything was said.
+  // The connections beyond the limit are closed before they send anything.
   await Promise.race(closed);
   for (const socket of sockets) socket.destroy();
   await Promise.all(closed);
@@ -175,7 +175,7 @@ test('10,000 idle streams: a connection has a handful, the others are refused', 
     key: readFileSync(tls.keyFile),
     ALPNProtocols,
     checkServerIdentity: () => undefined,
-    // Ours, as a client that minds nothing; the server's limit is what counts.
+    // Lift the client's own limit, so that only the server's applies.
     peerMaxConcurrentStreams: 10_000,
   });
   session.on('error', () => undefined);
@@ -196,7 +196,7 @@ test('10,000 idle streams: a connection has a handful, the others are refused', 
   expect(await call(tls, hello)).toBe('welcome');
   for (const stream of streams) stream.close();
   session.destroy();
-  // The 10,000 are this test's own objects; at the server there are 8.
+  // The 10,000 stream objects belong to this test. The server holds only 8.
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(256 << 20);
 });
 

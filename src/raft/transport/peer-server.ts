@@ -1,7 +1,7 @@
 /**
- * The listening side: takes streams of other masters of the same cluster and nobody else's. A caller without a certificate of our CA
- * fails at the TLS handshake, another organization or cluster with PERMISSION_DENIED, another version with FAILED_PRECONDITION;
- * garbage ends its own connection only. Whatever callers do, connections, streams and messages are bounded.
+ * The Raft port's server. It accepts streams only from other masters of the same cluster. A caller needs a certificate
+ * from the cluster CA. Another organization or cluster fails with PERMISSION_DENIED, and another protocol version with
+ * FAILED_PRECONDITION. Garbage closes only its own connection. Connections, streams and messages are all bounded.
  */
 import { crc32 } from 'node:zlib';
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -38,18 +38,18 @@ import { certaintyOf, helloTo, keepaliveMs, maxStreamMessageBytes, protocolVersi
 import { IncomingSnapshots } from './incoming-snapshots.ts';
 import { messageFromWire } from './message-codec.ts';
 
-/** Two lanes and one snapshot from each of a dozen peers, and as many again that reconnect. */
+/** Enough for two lanes and one snapshot from each of a dozen peers, and as many again while they reconnect. */
 export const maxConnections = 96;
-/** On one connection; a peer needs one. */
+/** A peer needs only one stream per connection. */
 export const maxStreamsPerConnection = 8;
-/** From a connection, or a stream on it, to the message that says who calls. */
+/** How long a new connection or stream may take to send its Hello. */
 export const helloTimeoutMs = 5_000;
-/** The same refusal is not told again before. */
+/** The same refusal is logged at most once in this interval. */
 const repeatWarningMs = 60_000;
-/** Calls that bring a snapshot, or say they will; of these one is taken in at a time. */
+/** The maximum number of open InstallSnapshot calls. Only one of them transfers data at a time. */
 export const maxTransfers = 4;
 
-/** What is on its way to this member and not taken, per stream. */
+/** The flow-control window of each stream. */
 const windowBytes = 8 << 20;
 
 const limits: Partial<LeanLimits> = {
@@ -71,14 +71,16 @@ export interface PeerServerOptions {
   readonly dataDir: string;
   readonly logger: Log;
   /**
-   * False: the caller, which knows that configuration, is not a member any more. `since`: our own index when its stream began; undefined: it does now.
+   * Returns false if the caller has been removed. `since` is the local configuration index when the caller's stream was
+   * opened, or undefined for a new stream.
+   *
    * @throws DoubleCaller, RevokedCaller
    */
   readonly accepts: (caller: Caller, configurationIndex: number, since?: number) => boolean;
-  /** For snapshots under way, which go on whatever else happens to their sender. */
+  /** Checked for snapshot transfers in progress, which continue through any other change of their sender's status. */
   readonly isRevoked?: ((commonName: string) => boolean) | undefined;
   readonly onConnected: (from: number, certainty: Certainty) => void;
-  /** A stream of that member has ended. */
+  /** Called when a stream from that member ends. */
   readonly onDisconnected: (from: number) => void;
   readonly onReceived: (from: number, received: Received) => void;
 }
@@ -89,21 +91,21 @@ class Refusal extends GrpcError {
   }
 }
 
-/** It is told so, and its stream ends. */
+/** The caller is notified of its removal, and its stream ends. */
 class RemovedCaller extends Refusal {
   constructor(id: number) {
     super(`member ${id} is not part of this cluster any more`, grpcStatus.failedPrecondition);
   }
 }
 
-/** It is not told that it was removed, which would stop it: a member that was added again must only try later. */
+/** The caller is not told that it was removed, which would stop it. A re-added member only needs to retry later. */
 export class RevokedCaller extends Refusal {
   constructor(commonName: string) {
     super(`certificate "${commonName}" belongs to a removed master: add it with "trimast member add"`);
   }
 }
 
-/** It speaks in the name of a member that is another machine, or has another disk. */
+/** The caller uses a member's ID, but has the wrong address or disk. */
 export class DoubleCaller extends Refusal {
   readonly stranger: Stranger;
 
@@ -128,14 +130,14 @@ export class PeerServer {
   readonly #options: PeerServerOptions;
   readonly #server: LeanServer;
   readonly #forgetCertificates: () => void;
-  /** How many streams each member has here. */
+  /** The number of open streams from each member. */
   readonly #callers = new Map<number, number>();
-  /** One for each stream. */
+  /** One callback per open stream. */
   readonly #rechecks = new Set<() => void>();
   #transfers = 0;
   #warned = { reason: '', atMs: 0 };
   readonly #incoming = new IncomingSnapshots();
-  /** Of snapshots. */
+  /** The snapshot bytes received. */
   receivedBytes = 0;
 
   constructor(options: PeerServerOptions) {
@@ -162,12 +164,12 @@ export class PeerServer {
     });
   }
 
-  /** Who may speak has changed: streams of members that were removed end, and they are told why. */
+  /** Checks all open streams again after a membership change. Removed members are told why their streams end. */
   recheck(): void {
     for (const recheck of this.#rechecks) recheck();
   }
 
-  /** Whether a stream of that member is open. */
+  /** Whether a stream from that member is open. */
   hears(id: number): boolean {
     return (this.#callers.get(id) ?? 0) > 0;
   }
@@ -183,7 +185,7 @@ export class PeerServer {
     this.#server.close();
   }
 
-  /** Before anything of a call is read. */
+  /** Checks the certificate's organization before any data of a call is read. */
   #refuse({ commonName, organizations }: PeerIdentity): string | undefined {
     const { peerOrganization, logger } = this.#options;
     if (organizations.includes(peerOrganization)) return undefined;
@@ -192,7 +194,7 @@ export class PeerServer {
     return reason;
   }
 
-  /** Who calls, or why it may not. */
+  /** Returns the caller's identity, or throws a Refusal. */
   #authenticate(hello: Hello | undefined, { address: from, commonName }: PeerIdentity): Caller {
     const { self, accepts } = this.#options;
     if (!hello) throw new Refusal('the first message must say who calls');
@@ -213,7 +215,7 @@ export class PeerServer {
     return caller;
   }
 
-  /** Whoever is refused calls again and again: told once, and again when it is another reason. */
+  /** A refused caller retries constantly, so a warning is repeated only for a new reason or after an interval. */
   #warn(from: number | undefined, { message: reason }: Error): void {
     const nowMs = performance.now();
     if (reason === this.#warned.reason && nowMs - this.#warned.atMs < repeatWarningMs) return;
@@ -262,7 +264,7 @@ export class PeerServer {
       }
     };
     this.#rechecks.add(recheck);
-    // A caller that goes away is nothing to report; its own side says why.
+    // A cancelled stream is not logged here, because the caller logs its own reason.
     call.onCancel = ended;
     call.onHalfClose = () => {
       ended();
@@ -281,7 +283,8 @@ export class PeerServer {
         clearTimeout(silent);
         since = self.configurationIndex;
         this.#count(caller.id, 1);
-        // In this order: what the caller acknowledged in an earlier life and is not told now must not count.
+        // The order matters: a restarted caller's earlier acknowledgements must be discarded before the Welcome reports
+        // the commit index. Otherwise they could commit an entry that the caller never hears about.
         onConnected(caller.id, certaintyOf(hello!));
         call.send(answer({ case: 'welcome', value: helloTo(self, caller.id) }));
       } catch (error) {

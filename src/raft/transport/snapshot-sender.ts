@@ -1,6 +1,6 @@
 /**
- * Sends one snapshot file to a peer on a connection of its own: what the peer does not have yet, at the pace at which it takes it, and not
- * faster than the limit, so that it takes neither disk nor network nor this thread from the log.
+ * Sends a snapshot file to a peer on a separate connection, starting after the bytes that the peer already has. Flow
+ * control and a rate limit keep the transfer from taking the disk, the network or this thread away from the log.
  */
 import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,11 +15,11 @@ import type { RaftPeer } from '../types.ts';
 import { helloTo, type Self } from './channel.ts';
 import { messageToWire } from './message-codec.ts';
 
-/** A transfer that takes longer is given up; the next attempt goes on with it, or begins with a newer snapshot. */
+/** A longer transfer is aborted. The next attempt resumes it, or starts with a newer snapshot. */
 const transferTimeoutMs = 30 * 60_000;
-/** Small enough that reading, checking and encrypting one is no pause for this thread. */
+/** Small enough that reading, checksumming and encrypting a chunk does not stall this thread. */
 const pieceBytes = 128 << 10;
-/** Share of the limit while entries for the same peer wait. */
+/** The fraction of the rate limit that applies while entries for the same peer are queued. */
 const busyShare = 1 / 4;
 
 export interface SnapshotTransfer {
@@ -29,14 +29,18 @@ export interface SnapshotTransfer {
   readonly dataDir: string;
   readonly message: Message;
   readonly bytesPerSecond: number;
-  /** Entries for the peer wait: be modest. */
+  /** Whether entries for the peer are queued, which slows the transfer down. */
   readonly isBusy: () => boolean;
   readonly signal: AbortSignal;
 }
 
 type Request = NonNullable<MessageInitShape<typeof InstallSnapshotRequestSchema>['message']>;
 
-/** Resolves with the bytes that were sent when the peer has the snapshot on its disk. @throws the stream's GrpcError, or that of reading the file */
+/**
+ * Resolves with the number of bytes sent, once the peer has the snapshot on disk.
+ *
+ * @throws the stream's GrpcError, or an error from reading the file
+ */
 export async function sendSnapshot(transfer: SnapshotTransfer): Promise<number> {
   const { self, peer, tls, dataDir, message, bytesPerSecond, isBusy, signal } = transfer;
   const have = Promise.withResolvers<number>();
@@ -49,7 +53,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<number> 
     room.reject(error);
     broken.abort(error);
   };
-  // Whoever waits hears of it; nobody may be waiting yet.
+  // Avoid unhandled rejections: a promise may be rejected before it is awaited.
   for (const { promise } of [have, installed, room]) promise.catch(() => undefined);
   const stream = new ClientStream({
     address: peer.address,
@@ -85,7 +89,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<number> 
     let fileChecksum = 0;
     for (;;) {
       const data = Buffer.allocUnsafeSlow(pieceBytes);
-      // What the peer has is read, too: the checksum is over all.
+      // The bytes that the peer already has are read too, because the checksum covers the whole file.
       const wanted = bytes < offset ? Math.min(pieceBytes, offset - bytes) : pieceBytes;
       const { bytesRead } = await file.read(data, 0, wanted, bytes);
       if (bytesRead === 0) break;
