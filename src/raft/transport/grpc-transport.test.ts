@@ -103,7 +103,7 @@ async function arrives(from: TestMember, to: TestMember, sent: Message): Promise
 const heartbeat = (from: number, to: number, context: number) =>
   message({ type: 'heartbeat', from, to, term: 3, context });
 
-test('a peer is reached by its host name, also one that is known only later', async () => {
+test('a peer is reached by host name, after an address that did not resolve', async () => {
   const [one, two] = [await start(1), await start(2)];
   const port = two.address.split(':')[1];
   know(two, 0, peer(1, one.address));
@@ -112,7 +112,7 @@ test('a peer is reached by its host name, also one that is known only later', as
   await arrives(one, two, heartbeat(1, 2, 5));
 });
 
-test('members talk, a peer that moves is reached at its new address, one that is removed is cut off', async () => {
+test('members exchange messages, and connect to a new peer when the configuration changes', async () => {
   const [one, two, three] = [await start(1), await start(2), await start(3)];
   know(one, 0, peer(2, two.address));
   know(two, 0, peer(1, one.address));
@@ -124,14 +124,14 @@ test('members talk, a peer that moves is reached at its new address, one that is
   await arrives(three, one, heartbeat(3, 1, 9));
 });
 
-test('a caller whom this member does not know yet is heard, and answered where it says it is', async () => {
+test('an unknown caller is accepted, and receives responses at the address that it reports', async () => {
   const [one, two] = [await start(1), await start(2)];
   know(one, 9, peer(2, two.address));
   await arrives(one, two, heartbeat(1, 2, 1));
   await arrives(two, one, heartbeat(2, 1, 2));
 });
 
-test('a member that was removed is told so', async () => {
+test('a removed member is notified of its removal', async () => {
   const [one, two] = [await start(1), await start(2)];
   know(one, 5, peer(2, two.address));
   know(two, 5, peer(1, one.address));
@@ -147,7 +147,7 @@ const until = async (holds: () => boolean) => {
   while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 };
 
-test('a peer whose process ends is seen gone; one that is out of reach, or whose connection breaks, is not', async () => {
+test('a peer is reported gone when its process exits, but not when it is unreachable or its connection breaks', async () => {
   const [one, two] = [await start(1), await start(2)];
   const booth = await tollbooth(two.address);
   know(one, 0, peer(2, booth.address));
@@ -210,7 +210,7 @@ async function tollbooth(
   };
 }
 
-test('heartbeats arrive while the stream of entries stands still with every buffer full', async () => {
+test('heartbeats arrive while the entry stream is blocked with full buffers', async () => {
   const [one, two] = [await start(1), await start(2)];
   const booth = await tollbooth(two.address);
   know(one, 0, peer(2, booth.address));
@@ -260,7 +260,7 @@ test('a snapshot arrives whole, with its configuration', async () => {
   expect(readdirSync(two.dir)).toEqual(['snapshot-70-2']);
 });
 
-test('a transfer that was broken off goes on where it ended', async () => {
+test('an interrupted snapshot transfer resumes where it ended', async () => {
   const slow = await start(1, { snapshotBytesPerSecond: 4 << 20 });
   const two = await start(2);
   know(slow, 0, peer(2, two.address));
@@ -304,7 +304,7 @@ test('a transfer that was broken off goes on where it ended', async () => {
   expect(readFileSync(join(two.dir, 'snapshot-70-2')).equals(readFileSync(path))).toBe(true);
 });
 
-test('a newer leader takes the place of one that sends slowly, and an older one does not', async () => {
+test("a newer leader's snapshot transfer preempts a slow one, but an older leader's does not", async () => {
   const [old, newer, two] = [await start(1, { snapshotBytesPerSecond: 1 << 20 }), await start(3), await start(2)];
   know(old, 0, peer(2, two.address));
   know(newer, 0, peer(2, two.address));
@@ -321,7 +321,7 @@ test('a newer leader takes the place of one that sends slowly, and an older one 
   expect(readdirSync(two.dir)).toContain('snapshot-70-2');
 });
 
-test('a part that is not the beginning of the file is thrown away, and the next attempt is whole', async () => {
+test("a partial file that does not match the sender's is discarded, and the next attempt succeeds", async () => {
   const [one, two] = [await start(1), await start(2)];
   know(one, 0, peer(2, two.address));
   know(two, 0, peer(1, one.address));
@@ -339,7 +339,7 @@ test('a part that is not the beginning of the file is thrown away, and the next 
   expect(await send(one)).toBe(true);
 });
 
-test('a damaged snapshot of the sender is refused, the receiver keeps nothing of it, and the sender finds it damaged', async () => {
+test('the receiver rejects and discards a damaged snapshot, and the sender reports its own file as corrupt', async () => {
   const [one, two] = [await start(1), await start(2)];
   know(one, 0, peer(2, two.address));
   know(two, 0, peer(1, one.address));
@@ -386,7 +386,7 @@ test('certificates are rotated without a restart; a half-done rotation changes n
   expect(await serial()).toBe(after);
 });
 
-test("a removed master's certificate is cut off, whatever configuration it claims, until the refusal runs out", async () => {
+test("a removed master's certificate is refused until the refusal expires, whatever configuration it claims", async () => {
   const [one, two] = [await start(1), await start(2)];
   const removed = [{ commonName: 'm2', name: 'm2' }];
   know(one, 5);
@@ -400,7 +400,7 @@ test("a removed master's certificate is cut off, whatever configuration it claim
   await arrives(two, one, heartbeat(2, 1, 3));
 });
 
-test('a member is heard although its name is refused, and one that was removed still learns so', async () => {
+test('a current member is accepted even if its name is on the refusal list, and still learns of its removal', async () => {
   const [one, two] = [await start(1), await start(2)];
   know(one, 5, peer(2, two.address));
   one.transport.refusePeers([{ commonName: 'm2', name: 'm2' }], 3_600_000);

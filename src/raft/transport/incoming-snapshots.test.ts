@@ -16,7 +16,7 @@ function transfer(snapshots: IncomingSnapshots, term: number) {
   return { state, taken };
 }
 
-test('a newer leader takes the place of an older one, once that has ended', async () => {
+test("a newer leader's transfer aborts an older one, and starts once that has ended", async () => {
   const snapshots = new IncomingSnapshots();
   const old = transfer(snapshots, 3);
   expect(await old.taken).toBe(true);
@@ -29,7 +29,7 @@ test('a newer leader takes the place of an older one, once that has ended', asyn
   expect(next.state.gaveUp).toBe(false);
 });
 
-test('an older leader does not, and comes in when the newer one is through', async () => {
+test("an older leader's transfer is refused until the newer one has ended", async () => {
   const snapshots = new IncomingSnapshots();
   const newer = transfer(snapshots, 4);
   await newer.taken;
@@ -38,7 +38,7 @@ test('an older leader does not, and comes in when the newer one is through', asy
   expect(await transfer(snapshots, 3).taken).toBe(true);
 });
 
-test('of three of one sender the last one wins, and none begins before all before it have ended', async () => {
+test('of three transfers in one term the last wins, and each waits for all earlier ones to end', async () => {
   const snapshots = new IncomingSnapshots();
   const [first, second, third] = [transfer(snapshots, 3), transfer(snapshots, 3), transfer(snapshots, 3)];
   await first.taken;

@@ -18,7 +18,7 @@ const texts = (entries: readonly Entry[]) => {
   return arrived!.entries.map(({ command }) => Buffer.from(command).toString());
 };
 
-test('what is sent again is sent right: runs that begin or end alike are not taken for each other', () => {
+test('the pack cache does not confuse entry runs that share their first or last entry', () => {
   const [a, b, c, other] = [entry(1, 'a'), entry(2, 'b'), entry(3, 'c'), entry(3, 'other')];
   expect(texts([a, b, c])).toEqual(['a', 'b', 'c']);
   expect(texts([a, b, c])).toEqual(['a', 'b', 'c']);

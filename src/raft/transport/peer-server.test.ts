@@ -91,25 +91,25 @@ function call(tls: PeerTls, value: TestHello): Promise<string> {
 
 const hello: TestHello = { clusterId: 'c', from: 2n, to: 1n, protocolVersion };
 
-test('a member of the cluster is welcome', async () => {
+test('welcomes a member of the cluster', async () => {
   expect(await call(await ca.issue('m2', 'trimast:masters'), hello)).toBe('welcome');
 });
 
-test('another organization, cluster or addressee is denied', async () => {
+test('denies a wrong organization, cluster or recipient', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   expect(await call(await ca.issue('node', 'system:nodes'), hello)).toMatch(/PERMISSION_DENIED.*lacks organization/);
   expect(await call(tls, { ...hello, clusterId: 'other' })).toMatch(/PERMISSION_DENIED.*cluster "c"/);
   expect(await call(tls, { ...hello, to: 3n })).toMatch(/PERMISSION_DENIED.*this is member 1/);
 });
 
-test('a member that speaks another version is told which', async () => {
+test('rejects another protocol version, and names both versions', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   expect(await call(tls, { ...hello, protocolVersion: 1 })).toMatch(
     /FAILED_PRECONDITION.*speaks version 2 .* version 1/,
   );
 });
 
-test('a removed member is told so, when it calls and while it is connected', async () => {
+test('notifies a removed member, both on an open stream and when it connects', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   const { stream, end } = openStream(tls);
   const welcomed = new Promise((resolve) => stream.once('data', resolve));
@@ -124,7 +124,7 @@ test('a removed member is told so, when it calls and while it is connected', asy
   expect(await call(tls, hello)).toBe('removed at 40');
 });
 
-test('a certificate of another CA may call nothing, and is told so', async () => {
+test('rejects a certificate of another CA, with the reason', async () => {
   const foreign = await createTestCa(join(dir, 'foreign'));
   const tls = await foreign.issue('m2', 'trimast:masters');
   // The client trusts our CA, so the refusal comes from the server.
@@ -142,7 +142,7 @@ const untilClosed = (socket: ReturnType<typeof connect>) =>
     socket.on('close', () => resolve());
   });
 
-test('random bytes end their own connection only', async () => {
+test('random bytes close only their own connection', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   for (let seed = 1; seed <= 20; seed++) {
     const socket = connect(port, '127.0.0.1');
@@ -156,7 +156,7 @@ test('random bytes end their own connection only', async () => {
   expect(await call(tls, hello)).toBe('welcome');
 });
 
-test('connections beyond the limit are closed, and the limit is per connection not per life', async () => {
+test('connections beyond the limit are closed, and closing connections frees their slots', async () => {
   const sockets = Array.from({ length: maxConnections + 20 }, () => connect(port, '127.0.0.1'));
   const closed = sockets.map((socket) => untilClosed(socket));
   // The connections beyond the limit are closed before they send anything.
@@ -166,7 +166,7 @@ test('connections beyond the limit are closed, and the limit is per connection n
   expect(await call(await ca.issue('m2', 'trimast:masters'), hello)).toBe('welcome');
 });
 
-test('10,000 idle streams: a connection has a handful, the others are refused', async () => {
+test('a client that opens 10,000 idle streams is held to the per-connection limit', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   const [{ readFileSync }, { ALPNProtocols }] = [await import('node:fs'), { ALPNProtocols: ['h2'] }];
   const session = connectHttp2(`https://localhost:${port}`, {
@@ -200,7 +200,7 @@ test('10,000 idle streams: a connection has a handful, the others are refused', 
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(256 << 20);
 });
 
-test('an oversized message is refused before it is read, and nothing of it counts', async () => {
+test('an oversized message is refused before it is read, and none of it is delivered', async () => {
   const { stream, end } = openStream(await ca.issue('m2', 'trimast:masters'));
   const failed = new Promise<{ code?: status }>((resolve) => stream.on('error', resolve as never));
   stream.write({ message: { case: 'hello', value: hello } });
@@ -213,7 +213,7 @@ test('an oversized message is refused before it is read, and nothing of it count
   expect(await call(await ca.issue('m2', 'trimast:masters'), hello)).toBe('welcome');
 });
 
-test('a batch with damaged entries ends the stream, and nothing of it counts', async () => {
+test('a batch with damaged entries ends the stream, and none of it is delivered', async () => {
   const { stream, end } = openStream(await ca.issue('m2', 'trimast:masters'));
   const failed = new Promise<{ code?: status; details?: string }>((resolve) => stream.on('error', resolve as never));
   stream.write({ message: { case: 'hello', value: hello } });
