@@ -326,7 +326,7 @@ export class Transcript {
       for (const [id, core] of this.#cores) for (const message of this.#take(id)) core.step(message);
       this.#network = this.#network.filter(({ to }) => this.#cores.has(to));
     }
-    throw new Error('it does not come to rest');
+    throw new Error('the cluster does not become idle');
   }
 
   #handle(core: Raft, holdWrite: boolean): void {

@@ -197,7 +197,7 @@ export class PeerServer {
   /** Returns the caller's identity, or throws a Refusal. */
   #authenticate(hello: Hello | undefined, { address: from, commonName }: PeerIdentity): Caller {
     const { self, accepts } = this.#options;
-    if (!hello) throw new Refusal('the first message must say who calls');
+    if (!hello) throw new Refusal('the first message must identify the caller');
     if (hello.protocolVersion !== protocolVersion)
       throw new Refusal(
         `member ${self.memberId} speaks version ${protocolVersion} of the protocol between masters, ` +
@@ -252,7 +252,10 @@ export class PeerServer {
       call.fail(this.#statusOf(error, grpcStatus.invalidArgument), error.message);
     };
     const silent = setTimeout(
-      () => fail(new Refusal(`nobody said who calls within ${helloTimeoutMs} ms`, grpcStatus.deadlineExceeded)),
+      () =>
+        fail(
+          new Refusal(`the caller did not identify itself within ${helloTimeoutMs} ms`, grpcStatus.deadlineExceeded),
+        ),
       helloTimeoutMs,
     );
     const recheck = () => {
@@ -306,11 +309,11 @@ export class PeerServer {
   async #install(call: Call): Promise<void> {
     const requests = new CallMessages(call);
     if (this.#transfers >= maxTransfers)
-      throw new Refusal(`${maxTransfers} snapshots come in already`, grpcStatus.resourceExhausted);
+      throw new Refusal(`${maxTransfers} snapshot transfers are already in progress`, grpcStatus.resourceExhausted);
     this.#transfers++;
     let part: SnapshotPart | undefined;
     let leave: (() => void) | undefined;
-    const silent = setTimeout(() => requests.abort(new Error('nobody said who calls')), helloTimeoutMs);
+    const silent = setTimeout(() => requests.abort(new Error('the caller did not identify itself')), helloTimeoutMs);
     let recheck: (() => void) | undefined;
     try {
       let from = 0;
@@ -325,9 +328,10 @@ export class PeerServer {
           clearTimeout(silent);
           message = header?.message && messageFromWire(header.message, from, this.#options.self.memberId);
           if (message?.type !== 'snapshot' || !message.snapshot) throw new Error('the header has no snapshot message');
-          const giveUp = () => requests.abort(new Refusal('a newer transfer came in its place', grpcStatus.aborted));
+          const giveUp = () =>
+            requests.abort(new Refusal('a newer snapshot transfer replaced this one', grpcStatus.aborted));
           leave = await this.#incoming.take({ term: message.term, giveUp });
-          if (!leave) throw new Refusal('a newer leader sends a snapshot already', grpcStatus.resourceExhausted);
+          if (!leave) throw new Refusal('a newer leader is already sending a snapshot', grpcStatus.resourceExhausted);
           part = await SnapshotPart.open(this.#options.dataDir, message.snapshot);
           call.send(installAnswer({ case: 'have', value: { offset: BigInt(part.bytes) } }));
         } else if (received.case === 'chunk') {
@@ -345,7 +349,7 @@ export class PeerServer {
           return;
         }
       }
-      throw new Error('the transfer was broken off');
+      throw new Error('the snapshot transfer was interrupted');
     } finally {
       clearTimeout(silent);
       if (recheck) this.#rechecks.delete(recheck);

@@ -67,7 +67,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<number> 
     onDrain: () => room.resolve(),
     onEnd: fail,
   });
-  const abort = () => fail(new Error('the transfer was given up'));
+  const abort = () => fail(new Error('the snapshot transfer was aborted'));
   const late = setTimeout(() => fail(new Error('the transfer took too long')), transferTimeoutMs);
   if (signal.aborted) abort();
   else signal.addEventListener('abort', abort, { once: true });
