@@ -1,4 +1,7 @@
-/** Which containers of one pod are being stopped. A stop takes as long as the container does, so it runs beside the worker's loop. */
+/**
+ * Tracks the containers of one pod that are being stopped. A stop lasts until the container exits, so it runs
+ * concurrently with the worker's loop.
+ */
 import { retryDelayMs } from './back-off.ts';
 import type { CurrentPod } from './current-pod.ts';
 import type { Stop } from './plan.ts';
@@ -12,12 +15,15 @@ export class ContainerStops {
     this.#pod = pod;
   }
 
-  /** By container id: killed at the deadline. */
+  /** The stops in progress, by container ID. The container is killed at the deadline. */
   get running(): ReadonlyMap<string, { readonly deadlineMs: number }> {
     return this.#running;
   }
 
-  /** Resolves when the container has ended or could not be stopped. One that is being stopped already is hurried. */
+  /**
+   * Resolves when the container has exited or the stop has failed. A second call for the same container sets a new
+   * deadline and skips the preStop hook.
+   */
   async stop({ id, name, graceMs, message }: Stop): Promise<void> {
     const { runtime, clock, logger } = this.#pod.context;
     const isHurry = this.#running.has(id);
@@ -33,7 +39,7 @@ export class ContainerStops {
       await stopContainer({ target, graceMs, clock, onHookFailure });
     } catch (error) {
       logger.warn({ err: error, pod: this.#pod.name, container: name }, 'container not stopped');
-      // Not at once again: the loop would spin while the runtime is down.
+      // Waits before the retry; otherwise the loop would spin while the runtime is down.
       await new Promise<void>((resolve) => void clock.setTimer(retryDelayMs(1), resolve));
     }
     if (this.#running.get(id) === entry) this.#running.delete(id);

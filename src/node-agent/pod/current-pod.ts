@@ -1,4 +1,7 @@
-/** One pod as all parts of its worker see it: what is wanted, what it was given, what the runtime has of it; and where their news go. */
+/**
+ * The state that all parts of a pod's worker share: its spec, its allocated resources and its state in the runtime.
+ * Also records the pod's events.
+ */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { retryDelayMs } from './back-off.ts';
 import type { WorkerContext } from './context.ts';
@@ -13,11 +16,11 @@ const MAX_EVENT_MESSAGE_CHARS = 1024;
 export class CurrentPod {
   readonly context: WorkerContext;
   readonly resources: PodResources;
-  /** Something has changed that the worker should look at. */
+  /** Wakes the worker. */
   readonly changed: () => void;
   /** The newest version of the object. */
   wanted: WantedPod;
-  /** The last look at the runtime. */
+  /** The last observation of the runtime. */
   seen: RuntimeObservation = NOTHING_OBSERVED;
 
   constructor(pod: WantedPod, context: WorkerContext, changed: () => void) {
@@ -31,7 +34,7 @@ export class CurrentPod {
     return this.wanted.metadata.uid;
   }
 
-  /** The pod with the resources that the node has given to it. */
+  /** The pod with its allocated resources. */
   get given(): WantedPod {
     return this.resources.given(this.wanted);
   }
@@ -42,18 +45,18 @@ export class CurrentPod {
     return this.wanted.spec.hostNetwork && isReady ? [hostIp, ...moreHostIps] : this.seen.ips;
   }
 
-  /** How long it may take to end when nothing else is said. */
+  /** The pod's termination grace period. */
   get graceMs(): number {
     return (this.wanted.spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_S) * 1000;
   }
 
-  /** Between restarts of a container; undefined for the default. */
+  /** The maximum back-off between restarts of a container; undefined for the default. */
   get maxBackOffMs(): number | undefined {
     const seconds = this.context.node.policy?.maxContainerRestartSeconds;
     return seconds === undefined ? undefined : seconds * 1000;
   }
 
-  /** For logs. */
+  /** The pod's `namespace/name`, for logs. */
   get name(): string {
     return `${this.wanted.metadata.namespace}/${this.wanted.metadata.name}`;
   }
@@ -67,12 +70,12 @@ export class CurrentPod {
     return { pod: this.given, podIps: this.ips, hostIp, moreHostIps, nodeName, allocatable };
   }
 
-  /** `container`: of the pod, whom the event is about. */
+  /** `container` is the name of the container that the event is about, if any. */
   event(type: 'Normal' | 'Warning', reason: string, message: string, container?: string): void {
     this.context.recordEvent(this.wanted, type, reason, message.slice(0, MAX_EVENT_MESSAGE_CHARS), container);
   }
 
-  /** Something has failed, once more after `before`, and is to be tried again. */
+  /** Logs a failed step and returns its retry state. `before` is the previous failure of the same step. */
   failure(before: Failure | undefined, reason: string, error: unknown): Failure {
     const failures = (before?.failures ?? 0) + 1;
     const { logger, clock } = this.context;

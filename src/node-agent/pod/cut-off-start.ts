@@ -1,14 +1,14 @@
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { hasEnded } from './types.ts';
 
-/** What containerd's CRI plugin says of a container whose process could not be started. */
+/** The status that containerd's CRI plugin reports for a container whose process could not be started. */
 const startError = { reason: 'StartError', exitCode: 128 };
-/** containerd ends a start when the caller's connection does, and what it was just running is killed. */
+/** When the caller's connection closes, containerd cancels the start and kills the process that it was running. */
 const byCaller = /context canceled|signal: killed/;
 
 /**
- * Whoever ends while it starts a container leaves one that has "ended", with the reason that its start was given up. Nothing of it ever ran, so
- * it is one that was created and not started, no run that failed. What this agent itself saw failing is a failure.
+ * An agent that exits while starting a container leaves it in the exited state, with a start error. Nothing in it ever
+ * ran, so this reports it as created instead of failed. A start that this agent saw fail stays a failure.
  */
 export function withoutCutOffStarts(
   containers: readonly RuntimeContainer[],

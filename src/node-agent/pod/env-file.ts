@@ -1,9 +1,10 @@
 /**
- * Reads one variable of an env file (`fileKeyRef`): lines of `NAME='value'`, where the value stands in single quotes, is taken as it is and may
- * go over several lines; blank lines and `#` comments are skipped. A space after `=` means the empty value, as in a shell. Pure.
+ * Reads one variable from an env file (`fileKeyRef`) with lines of the form `NAME='value'`. The single-quoted value is
+ * literal and may span lines. Blank lines and `#` comments are skipped. A space after `=` means an empty value, as in a
+ * shell. Pure.
  */
 
-/** The value of `key`; undefined when the file does not set it or sets it to nothing. @throws Error naming the line that is not understood */
+/** Returns the value of `key`, or undefined if it is unset or empty. @throws Error that names the invalid line */
 export function envFileValue(text: string, key: string): string | undefined {
   const lines = text.split('\n').map((line) => line.replace(/\r$/, ''));
   for (let i = 0; i < lines.length; i++) {

@@ -1,4 +1,7 @@
-/** A container's environment: envFrom, then env with `$(NAME)` references to what came before, then what tells of Services. Pure. */
+/**
+ * Builds a container's environment: `envFrom`, then `env` with `$(NAME)` references to earlier variables, then the
+ * Service variables. Pure.
+ */
 import type {
   ConfigMap,
   Container,
@@ -13,13 +16,15 @@ import { envFileValue } from './env-file.ts';
 import { type FieldContext, fieldValue, resourceValue } from './fields.ts';
 import { serviceEnv } from './service-env.ts';
 
-/** What a pod of this namespace can name. */
+/** Looks up the objects that a pod can refer to in its namespace. */
 export interface PodObjects {
   configMap(name: string): ConfigMap | undefined;
   secret(name: string): Secret | undefined;
-  /** Of all namespaces; undefined while they are not known yet. Absent: no pod is told of any. */
+  /**
+   * Returns the Services of all namespaces; undefined until they are known. If absent, pods get no Service variables.
+   */
   services?: () => Iterable<Service> | undefined;
-  /** What a `fileKeyRef` reads: a file of one of the pod's volumes. */
+  /** Reads a file in one of the pod's volumes, for `fileKeyRef`. */
   envFile?: (volume: string, path: string) => string | undefined;
   /** For volumes only. */
   token?: TokenLookup;
@@ -27,12 +32,12 @@ export interface PodObjects {
   volumeOfClaim?: (claim: string) => PersistentVolume | undefined;
 }
 
-/** Something that the pod needs is not there (yet): the reason is CreateContainerConfigError, and it is tried again. */
+/** An object that the pod needs does not exist yet. Reported as CreateContainerConfigError, and retried. */
 export class MissingObjectError extends Error {
   override readonly name = 'MissingObjectError';
 }
 
-/** Names that a shell could not use are allowed by Kubernetes; only `=` and control characters are not. */
+/** Kubernetes allows any printable ASCII character except `=`, even if a shell could not use the name. */
 const ENV_NAME = /^[ -<>-~]+$/;
 
 /** @throws MissingObjectError for a ConfigMap, Secret or key that is not there and not optional, and while Services are not known. */
@@ -85,7 +90,7 @@ function envFromData(source: NonNullable<Container['envFrom']>[number], objects:
 /** The variables that a reference can name. */
 type Known = Pick<ReadonlyMap<string, string>, 'get'>;
 
-/** Undefined for an optional source that is not there: the variable is not set then. */
+/** Returns undefined if an optional source is missing. The variable then stays unset. */
 function entryValue(
   entry: EnvVar,
   container: Container,
@@ -129,7 +134,7 @@ function decode(base64: string): string {
   return Buffer.from(base64, 'base64').toString('utf8');
 }
 
-/** `$(NAME)` becomes the value of NAME when it is known and stays as it is when not; `$$` stands for one `$`. */
+/** Replaces `$(NAME)` with the value of NAME, and leaves unknown references unchanged. `$$` is an escaped `$`. */
 export function expandReferences(text: string, env: Known): string {
   return text.replace(/\$\$|\$\(([^()]*)\)/g, (match, name: string | undefined) => {
     if (match === '$$') return '$';

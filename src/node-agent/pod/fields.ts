@@ -1,4 +1,4 @@
-/** Values that a pod's own fields give to its environment and volumes: fieldRef and resourceFieldRef. Pure. */
+/** Resolves the downward API's `fieldRef` and `resourceFieldRef`, for environment variables and volumes. Pure. */
 
 import type { ResourceFieldSelector } from '../../api/generated/types/core-v1.ts';
 import { parseQuantity } from '../../api/meta/quantity.ts';
@@ -10,7 +10,7 @@ export interface FieldContext {
   readonly hostIp: string;
   readonly moreHostIps?: readonly string[] | undefined;
   readonly nodeName: string;
-  /** Stand-ins for limits that are not set. */
+  /** The node's allocatable resources, used in place of limits that are not set. */
   readonly allocatable: { readonly cpu: string; readonly memory: string; readonly ephemeralStorage: string };
 }
 
@@ -49,7 +49,7 @@ export function fieldValue(path: string, context: FieldContext): string {
   }
 }
 
-/** `key="value"` per line, by key, the value quoted as Go's %q does for plain text. */
+/** Formats one `key="value"` per line, sorted by key. Plain text is quoted as by Go's %q. */
 function mapText(map: Record<string, string> | undefined): string {
   return Object.keys(map ?? {})
     .sort()

@@ -1,6 +1,6 @@
 /**
- * What the node itself asks for names, for pods that are to ask the same. Where a resolver on loopback stands in between, which no pod reaches, its own
- * servers count: systemd-resolved keeps them in a file beside it.
+ * The node's own resolver configuration, for pods that inherit it. Pods cannot reach a resolver on loopback, so its
+ * upstream servers are used instead. systemd-resolved lists them in a separate file.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -10,7 +10,9 @@ import { parseResolvConf } from './pod-dns.ts';
 const usual = '/etc/resolv.conf';
 const behindResolved = '/run/systemd/resolve/resolv.conf';
 
-/** Follows the file: networks change while a node runs. `file`: the one that the configuration names. */
+/**
+ * Rereads the file when it changes, because networks change while a node runs. `file` is the configured path, if any.
+ */
 export class HostDns {
   readonly #files: readonly string[];
   #signature = '';
@@ -34,7 +36,7 @@ function read(file: string): DnsConfig {
   try {
     return parseResolvConf(readFileSync(file, 'utf8'));
   } catch {
-    // A node without names of its own.
+    // A missing or unreadable file means that there are no resolvers.
     return { servers: [], searches: [], options: [] };
   }
 }

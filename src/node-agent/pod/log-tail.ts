@@ -27,7 +27,10 @@ export async function logTail(path: string): Promise<string> {
   }
 }
 
-/** Of a line TIMESTAMP STREAM TAGS CONTENT. One tagged P was cut by the runtime, or is the end of output without a line feed. */
+/**
+ * Returns the content of a line `TIMESTAMP STREAM TAGS CONTENT`. The tag P marks a line that the runtime split, or
+ * final output without a line feed.
+ */
 function content(line: string): string {
   const [, , tags = '', ...rest] = line.split(' ');
   return rest.join(' ') + (tags.split(':')[0] === 'P' ? '' : '\n');

@@ -1,4 +1,4 @@
-/** The pods of a node as the streaming server asks for them. */
+/** Implements the pod lookup for the streaming server. */
 
 import { join } from 'node:path';
 import type { ContainerTarget, PodLookup, PodTarget } from '../pod-lookup.ts';
@@ -11,7 +11,7 @@ import type { PodWorker } from './worker.ts';
 
 const DEFAULT_CONTAINER = 'kubectl.kubernetes.io/default-container';
 
-/** Of pods of the same name (one just replaced by another) the one that is still wanted is found. */
+/** If two pods have the same name because one replaces the other, the lookup returns the one that is still assigned. */
 export function createPodLookup(
   workers: ReadonlyMap<string, PodWorker>,
   storage: PodStorage,
@@ -41,7 +41,7 @@ export function createPodLookup(
 function podTarget(worker: PodWorker, storage: PodStorage): PodTarget {
   const { pod, status, seen } = worker;
   const { metadata, spec } = pod;
-  // The log of a run that the runtime has lost is there as long as the pod.
+  // Includes runs that the runtime has lost, because their logs are kept as long as the pod.
   const runs = [...seen.containers, ...lostRuns(pod, status, seen.containers)];
   const names = [
     ...spec.containers.map((container) => ({ container, kind: 'regular' as const })),

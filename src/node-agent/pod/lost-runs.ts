@@ -1,20 +1,20 @@
 /**
- * Containers that have run, as the pod's status tells, and of which the runtime knows nothing any more: the machine was set up anew, the runtime emptied.
- * What runs once does not run again for that. Pure.
+ * Reconstructs containers that have run according to the pod's status but that the runtime no longer knows, for example
+ * after its state was wiped. This keeps run-once containers from running again. Pure.
  */
 import type { ContainerStatus, PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { shouldRestart } from './restart.ts';
 import { newestOf, type WantedPod } from './types.ts';
 
-/** How it ended nobody saw. As kubelet tells it. */
+/** The status that kubelet reports for a container whose exit was not observed. */
 const unseenEnd = {
   exitCode: 137,
   reason: 'ContainerStatusUnknown',
   message: 'The container could not be located when the pod was terminated',
 };
 
-/** Of the containers that will not be started again, those that are missing in `containers`: as they ended. */
+/** Returns an exited container for each one that is missing from `containers` and must not be restarted. */
 export function lostRuns(
   pod: WantedPod,
   status: PodStatus | undefined,

@@ -1,6 +1,7 @@
 /**
- * Whether memory limits can be lowered while a pod runs. cgroup v2 kills processes until they fit below a new limit (`memory.max` in the kernel's
- * cgroup-v2 document), so a limit that is not above what is used is refused here, as kubelet does.
+ * Checks whether memory limits can be lowered while a pod runs. cgroup v2 kills processes until usage fits a new limit
+ * (see `memory.max` in the kernel's cgroup-v2 document). Like kubelet, this refuses a limit that is not above the
+ * current usage.
  */
 import { podLimitsOf } from '../cgroups/cgroup-plan.ts';
 import type { PodCgroups } from '../cgroups/cgroups.ts';
@@ -9,11 +10,13 @@ import type { WantedPod } from './types.ts';
 export interface NewMemoryLimit {
   readonly id: string;
   readonly name: string;
-  /** 0 = none. */
+  /** 0 means no limit. */
   readonly bytes: number;
 }
 
-/** `given`: the pod with its new amounts. @throws Error that names every limit for which there is no room. */
+/**
+ * `given` is the pod with its new resources. @throws Error that names every limit that is not above the current usage.
+ */
 export async function checkMemoryRoom(
   given: WantedPod,
   containers: readonly NewMemoryLimit[],

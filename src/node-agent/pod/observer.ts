@@ -1,6 +1,7 @@
 /**
- * What the runtime has of one pod. A listing is cheap and asked anew each time; details of a container change only with its state, so they
- * are asked once per state. Only that a container was killed for memory may be known a moment after its end.
+ * Observes one pod's state in the runtime. Listing is cheap and done every time. A container's details change only with
+ * its state, so they are fetched once per state. The exception is an OOM kill, which the runtime may report a moment
+ * after the exit.
  */
 
 import { type Runtime, type RuntimeContainer, RuntimeError, type Sandbox } from '../runtime/runtime.ts';
@@ -35,7 +36,10 @@ export class PodObserver {
   #messages = new Map<string, string>();
   readonly #askedAgain = new Map<string, number>();
   #ips: { sandboxId: string; ips: string[] } | undefined;
-  /** Made or started just now: its details are asked beside the next listing instead of after it. */
+  /**
+   * The sandbox or container that was just created or started. Its details are fetched in parallel with the next
+   * listing.
+   */
   #expected: { readonly sandboxId?: string; readonly containerId?: string } = {};
 
   constructor(runtime: Runtime, storage: PodStorage) {
@@ -43,18 +47,18 @@ export class PodObserver {
     this.#storage = storage;
   }
 
-  /** What the next observation is going to find new. */
+  /** Announces a new sandbox or container that the next observation will find. */
   expect(expected: { readonly sandboxId?: string; readonly containerId?: string }): void {
     this.#expected = expected;
   }
 
-  /** @throws RuntimeError when the runtime does not answer. */
+  /** @throws RuntimeError when the runtime does not respond. */
   async observe(pod: WantedPod): Promise<RuntimeObservation> {
     const { sandboxId, containerId } = this.#expected;
     this.#expected = {};
     const [listing, ips, started] = await Promise.all([
       this.#runtime.list(pod.metadata.uid),
-      // Without an answer they are asked again below, where a failure is one.
+      // Errors are ignored here: the calls are repeated below, where they do fail the observation.
       sandboxId === undefined ? undefined : this.#runtime.sandboxIps(sandboxId).catch(() => undefined),
       containerId === undefined ? undefined : this.#details(containerId).catch(() => undefined),
     ]);
@@ -83,7 +87,7 @@ export class PodObserver {
     };
   }
 
-  /** A program that exits with 0 because its node shuts down has not done its work. */
+  /** A program that exits with 0 because of a node shutdown has not finished its work, so it is reported as failed. */
   async #unlessInterrupted(pod: WantedPod, container: RuntimeContainer | undefined) {
     if (container?.state !== 'exited' || container.exitCode !== 0) return container;
     const spec = allContainers(pod).find(({ name }) => name === container.name);

@@ -1,8 +1,10 @@
 /**
- * What to do next for a pod: one step, from what is wanted and what is there. Pure, so every rule of a pod's life is testable without a runtime.
+ * Decides the next step for a pod from its desired and observed state. Pure, so the whole pod lifecycle can be tested
+ * without a runtime.
  *
- * Invariants: at most one container per name runs at a time; no regular container starts before every init container has succeeded in the
- * current sandbox; nothing of a pod that is gone is kept; a step is repeated until the observation shows that it has worked.
+ * Invariants: at most one container per name runs at a time; no regular container starts before every init container
+ * has succeeded in the current sandbox; nothing of a deleted pod is kept; a step is repeated until the observation
+ * shows that it has worked.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer, Sandbox } from '../runtime/runtime.ts';
@@ -40,46 +42,46 @@ export type Step =
       readonly kind: ContainerKind;
       readonly attempt: number;
       readonly streak: number;
-      /** See `restart-all.ts`. Absent: 0. */
+      /** The round of restarts of all containers; see `restart-all.ts`. Default 0. */
       readonly round?: number;
       readonly sandbox: Sandbox;
     }
   | { readonly do: 'remove-volumes' }
   | { readonly do: 'release-devices' }
-  /** Of containers that run and need no restart for it. Without any, of the pod's cgroup alone. */
+  /** Resizes running containers in place. With an empty list, resizes only the pod's cgroup. */
   | { readonly do: 'resize'; readonly containers: readonly { readonly id: string; readonly container: Container }[] }
   | { readonly do: 'stop-containers'; readonly stops: readonly Stop[] }
   | { readonly do: 'remove-containers'; readonly ids: readonly string[] }
   | { readonly do: 'stop-sandbox'; readonly id: string }
   | { readonly do: 'remove-sandbox'; readonly id: string }
-  /** Volumes, logs and everything else on disk. */
+  /** Removes the pod's volumes, logs and other data on disk. */
   | { readonly do: 'remove-data' }
   /** Nothing to do until something changes, or until the time given. */
   | { readonly do: 'wait'; readonly untilMs?: number }
-  /** Only of a pod that is gone: nothing is left. */
+  /** The pod is deleted, and nothing of it is left. */
   | { readonly do: 'finished' };
 
 export type StepOf<K extends Step['do']> = Extract<Step, { do: K }>;
 
 /** The last run and one before it, for `logs --previous`. */
 const KEPT_ATTEMPTS = 2;
-/** A stop that is under way is hurried only when it gains at least this much. */
+/** A stop in progress is reissued only if that moves its deadline forward by more than this. */
 const HURRY_MS = 1_000;
-/** Look again after a kill should have worked. */
+/** The delay after the kill deadline at which the pod is checked again. */
 const KILL_CHECK_MS = 5_000;
 
 export interface PlanInput {
   readonly pod: WantedPod;
   readonly observed: ObservedPod;
   readonly ending: Ending | undefined;
-  /** Whether data on disk may still be there; false once `remove-data` has worked. */
+  /** Whether the pod may still have data on disk; false once `remove-data` has succeeded. */
   readonly hasData: boolean;
-  /** The same of volumes, which go once the pod is over: what it wrote is no use to anybody, and the node may need the room. */
+  /** Whether the pod may still have volumes. They are removed once it has terminated, to free the node's space. */
   readonly hasVolumes: boolean;
-  /** The pod holds devices. They are released once its sandbox has stopped for good. */
+  /** Whether the pod holds devices. They are released once its sandbox has stopped permanently. */
   readonly hasDevices?: boolean;
   readonly nowMs: number;
-  /** Between restarts of a container. Absent: the default. */
+  /** The maximum back-off between restarts of a container. If absent, the default applies. */
   readonly maxBackOffMs?: number | undefined;
   /** The fingerprint of a container's spec, as in its annotation. */
   readonly hashOf: (container: Container) => string;
@@ -105,7 +107,10 @@ export function plan(input: PlanInput): Step {
   return planContainers(input, sandbox, waits);
 }
 
-/** True when all regular containers have ended and none will be started again: the pod has succeeded or failed. */
+/**
+ * Whether the pod has succeeded or failed: all regular containers have exited, or an init container has failed, and
+ * none will be restarted.
+ */
 export function isComplete(
   pod: WantedPod,
   containers: readonly RuntimeContainer[],
@@ -133,8 +138,8 @@ export function isComplete(
 }
 
 /**
- * True while a container that was stopped for a change of its own spec is about to run again: its end is no news of the pod by itself.
- * kubelet, too, shows the old run until the new one is there.
+ * Whether a container that was stopped for a spec change is about to run again. Its exit then needs no status update:
+ * kubelet also shows the old run until the new one exists.
  */
 export function isReplacing({ pod, observed, ending, hashOf }: PlanInput, step: Step): boolean {
   if (ending || step.do === 'wait' || step.do === 'finished') return false;
@@ -145,7 +150,7 @@ export function isReplacing({ pod, observed, ending, hashOf }: PlanInput, step: 
   });
 }
 
-/** Whether the agent stops this run, or has stopped it, because its spec has changed. */
+/** Whether this run is being stopped, or was stopped, because its spec has changed. */
 export function isOutdated(
   input: Pick<PlanInput, 'pod' | 'observed' | 'hashOf'>,
   container: Container,
@@ -195,7 +200,9 @@ function planEnding(input: PlanInput, ending: Ending): Step {
   return input.hasData ? { do: 'remove-data' } : { do: 'finished' };
 }
 
-/** Sidecars serve the others until those have ended, and each other: the last one that was started ends first. */
+/**
+ * Returns the containers to stop next. Sidecars stop after all other containers, one at a time in reverse start order.
+ */
 function nextToEnd({ spec }: WantedPod, alive: readonly RuntimeContainer[]): readonly RuntimeContainer[] {
   const sidecars = (spec.initContainers ?? []).filter(isSidecar).map(({ name }) => name);
   const others = alive.filter(({ name }) => !sidecars.includes(name));
@@ -219,7 +226,7 @@ function stopAll(
   return stops.length > 0 ? { do: 'stop-containers', stops } : undefined;
 }
 
-/** A sandbox that is not the newest, or is dead, may still hold processes; its containers must end before new ones start. */
+/** An old or dead sandbox may still have processes. Its containers must exit before new ones start. */
 function planOldSandboxes(input: PlanInput): Step | undefined {
   const { observed, nowMs } = input;
   for (const [position, sandbox] of observed.sandboxes.entries()) {
@@ -236,7 +243,7 @@ function planOldSandboxes(input: PlanInput): Step | undefined {
   return undefined;
 }
 
-/** Old runs beyond those kept, and containers that were created but never started (the agent ended in between). */
+/** Removes old runs beyond those kept, and containers that were created but never started because the agent exited. */
 function planGarbage(observed: ObservedPod): Step | undefined {
   const ids = observed.containers.filter((container) => container.state === 'created').map(({ id }) => id);
   const byName = new Map<string, RuntimeContainer[]>();
@@ -261,7 +268,7 @@ function planContainers(input: PlanInput, sandbox: Sandbox, waits: Waits): Step 
     const step = planContainer(input, sandbox, container, 'ephemeral', waits);
     if (step) return step;
   }
-  // Once regular containers run here, a sidecar that is down holds nothing up.
+  // Once regular containers have started in this sandbox, a sidecar that is down no longer blocks them.
   const isInitialized = pod.spec.containers.some(({ name }) => {
     const run = newestOf(observed.containers, name, sandbox.id);
     return run && !isSuperseded(run);
@@ -282,7 +289,10 @@ function planContainers(input: PlanInput, sandbox: Sandbox, waits: Waits): Step 
   return waits.step();
 }
 
-/** A new round begins when nothing of the last one runs, and the back-off of the container that ended it is over. */
+/**
+ * A new round begins once all containers of the last one have exited, and the back-off of the container that triggered
+ * it has passed.
+ */
 function planRestartAll(input: PlanInput, waits: Waits): Step | undefined {
   const { pod, observed, nowMs } = input;
   const alive = observed.containers.filter((run) => isSuperseded(run) && !hasEnded(run));
@@ -300,14 +310,16 @@ function planRestartAll(input: PlanInput, waits: Waits): Step | undefined {
   return isBackingOff ? waits.step() : undefined;
 }
 
-/** Ephemeral containers run once, and what is left of them may be gone. */
+/**
+ * Ephemeral containers run only once. The status is checked too, because the runtime may have removed the container.
+ */
 function hasRunEver({ pod, observed }: PlanInput, name: string): boolean {
   if (newestOf(observed.containers, name)) return true;
   const reported = pod.status?.ephemeralContainerStatuses?.find((status) => status.name === name);
   return reported?.state?.terminated !== undefined;
 }
 
-/** The next step for one container, or undefined when it is as it should be or has to wait (noted in `waits`). */
+/** Returns the next step for one container, or undefined if it needs none or must wait (recorded in `waits`). */
 function planContainer(
   input: PlanInput,
   sandbox: Sandbox,
@@ -333,7 +345,8 @@ function planContainer(
       isSuperseded(current) ||
       shouldRestart(container, pod.spec.restartPolicy, current.exitCode, kind) ||
       (!here && kind === 'init');
-    // Stopped by ourselves to get other resources: it did not fail, and other amounts may be what helps one that did.
+    // A container that was stopped for a resize did not fail, and new resources may fix one that did. Neither gets a
+    // back-off.
     const resize = resizeOf(input, container, current);
     if (!restart && !resize?.needsRestart) return undefined;
     const isBystander = isSuperseded(current) && !restartsAll(container, current.exitCode);
@@ -359,7 +372,7 @@ function planContainer(
   };
 }
 
-/** Counts on from what was reported where the runtime has lost the container. */
+/** Continues from the reported restart count if the runtime has lost the container. */
 function nextAttempt(pod: WantedPod, name: string, current: RuntimeContainer | undefined): number {
   if (current) return current.attempt + 1;
   const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
@@ -367,7 +380,7 @@ function nextAttempt(pod: WantedPod, name: string, current: RuntimeContainer | u
   return reported?.containerID ? reported.restartCount + 1 : 0;
 }
 
-/** Other amounts than the container has; undefined when they are the same. */
+/** Describes the container's pending resize; undefined if it already has its allocated resources. */
 function resizeOf(
   { pod, observed }: Pick<PlanInput, 'pod' | 'observed'>,
   container: Container,
@@ -379,7 +392,7 @@ function resizeOf(
   return { needsRestart: needsRestart(container, actual, wanted) };
 }
 
-/** All running containers at once: what one gives up another one may get. */
+/** Resizes all running containers in one step, because one may get the resources that another gives up. */
 function planResize(input: PlanInput, sandbox: Sandbox, waits: Waits): Step | undefined {
   const { pod, observed } = input;
   const containers: { id: string; container: Container }[] = [];
@@ -417,7 +430,10 @@ class Waits {
     this.#nowMs = nowMs;
   }
 
-  /** True when that time is still to come. One far beyond the longest back-off stems from a clock that was ahead. */
+  /**
+   * Returns whether `atMs` is in the future, and records it. A time far beyond the longest back-off is ignored, because
+   * it comes from a clock that was ahead.
+   */
   until(atMs: number): boolean {
     if (atMs <= this.#nowMs || atMs > this.#nowMs + 2 * MAX_RESTART_BACK_OFF_MS) return false;
     this.#untilMs = Math.min(this.#untilMs, atMs);

@@ -1,4 +1,7 @@
-/** One pod under the CPU policy: it takes and returns its exclusive CPUs, and its containers follow the shared pool. */
+/**
+ * Applies the CPU policy to one pod: acquires and releases its exclusive CPUs, and keeps its other containers on the
+ * shared pool.
+ */
 import type { CpuManager } from '../cpus/cpu-manager.ts';
 import { exclusiveCount } from '../cpus/pick.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
@@ -11,7 +14,7 @@ import { allContainers, isRunning, type WantedPod } from './types.ts';
 export class PodCpus {
   readonly #pod: CurrentPod;
   readonly #manager: CpuManager | undefined;
-  /** By id of a running container: the CPUs that this agent has moved it to. */
+  /** The cpuset that this agent process has applied to each running container, by container ID. */
   #applied = new Map<string, string>();
   #hasWarned = false;
   readonly #unsubscribe: (() => void) | undefined;
@@ -22,12 +25,15 @@ export class PodCpus {
     this.#unsubscribe = this.#manager?.subscribe(pod.changed);
   }
 
-  /** For a new pod. */
+  /** Assigns exclusive CPUs to a new pod, or returns why the pod is rejected. */
   admit(): Rejection | undefined {
     return this.#manager?.assign(this.#pod.given);
   }
 
-  /** For a pod that was admitted before the policy was turned on. It runs in the shared pool while too few are free. */
+  /**
+   * Assigns CPUs to a pod that was admitted before the policy was turned on. It stays in the shared pool while too few
+   * are free.
+   */
   claim(): void {
     const shortage = this.admit();
     if (!shortage || this.#hasWarned) return;
@@ -39,7 +45,10 @@ export class PodCpus {
     this.#manager?.release(this.#pod.uid);
   }
 
-  /** Moves running containers to where they belong. False when it has to be repeated: a failure must not hold up the pod. */
+  /**
+   * Updates the cpusets of running containers. Returns false if it must be retried; it does not throw, because a
+   * failure must not block the pod.
+   */
   async apply(): Promise<boolean> {
     const manager = this.#manager;
     if (!manager) return true;
@@ -68,7 +77,7 @@ export class PodCpus {
     this.#unsubscribe?.();
   }
 
-  /** What the container has, which during a resize is not what it was given. */
+  /** Returns the container's current CPU quota, which differs from the allocated one during a resize. */
   #quotaUs(id: string, name: string): number {
     const { given, resources } = this.#pod;
     const spec = allContainers(given).find((container) => container.name === name);
@@ -77,7 +86,10 @@ export class PodCpus {
   }
 }
 
-/** Exclusive CPUs are assigned once. Undefined when the resize leaves them as they are. */
+/**
+ * Exclusive CPUs are assigned only once, so a resize that changes their number is infeasible. Returns undefined for
+ * other resizes.
+ */
 export function judgeCpuResize({ wanted, given, context }: CurrentPod): ResizeVerdict | undefined {
   const counts = (pod: WantedPod) =>
     [...(pod.spec.initContainers ?? []), ...pod.spec.containers].map((one) => exclusiveCount(pod, one)).join();

@@ -1,4 +1,4 @@
-/** A pod's resolv.conf: by its policy and its own settings, within what resolvers read. Pure. */
+/** Builds a pod's resolv.conf from its `dnsPolicy` and `dnsConfig`, within the limits of resolvers. Pure. */
 import { asOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
 import type { DnsConfig } from '../runtime/runtime.ts';
 import type { WantedPod } from './types.ts';
@@ -6,16 +6,18 @@ import type { WantedPod } from './types.ts';
 export interface DnsContext {
   readonly clusterDns: readonly string[];
   readonly clusterDomain: string;
-  /** What the node itself uses: completes `dnsPolicy: ClusterFirst` and `Default`. */
+  /** The node's own resolver configuration, used for `dnsPolicy: Default` and for the search list of `ClusterFirst`. */
   readonly hostDns: DnsConfig;
 }
 
-/** What kubelet lets through: a C library reads no more servers, and ends the program at a longer domain. */
+/**
+ * The same limits as kubelet. A C library reads no more servers than this, and aborts the program on a longer domain.
+ */
 const limits = { servers: 3, searches: 32, searchLineLength: 2_048, domainLength: 253 };
 
 export interface PodDns {
   readonly config: DnsConfig;
-  /** What has been left out, and what is left, for an event. */
+  /** Event messages about the entries that were omitted. */
   readonly omissions: readonly string[];
 }
 

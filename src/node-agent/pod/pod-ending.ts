@@ -1,4 +1,6 @@
-/** Why one pod has to stop: it is deleted, the node gives it up, its time is over, or it had ended before. */
+/**
+ * Tracks why a pod must stop: it was deleted, evicted or rejected, exceeded its deadline, or had already terminated.
+ */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { Rejection } from './admission.ts';
 import type { CurrentPod } from './current-pod.ts';
@@ -16,7 +18,7 @@ export class PodEnding {
     return this.#current;
   }
 
-  /** Looks at what the object says. A grace period that got shorter counts. */
+  /** Updates the state from the Pod object. A shortened grace period takes effect. */
   noteObject(): void {
     const { metadata, status } = this.#pod.wanted;
     if (metadata.deletionTimestamp) {
@@ -30,12 +32,12 @@ export class PodEnding {
     this.#current = { kind: 'over', phase, reason, message, deadlineMs: this.#nowMs() + this.#pod.graceMs };
   }
 
-  /** Masters do not know the pod any more. */
+  /** Called when the masters no longer assign the pod to this node. */
   unwanted(): void {
     if (this.#current?.kind !== 'gone') this.#current = { kind: 'gone', deadlineMs: this.#deletionDeadlineMs() };
   }
 
-  /** The node gives it up. A second eviction can only shorten the grace period. */
+  /** Called when the node evicts the pod. A second eviction can only shorten the grace period. */
   evicted(message: string, graceMs: number): void {
     const deadlineMs = this.#nowMs() + graceMs;
     if (this.#current?.kind === 'over' && this.#current.disrupted && deadlineMs < this.#current.deadlineMs)
@@ -45,14 +47,16 @@ export class PodEnding {
     this.#pod.event('Warning', 'Evicted', message);
   }
 
-  /** The node never took it. */
+  /** Called when the node rejects the pod at admission. */
   rejected({ reason, message }: Rejection): void {
     const why = `Pod was rejected: ${message}`;
     this.#current = { kind: 'over', phase: 'Failed', reason, message: why, deadlineMs: this.#nowMs() };
     this.#pod.event('Warning', reason, message);
   }
 
-  /** `status`: what was last said of the pod; it knows since when it runs. */
+  /**
+   * Fails the pod if it has exceeded `activeDeadlineSeconds`. `status` is its last status, which has the start time.
+   */
   noteDeadline(status: PodStatus | undefined): void {
     const atMs = this.deadlineMs(status);
     const nowMs = this.#nowMs();
@@ -63,7 +67,9 @@ export class PodEnding {
     this.#pod.event('Normal', reason, message);
   }
 
-  /** When the pod's time is over; undefined when nothing limits it, and once it ends anyway. */
+  /**
+   * Returns when `activeDeadlineSeconds` expires; undefined if there is no deadline or the pod is already terminating.
+   */
   deadlineMs(status: PodStatus | undefined): number | undefined {
     const seconds = this.#pod.wanted.spec.activeDeadlineSeconds;
     if (this.#current || seconds === undefined || status?.startTime === undefined) return undefined;

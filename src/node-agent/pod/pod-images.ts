@@ -1,4 +1,7 @@
-/** The images of one pod's containers: there, being pulled, or why not. A pull runs beside the worker, which is told when it ends. */
+/**
+ * Tracks the images of one pod's containers: present, being pulled, or failed. A pull runs concurrently with the
+ * worker, and wakes it when it finishes.
+ */
 
 import type { Container, Secret } from '../../api/generated/types/core-v1.ts';
 import { isValidReference } from '../../lib/image-reference.ts';
@@ -22,7 +25,7 @@ export class PodImages {
   readonly #context: ImageContext;
   readonly #owner: PodImagesOwner;
   readonly #states = new Map<string, ImageState>();
-  /** Of the last try to pull, by container name. */
+  /** The secrets used in the last pull attempt, by container name. */
   readonly #triedWith = new Map<string, string>();
 
   constructor(context: ImageContext, owner: PodImagesOwner) {
@@ -35,12 +38,12 @@ export class PodImages {
     return this.#states;
   }
 
-  /** To be asked again for the next run of the container: by then the image may have been removed. */
+  /** Makes the container's next run check its image again, because the image may have been removed by then. */
   forget(containerName: string): void {
     this.#states.delete(containerName);
   }
 
-  /** Secrets may have changed: what failed without them is tried again at once. */
+  /** Clears the failures of pulls that were tried with different secrets, so that they are retried at once. */
   secretsChanged(pod: WantedPod): void {
     const now = JSON.stringify(this.#secrets(pod));
     for (const [name, state] of this.#states) {
@@ -49,14 +52,14 @@ export class PodImages {
   }
 
   /**
-   * The same for all images that are volumes of the pod; to be asked again after a change.
-   * @throws RuntimeError when the runtime does not answer.
+   * Like {@link ensure}, for all image volumes of the pod. Call it again after each change.
+   * @throws RuntimeError when the runtime does not respond.
    */
   async ensureVolumes(pod: WantedPod): Promise<'present' | 'pulling' | (Failure & { readonly state: 'failed' })> {
     const states: ImageState[] = [];
     for (const { name: volume, image } of pod.spec.volumes ?? []) {
       if (!image) continue;
-      // No container can have such a name.
+      // The slash keeps this key distinct from container names.
       const name = `volume/${volume}`;
       const before = this.#states.get(name);
       const isDue = before?.state === 'failed' && before.retryAtMs <= this.#context.clock.nowMs();
@@ -69,7 +72,10 @@ export class PodImages {
     return failed ?? (states.some(({ state }) => state === 'pulling') ? 'pulling' : 'present');
   }
 
-  /** Finds the image or begins to pull it, by the container's policy. @throws RuntimeError when the runtime does not answer. */
+  /**
+   * Finds the image or starts to pull it, according to the container's pull policy. @throws RuntimeError when the
+   * runtime does not respond.
+   */
   async ensure(container: Container, pod: WantedPod): Promise<void> {
     const image = container.image ?? '';
     const policy = pullPolicy(container);
@@ -93,7 +99,10 @@ export class PodImages {
     } else void this.#pull(container, pod, secrets);
   }
 
-  /** Waiting does not cure it: it is told once, and looked at again now and then. */
+  /**
+   * Records a failure that retries alone cannot fix. Its events are recorded once, and the check is repeated with
+   * back-off.
+   */
   #refuse(container: Container, reason: string, event: string, message: string): void {
     const before = this.#states.get(container.name);
     this.#failed(container, reason, message);

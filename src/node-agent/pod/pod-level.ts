@@ -1,4 +1,4 @@
-/** The resources of a pod as a whole, in its status: `allocatedResources` and `resources`. Both include the overhead. Pure. */
+/** Computes the pod-level `allocatedResources` and `resources` in a pod's status. Both include the overhead. Pure. */
 import type { PodStatus, ResourceRequirements } from '../../api/generated/types/core-v1.ts';
 import { podLimits, podRequests, type Resources, toResources } from '../../api/meta/pod-resources.ts';
 import { canonicalQuantity } from '../../api/meta/quantity.ts';
@@ -6,7 +6,7 @@ import type { WantedPod } from './types.ts';
 
 type Amounts = Record<string, string | number>;
 
-/** `given`: the pod with its allocation. `actual`: the pod-level resources that its cgroup has. */
+/** The first argument is the pod with its allocation. `actual` holds the pod-level resources applied to its cgroup. */
 export function podLevelStatus(
   { spec }: WantedPod,
   actual: ResourceRequirements | undefined,
@@ -26,8 +26,8 @@ export function podLevelStatus(
 }
 
 /**
- * The pod-level resources that were last reported as allocated, or as actual. Limits are reported only as actual. A status
- * that says nothing of them, as that of an older agent, stands for what the pod asks for.
+ * Returns the pod-level resources that were last reported as allocated, or as actual. Limits are reported only as
+ * actual. If the status lacks them, as one from an older agent does, the spec's values are returned.
  */
 export function reportedPodLevel({ spec, status }: WantedPod, which: 'allocated' | 'actual'): ResourceRequirements {
   const { resources: wanted = {}, overhead } = spec;
