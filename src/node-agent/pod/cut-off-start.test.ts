@@ -7,14 +7,14 @@ const failed = (message: string) =>
 const stateOf = (message: string, seenFailing: string[] = []) =>
   withoutCutOffStarts([failed(message)], new Set(seenFailing)).map(({ state }) => state);
 
-test('a start that ended with the agent that asked for it is no run', () => {
+test("a start that was interrupted by the agent's exit does not count as a run", () => {
   expect(
     stateOf('failed to create containerd task: failed to start shim: start failed: : signal: killed: unknown'),
   ).toEqual(['created']);
   expect(stateOf('failed to start containerd task "app": context canceled: unknown')).toEqual(['created']);
 });
 
-test('a start that fails by itself, or that this agent saw failing, is one', () => {
+test('a start that failed on its own, or that this agent saw fail, counts as a run', () => {
   expect(stateOf('exec: "nonsense": executable file not found in $PATH: unknown')).toEqual(['exited']);
   expect(stateOf('context canceled: unknown', ['app'])).toEqual(['exited']);
 });

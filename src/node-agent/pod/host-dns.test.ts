@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('a resolver on loopback is passed over for the servers behind it; the file is followed; a named one counts alone', () => {
+test('skips a loopback resolver for its upstream servers, follows file changes, and uses only a configured file', () => {
   const [usual, behind] = [join(folder, 'resolv.conf'), join(folder, 'behind.conf')];
   writeFileSync(usual, 'nameserver 127.0.0.53\n');
   const dns = new HostDns(undefined, [usual, behind]);

@@ -25,12 +25,12 @@ describe('plan: start', () => {
     expect(next(testPod(), { sandboxes: [] })).toEqual({ do: 'create-sandbox', attempt: 0 });
   });
 
-  it('does not wait for a retry that was planned while the clock was ahead', () => {
+  it('does not wait for a retry that was scheduled while the clock was ahead', () => {
     const sandboxFailure = { reason: 'r', message: 'm', failures: 1, retryAtMs: 86_400_000 };
     expect(next(testPod(), { sandboxes: [], sandboxFailure })).toMatchObject({ do: 'create-sandbox' });
   });
 
-  it('waits for the next try when volumes or sandbox failed', () => {
+  it('waits for the retry time after the volumes or the sandbox failed', () => {
     const failure = { reason: 'r', message: 'm', failures: 1, retryAtMs: 5_000 };
     const wait = { do: 'wait', untilMs: 5_000 };
     expect(next(testPod(), { sandboxes: [], volumes: { state: 'failed', ...failure } })).toEqual(wait);
@@ -56,7 +56,7 @@ describe('plan: several sidecars', () => {
   const stopped = (step: ReturnType<typeof next>) =>
     step.do === 'stop-containers' ? step.stops.map(({ name }) => name) : step.do;
 
-  it('end one after the other, the last one first, whether the pod has completed or is deleted', () => {
+  it('are stopped one at a time in reverse order, whether the pod has completed or is deleted', () => {
     const both = [runtimeContainer('first'), runtimeContainer('second')];
     const complete = testPod({ initContainers, restartPolicy: 'Never' });
     for (const more of [{}, gone(5_000)]) {
@@ -67,11 +67,11 @@ describe('plan: several sidecars', () => {
   });
 });
 
-describe('plan: volumes of a pod that is over', () => {
+describe('plan: volumes of a terminated pod', () => {
   const over = { kind: 'over' as const, phase: 'Failed', reason: 'Evicted', message: 'm', deadlineMs: 5_000 };
   const dead = [testSandbox({ ready: false })];
 
-  it('go when nothing of it runs any more, and before the pod is deleted', () => {
+  it('are removed once nothing in the pod runs, before the pod is deleted', () => {
     const complete = testPod({ restartPolicy: 'Never' });
     for (const [pod, more] of [[complete, {}] as const, [testPod(), { ending: over }] as const]) {
       const containers = [ended('app', 0, 500)];
@@ -87,7 +87,7 @@ describe('plan: ephemeral containers', () => {
   const pod = testPod({ ephemeralContainers: [debug], initContainers: [testContainer('init')] });
   const images = new Map(['debug', 'init', 'app'].map((name) => [name, { state: 'present' as const, id: 'i' }]));
 
-  it('starts one once, even while init containers run', () => {
+  it('starts an ephemeral container only once, even while init containers run', () => {
     expect(next(pod, { images, containers: [runtimeContainer('init')] })).toMatchObject({
       do: 'start-container',
       container: { name: 'debug' },
@@ -97,7 +97,7 @@ describe('plan: ephemeral containers', () => {
     expect(next(pod, { images, containers: [over] })).toMatchObject({ container: { name: 'init' } });
   });
 
-  it('does not start one again whose remains are gone', () => {
+  it('does not restart a terminated ephemeral container that the runtime has removed', () => {
     const terminated = { exitCode: 0 };
     const ephemeralContainerStatuses = [
       { name: 'debug', state: { terminated }, image: '', imageID: '', ready: false, restartCount: 0 },
@@ -106,15 +106,15 @@ describe('plan: ephemeral containers', () => {
     expect(next(reported, { images })).toMatchObject({ container: { name: 'init' } });
   });
 
-  it('stops with the pod and does not keep it running', () => {
+  it('stops ephemeral containers when the pod completes', () => {
     const never = testPod({ ephemeralContainers: [debug], restartPolicy: 'Never' });
     const containers = [ended('app', 0, 500), runtimeContainer('debug')];
     expect(next(never, { containers })).toMatchObject({ do: 'stop-containers', stops: [{ name: 'debug' }] });
   });
 });
 
-describe('plan: restarts beside others', () => {
-  it('counts on from the reported restarts when the runtime has lost the container', () => {
+describe('plan: restarts with lost containers and sidecars', () => {
+  it('continues from the reported restart count when the runtime has lost the container', () => {
     const status = { name: 'app', containerID: 'containerd://x', restartCount: 3, image: '', imageID: '', ready: true };
     const pod = { ...testPod(), status: { containerStatuses: [status] } };
     expect(next(pod, {})).toMatchObject({ do: 'start-container', attempt: 4 });
@@ -138,7 +138,7 @@ describe('plan: init containers', () => {
     expect(next(pod, { containers: [first, ended('other', 0, 600)] })).toMatchObject({ container: { name: 'app' } });
   });
 
-  it('starts a failed one again, and gives the pod up with restartPolicy Never', () => {
+  it('restarts a failed init container, or fails the pod if restartPolicy is Never', () => {
     const failed = { containers: [ended('init', 1, 500)] };
     expect(next(pod, failed)).toMatchObject({
       do: 'start-container',
@@ -155,7 +155,7 @@ describe('plan: init containers', () => {
     expect(next(pod, { containers: [old] })).toMatchObject({ container: { name: 'init' }, attempt: 1 });
   });
 
-  it('keeps a sidecar running and goes on once it has started', () => {
+  it('keeps a sidecar running, and proceeds once it has started', () => {
     const withSidecar = testPod({
       initContainers: [testContainer('sidecar', { restartPolicy: 'Always' })],
       restartPolicy: 'Never',
@@ -203,7 +203,7 @@ describe('plan: restarts', () => {
     expect(next(testPod(), { containers: [old] }).do).toBe('stop-containers');
   });
 
-  it('makes a new sandbox when the old one died, after its containers have ended', () => {
+  it('creates a new sandbox when the old one died, after its containers have exited', () => {
     const dead = [testSandbox({ ready: false })];
     expect(next(testPod(), { sandboxes: dead, containers: [runtimeContainer('app')] })).toMatchObject({
       do: 'stop-containers',
@@ -214,7 +214,7 @@ describe('plan: restarts', () => {
     });
   });
 
-  it('keeps one earlier run and removes older ones, and what never started', () => {
+  it('keeps one previous run, and removes older runs and containers that never started', () => {
     const containers = [0, 1, 2].map((attempt) => ended('app', 1, 900 + attempt, { attempt, streak: attempt }));
     expect(next(testPod(), { containers })).toEqual({ do: 'remove-containers', ids: ['app-0'] });
     const created = runtimeContainer('app', { state: 'created' });
@@ -222,7 +222,7 @@ describe('plan: restarts', () => {
   });
 });
 
-describe('plan: the end', () => {
+describe('plan: termination', () => {
   it('stops containers, then the sandbox, then removes everything in order', () => {
     const pod = testPod();
     const running = { containers: [runtimeContainer('app')] };
@@ -239,7 +239,7 @@ describe('plan: the end', () => {
     expect(next(pod, { sandboxes: [] }, { ...gone(5_000), hasData: false })).toEqual({ do: 'finished' });
   });
 
-  it('waits for a stop that is under way, and hurries it when the grace period got shorter', () => {
+  it('waits for a stop in progress, and reissues it when the grace period is shortened', () => {
     const observed = { containers: [runtimeContainer('app')], stopping: new Map([['app-0', { deadlineMs: 30_000 }]]) };
     expect(next(testPod(), observed, gone(30_000)).do).toBe('wait');
     expect(next(testPod(), observed, gone(2_000))).toMatchObject({
@@ -256,7 +256,7 @@ describe('plan: the end', () => {
     expect(next(pod, rest, gone(5_000))).toMatchObject({ stops: [{ name: 'sidecar' }] });
   });
 
-  it('keeps the remains of a pod that failed as a whole', () => {
+  it('keeps the containers and sandbox of a failed pod', () => {
     const ending = { kind: 'over' as const, phase: 'Failed', reason: 'DeadlineExceeded', message: '', deadlineMs: 0 };
     const observed = { containers: [ended('app', 137, 900)], sandboxes: [testSandbox({ ready: false })] };
     expect(next(testPod(), observed, { ending })).toEqual({ do: 'wait' });
@@ -279,7 +279,7 @@ describe('plan: resize', () => {
       ['other-0', amounts('1')],
     ]);
 
-  it('gives running containers what they have been granted', () => {
+  it('applies the allocated resources to running containers', () => {
     expect(next(pod, { containers: both, resources: actual(amounts('1')) })).toMatchObject({
       do: 'resize',
       containers: [{ id: 'app-0' }],
@@ -294,7 +294,7 @@ describe('plan: resize', () => {
     expect(next(pod, observed)).toEqual({ do: 'wait', untilMs: 9_000 });
   });
 
-  it('restarts a container whose policy says so, at once and with no back-off', () => {
+  it('restarts a container whose resize policy requires it, without back-off', () => {
     const containers = [testContainer('app', { resources: amounts('1', '2Mi'), resizePolicy })];
     const restarting = testPod({ containers });
     const resources = new Map([['app-0', amounts('1')]]);
