@@ -79,7 +79,7 @@ export class CurrentPod {
   failure(before: Failure | undefined, reason: string, error: unknown): Failure {
     const failures = (before?.failures ?? 0) + 1;
     const { logger, clock } = this.context;
-    logger.warn({ err: error, pod: this.name, reason, failures }, 'pod step failed, will be tried again');
+    logger.warn({ err: error, pod: this.name, reason, failures }, 'pod step failed, will retry');
     const message = error instanceof Error ? error.message : String(error);
     return { reason, message, failures, retryAtMs: clock.nowMs() + retryDelayMs(failures) };
   }

@@ -12,13 +12,13 @@ export function envFileValue(text: string, key: string): string | undefined {
     if (line === '' || line.startsWith('#')) continue;
     const [, name, rest] = /^([^=]*)=(.*)$/.exec(line) ?? [];
     if (name === undefined || rest === undefined) throw invalid(i, "there is no '='");
-    if (name === '' || /[ \t]$/.test(name)) throw invalid(i, "a name must stand right before '='");
+    if (name === '' || /[ \t]$/.test(name)) throw invalid(i, "expected a name directly before '='");
     if (rest === '' || /^[ \t]/.test(rest)) {
-      if (rest === '') throw invalid(i, 'the value must stand in single quotes');
+      if (rest === '') throw invalid(i, 'the value must be in single quotes');
       if (name === key) return undefined;
       continue;
     }
-    if (!rest.startsWith("'")) throw invalid(i, 'the value must stand in single quotes');
+    if (!rest.startsWith("'")) throw invalid(i, 'the value must be in single quotes');
     const first = i;
     let open = rest.slice(1);
     const parts: string[] = [];
@@ -29,7 +29,7 @@ export function envFileValue(text: string, key: string): string | undefined {
       open = lines[i]!;
     }
     const end = open.indexOf("'");
-    if (!/^[ \t]*(#.*)?$/.test(open.slice(end + 1))) throw invalid(i, 'something stands after the closing quote');
+    if (!/^[ \t]*(#.*)?$/.test(open.slice(end + 1))) throw invalid(i, 'unexpected text after the closing quote');
     parts.push(open.slice(0, end));
     if (name === key) return parts.join('\n') || undefined;
   }

@@ -92,7 +92,7 @@ export class PodImages {
       this.#owner.event('Normal', 'Pulled', `Container image "${image}" already present on machine`, container.name);
     } else if (policy === 'Never') {
       const why = there
-        ? 'was pulled with credentials that the pod does not have, and is not asked for again'
+        ? 'was pulled with credentials that the pod does not have, and cannot be pulled again'
         : 'is not present';
       const message = `Container image "${image}" ${why} with pull policy of Never`;
       this.#refuse(container, 'ErrImageNeverPull', 'ErrImageNeverPull', message);
