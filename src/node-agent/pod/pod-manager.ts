@@ -1,6 +1,7 @@
 /**
- * All pods of a node: a worker for each wanted pod, woken when the runtime reports something of it, and a periodic look at everything as the
- * safety net. Pods that run here and are not wanted are stopped, but only once a master has confirmed the whole set.
+ * Manages all pods of a node, with one worker per assigned pod. Runtime events wake the workers, and a periodic relist
+ * catches missed events. Pods that run here but are not assigned are stopped, but only after a master has confirmed the
+ * complete set.
  */
 
 import { mayUseDevices } from '../devices/requests.ts';
@@ -18,31 +19,31 @@ import { UserIds } from './user-ids.ts';
 import { PodWorker } from './worker.ts';
 
 const RELIST_MS = 10_000;
-/** An event of something unknown is usually of a container that a worker is just making. */
+/** An event for an unknown ID usually belongs to a container that a worker is creating right now. */
 const RELIST_SOON_MS = 100;
 const RETRY_STRANGERS_MS = 1_000;
-/** The runtime does not answer, and static pods are to start. */
+/** The retry delay while static pods are waiting for the runtime to respond. */
 const RETRY_STATICS_MS = 1_000;
 const EXIT_CHECKS_MS = [50, 150, 400, 1_000];
-/** Without its spec nothing is known of an orphan's grace period: Kubernetes' default. */
+/** An orphan's spec is unknown, so it gets Kubernetes' default grace period. */
 const ORPHAN_GRACE_S = 30;
 
-/** What the manager itself tells a worker: it knows the other pods. */
+/** The worker context without the parts that depend on other pods, which the manager provides itself. */
 export interface ManagerContext extends Omit<WorkerContext, 'admit' | 'judgeResize' | 'userIds'> {
-  /** What the API and the runtime say of the node by now. */
+  /** Returns the current Node object and the runtime's features. */
   nodeNow?(): Pick<NodeCapacity, 'node' | 'hasGroupsPolicy'>;
-  /** A static pod has begun, or nothing is left of one. */
+  /** Called when a static pod has started or has been fully removed. */
   staticChanged?(pod: WantedPod): void;
 }
 
 export class PodManager {
   readonly workers = new Map<string, PodWorker>();
   readonly #context: WorkerContext & Pick<ManagerContext, 'staticChanged'>;
-  /** Pods that wait for others to give something back. */
+  /** The pods whose resize is deferred until other pods release resources. */
   readonly #deferred = new Set<string>();
   /** By name: new pods that have no worker yet, because a removed pod may still write to their volumes. */
   readonly #successors = new Map<string, WantedPod>();
-  /** See {@link mayMeetStranger}. They are found when the agent's record of its pods is missing or outdated. */
+  /** See {@link mayMeetStranger}. Such pods exist when the agent's record of its pods is missing or outdated. */
   #strangers: Map<string, string> | undefined;
   /** Pods that have run since before this agent started. They already write to their volumes, so they do not wait. */
   #foundRunning = new Set<string>();
@@ -53,11 +54,14 @@ export class PodManager {
   #relistAtMs = Number.POSITIVE_INFINITY;
   #relistedMs: number | undefined;
   #isConfirmed = false;
-  /** Uids of the pods of which the runtime had something when this agent first listed it: no other can have anything before its worker makes it. */
+  /**
+   * The UIDs of the pods in this agent's first listing of the runtime. Any other pod has nothing in the runtime until
+   * its worker creates it.
+   */
   #foundFirst: ReadonlySet<string> | undefined;
-  /** By name; undefined until the node's own manifests were read. */
+  /** The static pods by name; undefined until the manifests have been read. */
   #statics: ReadonlyMap<string, WantedPod> | undefined;
-  /** What an earlier agent left of static pods is known. */
+  /** True until the static pods that a previous agent left have been found and are being removed. */
   #hasStaticsLeft = true;
   #cleansOrphans = false;
   #cleansAgain = false;
@@ -83,12 +87,12 @@ export class PodManager {
     };
   }
 
-  /** What the node is short of: it takes no pods that would make that worse. */
+  /** Sets the node's pressure conditions, which admission uses to reject pods. */
   setPressure(pressure: Pressure): void {
     this.#pressure = pressure;
   }
 
-  /** All admitted pods but this one. */
+  /** Returns all admitted pods except this one. */
   #others({ metadata: { uid } }: WantedPod): WantedPod[] {
     return [...this.workers.values()].flatMap(({ pod, admitted }) =>
       admitted && pod.metadata.uid !== uid ? admitted : [],
@@ -122,7 +126,7 @@ export class PodManager {
     return new Set(this.#successors.values().map(({ metadata }) => metadata.uid));
   }
 
-  /** Leaves every pod as it is. */
+  /** Stops the workers, and leaves their pods running. */
   async stop(): Promise<void> {
     this.#abort.abort();
     this.#cancelRelist?.();
@@ -131,14 +135,17 @@ export class PodManager {
     await Promise.all(workers.map(({ done }) => done));
   }
 
-  /** `confirmed`: a master has said that the wanted set is whole, so what is not in it may go. */
+  /**
+   * `confirmed` is true once a master has confirmed that the wanted set is complete, so that pods outside it may be
+   * removed.
+   */
   apply(changes: readonly WantedChange[], confirmed: boolean): void {
     const isObject = ({ resource }: WantedChange) => resource !== 'pods' && resource !== 'nodes';
     const namespaces = new Set(changes.filter(isObject).map(({ namespace }) => namespace));
     for (const worker of this.workers.values()) {
       if (namespaces.has(worker.pod.metadata.namespace)) worker.objectsChanged();
     }
-    // After them: a new pod finds the objects as they are.
+    // Pods are applied after the other objects, so that a new pod is not notified of changes that it already sees.
     for (const change of changes) if (change.resource === 'pods') this.#applyPod(change);
     this.#startSuccessors();
     if (confirmed && !this.#isConfirmed) {
@@ -148,8 +155,8 @@ export class PodManager {
   }
 
   /**
-   * All pods that the node has to run by itself. One that is not among them any more is stopped; one that takes the place of another waits until nothing
-   * is left of that, also of one that an earlier agent has started.
+   * Sets the complete list of static pods. Pods that are no longer listed are stopped. A replacement waits until its
+   * predecessor is fully removed, even one that a previous agent started.
    */
   applyStatic(pods: readonly WantedPod[]): void {
     const isFirst = this.#statics === undefined;
@@ -186,23 +193,23 @@ export class PodManager {
     this.workers.get(podUid)?.wake();
   }
 
-  /** The node may use the pod's volumes again, or must not any more. */
+  /** Called when the node gains or loses the lease on the pod's volumes. */
   leaseChanged(podUid: string): void {
     const worker = this.workers.get(podUid);
     if (this.#context.volumeLeases?.mustLetGo(podUid)) worker?.wake();
     else worker?.objectsChanged();
   }
 
-  /** A device plugin or driver has come or gone, or something about its devices has changed. */
+  /** Called when a device plugin or driver connects or disconnects, or its devices change. */
   devicesChanged(): void {
     for (const [uid, worker] of this.workers)
       if (this.#context.devices?.holds(uid) || mayUseDevices(worker.pod)) worker.devicesChanged();
   }
 
-  /** Tells those who follow a pod (`logs -f`) that it may have changed. */
+  /** Notifies the pod's subscribers (`logs -f`) that it may have changed. */
   changed(podUid: string): void {
     for (const listener of this.#listeners.get(podUid) ?? []) listener();
-    // It may have given something back.
+    // The pod may have released resources that a deferred resize needs.
     for (const uid of this.#deferred) if (uid !== podUid) this.wake(uid);
   }
 
@@ -216,7 +223,7 @@ export class PodManager {
   }
 
   #applyPod({ namespace, name, object }: WantedChange): void {
-    // A mirror is no pod of its own.
+    // A mirror pod only represents a static pod, and gets no worker.
     const pod = object && !isMirror(object) ? asFromApi(object as unknown as WantedPod) : undefined;
     const uid = pod?.metadata.uid;
     this.#successors.delete(`${namespace}/${name}`);
@@ -248,7 +255,7 @@ export class PodManager {
     const worker = new PodWorker(pod, this.#context, this.#foundFirst?.has(uid) === false);
     this.workers.set(uid, worker);
     void worker.done.then(() => {
-      // The pod is still there, and stays known while the host shuts down.
+      // The agent is stopping. The pod still exists, and must stay listed during a host shutdown.
       if (this.#abort.signal.aborted) return;
       if (this.workers.get(uid) === worker) this.workers.delete(uid);
       this.#deferred.delete(uid);
@@ -286,7 +293,10 @@ export class PodManager {
     return undefined;
   }
 
-  /** containerd's CRI service learns of an exit by the same event as we do, and under load it is later: looks again until it shows. */
+  /**
+   * containerd's CRI service learns of an exit from the same event as the agent, and can lag under load. Wakes the
+   * worker repeatedly until the exit is visible.
+   */
   #checkExit(worker: PodWorker, id: string, [delayMs, ...later]: readonly number[]): void {
     if (delayMs === undefined) return;
     this.#context.clock.setTimer(delayMs, () => {
@@ -309,7 +319,7 @@ export class PodManager {
     this.#cancelRelist = clock.setTimer(delayMs, () => void this.#relist());
   }
 
-  /** Wakes the workers whose last look differs from what there is now. */
+  /** Wakes the workers whose last observation differs from the runtime's current listing. */
   async #relist(): Promise<void> {
     this.#relistAtMs = Number.POSITIVE_INFINITY;
     const startedMs = performance.now();
@@ -341,8 +351,8 @@ export class PodManager {
   }
 
   /**
-   * Pods of which the runtime or the disk still has something, though no master wants them here; before a master has said what it wants only static ones,
-   * of which the node itself decides.
+   * Removes pods that have state in the runtime or on disk but are not assigned to this node. Until a master has
+   * confirmed the wanted set, it removes only static pods, which the node manages itself.
    */
   async #removeOrphans(): Promise<void> {
     this.#cleansAgain = this.#cleansOrphans;
@@ -377,7 +387,7 @@ export class PodManager {
       }
     } catch (error) {
       logger.warn({ err: error }, 'leftovers not removed, will be tried again');
-      // Static pods wait for it.
+      // Retry sooner if static pods are waiting for this cleanup.
       const delayMs = this.#statics && this.#hasStaticsLeft ? RETRY_STATICS_MS : RELIST_MS;
       clock.setTimer(delayMs, () => void this.#removeOrphans());
     } finally {
@@ -392,7 +402,10 @@ export class PodManager {
     this.#add({ metadata: { uid, namespace, name, labels, annotations }, spec }).remove();
   }
 
-  /** `found`: static pods of which there are sandboxes. Those of no manifest go; then those that wait for their names can start. */
+  /**
+   * Removes the static pods in `found` (those with sandboxes) that have no manifest. Pods that wait for their names can
+   * then start.
+   */
   #removeStatics(found: readonly PodRef[]): void {
     if (!this.#statics) return;
     const wanted = new Set([...this.#statics.values()].map(({ metadata }) => metadata.uid));

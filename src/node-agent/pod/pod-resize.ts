@@ -1,4 +1,7 @@
-/** Other amounts of CPU and memory for a pod that runs: whether the node has them, and handing them to its containers and cgroup. */
+/**
+ * In-place resize of a running pod's CPU and memory: checks that the node has the resources, and applies them to the
+ * containers and the pod's cgroup.
+ */
 import { areContainersResizing, isResizing } from './allocation.ts';
 import type { CurrentPod } from './current-pod.ts';
 import { checkMemoryRoom } from './memory-room.ts';
@@ -8,7 +11,7 @@ import { judgeCpuResize } from './pod-cpus.ts';
 import { containerResources } from './qos.ts';
 import type { WantedPod } from './types.ts';
 
-/** Gives the pod what it asks for, on paper, if the node has it. */
+/** Updates the pod's allocation if the node has the requested resources. Does not touch the containers. */
 export function considerResize(pod: CurrentPod): void {
   const news = pod.resources.consider(pod.wanted, (wanted) => judgeCpuResize(pod) ?? pod.context.judgeResize(wanted));
   if (!news) return;
@@ -17,7 +20,9 @@ export function considerResize(pod: CurrentPod): void {
   else pod.event('Warning', `Resize${news.verdict}`, `Pod resize ${news.verdict}: ${what}: ${news.message}`);
 }
 
-/** The pod's own limits are widened first and narrowed at last, so that no container is held back in between. */
+/**
+ * The pod's own limits are raised first and lowered last, so that they never constrain a container during the resize.
+ */
 export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resize'>['containers']): Promise<void> {
   const { context, resources, given } = pod;
   const failedBefore = resources.state.failure;
@@ -40,7 +45,7 @@ export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resi
       resources.note(id, container);
     }
     resources.noteFailure(undefined);
-    // Others are still to be restarted with their new amounts.
+    // Other containers still have to be restarted with their new resources.
     if (areContainersResizing(given, { containers: pod.seen.containers, resources: resources.actual })) return;
     await cgroups?.apply(given);
     resources.notePodLevel();
@@ -52,14 +57,17 @@ export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resi
   }
 }
 
-/** After a container was started anew with other amounts, and after a restart of the agent. Not before every container has what it was given. */
+/**
+ * Sets the pod's cgroup to its final limits after a container restart for a resize, or an agent restart. Does nothing
+ * until every container has its allocated resources.
+ */
 export async function settleCgroup({ context, given, seen, resources }: CurrentPod): Promise<void> {
   const { sandboxes, containers } = seen;
   if (!sandboxes[0]?.ready || isResizing(given, { containers, resources: resources.actual })) return;
   await context.cgroups?.apply(given);
 }
 
-/** For events. */
+/** Describes the pod's resources for an event. */
 function summary({ metadata, spec }: WantedPod): string {
   const containers = [...(spec.initContainers ?? []), ...spec.containers].map(({ name, resources }) => ({
     name,

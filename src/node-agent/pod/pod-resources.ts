@@ -1,4 +1,4 @@
-/** The resources of one pod over its life: what it was given, what its containers really have, and what it waits for. */
+/** Tracks one pod's resources: those allocated, those that its containers actually have, and a pending resize. */
 import type { Container, ResourceRequirements } from '../../api/generated/types/core-v1.ts';
 import {
   type Allocation,
@@ -31,7 +31,7 @@ export class PodResources {
     }
   }
 
-  /** The pod with the amounts that it was given. */
+  /** Returns the pod with its allocated resources. */
   given(pod: WantedPod): WantedPod {
     if (this.#given?.pod !== pod) this.#given = { pod, given: withAllocation(pod, this.#allocation) };
     return this.#given.given;
@@ -46,7 +46,7 @@ export class PodResources {
     return { pending: this.#pending, failure: this.#failure };
   }
 
-  /** Gives the pod what it asks for if the node has it. Returns what is news: granted, or why not. */
+  /** Allocates the requested resources if the node has them. Returns the verdict only if it is new. */
   consider(pod: WantedPod, judge: (pod: WantedPod) => ResizeVerdict): ResizeVerdict | undefined {
     if (!asksForResize(pod, this.#allocation)) {
       this.#pending = undefined;
@@ -65,17 +65,17 @@ export class PodResources {
     return before?.reason === verdict.verdict && before.message === verdict.message ? undefined : verdict;
   }
 
-  /** The container runs with these amounts. */
+  /** Records that the container runs with these resources. */
   note(containerId: string, { resources = {} }: Container): void {
     this.#actual.set(containerId, effectiveResources(resources, this.#allocation.get(POD_LEVEL)));
   }
 
-  /** The pod's cgroup has what the pod was given. */
+  /** Records that the pod's cgroup has the allocated pod-level resources. */
   notePodLevel(): void {
     this.#actual.set(POD_LEVEL, this.#allocation.get(POD_LEVEL) ?? {});
   }
 
-  /** Of containers that are not there any more nothing is kept. */
+  /** Forgets the containers that no longer exist. */
   keepOnly(containerIds: ReadonlySet<string>): void {
     for (const id of this.#actual.keys()) if (id !== POD_LEVEL && !containerIds.has(id)) this.#actual.delete(id);
   }

@@ -1,4 +1,4 @@
-/** The sandbox of one pod: its network, its cgroup and the users that it runs as. */
+/** Creates the sandbox of one pod, with its network, cgroup and user namespace. */
 
 import { DeviceError } from '../devices/types.ts';
 import type { SandboxSpec } from '../runtime/runtime.ts';
@@ -19,12 +19,12 @@ export class PodSandbox {
     this.#images = images;
   }
 
-  /** Of the last try. */
+  /** The failure of the last attempt. */
   get failure(): Failure | undefined {
     return this.#failure;
   }
 
-  /** Whether what runs the pod can mount read-only whatever is mounted below; false where nothing could run it. */
+  /** Whether the pod's runtime handler supports recursive read-only mounts. False if the handler is unavailable. */
   get hasRecursiveReadOnly(): boolean {
     const { context, wanted } = this.#pod;
     try {
@@ -40,12 +40,12 @@ export class PodSandbox {
       this.#failure = { ...this.#failure, retryAtMs: 0 };
   }
 
-  /** Its id; undefined when it could not be made. */
+  /** Returns the sandbox ID, or undefined if the creation failed. */
   async create(attempt: number): Promise<string | undefined> {
     const { context, wanted, given } = this.#pod;
     const { runtime, userIds, node } = context;
     try {
-      // First: network drivers act on a prepared claim while the sandbox is created.
+      // Devices come first, because network drivers act on a prepared claim while the sandbox is created.
       await context.devices?.prepare(wanted);
       await context.cgroups?.apply(given);
       const handler = context.runtimeHandler?.(wanted).name;
@@ -76,7 +76,10 @@ export class PodSandbox {
     return sandboxSpec(given, { ...node, attempt, cgroupParent, runtimeHandler, firstHostId, logDirectory });
   }
 
-  /** While the sandbox is made, which takes long. Without an answer it is asked for again in its turn. */
+  /**
+   * Ensures the first container's image in parallel with the slow sandbox creation. Errors are ignored, because the
+   * plan repeats the step later.
+   */
   async #ensureFirstImage(): Promise<void> {
     const { wanted, seen } = this.#pod;
     const [first] = [...(wanted.spec.initContainers ?? []), ...wanted.spec.containers];

@@ -1,4 +1,4 @@
-/** The volumes of one pod: written before anything of it runs, and brought up to date while it does. */
+/** Prepares one pod's volumes before it starts, and keeps their content up to date while it runs. */
 import { retryDelayMs } from './back-off.ts';
 import type { CurrentPod } from './current-pod.ts';
 import { MissingObjectError } from './env.ts';
@@ -9,11 +9,11 @@ export class PodVolumes {
   readonly #pod: CurrentPod;
   readonly #images: PodImages;
   #state: ObservedPod['volumes'] = { state: 'unknown' };
-  /** Something that they show has changed since their content was last looked up. */
+  /** Whether a source object has changed since the volumes' content was last computed. */
   #isStale = false;
   #refreshFailures = 0;
   #cancelRefresh: (() => void) | undefined;
-  /** Asked for while the runtime is looked at for the first time. */
+  /** The token request that runs in parallel with the first observation of the runtime. */
   #firstTokens: Promise<unknown> | undefined;
 
   constructor(pod: CurrentPod, images: PodImages) {
@@ -25,17 +25,20 @@ export class PodVolumes {
     return this.#state;
   }
 
-  /** They are there, and show something that has changed. */
+  /** Whether the volumes are ready but need a refresh. */
   get areOutdated(): boolean {
     return this.#isStale && this.#state.state === 'ready';
   }
 
-  /** Asks for the pod's tokens already now. A failure shows when the volumes are written: they are asked for again. */
+  /**
+   * Prefetches the pod's tokens. Errors are ignored, because the tokens are requested again when the volumes are
+   * written.
+   */
   askForTokens(): void {
     this.#firstTokens = this.#pod.context.tokens?.forPod(this.#pod.wanted).catch(() => undefined);
   }
 
-  /** The pull of an image has ended. */
+  /** Called when an image pull has finished. */
   imagesChanged(): void {
     if (this.#state.state === 'waiting') this.forget();
   }
@@ -45,7 +48,7 @@ export class PodVolumes {
     this.#isStale = true;
   }
 
-  /** They are gone, or may be: they have to be prepared anew. */
+  /** Marks the volumes as unprepared, because they were or may have been removed. */
   forget(): void {
     this.#state = { state: 'unknown' };
   }
@@ -67,7 +70,10 @@ export class PodVolumes {
     }
   }
 
-  /** One at a time, in the worker's loop: two that write the same volume would undo each other. A running pod keeps what it has on failure. */
+  /**
+   * Runs only in the worker's loop, because concurrent writes to a volume would undo each other. On failure, a running
+   * pod keeps its current content.
+   */
   async refresh(): Promise<void> {
     const { clock, logger } = this.#pod.context;
     this.#isStale = false;
@@ -77,7 +83,7 @@ export class PodVolumes {
       this.#refreshFailures = 0;
     } catch (error) {
       logger.debug({ err: error, pod: this.#pod.name }, 'volumes not refreshed');
-      // The object's return will be told.
+      // No retry is needed: `objectsChanged` is called when the object reappears.
       if (error instanceof MissingObjectError) return;
       this.#refreshFailures++;
       this.#cancelRefresh = clock.setTimer(retryDelayMs(this.#refreshFailures), () => {
@@ -87,7 +93,7 @@ export class PodVolumes {
     }
   }
 
-  /** No further try by itself. */
+  /** Cancels the scheduled retry. */
   stop(): void {
     this.#cancelRefresh?.();
   }
@@ -96,7 +102,7 @@ export class PodVolumes {
     const { wanted, given, context } = this.#pod;
     const objects = context.objects(wanted.metadata.namespace);
     if (this.#firstTokens) {
-      // The cgroup is needed next, where a failure is one.
+      // Creates the cgroup in parallel. An error is ignored here, because sandbox creation repeats the call.
       await Promise.all([this.#firstTokens, context.cgroups?.apply(given).catch(() => undefined)]);
       this.#firstTokens = undefined;
     }

@@ -1,20 +1,20 @@
 /**
- * A pod that was taken out of the API without waiting for this node, by a restore or a forced deletion, still runs for its
- * grace period. A successor on the same volume would be a second writer, so it waits. Pure.
+ * A pod that was removed from the API without waiting for this node, by a restore or a forced deletion, still runs for
+ * its grace period. A successor on the same volume would be a second writer, so it waits. Pure.
  */
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import type { WantedPod } from './types.ts';
 
 /**
- * `strangers`: the namespaces, by UID, of pods that were found running but whose specification is unknown, so that they
- * may use any claim there. Undefined while the runtime has not been asked.
+ * Whether the pod might share a claim with an unknown running pod. `strangers` maps the UIDs of running pods without a
+ * known spec to their namespaces, in which they may use any claim. It is undefined until the runtime has been listed.
  */
 export function mayMeetStranger(pod: WantedPod, strangers: ReadonlyMap<string, string> | undefined): boolean {
   if (claimNames(pod).length === 0) return false;
   return strangers === undefined || strangers.values().some((namespace) => namespace === pod.metadata.namespace);
 }
 
-/** `removed`: pods that are being stopped. Of one that an earlier agent left, only the name is known. */
+/** `removed` are the pods that are being stopped. For one that a previous agent left, only the name is known. */
 export function hasPredecessor(pod: WantedPod, removed: Iterable<WantedPod>): boolean {
   const claims = claimNames(pod);
   if (claims.length === 0) return false;

@@ -33,7 +33,7 @@ function secretOf(username: string, password = 'p', uid = username): Secret {
   };
 }
 
-/** As a freshly started agent has it. */
+/** Returns the puller and records of a freshly started agent. */
 async function start(settings: VerificationSettings = DEFAULT_VERIFICATION, shared?: SharedImages) {
   const records = new ImageRecords({ file: join(folder, 'images.json'), settings, clock, logger: silentLogger });
   await records.load();

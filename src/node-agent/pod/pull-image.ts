@@ -1,6 +1,7 @@
 /**
- * Gets images onto the node, by their pull policy and with the credentials of pod and node, and says which pods may use one that is there. Pulls of the
- * same image with the same credentials are one pull; no more than a few go on at a time.
+ * Pulls images according to their pull policy, with the pod's and the node's credentials, and decides which pods may
+ * use an image that is already present. Pulls of the same image with the same credentials are merged, and the number of
+ * parallel pulls is limited.
  */
 import type { Container, Secret } from '../../api/generated/types/core-v1.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
@@ -13,7 +14,7 @@ import { type Credential, secretCredentials } from '../images/registry-auth.ts';
 import { type FoundImage, type Runtime, RuntimeError } from '../runtime/runtime.ts';
 import type { WantedPod } from './types.ts';
 
-/** Images of this registry are made on the node; there is nothing to pull them from. */
+/** Images with this prefix are built on the node, so there is no registry to pull them from. */
 const LOCAL_REGISTRY = 'trimast.local/';
 const DEFAULT_PARALLEL_PULLS = 5;
 
@@ -26,33 +27,34 @@ export function pullPolicy(container: Container): PullPolicy {
   return policy as PullPolicy;
 }
 
-/** Images of the cluster's nodes. */
+/** Access to the images on the cluster's other nodes. */
 export interface SharedImages {
   beforePull(): Promise<void>;
-  /** What its registry has said of an image, by full name; undefined: no node has had it. */
+  /** Returns the registry's last resolution of a full image name; undefined if no node has pulled it. */
   find(name: string): Promise<RegistryAnswer | undefined>;
   /**
-   * What the image is by what the cluster keeps of its registry, which is asked there once for all nodes. Undefined: ask the registry itself.
+   * Resolves the name through the cluster's cache, which queries the registry once for all nodes. Undefined means that
+   * the registry must be queried directly.
    *
-   * @throws RegistryLimitError when the registry has had enough of this cluster
+   * @throws RegistryLimitError when the registry is rate-limiting this cluster
    */
   cached?(name: string): Promise<CachedAnswer | undefined>;
-  /** During `pull` containerd is told that the image is what it was then. */
+  /** Runs `pull` while the image name is resolved, for containerd, to the digest in `answer`. */
   during<T>(answer: RegistryAnswer, pull: () => Promise<T>): Promise<T>;
 }
 
 export interface CachedAnswer {
   readonly answer: RegistryAnswer;
-  /** The registry does not answer now, and this is what it said before. */
+  /** The registry is unavailable, and `answer` is its earlier resolution. */
   readonly isEarlier: boolean;
 }
 
 export interface ImagePullerOptions {
   readonly runtime: Runtime;
   readonly records: ImageRecords;
-  /** Of the node. Absent: it has no credentials of its own. */
+  /** The node's credential providers. If absent, the node has no credentials of its own. */
   readonly providers?: CredentialProviders | undefined;
-  /** Of the cluster's own registry. Absent: its images need secrets, too. */
+  /** Service account credentials for the built-in registry. If absent, its images need pull secrets too. */
   readonly accounts?: PodAccounts | undefined;
   readonly maxParallelPulls?: number | undefined;
   readonly shared?: SharedImages | undefined;
@@ -69,7 +71,9 @@ export class ImagePuller {
     this.#turns = new Semaphore(Math.max(1, options.maxParallelPulls ?? DEFAULT_PARALLEL_PULLS));
   }
 
-  /** Whether a pod with these secrets can have the image, which is on the node, without asking the registry. */
+  /**
+   * Whether a pod with these secrets may use the image, which is already on the node, without contacting the registry.
+   */
   mayUse(image: string, found: FoundImage, secrets: readonly Secret[], pod?: WantedPod): boolean {
     const { records, accounts } = this.#options;
     const account = pod && accounts?.reference(image, pod);
@@ -78,7 +82,8 @@ export class ImagePuller {
   }
 
   /**
-   * Returns what its registry said earlier when that counted because it does not answer now.
+   * Pulls the image. If the registry was unavailable and an earlier resolution was used instead, returns that
+   * resolution.
    *
    * @throws RuntimeError `image-pull`
    */
@@ -102,7 +107,7 @@ export class ImagePuller {
     const { runtime, records, providers, accounts, shared } = this.#options;
     await Promise.all([records.begin(image), shared?.beforePull()]);
     try {
-      // With credentials of its own a pod may see other images than everybody.
+      // A pod with its own credentials bypasses the cache, because it may see different images than the cache does.
       const cached = own.length === 0 ? await this.#pullCached(image) : undefined;
       if (cached) return cached.isEarlier ? cached.answer : undefined;
       const account = pod && (await accounts?.credential(image, pod));
@@ -122,7 +127,7 @@ export class ImagePuller {
     }
   }
 
-  /** Undefined: the registry itself has to be asked. */
+  /** Pulls through the cluster's cache. Returns undefined if the registry must be queried directly. */
   async #pullCached(image: string): Promise<CachedAnswer | undefined> {
     const { runtime, records, shared, signal } = this.#options;
     const cached = await shared?.cached?.(normalizeReference(image)).catch((cause: Error) => {
@@ -141,23 +146,29 @@ export class ImagePuller {
     return cached;
   }
 
-  /** When the registry is away: what it has given to another node, for who may have it. @throws Error `failure` when there is nothing */
+  /**
+   * If the registry is unavailable, pulls the digest that another node got, provided that the pod may use it. @throws
+   * Error `failure` otherwise
+   */
   async #pullKnown(image: string, credentials: readonly Credential[], failure: Error): Promise<RegistryAnswer> {
     const { runtime, records, shared, signal } = this.#options;
     const answer = isRegistryAway(image, failure.message) ? await shared?.find(normalizeReference(image)) : undefined;
     if (!shared || !answer || !records.mayAdopt(image, answer, credentials)) throw failure;
-    // This may also be a refusal: what is not for everybody needs a clear word.
+    // "not found" may also be a refusal by the registry, so it does not justify sharing a private image.
     if (failure.message.endsWith('not found') && !('everyPod' in answer.access)) throw failure;
     await shared
       .during(answer, () => runtime.pullImage(image, undefined, signal))
       .catch(() => {
-        // Nobody has all of it any more: why the registry is needed is what matters.
+        // No node has the complete image any more. The registry's error is the more useful one.
         throw failure;
       });
     return answer;
   }
 
-  /** The credential that the registry took; undefined: there was none to try. @throws RuntimeError what it said to the last one */
+  /**
+   * Returns the credential that the registry accepted, or undefined if there was none to try. @throws RuntimeError of
+   * the last attempt
+   */
   async #tryEach(image: string, credentials: readonly Credential[]): Promise<Credential | undefined> {
     const { runtime, signal } = this.#options;
     for (const credential of credentials.slice(0, -1)) {
@@ -165,7 +176,7 @@ export class ImagePuller {
         await runtime.pullImage(image, credential.auth, signal);
         return credential;
       } catch (error) {
-        // The next one may do, unless nobody is there to take it; if none does, the last one's failure is told.
+        // Try the next credential, unless the registry is unavailable. If all fail, the last error is reported.
         if (isRegistryAway(image, (error as Error).message)) throw error;
       }
     }

@@ -1,7 +1,7 @@
-/** Whether what is mounted below a read-only volume is read-only too (`recursiveReadOnly`). Pure. */
+/** Decides whether the submounts of a read-only volume are read-only too (`recursiveReadOnly`). Pure. */
 import type { VolumeMount, VolumeMountStatus } from '../../api/generated/types/core-v1.ts';
 
-/** `isSupported`: by the handler of the runtime that runs the pod. @throws Error when the pod insists on what that cannot do */
+/** `isSupported` refers to the pod's runtime handler. @throws Error when the mode is Enabled but unsupported */
 export function isRecursivelyReadOnly({ name, recursiveReadOnly: mode }: VolumeMount, isSupported: boolean): boolean {
   if (mode === 'Enabled' && !isSupported) {
     const what = `volume "${name}" requested recursive read-only mode, but it is not supported by the runtime`;
@@ -10,7 +10,7 @@ export function isRecursivelyReadOnly({ name, recursiveReadOnly: mode }: VolumeM
   return isGiven(mode, isSupported);
 }
 
-/** For a container's status: what became of `IfPossible` is seen nowhere else. */
+/** Returns the mounts for a container's status, which is the only place that shows how `IfPossible` was resolved. */
 export function mountStatuses(mounts: readonly VolumeMount[], isSupported: boolean): VolumeMountStatus[] {
   return mounts.map(({ name, mountPath, readOnly, recursiveReadOnly: mode }) => {
     if (!readOnly) return { name, mountPath };

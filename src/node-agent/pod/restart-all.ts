@@ -13,7 +13,7 @@ import { hasEnded, isSidecar, newestOf, type ObservedPod } from './types.ts';
 
 type Input = Pick<PlanInput, 'pod' | 'observed' | 'hashOf'>;
 
-/** Sets `restartAll` on the containers. A pod that `isEnding` begins no further round. */
+/** Sets `restartAll` on the containers. No new round begins if `isEnding` is true. */
 export function withRestartAll(input: Input, isEnding: boolean): ObservedPod {
   const { pod, observed } = input;
   const specs = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
@@ -52,7 +52,7 @@ function triggersOf(input: Input): RuntimeContainer[] {
   });
 }
 
-/** kubelet starts all regular containers before it looks at their exits, so each of them counts the restart. */
+/** kubelet starts all regular containers before it checks their exits, so the restart counts for each of them. */
 function isStillStarting({ pod, observed }: Input, triggers: readonly RuntimeContainer[]): boolean {
   const names = pod.spec.containers.map(({ name }) => name);
   const isAboutToStart = (name: string) =>

@@ -1,9 +1,12 @@
-/** Whether a container that ended runs again: by the first of its own rules that fits, then its own policy, then the pod's. Pure. */
+/**
+ * Decides whether an exited container is restarted: by its first matching restart rule, then its own policy, then the
+ * pod's. Pure.
+ */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { annotationKeys } from './types.ts';
 
-/** An init container without a policy of its own runs until it has succeeded, unless the pod never restarts anything. */
+/** An init container without its own policy is restarted until it succeeds, unless the pod's policy is Never. */
 export function shouldRestart(
   container: Container,
   podPolicy: string | undefined,
@@ -34,7 +37,9 @@ function ruleAction({ restartPolicy, restartPolicyRules }: Container, exitCode: 
   })?.action;
 }
 
-/** How often all containers of its pod had been restarted when it was created: see `restart-all.ts`. */
+/**
+ * Returns how many times all containers of the pod had been restarted when this one was created. See `restart-all.ts`.
+ */
 export function roundOf({ annotations }: RuntimeContainer): number {
   return Number(annotations[annotationKeys.round]) || 0;
 }

@@ -1,4 +1,4 @@
-/** What the runtime is told of a pod's sandbox. Pure. */
+/** Builds the runtime's configuration for a pod's sandbox. Pure. */
 import { isOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
 import { type PortMapping, runtimeLabels, type SandboxSpec } from '../runtime/runtime.ts';
 import { type DnsContext, podDns } from './pod-dns.ts';
@@ -10,7 +10,7 @@ export interface SandboxContext extends DnsContext {
   readonly logDirectory: string;
   readonly cgroupParent: string;
   readonly runtimeHandler: string;
-  /** Of the pod's own users; absent: they are the machine's. */
+  /** The first host ID of the pod's user namespace. If absent, the pod uses the host's user namespace. */
   readonly firstHostId?: number | undefined;
 }
 
@@ -21,12 +21,12 @@ export function podHostname(pod: WantedPod): string {
   return name.slice(0, MAX_HOSTNAME).replace(/[-.]+$/, '');
 }
 
-/** Earlier releases stored any text, and it becomes a line of /etc/hosts. */
+/** Ignores a value that is not a single line. Earlier releases stored any text, and it is written to /etc/hosts. */
 function overrideOf({ spec: { hostnameOverride = '' } }: WantedPod): string {
   return isOneLine(hostnameOverride) ? hostnameOverride : '';
 }
 
-/** The name under which the pod finds itself in its hosts file, when it has a subdomain. */
+/** Returns the FQDN for the pod's hosts file, if the pod has a subdomain. */
 export function podFqdn(pod: WantedPod, clusterDomain: string): string | undefined {
   const { subdomain } = pod.spec;
   if (!subdomain || overrideOf(pod)) return undefined;
@@ -71,12 +71,17 @@ export function sandboxSpec(pod: WantedPod, context: SandboxContext): SandboxSpe
   };
 }
 
-/** In a name whose first separator is a slash, dots are part of a component: the two swap their roles. */
+/**
+ * If the first separator of a sysctl name is a slash, dots are part of a component, so the two characters are swapped.
+ */
 function dotted(sysctl: string): string {
   return /^[^.]*\//.test(sysctl) ? sysctl.replace(/[./]/g, (separator) => (separator === '.' ? '/' : '.')) : sysctl;
 }
 
-/** Runtimes may be steered by them. What kubectl keeps for itself is long, and of no use there. */
+/**
+ * Passes on the pod's annotations, which can configure runtimes. kubectl's last-applied annotation is dropped, because
+ * it is large and useless there.
+ */
 function sandboxAnnotations({ metadata }: WantedPod, firstHostId: number | undefined): Record<string, string> {
   const annotations = { ...metadata.annotations };
   delete annotations['kubectl.kubernetes.io/last-applied-configuration'];

@@ -1,13 +1,17 @@
 /**
- * The environment variables that tell a pod of Services: `NAME_SERVICE_HOST` and `NAME_SERVICE_PORT[_PORTNAME]`, and the older `NAME_PORT_…` ones
- * of Docker links. Of its own namespace when the pod wants links, and of `default/kubernetes` always. Pure.
+ * Builds the Service environment variables: `NAME_SERVICE_HOST`, `NAME_SERVICE_PORT[_PORTNAME]`, and the older
+ * `NAME_PORT_…` of Docker links. They always cover `default/kubernetes`, and with `enableServiceLinks` also the pod's
+ * namespace. Pure.
  */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 
 const MASTER_NAMESPACE = 'default';
 const MASTER_SERVICE = 'kubernetes';
 
-/** A Service of the pod's namespace replaces `default/kubernetes` where it has that name. Without cluster IP there is nothing to tell. */
+/**
+ * A Service named `kubernetes` in the pod's namespace replaces `default/kubernetes`. Services without a cluster IP are
+ * skipped.
+ */
 export function serviceEnv(services: Iterable<Service>, namespace: string, links: boolean): Map<string, string> {
   const chosen = new Map<string, Service>();
   for (const service of services) {
