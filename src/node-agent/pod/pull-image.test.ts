@@ -41,7 +41,7 @@ async function start(settings: VerificationSettings = DEFAULT_VERIFICATION, shar
   return { puller: new ImagePuller(options), records };
 }
 
-it('tries every credential, and lends what one has opened only to those who could open it too', async () => {
+it('tries every credential, and shares the image only with pods that have the accepted one', async () => {
   const { puller } = await start();
   await puller.pull(image, [secretOf('bob'), secretOf('ann')]);
   expect(runtime.calls).toEqual([`pull ${image} as bob`, `pull ${image} as ann`]);
@@ -57,7 +57,7 @@ it('tries every credential, and lends what one has opened only to those who coul
   expect(again.mayUse(image, found, [])).toBe(false);
 });
 
-it('lends everybody what was there before, and what the registry gives to everybody', async () => {
+it('lets every pod use preloaded and public images', async () => {
   const { puller, records } = await start();
   expect(puller.mayUse('app:1', { id: 'sha256:app:1' }, [])).toBe(true);
   await puller.pull('r.example/public:1', []);
@@ -68,7 +68,7 @@ it('lends everybody what was there before, and what the registry gives to everyb
   expect(puller.mayUse(image, found, [])).toBe(false);
 });
 
-it('lends what was put there by hand under a name of its own, also if it was pulled under another', async () => {
+it('lets every pod use a preloaded name, even if the same image was pulled under another name', async () => {
   const { puller } = await start();
   await puller.pull(image, [secretOf('ann')]);
   const loaded = { id, names: [image, 'example.test/loaded:1'] };
@@ -77,14 +77,14 @@ it('lends what was put there by hand under a name of its own, also if it was pul
   expect(puller.mayUse(id, loaded, [])).toBe(false);
 });
 
-it('knows an image again under another spelling of its name', async () => {
+it('recognizes an image under another spelling of its name', async () => {
   const { puller } = await start();
   await puller.pull('nginx', []);
   for (const name of ['docker.io/nginx', 'index.docker.io/library/nginx:latest'])
     expect(puller.mayUse(name, { id: 'sha256:nginx' }, [])).toBe(true);
 });
 
-it('does not take an image whose pull outlived the agent for one that was there before', async () => {
+it('does not treat an image whose pull outlived the agent as preloaded', async () => {
   const before = await start();
   await before.records.begin(image);
   const { puller } = await start();
@@ -95,7 +95,7 @@ it('does not take an image whose pull outlived the agent for one that was there 
   expect(puller.mayUse(image, found, [secretOf('ann')])).toBe(true);
 });
 
-it('verifies as much as the policy says', async () => {
+it('verifies access according to the verification policy', async () => {
   const allowlist = ['docker.io/library/app', 'r.example/open/*'];
   const mayUse = async (name: string, policy: VerificationSettings['policy']) =>
     (await start({ policy, allowlist })).puller.mayUse(name, { id: `sha256:${name}` }, []);
@@ -108,7 +108,7 @@ it('verifies as much as the policy says', async () => {
   expect(await mayUse(image, 'NeverVerify')).toBe(true);
 });
 
-it('pulls no more images at a time than it may, and each once', async () => {
+it('limits parallel pulls, and merges identical ones', async () => {
   const { puller } = await start();
   let open = () => {};
   const first = new Promise<void>((resolve) => {
@@ -126,7 +126,7 @@ it('pulls no more images at a time than it may, and each once', async () => {
   expect(runtime.calls).toEqual(['pull a:1', 'pull b:1']);
 });
 
-describe('while the registry is away', () => {
+describe('while the registry is unavailable', () => {
   const other = (access: ImageAccess) => ({ name: image, digest: `sha256:${'1'.repeat(64)}`, atMs: 5, access });
   const ofAnn = { secrets: [{ namespace: 'default', name: 'ann', uid: 'ann', hash: '' }] };
 
@@ -146,7 +146,7 @@ describe('while the registry is away', () => {
     return { ...(await start(DEFAULT_VERIFICATION, shared)), during };
   }
 
-  it('an image is what the registry last said of it, for pods that it would have given it to', async () => {
+  it('uses the last known digest, only for pods with verified access', async () => {
     const answer = other(ofAnn);
     const { puller, records } = await startShared(answer);
     await expect(puller.pull(image, [])).rejects.toThrow('dial tcp');
@@ -157,7 +157,7 @@ describe('while the registry is away', () => {
     expect(records.answers).toEqual([]);
   });
 
-  it('a private image is not given out where the registry may have refused it', async () => {
+  it('does not share a private image if the error may be a refusal by the registry', async () => {
     const name = `r.example/private/app@sha256:${'1'.repeat(64)}`;
     const { puller, during } = await startShared(other(ofAnn), name);
     runtime.broken.set('pull', new Error(`failed to resolve image: ${name}: not found`));
@@ -165,7 +165,7 @@ describe('while the registry is away', () => {
     expect(during).toEqual([]);
   });
 
-  it('what no node has had is not there, and a registry that refuses has the last word', async () => {
+  it('fails for an image that no node has pulled, and when the registry refuses', async () => {
     const { puller, during } = await startShared(undefined);
     await expect(puller.pull(image, [])).rejects.toThrow('dial tcp');
     const second = await startShared(other({ everyPod: true }));
@@ -175,7 +175,7 @@ describe('while the registry is away', () => {
   });
 });
 
-it('remembers what registries have said, over a restart', async () => {
+it('remembers resolved digests across a restart', async () => {
   const { puller } = await start();
   await puller.pull('nginx', []);
   const name = 'docker.io/library/nginx';

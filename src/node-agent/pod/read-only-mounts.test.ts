@@ -16,7 +16,7 @@ test.each([
   ]);
 });
 
-test('what the runtime cannot do is an error where the pod insists on it; others have no mode', () => {
+test('Enabled fails without runtime support, and writable mounts report no mode', () => {
   expect(() => isRecursivelyReadOnly(mount('Enabled'), false)).toThrow('not supported by the runtime');
   expect(mountStatuses([{ name: 'v', mountPath: '/v' }], true)).toEqual([{ name: 'v', mountPath: '/v' }]);
 });

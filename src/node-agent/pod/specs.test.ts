@@ -27,13 +27,13 @@ function sandbox(spec: Partial<WantedPod['spec']>, clusterDns = ['10.96.0.10'], 
 }
 
 describe('sandboxSpec', () => {
-  it('names host, pod and namespaces', () => {
+  it('sets the hostname, the pod labels and the namespaces', () => {
     const spec = sandbox({ hostname: 'h', shareProcessNamespace: true });
     expect(spec).toMatchObject({ hostname: 'h', namespaces: { sharePid: true, hostNetwork: false } });
     expect(spec.labels).toMatchObject({ 'io.kubernetes.pod.name': 'web', 'io.kubernetes.pod.uid': 'uid-1' });
   });
 
-  it('publishes host ports, but not in the network of the host', () => {
+  it('maps host ports, except with hostNetwork', () => {
     const containers = [
       testContainer('app', { ports: [{ containerPort: 80, hostPort: 8080 }, { containerPort: 81 }] }),
     ];
@@ -57,13 +57,13 @@ describe('sandboxSpec', () => {
     expect(sandbox(spec).dns).toMatchObject(expected);
   });
 
-  it('DNS: ClusterFirst without a cluster DNS is that of the host', () => {
+  it('DNS: ClusterFirst uses the host configuration if there is no cluster DNS', () => {
     expect(sandbox({}, []).dns).toEqual(hostDns);
     const searches = ['default.svc.cluster.local', 'svc.cluster.local', 'cluster.local', 'example.org'];
     expect(sandbox({}).dns?.searches).toEqual(searches);
   });
 
-  it('DNS: no more than resolvers read, and says what was left out', () => {
+  it('DNS: applies the resolver limits, and reports the omitted entries', () => {
     const context = { clusterDns: ['10.96.0.10'], clusterDomain: 'cluster.local', hostDns };
     const dnsOf = (nameservers: string[], searches: string[]) =>
       podDns(testPod({ dnsConfig: { nameservers, searches } }), context);
@@ -112,7 +112,7 @@ function spec(container: Parameters<typeof testContainer>[1], pod: Partial<Wante
 }
 
 describe('containerSpec', () => {
-  it("passes on what the runtime has to do: AppArmor profile (its own before the pod's) and stop signal", () => {
+  it("passes on the AppArmor profile, preferring the container's to the pod's, and the stop signal", () => {
     const podWide = { securityContext: { appArmorProfile: { type: 'RuntimeDefault' } } };
     expect(spec({}, podWide).security.appArmor).toEqual({ type: 'RuntimeDefault' });
     const own = { securityContext: { appArmorProfile: { type: 'Localhost', localhostProfile: 'strict' } } };
@@ -124,7 +124,7 @@ describe('containerSpec', () => {
     expect(config.linux?.securityContext?.apparmor).toBeUndefined();
   });
 
-  it('with users of its own: sandbox, processes and files have the same ids of the machine', () => {
+  it('with hostUsers false, uses the same ID mapping for the sandbox, processes and mounts', () => {
     const own = sandbox({ hostUsers: false }, [], 131_072);
     const ids = [{ hostId: 131_072, containerId: 0, length: 65_536 }];
     const usernsOptions = { mode: NamespaceMode.POD, uids: ids, gids: ids };
@@ -139,14 +139,14 @@ describe('containerSpec', () => {
     );
   });
 
-  it('nobody writes on a pod which ids its sandbox has', () => {
+  it('drops a pod annotation that tries to set the host IDs of the sandbox', () => {
     const forged = testPod({}, { annotations: { 'dev.trimast.sandbox.firstHostId': '0', mine: '1' } });
     const context = { attempt: 0, logDirectory: '/logs', cgroupParent: '/c', runtimeHandler: '' };
     const spec = sandboxSpec(forged, { ...context, clusterDns: [], clusterDomain: 'cluster.local', hostDns });
     expect(spec.annotations).toEqual({ mine: '1' });
   });
 
-  it('can leave out the groups that an image gives to its users', () => {
+  it('passes on the supplemental groups policy', () => {
     const pod = { securityContext: { supplementalGroupsPolicy: 'Strict' } };
     const policyOf = (given: ReturnType<typeof spec>) =>
       containerConfig(given, sandbox({}).namespaces).linux?.securityContext?.supplementalGroupsPolicy;
@@ -160,7 +160,7 @@ describe('containerSpec', () => {
     expect(result.annotations).toMatchObject({ 'io.kubernetes.container.restartCount': '2' });
   });
 
-  it('lets the security context of the container come before that of the pod', () => {
+  it('gives the security context of the container precedence over that of the pod', () => {
     const pod = { securityContext: { runAsUser: 1, runAsGroup: 2, fsGroup: 3, supplementalGroups: [4] } };
     const own = { runAsUser: 9, allowPrivilegeEscalation: false, capabilities: { add: ['NET_ADMIN'], drop: ['ALL'] } };
     expect(spec({ securityContext: own }, pod).security).toMatchObject({
@@ -173,7 +173,7 @@ describe('containerSpec', () => {
     });
   });
 
-  it('takes seccomp profiles and the mask of /proc from the container, then the pod', () => {
+  it('takes the seccomp profile from the container, then the pod, and honors procMount', () => {
     const pod = { securityContext: { seccompProfile: { type: 'Unconfined' } } };
     expect(spec({}).security).toMatchObject({ seccomp: { type: 'RuntimeDefault' }, unmaskedProc: false });
     expect(spec({}, pod).security.seccomp).toEqual({ type: 'Unconfined' });
@@ -184,7 +184,7 @@ describe('containerSpec', () => {
     });
   });
 
-  it('hides what tells neighbours apart by their load, unless all of /proc is asked for', () => {
+  it('masks paths that reveal the load of other pods, unless procMount is Unmasked', () => {
     const masked = (container: Parameters<typeof testContainer>[1]) =>
       containerConfig(spec(container), sandbox({}).namespaces).linux?.securityContext?.maskedPaths;
     expect(masked({})).toEqual(expect.arrayContaining(['/proc/interrupts', '/proc/kcore', '/sys/firmware']));
@@ -193,13 +193,13 @@ describe('containerSpec', () => {
     expect(masked({ securityContext: { procMount: 'Unmasked' } })).toEqual([]);
   });
 
-  it('ends a container as a whole when one of its processes is killed for memory, where cgroups can do it', () => {
+  it('sets memory.oom.group on cgroup v2, so that an OOM kill ends the whole container', () => {
     const resources = containerConfig(spec({}), sandbox({}).namespaces).linux?.resources;
     const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
     expect(resources?.unified).toEqual(isUnified ? { 'memory.oom.group': '1' } : undefined);
   });
 
-  it('refuses root where runAsNonRoot asks for it', () => {
+  it('rejects root when runAsNonRoot is set', () => {
     const securityContext = { runAsNonRoot: true };
     expect(() => spec({ securityContext })).toThrow('image will run as root');
     expect(() => spec({ securityContext: { ...securityContext, runAsUser: 0 } })).toThrow('breaks non-root policy');

@@ -43,7 +43,7 @@ describe('podStatus', () => {
     ]);
   });
 
-  it('of a container that could not start says what the runtime said, unless the program left a message', () => {
+  it('of a container that could not start has the runtime error, unless there is a termination message', () => {
     const message = 'exec: "/no/such/program": no such file or directory';
     const failed = ended('app', 128, 1_000, { reason: 'StartError', message });
     const terminated = (left: string) =>
@@ -55,14 +55,14 @@ describe('podStatus', () => {
     expect(terminated('last words')).toMatchObject({ message: 'last words' });
   });
 
-  it('of a pod that the node has rejected says why, and nothing of containers', () => {
+  it('of a rejected pod has the reason and no container statuses', () => {
     const ending = { kind: 'over' as const, phase: 'Failed', reason: 'OutOfcpu', message: 'too large', deadlineMs: 0 };
     const result = status(testPod(), { sandboxes: [], ips: [] }, { ending });
     expect(result).toMatchObject({ phase: 'Failed', reason: 'OutOfcpu', message: 'too large' });
     expect(result).not.toHaveProperty('containerStatuses');
   });
 
-  it('has one more condition when the node gave the pod up', () => {
+  it('has the DisruptionTarget condition after an eviction', () => {
     const ending = {
       kind: 'over' as const,
       phase: 'Failed',
@@ -75,7 +75,7 @@ describe('podStatus', () => {
     expect(condition(result, 'DisruptionTarget')).toMatchObject({ status: 'True', reason: 'TerminationByKubelet' });
   });
 
-  it('tells what was given, what is there, and that the one becomes the other', () => {
+  it('reports allocated and actual resources, and a resize in progress', () => {
     const amounts = (cpu: string) => ({ requests: { cpu }, limits: { cpu } });
     const pod = testPod({ containers: [testContainer('app', { resources: amounts('2') })] });
     const containers = [runtimeContainer('app')];
@@ -88,7 +88,7 @@ describe('podStatus', () => {
     expect(condition(status(pod, { containers, resize: { pending } }), 'PodResizePending')).toMatchObject(pending);
   });
 
-  it('is not ready before startup and readiness probes say so', () => {
+  it('is not ready until the startup and readiness probes succeed', () => {
     const running = runtimeContainer('app');
     const starting = status(testPod(), {
       containers: [running],
@@ -127,7 +127,7 @@ describe('podStatus', () => {
     });
   });
 
-  it('shows why an image is not there', () => {
+  it('shows why an image is missing', () => {
     const images = new Map([
       ['app', { state: 'failed' as const, reason: 'ImagePullBackOff', message: 'm', failures: 1, retryAtMs: 0 }],
     ]);
@@ -177,7 +177,7 @@ describe('podStatus', () => {
     ]);
   });
 
-  it('keeps the time of a transition while the condition stays', () => {
+  it('keeps lastTransitionTime while a condition is unchanged', () => {
     const containers = [runtimeContainer('app')];
     const first = status(testPod(), { containers });
     const second = status(testPod(), { containers }, { previous: first, nowMs: 120_000 });
@@ -202,7 +202,7 @@ describe('podStatus', () => {
     });
   });
 
-  it('keeps what is known of a finished container whose remains are gone', () => {
+  it('keeps the status of a finished container after the runtime has removed it', () => {
     const pod = testPod({ restartPolicy: 'Never' });
     const previous = status(pod, { containers: [ended('app', 0, 59_000)] });
     const later = status(pod, { sandboxes: [], containers: [], ips: [] }, { previous });
@@ -210,7 +210,7 @@ describe('podStatus', () => {
     expect(later.containerStatuses).toEqual(previous.containerStatuses);
   });
 
-  it('respects readiness gates of others', () => {
+  it('respects readiness gates', () => {
     const pod = testPod({ readinessGates: [{ conditionType: 'x.example/lb' }] });
     const containers = [runtimeContainer('app')];
     expect(condition(status(pod, { containers }), 'Ready')?.reason).toBe('ReadinessGatesNotReady');
