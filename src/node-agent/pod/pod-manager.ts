@@ -344,7 +344,7 @@ export class PodManager {
         if (seen.sort().join() !== (now.get(uid) ?? []).sort().join()) worker.wake();
       }
     } catch (error) {
-      this.#context.logger.warn({ err: error }, 'runtime not listed');
+      this.#context.logger.warn({ err: error }, "cannot list the runtime's sandboxes and containers");
     }
     // The hollow runtime loses no events.
     if (this.#context.runtime.kind !== 'hollow') this.#relistIn(RELIST_MS);
@@ -382,11 +382,11 @@ export class PodManager {
       const waiting = this.#successorUids();
       for (const { uid, namespace, name } of orphans.values()) {
         if (this.workers.has(uid) || waiting.has(uid) || statics.has(uid)) continue;
-        logger.info({ pod: `${namespace}/${name}`, uid }, 'pod is not wanted here: removing what is left of it');
+        logger.info({ pod: `${namespace}/${name}`, uid }, 'pod is not assigned to this node: removing its leftovers');
         this.#removeOrphan({ uid, namespace, name });
       }
     } catch (error) {
-      logger.warn({ err: error }, 'leftovers not removed, will be tried again');
+      logger.warn({ err: error }, 'cannot remove the leftovers of pods, will retry');
       // Retry sooner if static pods are waiting for this cleanup.
       const delayMs = this.#statics && this.#hasStaticsLeft ? RETRY_STATICS_MS : RELIST_MS;
       clock.setTimer(delayMs, () => void this.#removeOrphans());
