@@ -1,6 +1,6 @@
 /**
- * A pod's status from what is observed: phase, conditions and one status per container. Pure; the previous status is only used for the times of
- * transitions and for containers whose remains are gone.
+ * Computes a pod's status from its observed state: phase, conditions and container statuses. Pure. The previous status
+ * supplies transition times, a terminal phase, and the state of containers that the runtime has removed.
  */
 
 import type { Container, ContainerStatus, PodCondition, PodStatus } from '../../api/generated/types/core-v1.ts';
@@ -26,7 +26,7 @@ import {
   type WantedPod,
 } from './types.ts';
 
-/** All termination messages of a pod together: each container has its share. */
+/** The limit for all termination messages of a pod, divided equally among its containers. */
 const MAX_MESSAGES_BYTES = 12 * 1024;
 
 export interface StatusInput {
@@ -39,7 +39,7 @@ export interface StatusInput {
   readonly nowMs: number;
   readonly maxBackOffMs?: number | undefined;
   readonly hasRecursiveReadOnly: boolean;
-  /** It ends when the node has no lease for its volumes. */
+  /** Whether the pod is stopped when the node loses the lease on its volumes. */
   readonly isLeased?: boolean;
 }
 
@@ -48,7 +48,7 @@ export function podStatus(input: StatusInput): PodStatus {
   const initContainerStatuses = (pod.spec.initContainers ?? []).map((c) => containerStatus(input, c, 'init'));
   const containerStatuses = pod.spec.containers.map((c) => containerStatus(input, c, 'regular'));
   const ephemeralContainerStatuses = ephemeralContainers(pod.spec).map((c) => containerStatus(input, c, 'ephemeral'));
-  // Nothing was ever made of it: that it waits for its containers would be no news.
+  // A pod that never had a sandbox or container gets no container statuses.
   const isRejected =
     ending?.kind === 'over' &&
     observed.sandboxes.length === 0 &&
@@ -79,11 +79,11 @@ export function podStatus(input: StatusInput): PodStatus {
 function podPhase(input: StatusInput, init: ContainerStatus[], regular: ContainerStatus[]): string {
   const { pod, observed, ending, previous } = input;
   if (previous?.phase === 'Succeeded' || previous?.phase === 'Failed') return previous.phase;
-  // Over only when nothing runs any more: others may start a replacement then.
+  // The phase becomes terminal only when no container runs, because controllers may then start a replacement.
   const someRun = [...init, ...regular].some(({ state }) => state?.running);
   if (ending?.kind === 'over' && !someRun) return ending.phase;
   const ended = regular.filter(({ state }) => state?.terminated);
-  // A pod that was told to stop ends in the phase its exit codes say, whatever its restart policy.
+  // A pod that is being stopped takes its final phase from its exit codes, regardless of its restart policy.
   const noneWillRun =
     isComplete(pod, observed.containers, observed.sandboxes[0]) || (ending && ended.length === regular.length);
   if (noneWillRun) {
@@ -160,7 +160,7 @@ function conditions(
   return computed.map((condition) => withTransition(condition, previous, input));
 }
 
-/** There only as long as they hold. */
+/** These conditions are present only while they are true. */
 function resizeConditions({ pod, observed, ending }: StatusInput): PodCondition[] {
   const { pending, failure } = observed.resize;
   const found: PodCondition[] = [];
@@ -259,10 +259,10 @@ function volumeMounts({ hasRecursiveReadOnly }: StatusInput, { volumeMounts: mou
   return mounts.length > 0 && { volumeMounts: mountStatuses(mounts, hasRecursiveReadOnly) };
 }
 
-/** What the container was given, and what it really has. */
+/** Returns the container's allocated and actual resources. */
 function containerResources(observed: ObservedPod, { resources = {} }: Container, current: RuntimeContainer) {
   const actual = isRunning(current) ? observed.resources.get(current.id) : undefined;
-  // A limit that it only inherits is part of the pod's status.
+  // A limit inherited from the pod appears only in the pod-level status.
   const limits = Object.entries(actual?.limits ?? {}).filter(([name]) => resources.limits?.[name] !== undefined);
   const requests = actual?.requests;
   return {
@@ -275,7 +275,10 @@ function containerResources(observed: ObservedPod, { resources = {} }: Container
   };
 }
 
-/** The reason for waiting of a container that ended and will be started again; undefined when it will not be, or at once. */
+/**
+ * Returns the waiting reason of an exited container that will be restarted; undefined if it restarts immediately or
+ * never.
+ */
 function restartWait(
   input: StatusInput,
   container: Container,
@@ -304,7 +307,10 @@ function startProblem(observed: ObservedPod, name: string): { reason: string; me
   return failure && { reason: failure.reason, message: failure.message };
 }
 
-/** Never created in this sandbox, or its remains are gone: then what the previous status says of a finished run still holds. */
+/**
+ * Returns the status of a container that was never created or that the runtime has removed. A finished run keeps its
+ * previous status.
+ */
 function notCreated(
   input: StatusInput,
   container: Container,
@@ -321,7 +327,7 @@ function notCreated(
   ) {
     return before;
   }
-  // Of all containers of such a pod, the first init container included: as kubelet does.
+  // As in kubelet, all containers of a pod with init containers wait as PodInitializing, even the first init container.
   const hasInit = (pod.spec.initContainers ?? []).length > 0;
   const reason = hasInit ? 'PodInitializing' : 'ContainerCreating';
   const waiting = startProblem(observed, container.name) ?? { reason };
@@ -362,7 +368,7 @@ function bool(value: boolean): string {
   return value ? 'True' : 'False';
 }
 
-/** Kubernetes' Time: whole seconds, UTC. */
+/** Formats a Kubernetes Time: whole seconds, UTC. */
 export function rfc3339(atMs: number): string {
   return timestampOf(atMs);
 }

@@ -1,4 +1,6 @@
-/** Ends one container gracefully: its preStop hook, then what is left of the grace period for TERM, then KILL. */
+/**
+ * Stops one container gracefully: runs its preStop hook, sends SIGTERM, and sends SIGKILL when the grace period ends.
+ */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { type HandlerTarget, runHandler } from '../probes/handlers.ts';
@@ -36,7 +38,7 @@ function sleep(clock: Clock, delayMs: number): Promise<void> {
   });
 }
 
-/** A hook that does not end in time is left behind; the kill ends it. */
+/** Stops waiting for a hook that exceeds the limit. Killing the container ends the hook. */
 function withLimit(clock: Clock, limitMs: number, work: Promise<{ ok: boolean; message: string }>) {
   return new Promise<{ ok: boolean; message: string }>((resolve) => {
     const cancel = clock.setTimer(limitMs, () =>

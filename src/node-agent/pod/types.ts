@@ -1,8 +1,11 @@
-/** What a pod's worker knows: the pod that is wanted, what the runtime has of it, and what is remembered in between. */
+/**
+ * The state that a pod's worker uses: the desired pod, its state in the runtime, and what the worker remembers between
+ * steps.
+ */
 import type { Container, Pod, ResourceRequirements } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer, Sandbox } from '../runtime/runtime.ts';
 
-/** A pod as it comes from a master: never without these. */
+/** A pod as received from a master, which always has these fields. */
 export interface WantedPod extends Pod {
   readonly metadata: NonNullable<Pod['metadata']> & {
     readonly name: string;
@@ -23,7 +26,7 @@ export type ImageState =
       readonly retryAtMs: number;
     };
 
-/** Something that failed and is tried again at `retryAtMs`. */
+/** A failed step that is retried at `retryAtMs`. */
 export interface Failure {
   readonly reason: string;
   readonly message: string;
@@ -31,40 +34,45 @@ export interface Failure {
   readonly retryAtMs: number;
 }
 
-/** What the probes say of one running container. */
+/** The combined result of the probes of one running container. */
 export interface ProbeVerdict {
-  /** No startup probe, or it has succeeded. */
+  /** True if the startup probe has succeeded, or there is none. */
   readonly started: boolean;
-  /** No readiness probe, or it holds. */
+  /** True if the readiness probe is passing, or there is none. */
   readonly ready: boolean;
-  /** Set when liveness or startup failed too often: the container must be restarted. */
+  /** Set when the liveness or startup probe has reached its failure threshold. The container must then be restarted. */
   readonly unhealthy?: string;
-  /** How long the probe that failed gives the container to end; absent: as long as the pod does. */
+  /** The failed probe's own termination grace period. If absent, the pod's applies. */
   readonly graceS?: number;
 }
 
 /** Why the pod has to stop. */
 export type Ending =
-  /** Deleted through the API, or not wanted on this node any more: stop and leave nothing behind. */
+  /** The pod was deleted or is no longer assigned to this node. Stop it and remove everything. */
   | { readonly kind: 'gone'; readonly deadlineMs: number }
-  /** It is over as a whole (deadline exceeded, or over before the agent started): stop, keep the remains until it is deleted. */
+  /**
+   * The pod has terminated as a whole, for example by eviction or its deadline. Stop it, and keep its containers until
+   * it is deleted.
+   */
   | {
       readonly kind: 'over';
       readonly phase: string;
       readonly reason: string;
       readonly message: string;
       readonly deadlineMs: number;
-      /** The node gave it up: that is no fault of its own. */
+      /** The node evicted the pod, so the failure is not the pod's own. */
       readonly disrupted?: boolean;
     }
-  /** The node has no lease for the pod's volumes: stop, and let go of them. It begins again when there is one. */
+  /**
+   * The node has no lease on the pod's volumes. Stop the pod and release them. It starts again when the lease is back.
+   */
   | { readonly kind: 'no-lease'; readonly message: string; readonly deadlineMs: number };
 
-/** Of a pod that asks for other amounts than it has. */
+/** The state of a pod's unfinished resize. */
 export interface ResizeState {
-  /** Why the node does not grant them. */
+  /** Why the node has not granted the resize. */
   readonly pending?: { readonly reason: 'Infeasible' | 'Deferred'; readonly message: string } | undefined;
-  /** They are granted, and handing them out failed. */
+  /** The resize was granted, but applying it failed. */
   readonly failure?: Failure | undefined;
 }
 
@@ -72,25 +80,28 @@ export interface ObservedPod {
   /** Newest first. */
   readonly sandboxes: readonly Sandbox[];
   readonly containers: readonly RuntimeContainer[];
-  /** Of the newest sandbox. */
+  /** The IPs of the newest sandbox. */
   readonly ips: readonly string[];
-  /** `waiting`: for an image that is being pulled. */
+  /** `waiting` means that an image volume is being pulled. */
   readonly volumes: { readonly state: 'unknown' | 'waiting' | 'ready' } | ({ readonly state: 'failed' } & Failure);
   readonly sandboxFailure: Failure | undefined;
   /** By container name. */
   readonly images: ReadonlyMap<string, ImageState>;
-  /** By container name: creating or starting failed. */
+  /** The failures to create or start a container, by container name. */
   readonly startFailures: ReadonlyMap<string, Failure>;
   /** By container id. */
   readonly probes: ReadonlyMap<string, ProbeVerdict>;
-  /** By container id: being stopped, killed at the deadline. */
+  /** The containers that are being stopped, by ID. Each is killed at its deadline. */
   readonly stopping: ReadonlyMap<string, { readonly deadlineMs: number }>;
-  /** By container id: its postStart hook still runs. */
+  /** The IDs of the containers whose postStart hook is still running. */
   readonly starting: ReadonlySet<string>;
-  /** By container id: what CPU and memory it really has; of others it is taken to be what they were given. Under `POD_LEVEL`: the pod's own. */
+  /**
+   * The actual CPU and memory by container ID, and the pod's own under `POD_LEVEL`. An unlisted container is assumed to
+   * have its allocation.
+   */
   readonly resources: ReadonlyMap<string, ResourceRequirements>;
   readonly resize: ResizeState;
-  /** By container id: what it left in its termination message. */
+  /** The termination messages, by container ID. */
   readonly terminationMessages: ReadonlyMap<string, string>;
 }
 
@@ -98,21 +109,21 @@ export const annotationKeys = {
   restartCount: 'io.kubernetes.container.restartCount',
   hash: 'io.kubernetes.container.hash',
   terminationMessagePath: 'io.kubernetes.container.terminationMessagePath',
-  /** How many restarts in a row without a long run: what the next back-off is computed from. */
+  /** The number of consecutive restarts without a long run. It determines the next back-off. */
   backOffStreak: 'dev.trimast.container.backOffStreak',
   kind: 'dev.trimast.container.kind',
-  /** See `restart-all.ts`. Absent: 0. */
+  /** The round of restarts of all containers; see `restart-all.ts`. Default 0. */
   round: 'dev.trimast.container.round',
-  /** How to stop it without its pod's spec: see `shutdown/stop-terms.ts`. */
+  /** How to stop the container without its pod's spec; see `shutdown/stop-terms.ts`. */
   stopTerms: 'dev.trimast.container.stopTerms',
 } as const;
 
-/** An init container that keeps running beside the regular ones. */
+/** Whether an init container is a sidecar, which keeps running alongside the regular containers. */
 export function isSidecar(container: Container): boolean {
   return container.restartPolicy === 'Always';
 }
 
-/** What a pod can be asked to run: an ephemeral container is one without probes, ports and restarts. */
+/** A container of any kind. Only ephemeral containers have `targetContainerName`. */
 export type AnyContainer = Container & { readonly targetContainerName?: string | undefined };
 
 /** Every container of a pod's spec, ephemeral ones included. */
@@ -124,7 +135,7 @@ export function ephemeralContainers(spec: WantedPod['spec']): AnyContainer[] {
   return (spec.ephemeralContainers ?? []) as AnyContainer[];
 }
 
-/** The newest container of a name; the one with the highest attempt. */
+/** Returns the container of this name with the highest attempt number. */
 export function newestOf(
   containers: readonly RuntimeContainer[],
   name: string,
@@ -142,7 +153,7 @@ export function isRunning(container: RuntimeContainer | undefined): boolean {
   return container?.state === 'running';
 }
 
-/** Over for good, whatever the reason. */
+/** Whether the container has exited, for any reason. */
 export function hasEnded(container: RuntimeContainer): boolean {
   return container.state === 'exited';
 }

@@ -1,6 +1,7 @@
 /**
- * The agent's own check of what the API refuses or only warns of, because an earlier release may have stored such a pod.
- * What the container can do without is left out. Other access to the host keeps it from starting. Pure.
+ * Rechecks fields that the API rejects or only warns about, because an earlier release may have stored such a pod.
+ * Values that the container can run without are ignored. Other unsafe access to the host prevents it from starting.
+ * Pure.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { toleratedModeErrors } from '../../api/kinds/pod/validate-files.ts';
@@ -21,7 +22,10 @@ export function checkHostAccess({ spec }: WantedPod, { securityContext: own }: C
     );
 }
 
-/** Only such a container gets Bidirectional propagation. Any other has no mounts of its own to share with the host. */
+/**
+ * Whether the container may mount file systems. Only then does it get Bidirectional propagation, because other
+ * containers have no mounts to share with the host.
+ */
 export function mayMount({ securityContext: { privileged, capabilities } = {} }: Container): boolean {
   return privileged === true || (capabilities?.add ?? []).some((name) => /^(ALL|(CAP_)?SYS_ADMIN)$/i.test(name));
 }

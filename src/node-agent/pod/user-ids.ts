@@ -1,13 +1,17 @@
 /**
- * User and group ids for pods that have a user namespace of their own (`spec.hostUsers: false`): each has {@link IDS_PER_POD} of the machine's, which
- * nobody else has. Which ones stands on the sandbox, so there is nothing to keep or to lose: a range is free when no sandbox has it.
+ * Allocates host user and group IDs to pods with a user namespace (`spec.hostUsers: false`). Each pod gets an exclusive
+ * range of {@link IDS_PER_POD}. The range is recorded in a sandbox annotation, so there is no state file: a range is
+ * free if no sandbox has it.
  */
 import { IDS_PER_POD, type Runtime, type Sandbox } from '../runtime/runtime.ts';
 
-/** Of a sandbox. Only the agent may write it: a pod's own annotation of this name goes no further. */
+/**
+ * The sandbox annotation with the first ID of the range. Only the agent sets it; a pod annotation of this name is
+ * dropped.
+ */
 export const firstHostIdKey = 'dev.trimast.sandbox.firstHostId';
 
-/** Undefined: its users are the machine's. */
+/** Returns undefined if the sandbox uses the host's user namespace. */
 export function firstHostIdOf({ annotations }: Pick<Sandbox, 'annotations'>): number | undefined {
   const value = annotations?.[firstHostIdKey];
   return value === undefined ? undefined : Number(value);
@@ -15,7 +19,7 @@ export function firstHostIdOf({ annotations }: Pick<Sandbox, 'annotations'>): nu
 
 export class UserIds {
   readonly #runtime: Pick<Runtime, 'list'>;
-  /** Given to sandboxes that are being made. */
+  /** The ranges of sandboxes that are being created. */
   readonly #inUse = new Set<number>();
   #choosing: Promise<unknown> = Promise.resolve();
 
@@ -23,9 +27,13 @@ export class UserIds {
     this.#runtime = runtime;
   }
 
-  /** `make` makes a sandbox with ids from this one on; once it has, the runtime's list tells of them. */
+  /**
+   * Calls `make` to create a sandbox with a free range. Once it returns, the runtime's listing shows the range as
+   * taken.
+   */
   async give<T>(make: (firstHostId: number) => Promise<T>): Promise<T> {
-    // One after the other: a sandbox that is made while another is looked for would be in neither list.
+    // Ranges are chosen one at a time. Otherwise a concurrent choice could miss a range that is neither listed nor in
+    // `#inUse`.
     const choice = this.#choosing.then(() => this.#choose());
     this.#choosing = choice.catch(() => undefined);
     const first = await choice;
@@ -39,7 +47,7 @@ export class UserIds {
   async #choose(): Promise<number> {
     const taken = new Set<number | undefined>(this.#inUse);
     for (const sandbox of (await this.#runtime.list()).sandboxes) taken.add(firstHostIdOf(sandbox));
-    // The first ones are the machine's own users.
+    // The first range belongs to the host's own users.
     let first = IDS_PER_POD;
     while (taken.has(first)) first += IDS_PER_POD;
     this.#inUse.add(first);

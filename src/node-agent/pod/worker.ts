@@ -1,7 +1,8 @@
 /**
- * One pod's worker: observes, plans one step, does it, again, strictly one after the other. Level-based: a missed or doubled wake-up costs
- * a look, never correctness. What takes long (stopping with a grace period, pulling, postStart hooks) runs beside the loop and shows in the
- * next observation; what must survive the agent is in the runtime's annotations and the pod's status, not here.
+ * One pod's worker: a serial loop that observes, plans one step and executes it. It is level-triggered, so a duplicate
+ * wake-up costs only an extra observation and a missed one only a delay. Slow operations (graceful stops, pulls,
+ * postStart hooks) run concurrently and show up in a later observation. State that must survive an agent restart is
+ * kept in the runtime's annotations and the pod's status.
  */
 import { hash } from 'node:crypto';
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
@@ -26,9 +27,9 @@ import { PodVolumes } from './pod-volumes.ts';
 import { withRestartAll } from './restart-all.ts';
 import { allContainers, type Ending, type ObservedPod, type WantedPod } from './types.ts';
 
-/** Timers cannot be set for longer than 24 days; looking once an hour is cheap. */
+/** Timers cannot be set for longer than 24 days, and waking once an hour is cheap. */
 const MAX_SLEEP_MS = 3_600_000;
-/** For containers to end by themselves before the lease for their volumes is over. */
+/** The grace period in which containers can exit before the lease on their volumes expires. */
 const LEASE_GRACE_MS = 2_500;
 const RETRY_CPUS_MS = 5_000;
 /** A step that fails once or twice, as during a restart of containerd, is only logged. */
@@ -57,12 +58,15 @@ export class PodWorker {
   #failures = 0;
   #wakeUp: (() => void) | undefined;
   #woken = false;
-  /** What was last seen is what there is, unless something has woken the worker: the last step has changed nothing of the pod in the runtime. */
+  /**
+   * Whether the last observation can be reused: the last step changed nothing in the runtime, and the worker was not
+   * woken since.
+   */
   #isSeenFresh: boolean;
   /** Resolves when nothing of the pod is left, or the worker was abandoned. */
   readonly done: Promise<void>;
 
-  /** `isNew`: the runtime cannot have anything of the pod yet. */
+  /** `isNew` means that the runtime cannot have any state for the pod yet. */
   constructor(wanted: WantedPod, context: WorkerContext, isNew = false) {
     this.#context = context;
     const pod = new CurrentPod(wanted, context, () => this.wake());
@@ -94,7 +98,7 @@ export class PodWorker {
     return this.#pod.wanted;
   }
 
-  /** The pod with the resources that the node has given to it; undefined before it was admitted and once it is over. */
+  /** The pod with its allocated resources; undefined before admission and after it has terminated. */
   get admitted(): WantedPod | undefined {
     const isOver = this.status?.phase === 'Succeeded' || this.status?.phase === 'Failed';
     return this.#isAdmitted && !isOver ? this.#pod.given : undefined;
@@ -109,17 +113,20 @@ export class PodWorker {
     return this.#report.status;
   }
 
-  /** What masters were last told; undefined before the first report, and once there is nothing more to say of the pod. */
+  /**
+   * The status last sent to the masters; undefined before the first report, and once the pod is removed or reported as
+   * gone.
+   */
   get reported(): PodStatus | undefined {
     return !this.#report.hasTold || this.#removed || this.#reportedGone ? undefined : this.status;
   }
 
-  /** The last look at the runtime. */
+  /** The last observation of the runtime. */
   get seen(): RuntimeObservation {
     return this.#pod.seen;
   }
 
-  /** A newer version of the same pod (same uid). */
+  /** Takes a newer version of the same pod (same UID). */
   update(pod: WantedPod): void {
     this.#pod.wanted = pod;
     const print = fingerprint(pod);
@@ -129,20 +136,20 @@ export class PodWorker {
     this.objectsChanged();
   }
 
-  /** The pod is not wanted here any more: stop it and leave nothing. */
+  /** Stops the pod and removes all its state, because it is no longer assigned to this node. */
   remove(): void {
     this.#removed = true;
     this.#ending.unwanted();
     this.wake();
   }
 
-  /** The node gives the pod up. */
+  /** Evicts the pod. */
   evict(message: string, graceMs: number): void {
     this.#ending.evicted(message, graceMs);
     this.wake();
   }
 
-  /** A ConfigMap or Secret of the pod's namespace changed. */
+  /** Called when an object in the pod's namespace, such as a ConfigMap or Secret, has changed. */
   objectsChanged(): void {
     this.#starts.objectsChanged();
     this.#images.secretsChanged(this.pod);
@@ -150,14 +157,14 @@ export class PodWorker {
     this.wake();
   }
 
-  /** A device plugin or driver has come or gone, or the health of a device has changed. */
+  /** Called when a device plugin or driver connects or disconnects, or the health of a device changes. */
   devicesChanged(): void {
     this.#sandbox.devicesChanged();
     this.#starts.objectsChanged();
     this.wake();
   }
 
-  /** Look again. */
+  /** Makes the worker observe and plan again. */
   wake(): void {
     this.#woken = true;
     this.#wakeUp?.();
@@ -256,7 +263,7 @@ export class PodWorker {
     const { seen, wanted, ips, resources } = this.#pod;
     const verdicts = seen.containers.map(({ id }) => [id, probes.verdict(id)] as const);
     const containers = withoutCutOffStarts(seen.containers, this.#starts.failures);
-    // A hollow node forgets its containers with every start of the agent: nothing of them is lost.
+    // A hollow node forgets its containers at every agent restart, so they do not count as lost.
     const lost = this.#ending.current || runtime.kind === 'hollow' ? [] : lostRuns(wanted, this.status, containers);
     return {
       ...seen,
@@ -274,7 +281,7 @@ export class PodWorker {
     };
   }
 
-  /** Once, before anything of the pod is made. */
+  /** Runs admission once, before anything is created for the pod. */
   #admit(): void {
     if (this.#isAdmitted || this.#ending.current) return;
     const rejection =
@@ -321,7 +328,7 @@ export class PodWorker {
         for (const id of step.ids) {
           await runtime.removeContainer(id);
           const removed = this.seen.containers.find((container) => container.id === id);
-          // Those of a pod that goes are removed together.
+          // The files of a deleted pod are removed all at once, by `remove-data`.
           if (removed && this.#ending.current?.kind !== 'gone')
             await storage.removeRun(this.pod.metadata, removed.name, removed.attempt);
         }
@@ -359,7 +366,7 @@ export class PodWorker {
     }
   }
 
-  /** Else nobody would see why the pod does not go. */
+  /** Records an event if the removal fails, so that users can see why the pod stays. */
   async #tellFailure(removal: Promise<void>): Promise<void> {
     try {
       await removal;
@@ -373,7 +380,8 @@ export class PodWorker {
     const { name } = step.container;
     const image = this.#images.states.get(name);
     if (image?.state !== 'present') return;
-    // Somebody may have emptied the agent's folder: a container must not find a volume empty that is not.
+    // The agent's directory may have been wiped. Prepare the volumes again, so that the container does not find them
+    // empty.
     if (!(await this.#context.storage.hasVolumes(this.pod))) {
       this.#volumes.forget();
       return;
@@ -394,7 +402,7 @@ export class PodWorker {
     await this.#sleepFor(atMs - this.#context.clock.nowMs());
   }
 
-  /** Until woken, or for at most this long. */
+  /** Sleeps until the worker is woken, for at most `delayMs`. */
   #sleepFor(delayMs: number): Promise<void> {
     if (this.#woken || this.#abandoned) return Promise.resolve();
     return new Promise((resolve) => {
@@ -410,7 +418,10 @@ export class PodWorker {
   }
 }
 
-/** What of a pod's object matters here: our own status, coming back with every write, does not. */
+/**
+ * Hashes the parts of a Pod that affect the worker. It omits the agent's own status, which comes back after every
+ * write.
+ */
 function fingerprint({ metadata, spec, status }: WantedPod): string {
   const { labels, annotations, deletionTimestamp, deletionGracePeriodSeconds } = metadata;
   const gates = (spec.readinessGates ?? []).map(

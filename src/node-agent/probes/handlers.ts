@@ -1,4 +1,4 @@
-/** What probes and lifecycle hooks do to a container: run a command, ask over HTTP or gRPC, open a TCP connection. */
+/** The handlers of probes and lifecycle hooks: exec, HTTP, gRPC and TCP. */
 import { connect, isIPv6 } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import type { Container, GRPCAction, HTTPGetAction, TCPSocketAction } from '../../api/generated/types/core-v1.ts';
@@ -7,7 +7,7 @@ import { GrpcClient } from '../../lib/grpc/service.ts';
 import { type Runtime, RuntimeError } from '../runtime/runtime.ts';
 import { probeHttp } from './http-probe.ts';
 
-/** Of an answer's body or a command's output this much is kept for messages. */
+/** The amount of a response body or command output that is kept for messages. */
 const MAX_OUTPUT_BYTES = 10 * 1024;
 
 export interface Handler {
@@ -26,15 +26,15 @@ export interface HandlerTarget {
 
 export interface HandlerResult {
   readonly ok: boolean;
-  /** For an event: why not. */
+  /** The reason for a failure, for an event. */
   readonly message: string;
-  /** It could not be tried: that says nothing of the container. */
+  /** The handler could not be run, so the result says nothing about the container. */
   readonly isUnknown?: boolean;
-  /** It counts as a success, but the message says why that may be wrong. */
+  /** The result counts as a success, but `message` has a warning. */
   readonly isWarning?: boolean;
 }
 
-/** Never throws: whatever goes wrong is a failed result. */
+/** Never throws: any error becomes a failed result. */
 export async function runHandler(handler: Handler, target: HandlerTarget, timeoutMs: number): Promise<HandlerResult> {
   try {
     if (handler.exec) return await runExec(handler.exec.command ?? [], target, timeoutMs);
@@ -47,7 +47,7 @@ export async function runHandler(handler: Handler, target: HandlerTarget, timeou
     return { ok: false, message: 'handler of a kind that this node does not support' };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
-    // A command that does not end in time is the container's own fault.
+    // A command that times out counts as a failure of the container.
     const isUnknown = error instanceof RuntimeError && error.code !== 'timeout';
     return { ok: false, message, ...(isUnknown && { isUnknown }) };
   }
@@ -59,7 +59,7 @@ async function runExec(command: readonly string[], target: HandlerTarget, timeou
   return { ok: result.exitCode === 0, message: output };
 }
 
-/** A number, or the name of one of the container's ports. @throws Error */
+/** Resolves a port number or the name of one of the container's ports. @throws Error */
 export function resolvePort(port: string | number, container: Container): number {
   const number = typeof port === 'number' ? port : /^\d+$/.test(port) ? Number(port) : undefined;
   const found = number ?? container.ports?.find(({ name }) => name === port)?.containerPort;
@@ -71,7 +71,7 @@ async function runHttp(action: HTTPGetAction, target: HandlerTarget, timeoutMs: 
   const headers: Record<string, string> = { 'user-agent': 'kube-probe/1.37', accept: '*/*', connection: 'close' };
   for (const [name, given] of Map.groupBy(action.httpHeaders ?? [], (header) => header.name.toLowerCase()))
     headers[name] = given.map(({ value }) => value).join(name === 'cookie' ? '; ' : ', ');
-  // An empty value asks for a request without the default header.
+  // An empty value removes the default header.
   for (const name of ['accept', 'user-agent']) if (headers[name] === '') delete headers[name];
   const path = action.path ?? '/';
   const question = {

@@ -5,7 +5,7 @@ import { type HttpAnswer, type HttpQuestion, httpAnswer, isRedirect } from './ht
 
 const maxRequests = 10;
 
-/** The last response. `timeoutMs` covers all requests. @throws Error that names the failed URL */
+/** Returns the last response. `timeoutMs` covers all requests. @throws Error that names the failed URL */
 export async function probeHttp(first: HttpQuestion, isHttps: boolean, timeoutMs: number): Promise<HttpAnswer> {
   const deadlineMs = performance.now() + timeoutMs;
   let [question, scheme] = [first, isHttps ? 'https:' : 'http:'];
@@ -42,7 +42,7 @@ function redirected(question: HttpQuestion, to: URL, isAbsolute: boolean): HttpQ
 }
 
 function httpsAnswer(question: HttpQuestion, timeoutMs: number): Promise<HttpAnswer> {
-  // A probe asks whether the server answers, not who it is.
+  // A probe checks only that the server responds, so its certificate is not verified.
   const options = { rejectUnauthorized: false, agent: false as const, signal: AbortSignal.timeout(timeoutMs) };
   return new Promise((resolve, reject) => {
     const request = httpsRequest({ ...question, ...options }, (response) => {

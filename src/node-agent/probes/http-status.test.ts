@@ -5,7 +5,7 @@ import { httpAnswer, httpStatus } from './http-status.ts';
 let server: Server | undefined;
 afterEach(() => server?.close());
 
-/** Answers each connection with these pieces, one after the other. */
+/** Starts a server that responds to each connection with these chunks, in order. */
 async function answering(...pieces: string[]): Promise<{ port: number; heard: () => string }> {
   let heard = '';
   server = createServer((socket) => {

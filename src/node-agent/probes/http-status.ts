@@ -1,6 +1,6 @@
 /**
- * Asks for the status of one answer over HTTP/1.1 and hangs up. A probe needs no more than that, and `node:http` takes twice the processor time for it,
- * which counts with a hundred pods on a node.
+ * A minimal HTTP/1.1 client that reads the status of one response and closes the connection. That is all a probe needs,
+ * and `node:http` takes twice the CPU time, which matters with a hundred pods on a node.
  */
 import { connect, isIPv6 } from 'node:net';
 import { validateHeaderName, validateHeaderValue } from '../../lib/http/node-http.ts';
@@ -14,13 +14,13 @@ export interface HttpQuestion {
 
 export interface HttpAnswer {
   readonly status: number;
-  /** Only of a redirect. */
+  /** Set only for a redirect. */
   readonly location?: string | undefined;
-  /** Only of a redirect: as much as arrived with the head. A probe does not wait for more. */
+  /** Set only for a redirect: the part of the body that arrived with the headers. A probe does not wait for more. */
   readonly body?: string | undefined;
 }
 
-/** A status line and the head of an interim answer are far shorter. */
+/** A status line and the headers of an interim response are far shorter than this. */
 const MAX_HEAD_CHARS = 16 * 1024;
 const NOT_IN_PATHS = /[^\x21-\xff]/;
 
@@ -33,7 +33,7 @@ export async function httpStatus(question: HttpQuestion, timeoutMs: number): Pro
   return (await httpAnswer(question, timeoutMs)).status;
 }
 
-/** @throws Error for a question that is none, when there is no answer in time, or when it is not HTTP */
+/** @throws Error when the request is invalid, the response times out, or it is not HTTP */
 export async function httpAnswer(question: HttpQuestion, timeoutMs: number): Promise<HttpAnswer> {
   const { host, port } = question;
   const head = headOf(question);
@@ -59,7 +59,7 @@ export async function httpAnswer(question: HttpQuestion, timeoutMs: number): Pro
   });
 }
 
-/** Nobody may say more in a header or path than what belongs there. */
+/** Builds the request line and headers, and rejects characters that would allow header injection. */
 function headOf({ host, port, path, headers }: HttpQuestion): string {
   if (NOT_IN_PATHS.test(path)) throw new Error(`invalid character in path ${JSON.stringify(path)}`);
   const all = { host: `${isIPv6(host) ? `[${host}]` : host}:${port}`, ...headers };
@@ -71,7 +71,9 @@ function headOf({ host, port, path, headers }: HttpQuestion): string {
   return `GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`;
 }
 
-/** Undefined: not there yet; status 0: this is no HTTP. Interim answers (1xx) are passed over. */
+/**
+ * Returns undefined if the response is incomplete, and status 0 if it is not HTTP. Interim responses (1xx) are skipped.
+ */
 function parseAnswer(answer: string): HttpAnswer | undefined {
   for (let from = 0; ; ) {
     const lineEnd = answer.indexOf('\n', from);

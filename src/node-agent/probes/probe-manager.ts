@@ -1,6 +1,7 @@
 /**
- * Runs the probes of all containers of a node with one timer: it is set to the earliest due probe. A container's liveness and readiness
- * probes wait until its startup probe has succeeded. At most {@link MAX_CONCURRENT_PROBES} run at a time; the others are late by that much.
+ * Runs the probes of all containers on a node with one timer, set to the earliest due probe. A container's liveness and
+ * readiness probes wait until its startup probe has succeeded. At most {@link MAX_CONCURRENT_PROBES} probes run at a
+ * time, and the others are delayed.
  */
 import type { Container, Probe } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -17,23 +18,29 @@ export interface ProbeTarget {
   readonly container: Container;
   readonly startedAtMs: number;
   readonly podIp: string;
-  /** What was last reported of this very container: an agent that was restarted goes on from there instead of making it unready. */
+  /**
+   * The last reported state of this container. A restarted agent continues from it instead of marking the container
+   * unready.
+   */
   readonly before?: { readonly started: boolean; readonly ready: boolean };
 }
 
 export interface ProbeManagerOptions {
   readonly runtime: Runtime;
   readonly clock: Clock;
-  /** A verdict of one of the pod's containers changed. */
+  /** Called when the verdict of one of the pod's containers changes. */
   readonly onChange: (podUid: string) => void;
-  /** A probe failed, or succeeded with a warning: for an event. */
+  /** Called when a probe fails or succeeds with a warning, so that an event can be recorded. */
   readonly onFailure: (target: ProbeTarget, kind: ProbeKind, result: HandlerResult) => void;
 }
 
 interface Entry {
   readonly target: ProbeTarget;
   states: ProbeState[];
-  /** Of the probes that may run now; kept, because the manager looks for the earliest of all whenever one has ended. */
+  /**
+   * The earliest due time among the probes that may run. Cached, because the manager scans all entries after every
+   * probe.
+   */
   dueAtMs: number;
   readonly inFlight: Set<ProbeKind>;
   readonly counts: Map<ProbeKind, { successes: number; failures: number }>;
@@ -42,7 +49,7 @@ interface Entry {
 
 const HEALTHY: ProbeVerdict = { started: true, ready: true };
 
-/** How often probes of a container ended how; for metrics. */
+/** The successes and failures of one probe, for metrics. */
 export interface ProbeCount {
   readonly podUid: string;
   readonly container: string;
@@ -63,7 +70,7 @@ export class ProbeManager {
     this.#options = options;
   }
 
-  /** Makes exactly these running containers of a pod probed; those known already keep their state. */
+  /** Sets the running containers of a pod to probe. Containers that are already known keep their state. */
   sync(podUid: string, targets: readonly ProbeTarget[]): void {
     const wanted = new Set(targets.map(({ containerId }) => containerId));
     const known = this.#byPod.get(podUid);
@@ -110,7 +117,7 @@ export class ProbeManager {
     };
   }
 
-  /** Of the containers that run now. */
+  /** Yields the probe counts of the running containers. */
   *counts(): Iterable<ProbeCount> {
     for (const { target, counts } of this.#entries.values()) {
       for (const [kind, count] of counts)
@@ -177,7 +184,10 @@ export class ProbeManager {
   }
 }
 
-/** The probes that may run now: startup alone until it has succeeded, the others after that; never two of a kind at once. */
+/**
+ * Returns the probes that may run now: only the startup probe until it has succeeded, then the others. A probe in
+ * flight is excluded.
+ */
 function dueable(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeKind>): ProbeState[] {
   const startup = states.find(({ kind }) => kind === 'startup');
   return states.filter((state) => {

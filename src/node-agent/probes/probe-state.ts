@@ -1,4 +1,4 @@
-/** The state of one probe: counts results against its thresholds and says when it is due. Pure. */
+/** The state of one probe: counts results against its thresholds, and computes when it is due. Pure. */
 import type { Probe } from '../../api/generated/types/core-v1.ts';
 
 export type ProbeKind = 'startup' | 'liveness' | 'readiness';
@@ -24,19 +24,19 @@ export function probeTimeoutMs(probe: Probe): number {
   return Math.max(1000, seconds(probe.timeoutSeconds, 1));
 }
 
-/** Of a probe's period: by so much it may be moved to run together with others. */
+/** The spacing of the grid to which probes are aligned, as a fraction of their period. */
 const ALIGNMENT = 0.05;
 
 /**
- * Probes that go on succeeding run in groups, at multiples of a part of their period: a node with a hundred pods then wakes up twice a second for them, not
- * twenty times. One whose verdict may change is never moved.
+ * Aligns steadily succeeding probes to a grid, so that they run in groups. A node with a hundred pods then wakes twice
+ * a second instead of twenty times. A probe whose verdict may change is never moved.
  */
 function aligned(atMs: number, periodMs: number): number {
   const gridMs = periodMs * ALIGNMENT;
   return Math.round(atMs / gridMs) * gridMs;
 }
 
-/** `ok` undefined: the probe could not be tried, which changes nothing. */
+/** `ok` is undefined if the probe could not be run. Only the due time changes then. */
 export function afterResult(state: ProbeState, ok: boolean | undefined, nowMs: number): ProbeState {
   const periodMs = Math.max(1000, seconds(state.probe.periodSeconds, 10));
   const isSteady = ok === true && state.result === 'success';

@@ -136,7 +136,7 @@ describe('ProbeManager', () => {
     probes.sync('u', [{ ...target, ...(before && { before }) }]);
   }
 
-  /** Lets probes that are due run and their answers come in. */
+  /** Advances the clock, and lets the due probes finish. */
   async function pass(durationMs: number) {
     clock.advance(durationMs);
     await new Promise((resolve) => setImmediate(resolve));

@@ -1,4 +1,7 @@
-/** Channels to containerd's unix socket: every call carries the namespace, and the lease that keeps new content from collection. */
+/**
+ * gRPC channels to containerd's Unix socket. Every call carries the namespace, and optionally a lease that protects new
+ * content from garbage collection.
+ */
 import type { DescService } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { GrpcClient } from '../../lib/grpc/service.ts';
@@ -6,7 +9,7 @@ import { GrpcClient } from '../../lib/grpc/service.ts';
 /** The namespace in which containerd's CRI service keeps its containers and images. */
 export const CRI_NAMESPACE = 'k8s.io';
 
-/** containerd refuses messages above 16 MiB and so do we. */
+/** The same message size limit as containerd's. */
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 
 export interface ContainerdChannelOptions {
@@ -30,7 +33,7 @@ export function containerdClientOptions(options: ContainerdChannelOptions = {}):
     'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
     'grpc.initial_reconnect_backoff_ms': 100,
     'grpc.max_reconnect_backoff_ms': 1_000,
-    // A channel of its own per socket and header set: pooled subchannels are keyed by address only, which is fine, but closing must not surprise others.
+    // Each client gets its own connection, so that closing it cannot affect other clients of the same socket.
     'grpc.use_local_subchannel_pool': 1,
   };
 }
@@ -49,7 +52,7 @@ export function containerdClient<S extends DescService>(
   );
 }
 
-/** The gRPC status code of an error from a call, or undefined when it is something else. */
+/** Returns the gRPC status code of an error, or undefined if it is not a gRPC error. */
 export function grpcCode(error: unknown): grpc.status | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'number' ? error.code : undefined;
 }

@@ -7,7 +7,9 @@ import { join } from 'node:path';
 
 const resultsDirectory = '/var/lib/cni/results';
 
-/** The directory is shared with other runtimes, so only this sandbox's files go. Returns whether there were any. */
+/**
+ * Removes only this sandbox's empty files, because other runtimes share the directory. Returns whether there were any.
+ */
 export async function removeEmptyCniResults(sandboxId: string, directory = resultsDirectory): Promise<boolean> {
   let found = false;
   // The names are NETWORK-SANDBOX-INTERFACE.
