@@ -5,7 +5,7 @@ import { firstHostIdKey, firstHostIdOf, UserIds } from './user-ids.ts';
 
 const sandboxWith = (firstHostId: number) => testSandbox({ annotations: { [firstHostIdKey]: String(firstHostId) } });
 
-test('a sandbox gets the first ids that nobody has', async () => {
+test('a sandbox gets the first free ID range', async () => {
   const sandboxes = [sandboxWith(65_536), testSandbox(), sandboxWith(196_608)];
   const ids = new UserIds({ list: async () => ({ sandboxes, containers: [] }) });
   expect(await ids.give(async (first) => first)).toBe(131_072);
@@ -13,7 +13,7 @@ test('a sandbox gets the first ids that nobody has', async () => {
   expect(firstHostIdOf(sandboxes[1]!)).toBeUndefined();
 });
 
-test('sandboxes that are made at the same time get different ones, whenever the runtime tells of them', async () => {
+test('sandboxes created concurrently get different ranges, even if the runtime lists them late', async () => {
   const sandboxes: Sandbox[] = [];
   const list = async () => {
     const sandboxesThen = [...sandboxes];
@@ -31,7 +31,7 @@ test('sandboxes that are made at the same time get different ones, whenever the 
   expect(new Set(given).size).toBe(7);
 });
 
-test('one that could not be made gives its ids back; a runtime that does not answer holds up nobody after it', async () => {
+test('a failed creation releases its range, and a failed listing does not block later calls', async () => {
   let isDown = true;
   const list = async () => {
     if (isDown) throw new Error('down');

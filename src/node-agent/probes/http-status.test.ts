@@ -25,7 +25,7 @@ async function answering(...pieces: string[]): Promise<{ port: number; heard: ()
 const ask = (port: number, more: object = {}, timeoutMs = 5_000) =>
   httpStatus({ host: '127.0.0.1', port, path: '/a?b=c', headers: { accept: '*/*' }, ...more }, timeoutMs);
 
-it('sends one request and reads a status that comes in pieces, behind interim answers', async () => {
+it('sends one request, skips 1xx responses, and reads a status line split across chunks', async () => {
   const { port, heard } = await answering('HTTP/1.1 103 Early Hints\r\nlink: x\r\n\r\nHTTP/1.', '1 404 Not Found\r\n');
   expect(await ask(port)).toBe(404);
   expect(heard()).toBe(`GET /a?b=c HTTP/1.1\r\nhost: 127.0.0.1:${port}\r\naccept: */*\r\n\r\n`);
@@ -37,7 +37,7 @@ it('keeps the body that arrives with a redirect', async () => {
   expect(answer).toEqual({ status: 302, location: '/b', body: 'moved' });
 });
 
-it('lets a probe name another host, and say nothing more than a header', async () => {
+it('allows a custom Host header, and rejects header and path injection', async () => {
   const { port, heard } = await answering('HTTP/1.0 200 OK\r\n\r\n');
   expect(await ask(port, { headers: { host: 'example.test' } })).toBe(200);
   expect(heard()).toContain('host: example.test\r\n');
@@ -45,7 +45,7 @@ it('lets a probe name another host, and say nothing more than a header', async (
   await expect(ask(port, { path: '/ HTTP/1.1\r\nx: y' })).rejects.toThrow('invalid character in path');
 });
 
-it('says what is no HTTP, and what does not come', async () => {
+it('fails on a response that is not HTTP, and on a timeout', async () => {
   await expect(ask((await answering('SSH-2.0-x\r\n')).port)).rejects.toThrow('malformed HTTP response');
   server?.close();
   await expect(ask((await answering('HTTP/1.1')).port, {}, 50)).rejects.toThrow('context deadline exceeded');

@@ -16,7 +16,7 @@ test('probes that go on succeeding run together, a period apart', () => {
   expect(succeeded(steady, 100).dueAtMs - steady.dueAtMs).toBe(100 * 10_000);
 });
 
-test('one whose verdict may change is asked exactly a period later', () => {
+test('a probe whose verdict may change is due exactly one period later', () => {
   expect(afterResult(started(1_234), true, 1_234).dueAtMs).toBe(11_234);
   const failed = afterResult(succeeded(started(1_234), 3), false, 50_123);
   expect(failed).toMatchObject({ result: 'success', dueAtMs: 60_123 });

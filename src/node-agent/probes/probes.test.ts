@@ -35,7 +35,7 @@ describe('runHandler', () => {
     return runHandler(handler, { runtime, containerId: 'c', container, podIp }, 1_000);
   };
 
-  it('asks over HTTP, by the name of a port, with headers', async () => {
+  it('sends an HTTP request to a named port, with headers', async () => {
     const httpHeaders = [{ name: 'X-Test', value: 'yes' }];
     expect(await run({ httpGet: { port: 'http', path: '/ok', httpHeaders } })).toMatchObject({ ok: true });
     expect(await run({ httpGet: { port, path: '/ok' } })).toEqual({
@@ -53,7 +53,7 @@ describe('runHandler', () => {
     expect(await get('/loop')).toEqual({ ok: false, message: expect.stringContaining('stopped after 10 redirects') });
   });
 
-  it('joins repeated headers, and leaves out a default one that is set to nothing', async () => {
+  it('joins repeated headers, and omits a default header that is set to an empty value', async () => {
     const heard = new Promise<object>((resolve) => server.once('request', ({ headers }) => resolve(headers)));
     const httpHeaders = [
       { name: 'X-A', value: '1' },
@@ -71,14 +71,14 @@ describe('runHandler', () => {
     expect((await run({ tcpSocket: { port } })).message).toContain('ECONNREFUSED');
   });
 
-  it('judges a command by its exit code', async () => {
+  it('succeeds or fails by the exit code of a command', async () => {
     const runtime = new FakeRuntime(() => 0);
     expect((await run({ exec: { command: ['true'] } }, runtime)).ok).toBe(true);
     runtime.execExitCode = 1;
     expect((await run({ exec: { command: ['true'] } }, runtime)).ok).toBe(false);
   });
 
-  it.each(['127.0.0.1', '::1'])('asks a gRPC health service at %s', async (podIp) => {
+  it.each(['127.0.0.1', '::1'])('queries a gRPC health service at %s', async (podIp) => {
     const health = new grpc.Server();
     let status: HealthCheckResponse_ServingStatus = HealthCheckResponse_ServingStatus.SERVING;
     addService(health, Health, {
@@ -100,7 +100,7 @@ describe('runHandler', () => {
     expect((await ask()).ok).toBe(false);
   });
 
-  it('says which port is unknown', async () => {
+  it('names an unknown port in its message', async () => {
     expect(await run({ tcpSocket: { port: 'nope' } })).toEqual({ ok: false, message: 'container has no port "nope"' });
   });
 });
@@ -161,7 +161,7 @@ describe('ProbeManager', () => {
     expect(failures).toEqual(['readiness', 'readiness']);
   });
 
-  it('holds nothing against a container while the runtime does not answer', async () => {
+  it('ignores probe errors while the runtime is unavailable, but counts timeouts', async () => {
     watch({ livenessProbe: { ...exec, failureThreshold: 2 }, readinessProbe: exec }, { started: true, ready: true });
     runtime.broken.set('exec', new RuntimeError('unavailable', 'down'));
     for (let i = 0; i < 20; i++) await pass(1_000);
@@ -172,7 +172,7 @@ describe('ProbeManager', () => {
     expect(probes.verdict('c').unhealthy).toBeDefined();
   });
 
-  it('asks for a restart when liveness fails often enough', async () => {
+  it('marks the container unhealthy when the liveness probe reaches its failure threshold', async () => {
     const livenessProbe = { ...exec, failureThreshold: 2, initialDelaySeconds: 5, terminationGracePeriodSeconds: 7 };
     watch({ livenessProbe });
     runtime.execExitCode = 1;
@@ -197,7 +197,7 @@ describe('ProbeManager', () => {
     expect(probes.verdict('c')).toEqual({ started: true, ready: true });
   });
 
-  it('goes on from what was reported before a restart of the agent', async () => {
+  it('continues from the state reported before an agent restart', async () => {
     watch({ startupProbe: exec, readinessProbe: exec }, { started: true, ready: true });
     expect(probes.verdict('c')).toEqual({ started: true, ready: true });
   });
