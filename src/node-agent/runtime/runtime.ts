@@ -1,8 +1,10 @@
 /**
- * What the agent needs of a container runtime. Implementations: containerd over CRI (`cri/`), hollow nodes (`hollow/`), and a fake in tests.
+ * The agent's interface to a container runtime. Implementations: containerd over CRI (`cri/`), hollow nodes
+ * (`hollow/`), and a fake in tests.
  *
- * Every call is idempotent where the name allows it (stop and remove of something that is gone succeed), fails with {@link RuntimeError},
- * and may be retried. Times are milliseconds since 1970. Nothing here knows of Kubernetes objects beyond names and labels.
+ * Stop and remove calls are idempotent: they succeed if the target is gone. Every call fails with {@link RuntimeError}
+ * and may be retried. Times are Unix milliseconds. The interface knows nothing of Kubernetes objects beyond names and
+ * labels.
  */
 
 export type RuntimeErrorCode = 'unavailable' | 'not-found' | 'timeout' | 'image-pull' | 'failed';
@@ -48,11 +50,14 @@ export interface NamespaceOptions {
   readonly hostPid: boolean;
   readonly hostIpc: boolean;
   readonly sharePid: boolean;
-  /** The pod's ids 0 to {@link IDS_PER_POD} - 1 are those of the machine from here on. Absent: they are the machine's own. */
+  /**
+   * The first host ID of the range to which the pod's IDs 0 to {@link IDS_PER_POD} - 1 are mapped. If absent, the pod
+   * has no user namespace.
+   */
   readonly firstHostId?: number | undefined;
 }
 
-/** What the images that are in use need; also what kubelet gives. */
+/** Enough for common images, and the same as in kubelet. */
 export const IDS_PER_POD = 65_536;
 
 /** The parts of an SELinux label. The runtime chooses those that are absent, and ignores all without SELinux. */
@@ -65,17 +70,17 @@ export interface SeLinuxLabel {
 
 export interface SandboxSpec {
   readonly pod: PodRef;
-  /** 0 for a pod's first sandbox, growing. */
+  /** 0 for a pod's first sandbox, and one more for each replacement. */
   readonly attempt: number;
   readonly hostname: string;
   readonly logDirectory: string;
-  /** Unset: the host's own resolv.conf. */
+  /** If unset, the sandbox uses the host's resolv.conf. */
   readonly dns?: DnsConfig;
   readonly portMappings: readonly PortMapping[];
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
   readonly cgroupParent: string;
-  /** Empty: the runtime's default. */
+  /** Empty selects the runtime's default handler. */
   readonly runtimeHandler: string;
   readonly namespaces: NamespaceOptions;
   readonly sysctls: Readonly<Record<string, string>>;
@@ -100,7 +105,7 @@ export interface Mount {
   readonly containerPath: string;
   readonly hostPath: string;
   readonly readOnly: boolean;
-  /** What is mounted below it is read-only too. */
+  /** Whether submounts are read-only too. */
   readonly isRecursivelyReadOnly?: boolean;
   /** The runtime gives all files in it the container's SELinux label. */
   readonly isRelabeled?: boolean;
@@ -115,9 +120,9 @@ export interface ContainerResources {
   /** 0 = no limit. */
   readonly memoryLimitBytes: number;
   readonly oomScoreAdj: number;
-  /** The CPUs that it runs on, as `0-3,8`. Absent: all. */
+  /** The container's cpuset, such as `0-3,8`. If absent, it may use all CPUs. */
   readonly cpus?: string;
-  /** Bytes by page size, which is named as in cgroups: `2MB`. */
+  /** The limit in bytes for each page size, spelled as in cgroups (`2MB`). */
   readonly hugePageLimits?: Readonly<Record<string, number>>;
   /** cgroup v1: the limit of memory and swap together. */
   readonly memoryAndSwapBytes?: number;
@@ -127,12 +132,12 @@ export interface ContainerResources {
 
 export type SeccompProfile =
   | { readonly type: 'RuntimeDefault' | 'Unconfined' }
-  /** `path`: of the profile on this machine. */
+  /** `path` is the profile's file on this host. */
   | { readonly type: 'Localhost'; readonly path: string };
 
 export type AppArmorProfile =
   | { readonly type: 'RuntimeDefault' | 'Unconfined' }
-  /** `name`: of a profile that the kernel has loaded. */
+  /** `name` is a profile that the kernel has loaded. */
   | { readonly type: 'Localhost'; readonly name: string };
 
 export interface ContainerSecurity {
@@ -142,17 +147,17 @@ export interface ContainerSecurity {
   readonly addCapabilities: readonly string[];
   readonly dropCapabilities: readonly string[];
   readonly runAsUser?: number;
-  /** A user of the image, instead of `runAsUser`. */
+  /** A user name from the image, used instead of `runAsUser`. */
   readonly runAsUsername?: string;
   readonly runAsGroup?: number;
   readonly supplementalGroups: readonly number[];
-  /** Groups that the image's /etc/group gives to the user are left out. */
+  /** Whether to omit the groups that the image's /etc/group assigns to the user. */
   readonly hasOnlyOwnGroups: boolean;
   readonly seccomp: SeccompProfile;
-  /** Absent: the runtime's choice. */
+  /** If absent, the runtime chooses the profile. */
   readonly appArmor?: AppArmorProfile;
   readonly seLinux?: SeLinuxLabel | undefined;
-  /** The whole of /proc is shown and can be written. */
+  /** Whether /proc is mounted without masked and read-only paths. */
   readonly unmaskedProc: boolean;
 }
 
@@ -160,7 +165,7 @@ export interface ContainerSpec {
   readonly name: string;
   /** 0 for the first, then one more per restart. */
   readonly attempt: number;
-  /** What {@link Runtime.imageStatus} said. */
+  /** The ID returned by {@link Runtime.imageStatus}. */
   readonly imageId: string;
   readonly image: string;
   readonly command: readonly string[];
@@ -177,9 +182,10 @@ export interface ContainerSpec {
   readonly stdin: boolean;
   readonly stdinOnce: boolean;
   readonly tty: boolean;
-  /** Instead of the image's own: `SIGUSR1`, `SIGRTMIN+3`, ... Runtimes that do not know of it use the image's. */
+  /**
+   * Overrides the image's stop signal, for example `SIGUSR1` or `SIGRTMIN+3`. Runtimes without support use the image's.
+   */
   readonly stopSignal?: string;
-  /** Absent: none. */
   readonly devices?: readonly Device[];
   /** Fully qualified CDI names. A runtime without CDI silently ignores them. */
   readonly cdiDevices?: readonly string[];
@@ -198,7 +204,7 @@ export interface Sandbox {
 
 export type ContainerState = 'created' | 'running' | 'exited' | 'unknown';
 
-/** What a listing tells of a container. */
+/** The fields of a container that a listing returns. */
 export interface ContainerSummary {
   readonly id: string;
   readonly sandboxId: string;
@@ -212,10 +218,10 @@ export interface RuntimeContainer extends ContainerSummary {
   readonly createdAtMs: number;
   /** 0 when it never started. */
   readonly startedAtMs: number;
-  /** 0 while it has not ended. */
+  /** 0 until it has exited. */
   readonly finishedAtMs: number;
   readonly exitCode: number;
-  /** The runtime's word: `Completed`, `Error`, `OOMKilled`, ... */
+  /** The runtime's reason, such as `Completed`, `Error` or `OOMKilled`. */
   readonly reason: string;
   readonly message: string;
   readonly image: string;
@@ -223,11 +229,14 @@ export interface RuntimeContainer extends ContainerSummary {
   readonly imageId: string;
   readonly annotations: Readonly<Record<string, string>>;
   readonly logPath: string;
-  /** Absent for runtimes that do not say. */
+  /** Absent if the runtime does not report it. */
   readonly stopSignal?: string;
-  /** As whom its first process runs; absent for runtimes that do not say. */
+  /** The identity of the container's first process. Absent if the runtime does not report it. */
   readonly user?: { readonly uid: number; readonly gid: number; readonly supplementalGroups: readonly number[] };
-  /** Set by `pod/restart-all.ts`, not by a runtime: its exit is about to end its round, or its round has ended. */
+  /**
+   * Set by `pod/restart-all.ts`, not by a runtime. `pending`: this exit is about to restart all containers.
+   * `superseded`: the container belongs to an earlier round.
+   */
   readonly restartAll?: 'pending' | 'superseded';
 }
 
@@ -236,15 +245,15 @@ export interface RuntimeImage {
   readonly tags: readonly string[];
   readonly digests: readonly string[];
   readonly sizeBytes: number;
-  /** The runtime needs it itself. */
+  /** The runtime needs the image itself, so it must not be removed. */
   readonly pinned: boolean;
 }
 
 export interface FoundImage {
   readonly id: string;
-  /** Tags and digests under which it is known, in full. */
+  /** The image's full tag and digest references. */
   readonly names?: readonly string[];
-  /** Set when the image names a numeric user, or one by name. */
+  /** The image's user: `user` if it is numeric, `username` if it is a name. */
   readonly user?: number;
   readonly username?: string;
 }
@@ -264,9 +273,9 @@ export interface RuntimeStatus {
   readonly ready: boolean;
   readonly networkReady: boolean;
   readonly message: string;
-  /** Empty for runtimes that do not say. The default one has an empty name. */
+  /** Empty if the runtime does not report them. The default handler has an empty name. */
   readonly handlers?: readonly RuntimeHandler[];
-  /** Absent for runtimes that do not say. */
+  /** Absent if the runtime does not report it. */
   readonly supplementalGroupsPolicy?: boolean;
 }
 
@@ -281,7 +290,10 @@ export interface RegistryAuth {
   readonly password: string;
 }
 
-/** Something happened to this container or sandbox; ids as the runtime gives them. Level-based: look, do not trust the event. */
+/**
+ * A hint that a container or sandbox has changed. Consumers should query the current state instead of relying on the
+ * event.
+ */
 export interface RuntimeEvent {
   readonly id: string;
   readonly kind: 'started' | 'exited' | 'oom' | 'deleted' | 'resync';
@@ -291,47 +303,52 @@ export interface Runtime {
   readonly kind: 'containerd' | 'hollow' | 'fake';
   version(): Promise<{ name: string; version: string }>;
   status(): Promise<RuntimeStatus>;
-  /** All of one pod, or everything that belongs to any pod. */
+  /** Lists the sandboxes and containers of one pod, or of all pods. */
   list(podUid?: string): Promise<Listing>;
   /** @throws RuntimeError `not-found`. */
   containerStatus(id: string): Promise<RuntimeContainer>;
-  /** Addresses of a sandbox, the primary one first; empty with the host's network. @throws RuntimeError `not-found`. */
+  /** Returns a sandbox's IPs, the primary first; empty with host networking. @throws RuntimeError `not-found`. */
   sandboxIps(id: string): Promise<string[]>;
-  /** Creates and starts; returns the id. */
+  /** Creates and starts a sandbox, and returns its ID. */
   runSandbox(spec: SandboxSpec): Promise<string>;
-  /** Kills what runs in it and gives its address back. */
+  /** Kills the sandbox's containers and releases its IPs. */
   stopSandbox(id: string): Promise<void>;
   removeSandbox(id: string): Promise<void>;
   createContainer(sandboxId: string, spec: ContainerSpec, sandbox: SandboxSpec): Promise<string>;
   startContainer(id: string): Promise<void>;
-  /** Of a running container: CPU and memory, from now on. */
+  /** Changes the CPU and memory of a running container. */
   updateResources(id: string, resources: ContainerResources): Promise<void>;
-  /** Moves a running container to other CPUs and leaves its memory alone. Absent where nothing runs on CPUs. */
+  /**
+   * Changes a running container's cpuset and CPU quota, but not its memory. Absent in runtimes without real processes.
+   */
   updateCpus?(id: string, cpus: string, cpuQuotaUs: number): Promise<void>;
-  /** Asks it to end, kills it `graceMs` later (0 = at once), and resolves once it is dead. */
+  /** Sends the stop signal, kills the container after `graceMs` (0 = at once), and resolves once it has exited. */
   stopContainer(id: string, graceMs: number): Promise<void>;
   removeContainer(id: string): Promise<void>;
   /** A non-zero exit code is a result, not an error. @throws RuntimeError `timeout` after `timeoutMs`. */
   execSync(id: string, command: readonly string[], timeoutMs: number): Promise<ExecResult>;
-  /** When the image is on this machine. */
+  /** Returns undefined if the image is not on this host. */
   imageStatus(image: string): Promise<FoundImage | undefined>;
   /** All images on this machine. */
   listImages(): Promise<RuntimeImage[]>;
-  /** Containers that use it go on. */
+  /** Containers that use the image keep running. */
   removeImage(id: string): Promise<void>;
-  /** Where images and writable layers lie. */
+  /** Returns the file system that holds images and writable layers. */
   imageFileSystem(): Promise<{ path: string; usedBytes: number }>;
-  /** What containers have written into their own file systems, by id. */
+  /** Returns the usage of each container's writable layer, by container ID. */
   writableLayers(): Promise<Map<string, { bytes: number; inodes: number }>>;
-  /** Ends what a killed runtime has forgotten; to be called now and then. Absent where that cannot be. */
+  /**
+   * Kills the processes that the runtime lost track of when it was killed. Call it periodically. Absent in runtimes
+   * where that cannot happen.
+   */
   endForgotten?(): Promise<void>;
-  /** After its file was renamed, the container's output goes on into a new one. */
+  /** Makes the runtime write the container's output to a new file, after the old one was renamed. */
   reopenLog(id: string): Promise<void>;
   /** @throws RuntimeError `image-pull`. */
   pullImage(image: string, auth: RegistryAuth | undefined, signal: AbortSignal): Promise<void>;
   /**
-   * Reports what happens until `signal` aborts. Survives the runtime's restarts: it reconnects, and reports `resync` (id empty) after any
-   * gap in which events may have been missed.
+   * Reports events until `signal` aborts. It reconnects after a runtime restart, and reports `resync` (with an empty
+   * ID) after any gap in which events may have been missed.
    */
   watch(onEvent: (event: RuntimeEvent) => void, signal: AbortSignal): void;
   close(): void;

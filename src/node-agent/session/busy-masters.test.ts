@@ -1,4 +1,4 @@
-/** How a session treats masters that stall, and connections that die without a word. Time passes only when a test says so. */
+/** Tests how a session handles stalled masters and connections that die silently. The tests advance a manual clock. */
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -13,7 +13,7 @@ import { masterOrder } from './master-list.ts';
 import { Session } from './session.ts';
 import { WantedSet } from './wanted-set.ts';
 
-/** As the fake's Welcome says. */
+/** The heartbeat interval in the fake dispatcher's Welcome. */
 const beatMs = 50;
 const timeout = 60_000;
 const turn = () => new Promise(setImmediate);
@@ -50,7 +50,7 @@ class Master {
     return this;
   }
 
-  /** The present connections pass nothing on any more. New ones work. */
+  /** Makes the existing connections stop forwarding data. New connections work. */
   loseConnections(): void {
     for (const socket of this.#sockets) socket.pause();
   }

@@ -1,12 +1,15 @@
-/** What one master has yet to hear of the blobs that this node can give to others: all at first, then what changes, a bounded part with each message. Pure. */
+/**
+ * Tracks what one master has not yet been sent about the blobs that this node can share: first all of them, then the
+ * changes, in bounded parts. Pure.
+ */
 
-/** 32 KiB of digests: a heartbeat must not wait behind them. */
+/** 32 KiB of digests per message, so that they do not delay heartbeats. */
 export const MAX_TOLD_AT_ONCE = 1_000;
 
 export class ContentReport {
   #told: ReadonlySet<string> | undefined;
 
-  /** The next part of what differs from `digests` (hexadecimal); undefined: the master knows all. */
+  /** Returns the next part of the difference to `digests` (hexadecimal), or undefined if the master is up to date. */
   next(digests: ReadonlySet<string>) {
     const known = this.#told ?? new Set<string>();
     if (known === digests) return undefined;
@@ -23,7 +26,7 @@ export class ContentReport {
   }
 }
 
-/** At most `count` of `some` that are not in `others`. */
+/** Returns at most `count` elements of `some` that are not in `others`. */
 function first(some: ReadonlySet<string>, others: ReadonlySet<string>, count: number): string[] {
   const found: string[] = [];
   for (const one of some) {

@@ -1,12 +1,15 @@
 /**
- * Limits the handshakes that the nodes of this process make with one master. Thousands of hollow nodes start at the same
- * moment, and if all shook hands at once, all would time out and start again.
+ * Limits the concurrent handshakes between this process's nodes and one master. Thousands of hollow nodes start at the
+ * same moment, and without a limit all their handshakes would time out and restart.
  */
 import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
 
 export const HANDSHAKES_AT_ONCE = 40;
-/** A node keeps its place while handshakes succeed. After this long without one, it is free to try another master. */
+/**
+ * A node stays queued while handshakes succeed. After this long without a success, it gives up and can try another
+ * master.
+ */
 export const STALLED_QUEUE_MS = 5_000;
 
 export class HandshakeQueue {

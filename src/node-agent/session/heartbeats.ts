@@ -1,6 +1,7 @@
 /**
- * Liveness: one stream to every master, a small message each interval. A master that does not answer is tried again and
- * again. The master of a large cluster allows longer pauses, which a node takes while it has nothing to report or to ask.
+ * Sends liveness heartbeats: one stream to every master, with a small message per interval. A master that does not
+ * respond is retried indefinitely. In a large cluster the masters allow a longer interval, which a node uses while it
+ * has nothing to report or request.
  */
 import { DispatcherService, type HeartbeatResponse } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -12,31 +13,34 @@ import type { DispatcherClient } from './master-channel.ts';
 import type { Masters } from './masters.ts';
 
 export const DEFAULT_HEARTBEAT_INTERVAL_MS = 1_000;
-/** A master that has answered no heartbeat for this long is silent. Stalls of the agent itself do not count. */
+/**
+ * A master that has not responded to heartbeats for this long counts as silent. Stalls of the agent itself are not
+ * counted.
+ */
 export const SILENCE_MS = 6_000;
 
-/** The node's lease for volumes that move when it is lost: asked for with heartbeats. */
+/** The node's volume lease, which heartbeats request. It covers volumes that fail over when the node is lost. */
 export interface LeaseHolder {
-  /** Undefined: the node needs none. */
+  /** Returns the next lease request, or undefined if the node needs no lease. */
   ask(): LeaseAsk | undefined;
-  /** It was granted of late: one master is enough to ask. */
+  /** Whether the lease was granted recently, so that requesting it from one master is enough. */
   isFresh(intervalMs: number): boolean;
   take(answer: LeaseAnswer): void;
-  /** Whether the session's master knows of leases. */
+  /** Reports whether the session's master supports volume leases. */
   offered(areOffered: boolean): void;
 }
 
 export interface SilenceListener {
   /** Called with every beat while the master is silent. */
   silent(address: string): void;
-  /** The connection to the master was dead, and there is a new one. */
+  /** Called when a dead connection to the master has been replaced. */
   replaced(address: string): void;
 }
 
 interface StreamPace {
-  /** What the master allows. */
+  /** The idle heartbeat interval that the master allows. */
   idleIntervalMs: number;
-  /** When the last heartbeat said that the next one would come. */
+  /** The time of the next heartbeat, as announced in the last one. */
   dueMs: number;
 }
 
@@ -52,26 +56,26 @@ export class Heartbeats {
   readonly #incarnation: string;
   readonly #lease: LeaseHolder | undefined;
   readonly #streams = new Map<string, HeartbeatStream>();
-  /** Masters to which a connection is being made. */
+  /** The masters to which a connection is being opened. */
   readonly #connecting = new Set<string>();
   #stopped = false;
   #intervalMs = DEFAULT_HEARTBEAT_INTERVAL_MS;
   #cancelTimer: (() => void) | undefined;
   #unreachable: readonly string[] = [];
-  /** Undefined: this node gives nothing to others. */
+  /** The digests of the blobs that this node shares. Undefined if it does not share images. */
   #content: ReadonlySet<string> | undefined;
   readonly #answers: () => readonly RegistryAnswer[];
   readonly #reports = new WeakMap<HeartbeatStream, { readonly content: ContentReport; readonly images: ImageReport }>();
-  /** When each master first answered on its present stream, and when it last did. */
+  /** The times of each master's first and last response on its current stream. */
   readonly #answeredMs = new Map<string, { readonly first: number; last: number }>();
-  /** For how long each stream has waited for an answer. Absent: it waits for none. */
+  /** How long each stream has been waiting for a response. No entry means that it is not waiting. */
   readonly #unansweredMs = new WeakMap<HeartbeatStream, number>();
   readonly #overloaded = new WeakSet<HeartbeatStream>();
   readonly #paces = new WeakMap<HeartbeatStream, StreamPace>();
   #beatMs = 0;
   #listener: SilenceListener | undefined;
 
-  /** `answers`: what registries have told this node. */
+  /** `answers` returns the image names that registries have resolved for this node. */
   constructor(
     masters: Masters,
     incarnation: string,
@@ -91,12 +95,12 @@ export class Heartbeats {
     this.#beat();
   }
 
-  /** As a master's Welcome says; 0 keeps the default. */
+  /** Sets the interval from a master's Welcome. 0 selects the default. */
   setInterval(intervalMs: number): void {
     this.#intervalMs = intervalMs > 0 ? intervalMs : DEFAULT_HEARTBEAT_INTERVAL_MS;
   }
 
-  /** Milliseconds for which the master has been answering; 0 if it does not now. */
+  /** Returns for how many milliseconds the master has been responding, or 0 if it is not responding now. */
   answeredForMs(address: string): number {
     const answered = this.#answeredMs.get(address);
     const nowMs = this.#clock.monotonicMs();
@@ -105,7 +109,7 @@ export class Heartbeats {
     return answered && nowMs - answered.last <= pauseMs + this.#intervalMs ? nowMs - answered.first : 0;
   }
 
-  /** The master has a connection, but has stopped answering: it is busy, frozen or cut off. */
+  /** Whether the master is connected but has stopped responding, because it is busy, frozen or partitioned. */
   isSilent(address: string): boolean {
     return this.#waitedMs(address) >= SILENCE_MS;
   }
@@ -115,12 +119,15 @@ export class Heartbeats {
     return this.#answeredMs.has(address) && this.#waitedMs(address) < SILENCE_MS / 2;
   }
 
-  /** A master that answers has not done so since then, so {@link isOverloaded} may be out of date. */
+  /**
+   * Whether some master that is not silent has not responded since `sinceMs`, so that {@link isOverloaded} may be
+   * stale.
+   */
   awaitsAnswerSince(sinceMs: number): boolean {
     return [...this.#answeredMs].some(([address, { last }]) => last < sinceMs && !this.isSilent(address));
   }
 
-  /** As the master said with its last answer. */
+  /** Whether the master reported overload in its last response. */
   isOverloaded(address: string): boolean {
     const stream = this.#streams.get(address);
     return stream !== undefined && this.#overloaded.has(stream);
@@ -131,26 +138,26 @@ export class Heartbeats {
     return (stream && this.#unansweredMs.get(stream)) ?? 0;
   }
 
-  /** Neighbours that cannot be reached: told with every beat, and with one more now. */
+  /** Sets the unreachable neighbors, which every heartbeat reports, and sends a heartbeat now. */
   setUnreachable(nodes: readonly string[]): void {
     this.#unreachable = nodes;
     this.beatNow();
   }
 
-  /** Blobs of images that other nodes can have from here: told to every master. */
+  /** Sets the image blobs that this node can share. They are reported to every master. */
   setContent(digests: readonly string[]): void {
     this.#content = new Set(digests);
     this.beatNow();
   }
 
-  /** There is something to tell or to ask. */
+  /** Sends a heartbeat now, because there is something to report or request. */
   beatNow(): void {
     this.endPauses();
     this.#cancelTimer?.();
     if (!this.#stopped) this.#beat();
   }
 
-  /** The next beat goes to every master, whose answer says whether it is overloaded. */
+  /** Makes the next heartbeat go to every master, so that their responses update the overload state. */
   endPauses(): void {
     for (const stream of this.#streams.values()) this.#paces.get(stream)!.dueMs = 0;
   }
@@ -177,7 +184,7 @@ export class Heartbeats {
       const unansweredMs = this.#unansweredMs.get(stream);
       if (unansweredMs !== undefined) this.#unansweredMs.set(stream, unansweredMs + waitedMs);
       if (this.isSilent(address)) void this.#onSilence(address, stream);
-      // A master that takes nothing in is not fed more: its buffer would only grow.
+      // Nothing is written to a stream with backpressure, because its buffer would only grow.
       const isFull = stream.writableNeedDrain;
       const isSent = !isFull && this.#send(stream, !isAsked);
       if (unansweredMs === undefined && (isFull || isSent)) this.#unansweredMs.set(stream, 0);
@@ -197,7 +204,7 @@ export class Heartbeats {
     this.#listener?.replaced(address);
   }
 
-  /** False: the stream is in a pause. */
+  /** Returns false if nothing was sent, because the stream is in its idle interval. */
   #send(stream: HeartbeatStream, asksForLease: boolean): boolean {
     const leaseAsk = this.#lease?.ask();
     const ask = asksForLease ? leaseAsk : undefined;
@@ -206,7 +213,8 @@ export class Heartbeats {
     const images = report?.images.next(this.#answers()) ?? [];
     const pace = this.#paces.get(stream)!;
     const nowMs = this.#clock.monotonicMs();
-    // Reports expire, and the volumes of a lost node should move without further delay.
+    // No idle interval with a lease or unreachable neighbors: those reports expire, and a lost node's volumes should
+    // move without extra delay.
     const mayPause = leaseAsk === undefined && this.#unreachable.length === 0;
     if (mayPause && !content && images.length === 0 && nowMs + this.#intervalMs / 2 < pace.dueMs) return false;
     const nextMs = mayPause && pace.idleIntervalMs > this.#intervalMs ? pace.idleIntervalMs : 0;
@@ -215,7 +223,7 @@ export class Heartbeats {
       incarnation: this.#incarnation,
       nextMs,
       unreachableNodes: [...this.#unreachable],
-      // Rounded down: a lease may only seem to be older than it is.
+      // Rounded down, so that the lease can only appear older than it is.
       ...(ask && { volumeLease: { askedMs: BigInt(Math.floor(ask.askedMs)), epoch: ask.epoch } }),
       ...(content && { content }),
       ...(images.length > 0 && { images }),
@@ -223,7 +231,7 @@ export class Heartbeats {
     return true;
   }
 
-  /** What fails is tried again with the next beat. */
+  /** A failed connection is retried with the next heartbeat. */
   #connect(address: string): void {
     if (this.#connecting.has(address)) return;
     this.#connecting.add(address);
@@ -234,7 +242,7 @@ export class Heartbeats {
     this.#masters.connect(address).then(settle, () => settle());
   }
 
-  /** A stream that ends is opened again with the next beat. */
+  /** A stream that closes is reopened with the next heartbeat. */
   #open(address: string, client: DispatcherClient): void {
     const stream = openStream(client);
     const forget = () => {

@@ -1,12 +1,15 @@
-/** What one master has yet to hear of registries' answers: all at first, then what is new, a bounded part with each message. Pure. */
+/**
+ * Tracks which image name resolutions one master has not yet been sent: first all of them, then new ones, in bounded
+ * parts. Pure.
+ */
 import type { RegistryAnswer } from '../images/registry-answer.ts';
 
 export const MAX_IMAGES_AT_ONCE = 100;
 
 export class ImageReport {
-  /** By name. */
+  /** The last reported resolution, serialized, by image name. */
   readonly #told = new Map<string, string>();
-  /** All of it is told. */
+  /** The last list that was reported completely. */
   #settled: readonly RegistryAnswer[] | undefined;
 
   next(answers: readonly RegistryAnswer[]) {

@@ -68,11 +68,12 @@ it('reach leaves nothing on the signal, whether the master is there or not', asy
 it('reach gives up after its time, and at once when nobody waits any more', async () => {
   const clock = new ManualClock();
   const { signal } = new AbortController();
-  // Of RFC 5737: nobody has it. Some networks say so at once, and others nothing at all.
+  // An unassigned documentation address (RFC 5737). Some networks reject it at once, and others drop it silently.
   const nobody = reach('192.0.2.1:9', REACH_TIMEOUT_MS, clock, signal);
   clock.advance(REACH_TIMEOUT_MS);
   await expect(nobody).rejects.toThrow(/^192\.0\.2\.1:9 does not answer within 2000 ms$|UNREACH|REFUSED/);
-  // This process stands still, so the answer is there before it looks at its clock; as with timers, that comes before it looks for answers.
+  // Blocks this process, so that the connection is ready before the timer fires. As with real timers, the timer runs
+  // before I/O is polled.
   await new Promise((resolve) => setImmediate(resolve));
   const late = reach(master.address, REACH_TIMEOUT_MS, clock, signal);
   await new Promise<void>((resolve) => process.nextTick(resolve));

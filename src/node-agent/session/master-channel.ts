@@ -1,7 +1,7 @@
 /**
- * The connection to one master. When there is none, a plain TCP connection is tried first and given up soon, and only then a channel is
- * made, always a new one: a channel that began to connect while the network was cut would wait for its next SYN long after the
- * network is back. A master that is merely slow has more time for its part.
+ * The connection to one master. To connect, it first tries a plain TCP connection with a short timeout, and then always
+ * creates a new gRPC channel. A channel that began connecting during a partition would wait for its next SYN long after
+ * the network has recovered. The handshake has a longer timeout, for a master that is merely slow.
  */
 import * as grpc from '@grpc/grpc-js';
 import { DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
@@ -15,10 +15,12 @@ export type DispatcherClient = GrpcClient<typeof DispatcherService>;
 /** One SYN may be lost: the second goes out after 1 s. */
 export const REACH_TIMEOUT_MS = 2_000;
 const HANDSHAKE_TIMEOUT_MS = 5_000;
-/** A handshake that is still under way is given this long before it is started again. */
+/** A handshake in progress gets this long before it is restarted. */
 const MAX_HANDSHAKE_MS = 15_000;
 
-/** Keepalive only removes dead connections in the end. Heartbeats notice sooner, and do not drop a busy master. */
+/**
+ * Keepalive only cleans up dead connections eventually. Heartbeats detect them sooner, without dropping a busy master.
+ */
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
   'grpc.keepalive_time_ms': 120_000,
   'grpc.keepalive_timeout_ms': 30_000,
@@ -48,24 +50,25 @@ export class MasterChannel {
     this.#clock = clock;
   }
 
-  /** A client that is connected. Calls that come together share one attempt. @throws Error when the master cannot be reached */
+  /** Returns a connected client. Concurrent calls share one attempt. @throws Error when the master cannot be reached */
   async connect(): Promise<DispatcherClient> {
     if (this.#client?.state === grpc.connectivityState.READY) return this.#client;
     return this.#adopt(await this.#dial());
   }
 
   /**
-   * For a connection that has fallen silent. It stays in use until a second one is ready while the first is still silent,
-   * which shows that the fault is the connection's and not a busy master's. Resolves with whether it was replaced.
+   * Replaces a silent connection. The old one stays in use unless a new one becomes ready while it is still silent,
+   * which shows that the connection is at fault and not a busy master. Resolves with whether it was replaced.
    */
   async replace(isSilent: () => boolean): Promise<boolean> {
     if (this.#isReplacing) return false;
     this.#isReplacing = true;
-    // If the master cannot be reached, the caller asks again.
+    // If the master cannot be reached, the caller retries later.
     const client = await this.#dial().catch(() => undefined);
     this.#isReplacing = false;
     if (!client) return false;
-    // Even if the old one has answered meanwhile: a caller of `connect` may share this attempt.
+    // Adopts the new client if the old one is not ready, even if it is no longer silent: a caller of `connect` may
+    // share this attempt.
     const isNeeded = this.#client?.state !== grpc.connectivityState.READY;
     const isReplaced = isSilent();
     if (isReplaced || isNeeded) this.#adopt(client);
@@ -73,7 +76,9 @@ export class MasterChannel {
     return isReplaced;
   }
 
-  /** The master takes no notice of what comes through this client: the next one gets a connection of its own. */
+  /**
+   * Closes a client whose messages the master does not respond to, so that the next `connect` opens a new connection.
+   */
   distrust(client: DispatcherClient): void {
     if (this.#client !== client) return;
     this.#client = undefined;
@@ -120,7 +125,10 @@ export class MasterChannel {
     return client;
   }
 
-  /** Starting again would put this node at the end of a busy master's queue. */
+  /**
+   * Whether a pending handshake is worth waiting for. Restarting it would put this node at the end of a busy master's
+   * queue.
+   */
   #isPromising({ client, sinceMs }: PendingClient): boolean {
     const { READY, CONNECTING } = grpc.connectivityState;
     const isYoung = this.#clock.monotonicMs() - sinceMs < MAX_HANDSHAKE_MS;

@@ -1,6 +1,7 @@
 /**
- * Which masters this agent knows: what one of them said last, kept over restarts, and behind that what the configuration names. So masters may come, go and
- * move without anybody's doing, and an agent whose list has become wrong still has the addresses that somebody wrote down.
+ * The masters that this agent knows: the list last received from a master, which is persisted, followed by the
+ * configured addresses. Masters can thus be added, removed and moved without reconfiguring agents, and an agent with a
+ * stale list can still fall back on its configuration.
  */
 import { createHash } from 'node:crypto';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
@@ -13,7 +14,7 @@ export class MasterList {
   readonly #logger: Logger | undefined;
   readonly #listeners = new Set<() => void>();
 
-  /** Without a file nothing is kept. */
+  /** Without `file`, the learned list is not persisted. */
   constructor(configured: readonly string[], file?: string, logger?: Logger) {
     this.#configured = configured;
     this.#file = file;
@@ -26,18 +27,21 @@ export class MasterList {
     return masters instanceof MasterList ? masters : new MasterList(masters);
   }
 
-  /** In the order in which a node tries them: the same each time, different between nodes, so that their sessions are spread. */
+  /**
+   * Returns the masters in the order in which a node tries them. The order is stable per node and differs between
+   * nodes, which spreads their sessions.
+   */
   orderFor(nodeName: string): string[] {
     const spare = this.#configured.filter((address) => !this.#told.includes(address));
     return [...masterOrder(this.#told, nodeName), ...masterOrder(spare, nodeName)];
   }
 
-  /** Without configured addresses of masters that have left. */
+  /** The current masters, without configured addresses that the learned list no longer has. */
   get current(): readonly string[] {
     return this.#told.length > 0 ? this.#told : this.#configured;
   }
 
-  /** As a master says. */
+  /** Takes the list that a master sent. */
   learn(addresses: readonly string[]): void {
     const told = addresses.toSorted();
     if (told.length === 0 || same(told, this.#told)) return;
@@ -54,14 +58,14 @@ export class MasterList {
     this.#tell();
   }
 
-  /** As the configuration says from now on. */
+  /** Replaces the configured addresses. */
   configure(addresses: readonly string[]): void {
     if (same(addresses, this.#configured)) return;
     this.#configured = addresses;
     this.#tell();
   }
 
-  /** Until what is returned is called. */
+  /** Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -72,10 +76,10 @@ export class MasterList {
   }
 }
 
-/** The same for a node each time, different between nodes: spreads the sessions over the masters. */
+/** Orders masters stably per node and differently between nodes, which spreads the sessions over them. */
 export function masterOrder(masters: readonly string[], nodeName: string): string[] {
   const rank = (address: string) => createHash('sha256').update(`${nodeName}\0${address}`).digest('hex');
-  // Not by localeCompare, which loads a language's rules: 3 MiB.
+  // Avoids localeCompare, which loads 3 MiB of collation data.
   return masters.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
 }
 

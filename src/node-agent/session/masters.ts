@@ -1,4 +1,4 @@
-/** The channels to all masters, in the order in which this node tries them. Follows their list. */
+/** The channels to all masters, in the order in which this node tries them. Follows changes of the master list. */
 import type * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../../lib/clock.ts';
 import { type DispatcherClient, MasterChannel } from './master-channel.ts';
@@ -34,7 +34,7 @@ export class Masters {
     return this.#addresses;
   }
 
-  /** After {@link addresses} has changed. Connections to masters that have left are closed by then. */
+  /** Calls `listener` after {@link addresses} has changed. Connections to removed masters are closed by then. */
   onChange(listener: () => void): void {
     this.#onChange = listener;
   }

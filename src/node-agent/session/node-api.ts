@@ -1,26 +1,26 @@
-/** The Kubernetes API with the rights of this node, over whichever master answers. */
+/** A Kubernetes API client with this node's permissions, which uses any master that responds. */
 import type { ServiceError } from '@grpc/grpc-js';
 import { ApiError, type Status, type StatusReason } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import { PatchType, type ResourceObject, ResourceService } from '../../gen/trimast/resource/v1/resource_pb.ts';
 import type { DispatcherClient } from './master-channel.ts';
 
-/** Empty or absent for what has no namespace. */
+/** `namespace` is empty or absent for cluster-scoped objects. */
 export interface ObjectName {
   readonly namespace?: string | undefined;
   readonly name: string;
 }
 
-/** Every method throws an ApiError for what a master has refused, and another Error when none answers. */
+/** Every method throws an ApiError if a master refuses the request, and another Error if no master responds. */
 export interface NodeApi {
   get<T extends TypedObject>(resource: GroupVersionResource, name: ObjectName): Promise<T>;
   create<T extends TypedObject>(resource: GroupVersionResource, object: T): Promise<T>;
   update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T>;
-  /** RFC 7386. */
+  /** Applies a JSON merge patch (RFC 7386). */
   merge<T extends TypedObject>(resource: GroupVersionResource, name: ObjectName, patch: object): Promise<T>;
   /** Across all namespaces. */
   list<T extends TypedObject>(resource: GroupVersionResource, fieldSelector: string): Promise<T[]>;
-  /** Only while the object has this UID. */
+  /** Deletes the object only if it has this UID. */
   delete(resource: GroupVersionResource, name: ObjectName, uid: string): Promise<void>;
 }
 
@@ -63,7 +63,7 @@ export function createNodeApi(ask: AskMasters): NodeApi {
   };
 }
 
-/** Another master may do better. */
+/** Transient failures, which are worth retrying on another master. */
 const passing: ReadonlySet<StatusReason> = new Set([
   'ServiceUnavailable',
   'ServerTimeout',
@@ -72,7 +72,7 @@ const passing: ReadonlySet<StatusReason> = new Set([
   'TooManyRequests',
 ]);
 
-/** What a master has decided for good; undefined: ask the next one. */
+/** Returns the error if it is a definitive refusal, or undefined if the next master should be tried. */
 export function refusalOf(error: unknown): ApiError | undefined {
   const [status] = (error as Partial<ServiceError>).metadata?.get('kubernetes-status-bin') ?? [];
   if (status === undefined) return undefined;

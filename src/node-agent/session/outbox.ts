@@ -1,6 +1,6 @@
 /**
- * What is to be reported, until a master has acknowledged it: per pod only the latest status, in order of first mention. One batch is under way
- * at a time; after a reconnect it is sent again before anything newer. Pure.
+ * Holds status updates until a master acknowledges them: only the latest per pod, in the order of first addition. One
+ * batch is in flight at a time, and after a reconnect it is resent before anything newer. Pure.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { StatusUpdate_Kind, type StatusUpdateSchema } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
@@ -13,7 +13,7 @@ export interface Batch {
 }
 
 export const MAX_BATCH_UPDATES = 500;
-/** Events beyond this are dropped, the oldest first: they are hints, a status is not. */
+/** Beyond this limit, the oldest events are dropped. Statuses are never dropped. */
 export const MAX_PENDING_EVENTS = 1000;
 
 function keyOf({ kind, namespace, name, uid }: StatusUpdateInit): string {
@@ -27,10 +27,10 @@ export class Outbox {
   #underWay: Batch | undefined;
   #sequence = 0n;
 
-  /** `canWait`: nobody misses it if something newer comes soon. */
+  /** `canWait` means that the update may be delayed, and skipped if a newer one replaces it. */
   add(update: StatusUpdateInit, canWait = update.kind === StatusUpdate_Kind.EVENT): void {
     const key = keyOf(update);
-    // What it replaces could not wait.
+    // An update that replaces an urgent one is urgent too.
     const isUrgent = !canWait || this.#pending.has(key);
     if (isUrgent) this.#later.delete(key);
     (isUrgent ? this.#pending : this.#later).set(key, update);
@@ -59,7 +59,10 @@ export class Outbox {
     return this.#underWay;
   }
 
-  /** The next batch to send; undefined while one is under way or there is nothing. What can wait comes last, and only if it is asked for. */
+  /**
+   * Returns the next batch, or undefined if one is in flight or nothing is queued. Delayable updates come last, and
+   * only if `withLater` is set.
+   */
   next(withLater: boolean): Batch | undefined {
     if (this.#underWay) return undefined;
     const updates: StatusUpdateInit[] = [];
@@ -75,7 +78,7 @@ export class Outbox {
     return this.#underWay;
   }
 
-  /** Returns the batch that is done with, or undefined for an acknowledgement of something else. */
+  /** Returns the acknowledged batch, or undefined if the sequence is not that of the batch in flight. */
   acknowledge(sequence: bigint): Batch | undefined {
     const batch = this.#underWay;
     if (batch?.sequence !== sequence) return undefined;

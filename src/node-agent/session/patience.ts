@@ -1,5 +1,5 @@
 /**
- * A timeout that doubles each time it expires, until an answer is quick again. Pure.
+ * A timeout that doubles each time it expires, and resets after a fast response. Pure.
  *
  * Leaving a master costs the next one a Hello and every status. With a fixed timeout, agents would keep overloaded
  * masters overloaded by moving between them.

@@ -1,4 +1,4 @@
-/** The revoked identities that a master sent last. They are kept on disk, so they also hold without a master. */
+/** The revoked identities last received from a master. They are kept on disk, so they also apply without a master. */
 import type { RevokedIdentity } from '../../lib/cluster-protocol/revoked-identity.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -21,7 +21,7 @@ export class RevocationList {
     return issuedMs <= (this.#cutoffsMs.get(name) ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** Replaces the list: a master that was added again, or a restored backup, ends revocations. */
+  /** Replaces the whole list, because re-adding a master or restoring a backup can remove revocations. */
   learn(entries: readonly RevokedIdentity[]): void {
     const known = this.#cutoffsMs;
     if (entries.length !== known.size || entries.some(({ name, cutoffMs }) => known.get(name) !== cutoffMs)) {
@@ -38,7 +38,7 @@ export class RevocationList {
     }
   }
 
-  /** Until what is returned is called. */
+  /** Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);

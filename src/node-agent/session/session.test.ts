@@ -122,7 +122,7 @@ describe('Session', () => {
   let session: Session | undefined;
   let wanted: WantedSet;
   let changes: WantedChange[];
-  /** What the node's pods are like. */
+  /** The statuses of the node's pods. */
   let statuses: { pod: ReturnType<typeof testPod>; status: PodStatus }[];
   beforeEach(async () => {
     masters = [new FakeDispatcher(), new FakeDispatcher()];
@@ -166,7 +166,7 @@ describe('Session', () => {
   });
 
   const greeted = () => masters.find(({ hellos }) => hellos.length > 0);
-  /** The master that the session is with. */
+  /** Returns the master that holds the session. */
   async function home(): Promise<FakeDispatcher> {
     await Promise.race(masters.map((master) => master.until(() => master.hellos.length > 0)));
     return greeted()!;
@@ -327,9 +327,9 @@ describe('Session', () => {
       onChanges: () => undefined,
     });
     session.start();
-    // One to see whether it answers, one for the session.
+    // One connection for the reachability check, and one for the session.
     await silent.connected(2);
-    // Longer than a handshake is given.
+    // Longer than the handshake timeout.
     clock.advance(16_000);
     await lost.promise;
     clock.advance(1_000);
@@ -356,7 +356,7 @@ describe('Session', () => {
   });
 });
 
-/** Takes connections and never says a word. */
+/** A server that accepts connections and never responds. */
 class SilentServer {
   readonly #sockets: Socket[] = [];
   readonly #server = createServer((socket) => {
@@ -370,7 +370,7 @@ class SilentServer {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Resolves once there have been so many connections in all. */
+  /** Resolves once the server has accepted `count` connections in total. */
   async connected(count: number): Promise<void> {
     while (this.#sockets.length < count)
       await new Promise<void>((resolve) => {

@@ -1,8 +1,10 @@
 /**
- * The node's session with the masters: one stream to one of them at a time, the next one when it breaks. Assignments come in, reports go out.
- * Each new session begins with the status of every pod: meanwhile masters may have written over what was reported.
- * Invariants: a report is forgotten only once it is acknowledged; assignments are resumed from the revision that was taken in; without any
- * master nothing changes on the node.
+ * The node's session with the masters: one stream to one master at a time, with failover when it breaks. Assignments
+ * come in and reports go out. Each new session begins with the status of every pod, because the masters may have
+ * overwritten them meanwhile.
+ *
+ * Invariants: a report is forgotten only once it is acknowledged; assignments resume from the last applied revision;
+ * without a master, nothing changes on the node.
  */
 import { randomUUID } from 'node:crypto';
 import type * as grpc from '@grpc/grpc-js';
@@ -35,26 +37,29 @@ import type { RevocationList } from './revocation-list.ts';
 import type { WantedChange, WantedSet } from './wanted-set.ts';
 
 /**
- * Events go out together once the node has had nothing to report for this time, so that masters do not write "Created" while somebody waits
- * for the next container to run. A status goes at once, but for {@link isStarting} and what its sender lets wait; what comes while one is under
- * way waits for it and is one batch.
+ * Events are sent together once the node has had nothing to report for this long, so that event writes do not slow down
+ * pod starts. Statuses are sent at once, except for {@link isStarting} and those marked as delayable. Updates that
+ * arrive while a batch is in flight form the next batch.
  */
 const REST_DELAY_MS = 500;
-/** They do not wait longer than that, also while masters are busy and ask for more time. */
+/** The maximum delay of events, even while busy masters request a longer pause. */
 const MAX_REST_DELAY_MS = 15_000;
 const WELCOME_TIMEOUT_MS = 5_000;
-/** A master that commits nothing for this long is left for another one. */
+/** If a master acknowledges nothing for this long, the session moves to another. */
 const ACK_TIMEOUT_MS = 10_000;
 /** While the master is overloaded, Welcome and acknowledgements are awaited this long. */
 const OVERLOAD_TIMEOUT_MS = 120_000;
 /** The share of an overloaded master's sessions that leave it per timeout. If all did, they would overload the next. */
 const SHED_SHARE = 0.1;
 const ASK_TIMEOUT_MS = 5_000;
-/** An image waits for the answer, and can be had from its registry, too. */
+/** Short, because a pull waits for the response and can use the registry instead. */
 const FIND_TIMEOUT_MS = 1_000;
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2_000;
-/** A session that had to go elsewhere returns after this and up to three times as long; after each attempt in vain twice as late. */
+/**
+ * After a failover, the session returns to its preferred master after one to three times this delay. The delay doubles
+ * with each failed attempt.
+ */
 const RETURN_MS = 5_000;
 const MAX_RETURN_MS = 600_000;
 
@@ -63,23 +68,26 @@ export interface SessionOptions {
   readonly masters: readonly string[] | MasterList;
   readonly credentials: grpc.ChannelCredentials;
   readonly wanted: WantedSet;
-  /** Absent: this node has no port of its own. */
+  /** Absent if this node serves no port of its own. */
   readonly revocations?: RevocationList | undefined;
-  /** Absent: the node never has volumes that need it. */
+  /** Absent if the node never has volumes that need a lease. */
   readonly volumeLeases?: LeaseHolder | undefined;
-  /** What registries have told this node of images. */
+  /** Returns the image names that registries have resolved for this node. */
   readonly registryAnswers?: () => readonly RegistryAnswer[];
-  /** In place of {@link REST_DELAY_MS}. */
+  /** Overrides {@link REST_DELAY_MS}. */
   readonly restDelayMs?: number | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** From 0 to 1. */
+  /** Returns a number from 0 to 1. */
   readonly random: () => number;
-  /** For each Hello. */
+  /** Returns the Node object to send in each Hello. */
   readonly node: () => Node;
-  /** As last reported, of each pod that there is something to say of. */
+  /** Returns the last reported status of each pod that has one. */
   readonly podStatuses: () => Iterable<{ readonly pod: PodRef; readonly status: PodStatus }>;
-  /** After the wanted set has taken in a message. `complete`: it is now a whole set, confirmed by a master. */
+  /**
+   * Called after the wanted set has applied a message. `complete` means that a master has confirmed the set as
+   * complete.
+   */
   readonly onChanges: (changes: readonly WantedChange[], complete: boolean) => void;
 }
 
@@ -93,7 +101,10 @@ export interface PodRef {
 
 type SessionStream = ReturnType<typeof openStream>;
 
-/** Nothing has run yet, and nothing has gone wrong. That a pod is held to the lease counts from when masters know it. */
+/**
+ * Whether the pod is still starting normally, so that its status can wait. A leased pod's status cannot, because its
+ * lease takes effect only once the masters know of it.
+ */
 function isStarting(status: PodStatus): boolean {
   const { phase, reason, containerStatuses = [], initContainerStatuses = [] } = status;
   if (isLeased({ status })) return false;
@@ -108,12 +119,12 @@ function openStream(client: DispatcherClient) {
 
 export class Session {
   readonly incarnation: string = randomUUID();
-  /** @throws Error that of the last master asked */
+  /** @throws Error from the last master tried */
   readonly api: NodeApi = createNodeApi((ask) => this.#askAny(ask));
   readonly #options: SessionOptions;
   readonly #list: MasterList;
   readonly #masters: Masters;
-  /** The master that the session is with, or was. */
+  /** The master of the current or last session. */
   #address = '';
   /** The master of the open stream, which may not have sent its Welcome yet. */
   #streamAddress = '';
@@ -122,13 +133,16 @@ export class Session {
   #watchedSinceMs = 0;
   readonly #heartbeats: Heartbeats;
   readonly #outbox = new Outbox();
-  /** Who waits until a master has kept the node's status: that which is yet to be sent, and that under way. */
+  /**
+   * The callbacks that wait for a master to store the node's status: `next` for the queued status, `sent` for the one
+   * in flight.
+   */
   #untilKept: { next: (() => void)[]; sent: (() => void)[] } = { next: [], sent: [] };
   #stream: SessionStream | undefined;
-  /** For when nothing comes back on the stream: the next one is to get a connection of its own. */
+  /** Discards the stream's connection if it is unresponsive, so that the next stream gets a new one. */
   #distrust: (() => void) | undefined;
   #connectingSinceMs = 0;
-  /** The batch that waits for its acknowledgement. */
+  /** When the batch in flight was sent. */
   #sentMs = 0;
   #isWelcome = false;
   #attempt = 0;
@@ -174,14 +188,14 @@ export class Session {
       if (address === this.#streamAddress) this.#stream?.cancel();
     };
     this.#heartbeats.start({
-      // If no other master answers, all may be busy, and waiting costs them less than a new session.
+      // If no other master responds, all may be busy, and waiting costs them less than a new session.
       silent: (address) => this.#shouldAvoid(address) && leave(address),
       replaced: leave,
     });
     this.#connect();
   }
 
-  /** What is not acknowledged yet is lost to this process; the next one reports anew. */
+  /** Unacknowledged reports are dropped. The next agent process reports its state again. */
   stop(): void {
     this.#stopped = true;
     this.#cancelRetry?.();
@@ -195,19 +209,19 @@ export class Session {
     this.#masters.close();
   }
 
-  /** Neighbours that this node cannot reach, for the masters to judge. */
+  /** Reports the neighbors that this node cannot reach. The masters decide what to do about them. */
   setUnreachable(nodes: readonly string[]): void {
     this.#heartbeats.setUnreachable(nodes);
   }
 
-  /** Blobs of images that other nodes can have from here, as hexadecimal digests. */
+  /** Reports the image blobs that this node can share, as hexadecimal digests. */
   setContent(digests: readonly string[]): void {
     this.#heartbeats.setContent(digests);
   }
 
   /**
-   * The node from which this one is to get a blob (`sha256:…`), other than those that have failed; undefined: no other has it, or no master answers. All nodes
-   * ask the same master about the same blob, as long as it is there.
+   * Returns the node from which to fetch a blob (`sha256:…`), excluding those in `failed`. Undefined if no other node
+   * has it or no master responds. All nodes query the same master for a given blob, as long as it is available.
    */
   async findContent(digest: string, failed: readonly string[]): Promise<ContentSource | undefined> {
     const request = { digest: Buffer.from(digest.slice('sha256:'.length), 'hex'), failed: [...failed] };
@@ -217,7 +231,10 @@ export class Session {
     return answer?.sources[0];
   }
 
-  /** What the registry of an image, by its full name, said last to any node; undefined: nobody has asked it, or no master answers. */
+  /**
+   * Returns the last resolution of a full image name by any node. Undefined if no node has resolved it or no master
+   * responds.
+   */
   async findImage(name: string): Promise<RegistryAnswer | undefined> {
     const known = await this.#askOfImages(name, async (client, options) => {
       const { image } = await client.unary(DispatcherService.method.findImage, { name }, options);
@@ -233,7 +250,7 @@ export class Session {
     };
   }
 
-  /** The first answer of masters that are there now, in an order that is the same for all nodes. */
+  /** Queries the responsive masters in an order that is the same for all nodes, and returns the first result. */
   async #askOfImages<T>(
     what: string,
     ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T | undefined>,
@@ -250,7 +267,7 @@ export class Session {
     return undefined;
   }
 
-  /** Asks for the lease now. */
+  /** Requests the volume lease immediately. */
   askForLease(): void {
     this.#heartbeats.beatNow();
   }
@@ -260,7 +277,7 @@ export class Session {
     return this.#isWelcome;
   }
 
-  /** @throws Error that of the last master asked */
+  /** @throws Error from the last master tried */
   async issueToken(ask: TokenAsk): Promise<Token> {
     const request = { ...ask, expirationSeconds: BigInt(ask.expirationSeconds) };
     const { token, expiresAtMs } = await this.#askAny((client, options) =>
@@ -269,7 +286,7 @@ export class Session {
     return { token, expiresAtMs: Number(expiresAtMs) };
   }
 
-  /** Whichever master answers first in the order of this node. */
+  /** Tries the masters in this node's order, silent ones last, until one responds. */
   async #askAny<T>(ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T>): Promise<T> {
     let failure: unknown = new Error('no master is known');
     const isLast = (address: string) => Number(this.#heartbeats.isSilent(address));
@@ -290,29 +307,32 @@ export class Session {
     throw failure;
   }
 
-  /** That a pod is being started is told only if it takes a while: mostly it runs before anybody could have read it. */
+  /**
+   * The status of a starting pod is sent only if the start is slow, because most pods are running before a client could
+   * read it.
+   */
   sendPodStatus(pod: PodRef, status: PodStatus, canWait = false): void {
     const update = { kind: StatusUpdate_Kind.POD_STATUS, ...pod.metadata, object: encode(status) };
     this.#report(update, canWait || isStarting(status));
   }
 
-  /** The pod has stopped for good. */
+  /** Reports that the pod has stopped permanently. */
   sendPodGone(pod: PodRef): void {
     this.#report({ kind: StatusUpdate_Kind.POD_GONE, ...pod.metadata });
   }
 
-  /** A pod that stands for a static one is to be created. */
+  /** Requests the creation of a static pod's mirror pod. */
   sendMirrorPod(mirror: PodRef): void {
     this.#report({ kind: StatusUpdate_Kind.MIRROR_POD, ...mirror.metadata, object: encode(mirror) });
   }
 
-  /** `onKept`: a master has this one, or a later one. */
+  /** `onKept` is called when a master has stored this status or a later one. */
   sendNodeStatus(status: NodeStatus, onKept?: () => void): void {
     if (onKept) this.#untilKept.next.push(onKept);
     this.#report({ kind: StatusUpdate_Kind.NODE_STATUS, name: this.#options.nodeName, object: encode(status) });
   }
 
-  /** A warning goes at once, and with it what was to be told before: somebody may be looking for the reason. */
+  /** A warning is sent at once, with all earlier delayed updates, because a user may be looking for the cause. */
   sendEvent(event: KubernetesObject & { readonly type?: string }): void {
     const { namespace = '', name = '' } = event.metadata ?? {};
     this.#isRestDue ||= event.type === 'Warning';
@@ -327,7 +347,7 @@ export class Session {
     if (canWait && !this.#isRestDue) this.#rest.await();
     else {
       this.#rest.disturb();
-      // With what else this turn of the event loop brings.
+      // Batches it with the other updates of this event loop turn.
       this.#flushing ??= setImmediate(() => {
         this.#flushing = undefined;
         this.#flush();
@@ -336,7 +356,7 @@ export class Session {
   }
 
   #flush(): void {
-    // What waited may have been replaced meanwhile. What comes next has to wait its own time.
+    // The delayed updates may have been replaced meanwhile. Later ones must then wait for their own delay.
     this.#isRestDue &&= this.#outbox.hasLater;
     if (!this.#isWelcome || !this.#stream) return;
     const batch = this.#outbox.next(this.#isRestDue);
@@ -360,7 +380,10 @@ export class Session {
     return heartbeats.isSilent(address) && this.#masters.addresses.some((other) => heartbeats.isAnswering(other));
   }
 
-  /** Moving adds work for the masters, and helps only if another one has room. */
+  /**
+   * Whether to stay with an overloaded master. Moving adds work for the masters, and helps only if another has
+   * capacity.
+   */
   #waitsOutOverload(): boolean {
     const heartbeats = this.#heartbeats;
     const hasRoom = (address: string) => heartbeats.isAnswering(address) && !heartbeats.isOverloaded(address);
@@ -458,8 +481,9 @@ export class Session {
   }
 
   /**
-   * Back to this node's first choice once that has been there for a while: else the sessions of all nodes would gather at the masters that were restarted
-   * first, and the next failure would hit most of them. A master that has just started does not know what changed before, and would tell everything anew.
+   * Schedules the return to this node's preferred master, once that has been up for a while. Otherwise all sessions
+   * would gather at the masters that restarted first, and the next failure would hit most nodes. The wait is needed
+   * because a master that has just started lacks the recent history, and would resend everything.
    */
   #returnLater(): void {
     const { clock, random, logger } = this.#options;
@@ -492,7 +516,7 @@ export class Session {
     for (const { index, reason, message } of ack.refusals) {
       const update = batch.updates[index];
       const what = update && { kind: KIND_NAMES[update.kind], namespace: update.namespace, name: update.name };
-      // A pod that is gone already is what happens when it was deleted by force.
+      // NotFound is expected when a pod was force-deleted.
       const level = reason === 'NotFound' ? 'debug' : 'warn';
       this.#options.logger[level]({ ...what, reason, refusal: message }, 'report refused');
     }
@@ -520,16 +544,17 @@ export class Session {
       }
       logger.warn({ timeoutMs }, `${what} from the master`);
       patience.expired();
-      // A master that answers heartbeats has a good connection, and another handshake would only add to its load.
+      // A master that responds to heartbeats has a working connection, and another handshake would only add to its
+      // load.
       if (!this.#heartbeats.isAnswering(this.#streamAddress)) this.#distrust?.();
       stream?.cancel();
     };
     let lastLook: NodeJS.Immediate | undefined;
-    // An answer that arrived while this process stalled is read before the immediate.
+    // Deferring to an immediate lets a response that arrived during a stall of this process be read first.
     const cancelTimer = clock.setTimer(timeoutMs, () => {
       lastLook = setImmediate(giveUp);
     });
-    // Whether the masters are overloaded must be known by then.
+    // Refreshes the masters' overload state before the timeout expires.
     const cancelInquiry = clock.setTimer(timeoutMs / 2, () => this.#heartbeats.endPauses());
     this.#watchedSinceMs = sinceMs;
     this.#cancelWatchdog = () => {
@@ -546,7 +571,7 @@ export class Session {
 
   #lost(address: string, reason: unknown): void {
     const { clock, logger, random } = this.#options;
-    // What an attempt in vain has taken counts as waiting.
+    // The time spent on a failed attempt counts toward the back-off.
     const spentMs = this.#isWelcome ? 0 : clock.monotonicMs() - this.#connectingSinceMs;
     this.#stream = undefined;
     this.#isWelcome = false;

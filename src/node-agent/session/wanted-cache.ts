@@ -1,6 +1,7 @@
 /**
- * What masters said (the wanted set; the network) on disk, so that a restarted agent without any master keeps its pods, names and policies.
- * One JSON file, replaced atomically and readable by root only. A file that cannot be read is the same as none: the next full set brings everything.
+ * Caches state from the masters (the wanted set, the network view) on disk, so that a restarted agent keeps its pods,
+ * DNS and policies without a master. It is one JSON file, replaced atomically and readable only by root. An unreadable
+ * file is treated as missing, because the next full set restores everything.
  */
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -11,10 +12,10 @@ import { jsonPieces } from '../../lib/json-pieces.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { WantedState } from './wanted-set.ts';
 
-/** A change is written this much later, with those that come meanwhile. */
+/** The delay before a write, which batches changes. */
 const WRITE_DELAY_MS = 200;
 const FORMAT = 1;
-/** Root, `objects`, and their lists: what lies deeper is small. */
+/** Serialization is split down to this depth: the root, `objects`, and their lists. Deeper values are small. */
 const PIECES_DEPTH = 3;
 const CHUNK_CHARS = 256 * 1024;
 
@@ -45,7 +46,7 @@ export class WantedCache<S extends object = WantedState> {
     }
   }
 
-  /** Writes what `state` gives, a little later; several calls become one write. */
+  /** Schedules a write of the value that `state` returns. Several calls are merged into one write. */
   save(state: () => S): void {
     this.#state = state;
     this.#cancelTimer ??= this.#clock.setTimer(this.#delayMs, () => {
@@ -54,7 +55,7 @@ export class WantedCache<S extends object = WantedState> {
     });
   }
 
-  /** Writes what is still to be written. */
+  /** Performs any pending write now. */
   flush(): Promise<void> {
     const state = this.#state;
     this.#state = undefined;
@@ -77,13 +78,16 @@ export class WantedCache<S extends object = WantedState> {
       }
       await renameDurably(temporary, this.#path);
     } catch (error) {
-      // The agent works without; only a restart without masters would miss it.
+      // The agent works without the cache. Only a restart without masters needs it.
       this.#logger.error({ err: error, path: this.#path }, 'what masters said is not saved');
     }
   }
 }
 
-/** The network of a large cluster is megabytes, and in the meantime its rules have to follow. */
+/**
+ * Yields to the event loop while writing, because a large cluster's network state is megabytes and rule updates must
+ * continue.
+ */
 async function writeInSlices(file: FileHandle, value: object): Promise<void> {
   const slices = new Slices();
   let chunk = '';

@@ -1,6 +1,6 @@
 /**
- * The wanted set as the agent keeps it for its next start: Secrets in a file in memory, everything else on the disk. After a reboot only the latter is
- * there, and the next master is asked for all of it.
+ * Persists the wanted set for the agent's next start: Secrets in a file on tmpfs, everything else on disk. A reboot
+ * loses the Secrets, so the agent then requests the full set.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -9,14 +9,20 @@ import type { WantedState } from './wanted-set.ts';
 
 export interface WantedPaths {
   readonly disk: string;
-  /** Absent: Secrets are not kept. */
+  /** If absent, Secrets are not persisted. */
   readonly memory: string | undefined;
 }
 
 interface OnDisk extends WantedState {
-  /** Always '0' where Secrets lie apart: who does not know of them asks for all. */
+  /**
+   * Always '0' when Secrets are stored separately, so that an older agent, which ignores that file, requests the full
+   * set.
+   */
   readonly revision: string;
-  /** Up to where it is known, with the Secrets of the same revision. Absent in files of earlier versions, which hold them. */
+  /**
+   * The real revision, valid together with the Secrets file of the same revision. Absent in files of earlier versions,
+   * which contain the Secrets.
+   */
   readonly withSecretsOf?: string;
 }
 

@@ -1,6 +1,7 @@
 /**
- * What this node is to have, as masters said: objects by resource, namespace and name, and the revision up to which they are known.
- * A full set comes in chunks; what it did not name is gone when it ends. The objects are shared: never change one.
+ * The objects that the masters have assigned to this node, by resource, namespace and name, and the revision up to
+ * which they are known. A full set arrives in chunks, and objects that it omits are removed when it ends. The objects
+ * are shared and must not be modified.
  */
 
 import { shareWithSimilarPods } from '../../api/share-parts.ts';
@@ -18,7 +19,7 @@ export interface WantedChange {
   readonly resource: string;
   readonly namespace: string;
   readonly name: string;
-  /** Undefined: not wanted any more. */
+  /** Undefined if the object was removed from the set. */
   readonly object: KubernetesObject | undefined;
 }
 
@@ -33,7 +34,7 @@ export class WantedSet {
   #revision = 0n;
   #seenInFullSet: Set<string> | undefined;
 
-  /** What was known before a restart. */
+  /** Restores the state saved before a restart. */
   static restore(state: WantedState): WantedSet {
     const set = new WantedSet();
     for (const wanted of state.objects) set.#objects.set(keyOf(wanted), wanted);
@@ -41,7 +42,7 @@ export class WantedSet {
     return set;
   }
 
-  /** 0 while no full set has been taken in. */
+  /** 0 until a full set has been applied. */
   get revision(): bigint {
     return this.#revision;
   }
@@ -68,12 +69,12 @@ export class WantedSet {
     return { revision: String(this.#revision), objects: [...this.#objects.values()] };
   }
 
-  /** A new session begins; `full` as in its Welcome. */
+  /** Starts a new session. `full` is the flag from its Welcome. */
   beginSession(full: boolean): void {
     this.#seenInFullSet = full ? new Set() : undefined;
   }
 
-  /** Takes in one message and returns what it changed. @throws SyntaxError for an object that is not JSON. */
+  /** Applies one message and returns the changes. @throws SyntaxError for an object that is not JSON. */
   apply(assignments: readonly Assignment[], revision: bigint): WantedChange[] {
     const changes: WantedChange[] = [];
     for (const assignment of assignments) {

@@ -13,17 +13,20 @@ import { stopPods } from './stop-pods.ts';
 /** With the critical pods' share, this fits in `TimeoutStopSec` of the agent's unit. */
 const maxGraceMs = 300_000;
 const askTimeoutMs = 10_000;
-/** Without a master the pods still need their grace period. */
+/** The wait for a master is bounded, because the pods need their grace period even without one. */
 const reportTimeoutMs = 5_000;
 
 export interface HostShutdownOptions {
-  /** containerd's. */
+  /** containerd's socket. */
   readonly socket: string;
   readonly podsRoot: string;
   readonly nodeAddress: string;
   /** Called before any pod is stopped. */
   readonly onShutdown?: () => void;
-  /** Stops the pod workers, and reports the node and its pods as not ready. `reported`: a master has stored that. */
+  /**
+   * Stops the pod workers, and reports the node and its pods as not ready. `reported` resolves when a master has stored
+   * that.
+   */
   readonly withdraw?: () => Promise<{ readonly reported: Promise<void> }>;
   readonly logger: Logger;
 }
@@ -56,10 +59,10 @@ export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Prom
   }
 }
 
-/** False without systemd, and when it does not answer. */
+/** False without systemd, or if it does not respond. */
 async function isHostShuttingDown(): Promise<boolean> {
   if (!existsSync('/run/systemd/system')) return false;
-  // The exit code is not 0 in any state but "running".
+  // The error is ignored, because the exit code is non-zero in every state but "running".
   return new Promise((resolve) => {
     execFile('systemctl', ['is-system-running'], { timeout: askTimeoutMs }, (_, state) =>
       resolve(state.trim() === 'stopping'),

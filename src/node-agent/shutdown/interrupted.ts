@@ -1,6 +1,6 @@
 /**
- * Marks the runs of containers that a shutdown cut short. A Job's program may exit with 0 on SIGTERM, and must not count
- * as successful for that. The mark lies in the pod's directory and goes with it.
+ * Marks the container runs that a shutdown interrupted. A Job's program may exit with 0 on SIGTERM, which must not
+ * count as success. The marker file is in the pod's directory and is removed with it.
  */
 import { mkdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

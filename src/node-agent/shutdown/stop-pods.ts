@@ -9,19 +9,21 @@ import { markInterrupted } from './interrupted.ts';
 import { stopOrder, stopTermsOf } from './stop-terms.ts';
 
 const progressMs = 5_000;
-/** However long the other pods took, critical ones get up to this much. */
+/** Critical pods get up to this much grace, however long the other pods took. */
 const criticalGraceMs = 30_000;
 
 export interface StopPodsOptions {
   readonly runtime: Runtime;
   readonly clock: Clock;
-  /** The agent's directory of pods. Absent: the pods will not start here again. */
+  /** The agent's pods directory. Absent if the pods will not start on this node again. */
   readonly podsRoot?: string | undefined;
-  /** For the hooks of pods in the host's network. */
+  /** The address for the hooks of hostNetwork pods. */
   readonly nodeAddress?: string | undefined;
-  /** Shortens longer grace periods. */
+  /** Caps the pods' grace periods. */
   readonly maxGraceMs?: number | undefined;
-  /** Every few seconds: the pods that still run, as `namespace/name`, and when the last of them is killed. */
+  /**
+   * Called every few seconds with the pods that still run, as `namespace/name`, and the time until the last is killed.
+   */
   readonly onWaiting?: ((pods: readonly string[], leftMs: number) => void) | undefined;
   readonly onProblem: (pod: string, message: string) => void;
 }
@@ -79,7 +81,7 @@ async function stopOne(options: StopPodsOptions, pod: RunningPod, running: Runti
   if (podsRoot !== undefined) await markInterrupted(podsRoot, running).catch(failed);
   const { container } = stopTermsOf(running);
   const ips = container ? await runtime.sandboxIps(running.sandboxId).catch(() => []) : [];
-  // The runtime knows no address of a pod in the host's network.
+  // The runtime has no IP for a hostNetwork pod.
   const target = { runtime, containerId: running.id, container, podIp: ips[0] ?? options.nodeAddress ?? '' };
   const onHookFailure = (reason: string) => problem(`preStop hook failed: ${reason}`);
   await stopContainer({ target, graceMs, clock, onHookFailure }).catch(failed);

@@ -1,4 +1,7 @@
-/** How a container is stopped when its node shuts down. The runtime keeps this, so that no agent is needed. Pure. */
+/**
+ * How a container is stopped when its node shuts down. The terms are stored in a runtime annotation, so they are
+ * available without the agent. Pure.
+ */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { isCritical } from '../eviction/rank.ts';
 import { annotationKeys, type WantedPod } from '../pod/types.ts';
@@ -8,9 +11,9 @@ const defaultGraceSeconds = 30;
 
 export interface StopTerms {
   readonly graceSeconds: number;
-  /** Such pods serve the others, as storage and network drivers do, and are stopped last. */
+  /** Critical pods, such as storage and network drivers, serve the others and are stopped last. */
   readonly isCritical: boolean;
-  /** As much of its spec as its preStop hook needs. */
+  /** The parts of the container's spec that its preStop hook needs. */
   readonly container?: Container;
 }
 

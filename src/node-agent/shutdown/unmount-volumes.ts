@@ -7,9 +7,9 @@ import { realpath } from 'node:fs/promises';
 import { type MountPoint, readMounts } from '../../lib/fs/mountinfo.ts';
 import type { Logger } from '../../lib/logger.ts';
 
-/** Both rounds fit in what the pods' grace periods leave of `TimeoutStopSec`. */
+/** Both rounds fit in the part of `TimeoutStopSec` that remains after the pods' grace periods. */
 const roundTimeoutMs = 10_000;
-/** A mount is busy while one of another file system is below it. */
+/** A second round is needed because a mount is busy while another file system is mounted below it. */
 const rounds = 2;
 
 /** Never rejects. `roots`: the directories below which pods' volumes are mounted or staged. */

@@ -1,6 +1,6 @@
 /**
- * Follows a folder of manifests: by the kernel's word at once, and by a look every 20 s, which also finds a folder that was not there before. What cannot be
- * read or is wrong changes nothing of the pod that its file described last.
+ * Watches a directory of static pod manifests through inotify, and polls it every 20 s, which also finds a newly
+ * created directory. If a file becomes unreadable or invalid, the pod that it last described stays unchanged.
  */
 
 import { type FSWatcher, watch } from 'node:fs';
@@ -13,9 +13,9 @@ import type { WantedPod } from '../pod/types.ts';
 import { configAnnotations } from './annotations.ts';
 
 const LOOK_INTERVAL_MS = 20_000;
-/** Changes that come within this time are looked at together. */
+/** Changes within this time are handled together. */
 const SETTLE_MS = 50;
-/** Kubernetes' own bound. */
+/** The same limit as in kubelet. */
 const MAX_MANIFEST_BYTES = 10 << 20;
 const MAX_MANIFESTS = 500;
 
@@ -24,15 +24,15 @@ export interface ManifestFolderOptions {
   readonly nodeName: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** All pods, whenever some have changed. */
+  /** Called with all pods whenever any has changed. */
   readonly onChange: (pods: readonly WantedPod[]) => void;
-  /** A file that describes no pod, once per content. */
+  /** Called for an invalid or unreadable file, once per content. */
   readonly onProblem: (message: string) => void;
 }
 
 interface Manifest {
   readonly text: string;
-  /** Undefined while the file has never described one. */
+  /** Undefined if the file has never been valid. */
   readonly pod: WantedPod | undefined;
 }
 
@@ -40,7 +40,7 @@ export class ManifestFolder {
   readonly #options: ManifestFolderOptions;
   #manifests = new Map<string, Manifest>();
   #told: readonly WantedPod[] | undefined;
-  /** What was said at the last look: a problem that lasts is told once. */
+  /** The problems reported by the last scan, so that a lasting problem is reported only once. */
   #said = new Set<string>();
   #saying = new Set<string>();
   #watcher: FSWatcher | undefined;
@@ -52,7 +52,7 @@ export class ManifestFolder {
     this.#options = options;
   }
 
-  /** Resolves once the folder was looked at for the first time. */
+  /** Resolves after the first scan of the directory. */
   async start(): Promise<void> {
     await mkdir(this.#options.folder, { recursive: true, mode: 0o700 }).catch((error: unknown) =>
       this.#options.logger.warn({ err: error }, 'folder of static pods cannot be made'),
@@ -81,7 +81,7 @@ export class ManifestFolder {
 
   async #read(): Promise<void> {
     const { folder, logger } = this.#options;
-    // Before the files are read, so that no change falls between reading and watching.
+    // Starts the watch before reading, so that no change is missed in between.
     this.#follow();
     try {
       const names = (await readdir(folder)).filter((name) => !name.startsWith('.')).sort();
@@ -108,7 +108,8 @@ export class ManifestFolder {
       this.#watcher = undefined;
     };
     try {
-      // A folder that was removed shows as a rename of itself: the next look follows the one that came in its place.
+      // Removing the directory causes a rename event for the directory itself. The next scan then watches its
+      // replacement.
       this.#watcher = watch(this.#options.folder, (event, name) => {
         if (event === 'rename' && (name === null || this.#options.folder.endsWith(`/${name}`))) end();
         this.#lookIn(SETTLE_MS);
@@ -119,7 +120,7 @@ export class ManifestFolder {
     }
   }
 
-  /** Undefined for what is no file. */
+  /** Returns undefined if the path is not a regular file. */
   async #manifest(path: string): Promise<Manifest | undefined> {
     const name = path.slice(this.#options.folder.length + 1);
     const before = this.#manifests.get(name);
@@ -139,10 +140,10 @@ export class ManifestFolder {
 
   async #parse(text: string, path: string): Promise<WantedPod | undefined> {
     const { nodeName, clock } = this.#options;
-    // An editor makes a file before it fills it.
+    // An editor may create the file before it writes the content.
     if (text.trim() === '') return undefined;
     try {
-      // What decodes and validates pods is loaded where there are any.
+      // Loads the pod decoder and validator lazily, because most nodes have no static pods.
       const { podOfManifest } = await import('./manifest.ts');
       const pod = podOfManifest(text, path, nodeName);
       const seen = { [configAnnotations.seen]: new Date(clock.nowMs()).toISOString() };

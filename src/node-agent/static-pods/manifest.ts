@@ -1,6 +1,6 @@
 /**
- * The pod that a manifest file describes, as kubelet reads it: named after the node, with a uid made of its content, told apart by annotations. It runs
- * without the API, so it may not refer to anything there. Pure.
+ * Builds a static pod from a manifest file, as kubelet does: the node's name is appended to its name, its UID is a hash
+ * of its content, and annotations mark its source. It runs without the API, so it may not refer to API objects. Pure.
  */
 import { createHash } from 'node:crypto';
 import { canonicalJson } from '../../api/canonical-json.ts';
@@ -54,7 +54,7 @@ function contentHash(pod: Pod, file: string, nodeName: string): string {
   return createHash('sha256').update(content).digest('hex').slice(0, 32);
 }
 
-/** Trouble of the node drives no static pod away. */
+/** Static pods tolerate all NoExecute taints, so that node problems do not evict them. */
 function withNoExecute(tolerations: readonly Toleration[] = []): Toleration[] {
   const all = { operator: 'Exists', effect: 'NoExecute' };
   const has = tolerations.some(({ key, operator, effect }) => !key && operator === 'Exists' && effect === 'NoExecute');
@@ -72,7 +72,7 @@ function check(pod: WantedPod): void {
   if (reference) throw new Error(`static pods may not reference ${reference}`);
 }
 
-/** What of the API the pod needs; none of it is there when no master is. */
+/** Returns the kind of API object that the pod refers to, if any. Such objects are unavailable without a master. */
 function apiReference(spec: PodSpec): string | undefined {
   if (spec.serviceAccountName) return 'serviceaccounts';
   const containers: Container[] = [...(spec.initContainers ?? []), ...spec.containers];

@@ -1,9 +1,9 @@
-/** Which mirrors of static pods the API lacks, and which it has too many. Pure. */
+/** Computes which mirror pods to create and which to delete. Pure. */
 import type { WantedPod } from '../pod/types.ts';
 import { configAnnotations } from './annotations.ts';
 
 export interface MirrorPlan {
-  /** As they are to be created; whoever creates them adds the owner, the Node. */
+  /** The mirror pods to create. The master adds the Node as their owner. */
   readonly create: readonly WantedPod[];
   readonly remove: readonly WantedPod[];
 }
@@ -12,7 +12,7 @@ export function isMirrorOf(mirror: WantedPod, pod: WantedPod): boolean {
   return mirror.metadata.annotations?.[configAnnotations.mirror] === pod.metadata.uid;
 }
 
-/** `statics`: those that the node runs or still stops. `mirrors`: those that the API has of this node. */
+/** `statics` are the static pods that are running or stopping. `mirrors` are this node's mirror pods in the API. */
 export function planMirrors(statics: Iterable<WantedPod>, mirrors: Iterable<WantedPod>): MirrorPlan {
   const byName = new Map([...statics].map((pod) => [nameOf(pod), pod]));
   const remove: WantedPod[] = [];
@@ -20,7 +20,7 @@ export function planMirrors(statics: Iterable<WantedPod>, mirrors: Iterable<Want
   for (const mirror of mirrors) {
     const pod = byName.get(nameOf(mirror));
     taken.add(nameOf(mirror));
-    // Whoever deletes a mirror gets another one: the pod is not his to end.
+    // Deleting a mirror pod does not stop the static pod. The mirror is removed and then recreated.
     if (!pod || !isMirrorOf(mirror, pod) || mirror.metadata.deletionTimestamp) remove.push(mirror);
   }
   const create = [...byName.values()].filter((pod) => !taken.has(nameOf(pod))).map(mirrorOf);

@@ -1,6 +1,7 @@
 /**
- * Keeps a mirror in the API of each static pod, and none of others: compares again whenever something of it changed, and asks again while what was asked
- * has not happened (a namespace that is not there yet, a policy that is against it). Statuses of static pods go to their mirrors.
+ * Keeps exactly one mirror pod in the API for each static pod, and sends static pods' statuses to their mirrors. It
+ * reconciles on every change, and repeats requests that have not taken effect, for example because the namespace is
+ * missing or a policy denies them.
  */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -14,7 +15,7 @@ const ASK_AGAIN_MS = 5_000;
 export interface MirrorsOptions {
   readonly clock: Clock;
   readonly wanted: () => WantedSet;
-  /** Those that the node runs or still stops, with their status. */
+  /** Returns the static pods that are running or stopping, with their statuses. */
   readonly statics: () => readonly { readonly pod: WantedPod; readonly status: PodStatus | undefined }[];
   readonly create: (mirror: WantedPod) => void;
   readonly remove: (mirror: WantedPod) => void;
@@ -23,9 +24,9 @@ export interface MirrorsOptions {
 
 export class Mirrors {
   readonly #options: MirrorsOptions;
-  /** What was asked → when. */
+  /** When each pending request was last sent. */
   readonly #asked = new Map<string, number>();
-  /** Mirrors that were told how their pods are. */
+  /** The UIDs of the mirror pods that have been sent a status. */
   #told = new Set<string>();
   #isConfirmed = false;
   #isStopped = false;
@@ -35,20 +36,23 @@ export class Mirrors {
     this.#options = options;
   }
 
-  /** The wanted set is whole: what it does not have, the API does not have. Returns whether that is news. */
+  /**
+   * Records that the wanted set is complete, so a mirror that it lacks is missing from the API. Returns true the first
+   * time.
+   */
   confirm(): boolean {
     const isNews = !this.#isConfirmed;
     this.#isConfirmed = true;
     return isNews;
   }
 
-  /** Pods that end from now on are only let go by this process. */
+  /** Stops reconciling, because workers that end from now on are only abandoned and their pods keep running. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelTimer?.();
   }
 
-  /** The mirror that masters know of a static pod. */
+  /** Returns the static pod's mirror pod, as received from the masters. */
   of(pod: WantedPod): WantedPod | undefined {
     const { namespace, name } = pod.metadata;
     const found = this.#options.wanted().get('pods', namespace, name) as unknown as WantedPod | undefined;

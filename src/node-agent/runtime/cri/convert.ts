@@ -1,4 +1,4 @@
-/** Between the runtime interface's types and CRI's messages. Pure. */
+/** Converts between the runtime interface's types and CRI messages. Pure. */
 import { existsSync, readdirSync } from 'node:fs';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import {
@@ -97,7 +97,7 @@ function containerUser({ uid, gid, supplementalGroups }: LinuxContainerUser) {
   return { uid: Number(uid), gid: Number(gid), supplementalGroups: supplementalGroups.map(Number) };
 }
 
-/** Of users and of groups, which are mapped alike. */
+/** Returns the ID mapping, which is the same for users and groups. */
 function idMappings({ firstHostId }: NamespaceOptions) {
   return firstHostId === undefined ? [] : [{ hostId: firstHostId, containerId: 0, length: IDS_PER_POD }];
 }
@@ -177,7 +177,7 @@ export function containerConfig(
       readonly: mount.readOnly,
       recursiveReadOnly: mount.isRecursivelyReadOnly === true,
       ...(mount.isRelabeled && { selinuxRelabel: true }),
-      // On disk files keep the ids that the pod sees.
+      // With ID-mapped mounts, files on disk have the IDs that the pod sees.
       uidMappings: mappings,
       gidMappings: mappings,
       propagation: PROPAGATION[mount.propagation],
@@ -198,7 +198,7 @@ export function containerConfig(
     linux: {
       resources: {
         ...linuxResources(spec.resources),
-        // Of a container of several processes all end when one is killed for memory.
+        // An OOM kill of one process kills all processes of the container.
         ...(hasUnifiedCgroups && { unified: { ...spec.resources.unified, 'memory.oom.group': '1' } }),
         hugepageLimits: Object.entries(spec.resources.hugePageLimits ?? {}).map(([pageSize, bytes]) => ({
           pageSize,
@@ -213,10 +213,10 @@ export function containerConfig(
   };
 }
 
-/** cgroup v2. */
+/** Whether the host uses cgroup v2. */
 const hasUnifiedCgroups = existsSync('/sys/fs/cgroup/cgroup.controllers');
 
-/** For a running container: there 0 means "as before", and -1 lifts a limit. */
+/** Converts resources for updating a running container, where 0 means "unchanged" and -1 removes a limit. */
 export function linuxResources(resources: ContainerResources) {
   return {
     cpuPeriod: BigInt(resources.cpuPeriodUs),
@@ -263,7 +263,7 @@ function appArmorProfile(profile: AppArmorProfile) {
   return { profileType: SecurityProfile_ProfileType.Localhost, localhostRef: profile.name };
 }
 
-/** `SIGRTMIN+3` is `SIGRTMINPLUS3` there. */
+/** CRI spells `SIGRTMIN+3` as `SIGRTMINPLUS3`. */
 function signalOf(name: string): Signal {
   const key = name.replace('+', 'PLUS').replace('-', 'MINUS');
   return (Signal as Readonly<Record<string, Signal>>)[key] ?? Signal.RUNTIME_DEFAULT;
@@ -274,7 +274,7 @@ function signalName(signal: Signal): string {
   return key.replace('PLUS', '+').replace('MINUS', '-');
 }
 
-/** Kubernetes' defaults for `procMount: Default`, with what tells neighbours apart by their load. */
+/** Kubernetes' defaults for `procMount: Default`, including the paths that reveal the load of other pods. */
 const MASKED_PATHS = [
   '/proc/interrupts',
   ...throttleCounters(),
@@ -292,7 +292,7 @@ const MASKED_PATHS = [
 ];
 const READ_ONLY_PATHS = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
-/** One for each processor, where the machine has them. */
+/** Returns each CPU's thermal throttle directory, if the host has them. */
 function throttleCounters(): string[] {
   const folder = '/sys/devices/system/cpu';
   try {

@@ -1,4 +1,4 @@
-/** What containerd is asked for, and how long it may take: with a server that answers on its socket. */
+/** Tests the calls to containerd and their deadlines, against a fake server on a socket. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ let folder: string;
 let server: grpc.Server;
 let runtime: Runtime;
 let stop: AbortController;
-/** Minutes that each call was given. */
+/** The deadline of each call, in minutes. */
 let minutes: Record<string, number>;
 
 beforeEach(async () => {
@@ -42,7 +42,7 @@ beforeEach(async () => {
       podSandboxStatus: answer('status', {
         status: { network: { ip: 'fd00::7', additionalIps: [{ ip: '10.0.0.7' }] } },
       }),
-      // As containerd: not even headers before the first event.
+      // Like containerd, sends no headers before the first event.
       subscribe: () => undefined,
     },
   );

@@ -40,9 +40,9 @@ import { watchContainerdEvents } from './watch-events.ts';
 const QUERY_TIMEOUT_MS = 10_000;
 /** Creating and starting may wait for disk and CNI. */
 const CHANGE_TIMEOUT_MS = 120_000;
-/** The runtime ends a pull that makes no progress; a large image on a slow link may take hours. */
+/** The runtime itself aborts a pull that makes no progress. A large image on a slow link may take hours. */
 const PULL_TIMEOUT_MS = 24 * 60 * 60_000;
-/** It answers when the disk has been freed. */
+/** The runtime responds only after it has freed the disk space. */
 const REMOVE_IMAGE_TIMEOUT_MS = 2 * 60_000;
 /** How long containerd may take to kill after the grace period. */
 const KILL_TIMEOUT_MS = 60_000;
@@ -212,7 +212,7 @@ class CriRuntime implements Runtime {
 
   async execSync(id: string, command: readonly string[], timeoutMs: number): Promise<ExecResult> {
     const timeout = BigInt(Math.max(1, Math.ceil(timeoutMs / 1000)));
-    // A little more than the runtime's own limit, so that its answer, which says more, comes first.
+    // Slightly longer than the runtime's own timeout, so that its more informative error arrives first.
     return this.#call('ExecSync', timeoutMs + 2_000, (deadline) =>
       this.#runtime.unary(
         RuntimeService.method.execSync,
@@ -354,8 +354,8 @@ class CriRuntime implements Runtime {
   }
 
   /**
-   * For a containerd that does not sync what it unpacks. The pod does not wait, and one sync that has not started yet
-   * serves all pulls that end meanwhile.
+   * Syncs the image file system, because containerd may not sync what it unpacks. The pod does not wait for this. One
+   * queued sync covers all pulls that finish before it starts.
    */
   #syncImages(): void {
     if (this.#isSyncQueued) return;
@@ -368,7 +368,7 @@ class CriRuntime implements Runtime {
       .catch((err) => this.#logger.warn({ err }, 'pulled images were not synced to disk'));
   }
 
-  /** Once more, if a task that CRI knows nothing of was in the way. */
+  /** Retries the removal once, after killing a task that CRI does not know and that blocked it. */
   async #remove(call: () => Promise<unknown>): Promise<void> {
     try {
       await this.#gone(call());
@@ -381,7 +381,7 @@ class CriRuntime implements Runtime {
     }
   }
 
-  /** Stopping or removing what is gone is done. */
+  /** Treats not-found as success, so that stopping and removing are idempotent. */
   async #gone(call: Promise<unknown>): Promise<void> {
     try {
       await call;

@@ -1,7 +1,7 @@
 /**
- * Shows the files of an image at a place of the node, read only, for volumes of type image. Any containerd can do that: it is asked for a view of the
- * image's topmost snapshot and says how that is mounted. The view itself can go again at once, as the mount needs the image's layers only; they stay
- * as long as the image does.
+ * Mounts an image read-only on the node, for image volumes. This works with any containerd version: the agent requests
+ * a view of the image's top snapshot, and containerd returns its mounts. The view is removed at once, because the mount
+ * needs only the image's layers, which exist as long as the image.
  */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -16,7 +16,7 @@ const CALL_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOTTER = 'overlayfs';
 const run = promisify(execFile);
 
-/** @throws Error when the image is not there or cannot be mounted */
+/** @throws Error when the image is missing or cannot be mounted */
 export type MountImage = (image: string, target: string) => Promise<void>;
 
 export function createImageMounts(socket: string): MountImage {
@@ -54,13 +54,18 @@ export function createImageMounts(socket: string): MountImage {
   };
 }
 
-/** Newer versions of `mount` give the kernel one option of at most 255 bytes at a time, unless they are told to go the old way. */
+/**
+ * Forces the classic mount(2) call. Newer versions of `mount` otherwise pass each option separately, limited to 255
+ * bytes.
+ */
 const classicMount = { LIBMOUNT_FORCE_MOUNT2: 'always' };
 const layersOption = 'lowerdir=';
 
 type MountOptions = Pick<Mount, 'type' | 'source' | 'options'>;
 
-/** All options together have one page: an image of many layers fits when their folders are named from where they lie. */
+/**
+ * Makes the layer paths relative to their common directory, because all mount options together must fit in one page.
+ */
 export function shortenLayers({ type, source, options }: MountOptions): MountOptions & { readonly folder: string } {
   const layers = options.find((option) => option.startsWith(layersOption));
   const folders = layers?.slice(layersOption.length).split(':') ?? [];
@@ -71,7 +76,7 @@ export function shortenLayers({ type, source, options }: MountOptions): MountOpt
   return { type, source, folder: common, options: options.map((option) => (option === layers ? near : option)) };
 }
 
-/** `mount` makes a bind mount read only by a second step of its own. */
+/** `mount` itself performs the remount that makes a bind mount read-only. */
 export function mountArguments({ type, source, options }: MountOptions, target: string): string[] {
   const readOnly = options.includes('ro') ? options : [...options, 'ro'];
   return type === 'bind'

@@ -1,6 +1,7 @@
 /**
- * A containerd that is killed while it makes a sandbox can leave a shim behind that it knows nothing of when it is back: nobody ends that process
- * then. Here it is found among the machine's processes and ended, once it was seen without a container at two looks in a row.
+ * A containerd that is killed while creating a sandbox can leave a shim that it no longer knows after its restart, and
+ * that nothing would ever stop. This finds such shims among the host's processes, and kills those that have no
+ * container in two consecutive checks.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -10,7 +11,7 @@ import type { Logger } from '../../../lib/logger.ts';
 import { CRI_NAMESPACE, containerdClient, grpcCode } from '../containerd-client.ts';
 
 const CALL_TIMEOUT_MS = 10_000;
-/** Processes whose arguments are read in one turn of the event loop: about a millisecond. */
+/** The number of process command lines read per event loop turn, which takes about a millisecond. */
 const READ_AT_ONCE = 50;
 
 export interface Shim {
@@ -18,7 +19,7 @@ export interface Shim {
   readonly id: string;
 }
 
-/** Of a process's arguments; undefined when it is no shim of the containerd at this socket. */
+/** Returns the shim ID in a process's arguments, or undefined if it is not a shim of the containerd at this socket. */
 export function shimId(args: readonly string[], socket: string): string | undefined {
   if (!args[0]?.includes('containerd-shim')) return undefined;
   const value = (flag: string) => args[args.indexOf(flag) + 1];
@@ -36,11 +37,14 @@ export class OrphanShims {
     this.#logger = logger;
   }
 
-  /** One look; `known`: ids of all sandboxes. Returns how many were ended. @throws Error when containerd does not answer */
+  /**
+   * Runs one check, and returns the number of shims killed. `known` has the IDs of all sandboxes. @throws Error when
+   * containerd does not respond
+   */
   async look(known: ReadonlySet<string>): Promise<number> {
     const unknown = (await this.#shims()).filter(({ id }) => !known.has(id));
     const orphans: Shim[] = [];
-    // What somebody runs beside the pods has a container of containerd's own.
+    // A shim that was started outside CRI still has a container in containerd, and is not an orphan.
     for (const shim of unknown) if (!(await this.#hasContainer(shim.id))) orphans.push(shim);
     let ended = 0;
     for (const { pid, id } of orphans) {
@@ -50,7 +54,7 @@ export class OrphanShims {
         process.kill(pid, 'SIGKILL');
         ended++;
       } catch {
-        // It ended by itself.
+        // The process has already exited.
       }
     }
     this.#suspects = new Set(orphans.map(({ pid }) => pid));
@@ -82,7 +86,10 @@ export class OrphanShims {
   }
 }
 
-/** From the kernel's memory, not from a disk: a promise for each costs five times as much. None of a process that has ended. */
+/**
+ * Reads synchronously, because /proc needs no disk I/O and an asynchronous read costs five times as much. Empty if the
+ * process has exited.
+ */
 function argumentsOf(pid: number): string[] {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');

@@ -1,6 +1,6 @@
 /**
- * containerd's native event stream (CRI's own GetContainerEvents is missing in containerd 1.6), limited to the namespace of the CRI service.
- * The stream has no replay: after every (re)connect the caller is told to look at everything (`resync`).
+ * Watches containerd's native event stream for the CRI namespace, because containerd 1.6 lacks CRI's
+ * GetContainerEvents. The stream has no replay, so every connect and reconnect reports a `resync`.
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import { Events, TaskEventSchema, TaskExitSchema } from '../../../gen/containerd/services/events/v1/events_pb.ts';
@@ -26,7 +26,8 @@ export function watchContainerdEvents(
     const stream = client.serverStream(Events.method.subscribe, { filters });
     const cancel = () => stream.cancel();
     signal.addEventListener('abort', cancel, { once: true });
-    // The answer's headers come with the first event only, so nothing says when the subscription stands.
+    // The response headers arrive only with the first event, so a short delay stands in for confirmation of the
+    // subscription.
     const settled = setTimeout(() => onEvent({ id: '', kind: 'resync' }), SETTLED_MS);
     stream.on('data', (envelope: Envelope) => {
       const event = decode(envelope);
@@ -59,7 +60,7 @@ export function watchContainerdEvents(
   if (!signal.aborted) subscribe();
 }
 
-/** An exit of an exec'd process (its `id` differs from the container's) is not the container's end. */
+/** Ignores the exit of an exec process, whose `id` differs from the container's. */
 function decode(envelope: Envelope): RuntimeEvent | undefined {
   const bytes = envelope.event?.value;
   if (!bytes) return undefined;

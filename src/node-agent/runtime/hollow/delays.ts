@@ -1,4 +1,4 @@
-/** Many delays with few timers: what falls due within the same tick shares one. */
+/** Implements many delays with few timers: delays that expire in the same tick share one. */
 import { turnQueue } from '../../../lib/async/turn-queue.ts';
 import type { Clock } from '../../../lib/clock.ts';
 
@@ -12,7 +12,10 @@ export class Delays {
     this.#clock = clock;
   }
 
-  /** Resolves after `delayMs`, up to a tick late. Thousands of pods that are due together do not hold up heartbeats. */
+  /**
+   * Resolves after `delayMs`, up to a tick late. Waiters resume in turns, so that thousands of pods do not delay
+   * heartbeats.
+   */
   async wait(delayMs: number): Promise<void> {
     await this.#tick(delayMs);
     await turnQueue.enter('hollow pods');

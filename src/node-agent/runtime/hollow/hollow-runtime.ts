@@ -1,7 +1,8 @@
 /**
- * A runtime without processes: pods get addresses from the node's range and are reported as running after about as long as containerd takes
- * (lab figures). For scale tests, and for machines on which containers cannot run. A container whose whole command is `sleep SECONDS`, `true`
- * or `false` ends as that program would, so that Jobs get on; all others run until they are stopped.
+ * A runtime without processes, for scale tests and for hosts that cannot run containers. Pods get IPs from the node's
+ * pod CIDR, and are reported as running after roughly the delays measured for containerd. A container whose whole
+ * command is `sleep SECONDS`, `true` or `false` exits as that program would, so that Jobs make progress. All others run
+ * until they are stopped.
  */
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../lib/clock.ts';
@@ -25,12 +26,12 @@ const RUN_SANDBOX_MS = 100;
 const CREATE_CONTAINER_MS = 26;
 const START_CONTAINER_MS = 68;
 const STOP_CONTAINER_MS = 46;
-/** As in pod/types.ts; the runtime is below it. */
+/** Duplicated from pod/types.ts, which the runtime layer must not import. */
 const KIND_ANNOTATION = 'dev.trimast.container.kind';
-/** What a process that was told to end (TERM) exits with. */
+/** The exit code of a process that was killed by SIGTERM. */
 const TERMINATED_EXIT_CODE = 143;
 
-/** Of a program that ends by itself. */
+/** When and how a simulated program exits on its own. */
 interface Ending {
   readonly afterMs: number;
   readonly exitCode: number;
@@ -42,7 +43,7 @@ interface HollowSandbox {
 }
 
 export interface HollowRuntime extends Runtime {
-  /** Pods can be started from now on. */
+  /** Sets the range for pod IPs. Pods can start only after this call. */
   setPodCidr(podCidr: string): void;
 }
 
@@ -59,7 +60,7 @@ class InMemoryRuntime implements HollowRuntime {
     { sandboxes: Map<string, HollowSandbox>; containers: Map<string, RuntimeContainer> }
   >();
   readonly #podOf = new Map<string, string>();
-  /** Of containers that have not started yet. */
+  /** The planned exits of containers that have not started yet. */
   readonly #endings = new Map<string, Ending>();
   readonly #watchers = new Set<(event: RuntimeEvent) => void>();
   readonly #usedIps = new Set<string>();
@@ -178,7 +179,7 @@ class InMemoryRuntime implements HollowRuntime {
     const isInit = container.annotations[KIND_ANNOTATION] === 'init';
     const nowMs = this.#clock.nowMs();
     const started: RuntimeContainer = { ...container, state: 'running', startedAtMs: nowMs };
-    // An init container would run for ever otherwise, and its pod never start.
+    // Init containers complete at once; otherwise they would run forever and block their pod.
     this.#put(isInit ? { ...started, state: 'exited', finishedAtMs: nowMs, reason: 'Completed' } : started);
     const ending = this.#endings.get(id);
     this.#endings.delete(id);
@@ -186,7 +187,7 @@ class InMemoryRuntime implements HollowRuntime {
   }
 
   async updateResources(): Promise<void> {
-    // There is no process to hold to anything.
+    // There is no process to limit.
   }
 
   async stopContainer(id: string, graceMs: number): Promise<void> {
@@ -214,7 +215,7 @@ class InMemoryRuntime implements HollowRuntime {
   }
 
   async removeImage(): Promise<void> {
-    // There is none.
+    // A hollow node stores no images.
   }
 
   async imageFileSystem(): Promise<{ path: string; usedBytes: number }> {
@@ -226,14 +227,14 @@ class InMemoryRuntime implements HollowRuntime {
   }
 
   async reopenLog(): Promise<void> {
-    // Nothing is written.
+    // A hollow node writes no logs.
   }
 
   async pullImage(): Promise<void> {
     return undefined;
   }
 
-  /** Tells only of what no worker has asked for. */
+  /** Reports only the exits that no worker requested. */
   watch(onEvent: (event: RuntimeEvent) => void, signal: AbortSignal): void {
     this.#watchers.add(onEvent);
     signal.addEventListener('abort', () => this.#watchers.delete(onEvent), { once: true });
@@ -276,7 +277,7 @@ class InMemoryRuntime implements HollowRuntime {
     return sandbox;
   }
 
-  /** Round and round through the range, so that an address is not used again at once. */
+  /** Allocates round-robin through the range, so that an address is not reused immediately. */
   #allocateIp(): string {
     const range = this.#range;
     if (!range) throw new RuntimeError('failed', 'the node has no pod range yet');
@@ -292,7 +293,7 @@ class InMemoryRuntime implements HollowRuntime {
   }
 }
 
-/** Undefined: it runs until it is stopped. */
+/** Returns undefined for a command that runs until it is stopped. */
 function endingOf(command: readonly string[]): Ending | undefined {
   const [program, argument = '', ...more] = command;
   if (program === 'true' || program === 'false') return { afterMs: 0, exitCode: program === 'true' ? 0 : 1 };
