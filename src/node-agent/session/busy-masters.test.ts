@@ -104,7 +104,7 @@ async function start(count: number, random = () => 0) {
   return { masters, session, warnings, pass, passUntil, hellos };
 }
 
-it('stays where it is while all masters stall', { timeout }, async () => {
+it('stays with its master while all masters stall', { timeout }, async () => {
   const { masters, session, pass, hellos } = await start(2);
   for (const master of masters) master.stall();
   await pass(3 * SILENCE_MS);
@@ -115,7 +115,7 @@ it('stays where it is while all masters stall', { timeout }, async () => {
   expect(hellos()).toEqual([1, 0]);
 });
 
-it('leaves a silent master for one that answers', { timeout }, async () => {
+it('leaves a silent master for one that responds', { timeout }, async () => {
   const { masters, pass, hellos } = await start(2);
   masters[0]!.stall();
   await pass(SILENCE_MS - 1_000);
@@ -133,7 +133,7 @@ it('replaces a dead connection to a master that can be reached', { timeout }, as
   await passUntil(() => dispatcher.heartbeats > before + 2);
 });
 
-it('waits longer and longer for a slow store, on the same connection', { timeout }, async () => {
+it('backs off its timeout for a slow store, and keeps the connection', { timeout }, async () => {
   const { masters, session, warnings, passUntil } = await start(1);
   const master = masters[0]!;
   const { connections } = master;
@@ -144,7 +144,7 @@ it('waits longer and longer for a slow store, on the same connection', { timeout
   expect(master.connections).toBe(connections);
 });
 
-it('waits for an overloaded master until another one has room', { timeout }, async () => {
+it('stays with an overloaded master until another one has capacity', { timeout }, async () => {
   const { masters, session, pass, hellos } = await start(2);
   for (const { dispatcher } of masters) Object.assign(dispatcher, { overloaded: true, acknowledges: false });
   session.sendPodStatus(testPod(), { phase: 'Running' });
@@ -167,7 +167,7 @@ it('leaves an overloaded master only by chance, so that not all nodes move at on
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });
 
-it('does not give up on a master before it has heard whether the masters are overloaded', { timeout }, async () => {
+it('does not leave a master before it knows whether the masters are overloaded', { timeout }, async () => {
   const { masters, session, pass, warnings } = await start(2);
   for (const { dispatcher } of masters) Object.assign(dispatcher, { idleIntervalMs: 20_000, acknowledges: false });
   await pass(2_000);
@@ -197,7 +197,7 @@ it('pauses between heartbeats as long as a master allows, but not while it has s
   expect(large.nextMs).toBe(0);
 });
 
-it('asks whether pausing masters are overloaded before it gives up on one', { timeout }, async () => {
+it('checks whether masters with idle heartbeats are overloaded before it leaves one', { timeout }, async () => {
   const { masters, session, pass, hellos } = await start(2);
   for (const { dispatcher } of masters) dispatcher.idleIntervalMs = 20_000;
   await pass(2_000);

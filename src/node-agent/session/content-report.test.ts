@@ -3,7 +3,7 @@ import { ContentReport, MAX_TOLD_AT_ONCE } from './content-report.ts';
 
 const digest = (i: number) => i.toString(16).padStart(64, '0');
 
-it('tells all in bounded parts, then only what changes', () => {
+it('reports all digests in bounded parts, then only the changes', () => {
   const report = new ContentReport();
   const known = new Set<string>();
   const tell = (digests: ReadonlySet<string>) => {
@@ -29,7 +29,7 @@ it('tells all in bounded parts, then only what changes', () => {
   expect(tell(new Set())).toHaveLength(2);
 });
 
-it('a node without images says so once', () => {
+it('a node without images sends one empty report', () => {
   const report = new ContentReport();
   const none = new Set<string>();
   expect(report.next(none)).toMatchObject({ first: true });

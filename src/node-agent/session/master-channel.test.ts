@@ -28,14 +28,14 @@ async function beat(client: DispatcherClient) {
   return { failed };
 }
 
-it('MasterChannel gives everybody the same client while its connection is good', async () => {
+it('MasterChannel returns the same client to all callers while its connection is healthy', async () => {
   const [one, two] = await Promise.all([channel.connect(), channel.connect()]);
   expect(two).toBe(one);
   await beat(one);
   expect(await channel.connect()).toBe(one);
 });
 
-it('MasterChannel connects anew after its connection broke, and when it is no longer trusted', async () => {
+it('MasterChannel reconnects after its connection broke or was distrusted', async () => {
   const first = await channel.connect();
   const { failed } = await beat(first);
   const { address } = master;
@@ -55,7 +55,7 @@ it('MasterChannel connects anew after its connection broke, and when it is no lo
   await beat(third);
 });
 
-it('reach leaves nothing on the signal, whether the master is there or not', async () => {
+it('reach leaves no listener on the signal, whether or not the master is reachable', async () => {
   const { signal } = new AbortController();
   await reach(master.address, REACH_TIMEOUT_MS, systemClock, signal);
   master.stop();
@@ -65,7 +65,7 @@ it('reach leaves nothing on the signal, whether the master is there or not', asy
   await expect.poll(() => getEventListeners(signal, 'abort')).toEqual([]);
 });
 
-it('reach gives up after its time, and at once when nobody waits any more', async () => {
+it('reach fails after its timeout, and at once when aborted', async () => {
   const clock = new ManualClock();
   const { signal } = new AbortController();
   // An unassigned documentation address (RFC 5737). Some networks reject it at once, and others drop it silently.

@@ -11,7 +11,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('what a master said comes before what the configuration names, also after a restart, and nobody else can read it', () => {
+test('prefers learned masters to configured ones, also after a restart, and stores them in a private file', () => {
   const file = join(folder, 'data/masters.json');
   const list = new MasterList(['a:1', 'b:1'], file, silentLogger);
   let changes = 0;
@@ -29,7 +29,7 @@ test('what a master said comes before what the configuration names, also after a
   expect(statSync(join(folder, 'data')).mode & 0o777).toBe(0o700);
 });
 
-test('a file that is none is the same as no file', () => {
+test('an invalid file is treated as missing', () => {
   const file = join(folder, 'broken.json');
   for (const content of ['{', '{"a": 1}', '["no address"]']) {
     writeFileSync(file, content);

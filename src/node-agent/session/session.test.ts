@@ -24,7 +24,7 @@ describe('WantedSet', () => {
   const apply = (wanted: WantedSet, changes: object[], revision: bigint) =>
     wanted.apply(changes as unknown as Input, revision);
 
-  it('drops what a full set does not name, once it is whole', () => {
+  it('drops the objects that a full set omits, once the set is complete', () => {
     const wanted = new WantedSet();
     wanted.beginSession(true);
     apply(wanted, [set('a'), set('b')], 5n);
@@ -40,7 +40,7 @@ describe('WantedSet', () => {
     expect(wanted.revision).toBe(9n);
   });
 
-  it('keeps what changes do not name, and survives a restart', () => {
+  it('keeps the objects that an incremental update omits, and survives a restart', () => {
     const wanted = new WantedSet();
     wanted.beginSession(true);
     apply(wanted, [set('a'), set('b')], 5n);
@@ -75,7 +75,7 @@ describe('Outbox', () => {
     expect(outbox.next(true)?.updates).toHaveLength(1);
   });
 
-  it('lets events wait until they are asked for, and then puts them last', () => {
+  it('holds events back until they are requested, and then puts them last', () => {
     const outbox = new Outbox();
     outbox.add({ ...status('created'), kind: StatusUpdate_Kind.EVENT });
     expect(outbox.next(false)).toBeUndefined();
@@ -85,7 +85,7 @@ describe('Outbox', () => {
     expect(names(true)).toEqual(['a', 'b', 'created']);
   });
 
-  it('drops a status that can wait when its pod is gone, and keeps others', () => {
+  it('drops a delayable status when its pod is gone, and keeps urgent ones', () => {
     const outbox = new Outbox();
     const names = (withRest: boolean) => {
       const batch = outbox.next(withRest);
@@ -110,7 +110,7 @@ describe('Outbox', () => {
   });
 });
 
-it('masterOrder differs between nodes and stays for one', () => {
+it('masterOrder differs between nodes and is stable for each', () => {
   const masters = ['a:1', 'b:1', 'c:1'];
   const orders = new Set(Array.from({ length: 30 }, (_, i) => masterOrder(masters, `node-${i}`).join()));
   expect(orders.size).toBe(6);
@@ -153,7 +153,7 @@ describe('Session', () => {
     return session;
   }
 
-  it('goes to a master that it is told of, and away from one that has left', async () => {
+  it('connects to a newly announced master, and leaves one that was removed', async () => {
     const [first, second] = masters as [FakeDispatcher, FakeDispatcher];
     const list = new MasterList([first.address]);
     start(systemClock, list);
@@ -172,7 +172,7 @@ describe('Session', () => {
     return greeted()!;
   }
 
-  it('says hello, takes in assignments, and sends heartbeats to every master', async () => {
+  it('sends Hello, applies assignments, and sends heartbeats to every master', async () => {
     for (const master of masters) master.set(testPod());
     const running = start();
     const master = await home();
@@ -183,7 +183,7 @@ describe('Session', () => {
     expect(changes).toMatchObject([{ resource: 'pods', namespace: 'default', name: 'web' }]);
   });
 
-  it('goes to another master, resumes there, and sends again what was not acknowledged', async () => {
+  it('fails over to another master, resumes there, and resends unacknowledged updates', async () => {
     for (const master of masters) master.acknowledges = false;
     const running = start();
     const first = await home();
@@ -204,7 +204,7 @@ describe('Session', () => {
     ]);
   });
 
-  it('says when a master has kept the status of the node, also if that is not the one it was sent to first', async () => {
+  it('confirms a node status once a master has stored it, also after a failover', async () => {
     for (const master of masters) master.acknowledges = false;
     const running = start();
     const first = await home();
@@ -224,7 +224,7 @@ describe('Session', () => {
     expect(second.updates[0]?.object).toEqual({ volumesInUse: ['a'] });
   });
 
-  it('keeps events for a while, until one of them is a warning', async () => {
+  it('delays events until one of them is a warning', async () => {
     const clock = new ManualClock();
     const running = start({ ...systemClock, setTimer: (ms, run) => clock.setTimer(ms, run) });
     const master = await home();
@@ -238,7 +238,7 @@ describe('Session', () => {
     expect(master.updates.slice(1).map(({ name }) => name)).toEqual(['started', 'failed']);
   });
 
-  it('keeps events back as long as there is more to report, but not for ever', async () => {
+  it('delays events while statuses keep coming, up to a limit', async () => {
     const clock = new ManualClock();
     const running = start({
       nowMs: () => clock.nowMs(),
@@ -258,7 +258,7 @@ describe('Session', () => {
     await master.until(told);
   });
 
-  it('does not tell of a start that is over soon, also after a pause in which there was nothing to tell', async () => {
+  it('skips the Pending status of a pod that starts quickly, also after an idle period', async () => {
     const clock = new ManualClock();
     const running = start(clock);
     const master = await home();
@@ -291,7 +291,7 @@ describe('Session', () => {
     expect(second.hellos).toHaveLength(1);
   });
 
-  it('begins each session with the status of every pod, after what was under way', async () => {
+  it('begins each session with the batch in flight, then the status of every pod', async () => {
     const running = start();
     const first = await home();
     const second = masters.find((master) => master !== first)!;
@@ -310,7 +310,7 @@ describe('Session', () => {
     ]);
   });
 
-  it('leaves a master that takes connections and says nothing, and gives it a new one the next time', async () => {
+  it('leaves a master that accepts connections but never responds, and retries on a new connection', async () => {
     const silent = new SilentServer();
     const clock = new ManualClock();
     const lost = Promise.withResolvers<void>();
@@ -337,7 +337,7 @@ describe('Session', () => {
     silent.close();
   });
 
-  it('changes nothing while no master is there, and reports once one is back', async () => {
+  it('changes nothing while no master is reachable, and reports once one is back', async () => {
     for (const master of masters) master.set(testPod());
     const running = start();
     const master = await home();

@@ -30,7 +30,7 @@ function files() {
 }
 
 describe('WantedFiles', () => {
-  it('keeps Secrets off the disk, and gives back everything', async () => {
+  it('keeps Secrets off the disk, and loads the complete state', async () => {
     const before = files();
     before.save(() => state);
     await before.flush();
@@ -38,7 +38,7 @@ describe('WantedFiles', () => {
     expect(await files().load()).toEqual(state);
   });
 
-  it('asks for everything after a reboot', async () => {
+  it('resets the revision after a reboot, so that the full set is requested', async () => {
     const before = files();
     before.save(() => state);
     await before.flush();
@@ -46,7 +46,7 @@ describe('WantedFiles', () => {
     expect(await files().load()).toEqual({ revision: '0', objects: [pod] });
   });
 
-  it('takes Secrets out of a file of an earlier version', async () => {
+  it('moves Secrets out of a file that an earlier version wrote', async () => {
     await writeFile(join(folder, 'disk.json'), JSON.stringify({ format: 1, ...state }));
     const now = files();
     expect(await now.load()).toMatchObject(state);

@@ -14,7 +14,7 @@ ${spec}`;
 const read = (text: string) => podOfManifest(text, '/manifests/web.yaml', 'node-1');
 
 describe('podOfManifest', () => {
-  it('names the pod after the node, binds it there and marks where it is from', () => {
+  it('appends the node name to the pod name, binds it to the node, and records its source', () => {
     const pod = read(manifest());
     const { name, namespace, uid, annotations } = pod.metadata;
     expect([name, namespace]).toEqual(['web-node-1', 'default']);
@@ -28,7 +28,7 @@ describe('podOfManifest', () => {
     });
   });
 
-  it('gives another uid to other content, another node and another file, and the same to the same', () => {
+  it('derives the UID from the content, the node and the file name', () => {
     const uids = [
       read(manifest()),
       read(manifest('  hostNetwork: true')),
@@ -65,13 +65,13 @@ describe('planMirrors', () => {
     return { ...mirror, metadata: { ...mirror.metadata, uid: 'api-1', ...more } };
   };
 
-  it('creates what is missing', () => {
+  it('creates a missing mirror', () => {
     const [mirror] = planMirrors([pod], []).create;
     expect(mirror?.metadata.annotations?.[configAnnotations.mirror]).toBe(pod.metadata.uid);
     expect(mirror?.metadata.labels).toEqual({ app: 'web' });
   });
 
-  it('leaves a mirror alone, and removes one that is deleted, outdated or of no pod', () => {
+  it('keeps a current mirror, and removes one that is being deleted, outdated or without a static pod', () => {
     expect(planMirrors([pod], [inApi()])).toEqual({ create: [], remove: [] });
     const deleted = inApi({ deletionTimestamp: '2026-01-01T00:00:00Z' });
     expect(planMirrors([pod], [deleted])).toEqual({ create: [], remove: [deleted] });
@@ -81,7 +81,7 @@ describe('planMirrors', () => {
   });
 });
 
-it('a pod of the API is not taken for a static one, whatever its annotations say', () => {
+it('a pod from the API is never treated as static, whatever its annotations say', () => {
   const posing = testPod({}, { annotations: { [configAnnotations.source]: 'file', other: 'a' } });
   expect(isStatic(asFromApi(posing))).toBe(false);
   expect(asFromApi(posing).metadata.annotations).toMatchObject({ other: 'a' });

@@ -62,7 +62,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-it('a pull may take hours, and removing an image as long as freeing the disk does', async () => {
+it('gives a pull a deadline of hours, and an image removal one of minutes', async () => {
   await runtime.pullImage('registry.example/model:1', undefined, stop.signal);
   await runtime.removeImage('registry.example/model:1');
   expect(minutes.pull).toBeGreaterThan(12 * 60);
@@ -73,7 +73,7 @@ it('keeps the order of addresses that the runtime gives', async () => {
   expect(await runtime.sandboxIps('s')).toEqual(['fd00::7', '10.0.0.7']);
 });
 
-it('looks at everything once it has subscribed, however far the first event is', async () => {
+it('reports a resync after subscribing, without waiting for the first event', async () => {
   const events: RuntimeEvent[] = [];
   runtime.watch((event) => events.push(event), stop.signal);
   await expect.poll(() => events).toEqual([{ id: '', kind: 'resync' }]);

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { mountArguments, shortenLayers } from './image-mounts.ts';
 
-it('mounts what containerd says, read only', () => {
+it('builds read-only mount arguments from the mount that containerd returns', () => {
   const layers = { type: 'overlay', source: 'overlay', options: ['index=off', 'lowerdir=/b:/a'] };
   expect(mountArguments(layers, '/v')).toEqual(['-t', 'overlay', '-o', 'index=off,lowerdir=/b:/a,ro', 'overlay', '/v']);
   const layer = { type: 'bind', source: '/a', options: ['ro', 'rbind'] };
   expect(mountArguments(layer, '/v')).toEqual(['-o', 'ro,rbind', '/a', '/v']);
 });
 
-it('names many layers from the folder where they lie, so that they fit', () => {
+it('makes layer paths relative to their common directory, so that they fit', () => {
   const options = ['index=off', 'lowerdir=/s/snapshots/12/fs:/s/snapshots/1/fs:/s/snapshots/3/fs'];
   expect(shortenLayers({ type: 'overlay', source: 'overlay', options })).toEqual({
     type: 'overlay',

@@ -4,7 +4,7 @@ import { shimId } from './orphan-shims.ts';
 const shim = (socket: string, namespace = 'k8s.io') =>
   ['/usr/bin/containerd-shim-runc-v2', '-namespace', namespace, '-id', 'abc', '-address', socket, ''] as const;
 
-test('shims are those of this containerd and of pods only', () => {
+test("recognizes only the shims of this containerd's CRI namespace", () => {
   expect(shimId(shim('/run/a.sock'), '/run/a.sock')).toBe('abc');
   expect(shimId(shim('/run/b.sock'), '/run/a.sock')).toBeUndefined();
   expect(shimId(shim('/run/a.sock', 'moby'), '/run/a.sock')).toBeUndefined();
