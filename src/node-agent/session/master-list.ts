@@ -46,7 +46,7 @@ export class MasterList {
     const told = addresses.toSorted();
     if (told.length === 0 || same(told, this.#told)) return;
     this.#told = told;
-    this.#logger?.info({ masters: told }, 'these are the masters now');
+    this.#logger?.info({ masters: told }, 'the list of masters changed');
     try {
       if (this.#file !== undefined) writeKept(this.#file, told);
     } catch (error) {

@@ -42,7 +42,7 @@ export class Masters {
   /** See {@link MasterChannel.connect}. */
   async connect(address: string): Promise<DispatcherClient> {
     const channel = this.#channels.get(address);
-    if (!channel) throw new Error(`${address} is no master any more`);
+    if (!channel) throw new Error(`${address} is no longer a master`);
     return channel.connect();
   }
 

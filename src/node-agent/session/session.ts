@@ -261,7 +261,7 @@ export class Session {
         const answer = await ask(await this.#masters.connect(address), { deadline: Date.now() + FIND_TIMEOUT_MS });
         if (answer !== undefined) return answer;
       } catch (error) {
-        this.#options.logger.debug({ err: error, master: address }, 'master does not say what it knows of an image');
+        this.#options.logger.debug({ err: error, master: address }, 'image query to the master failed');
       }
     }
     return undefined;
@@ -421,7 +421,7 @@ export class Session {
       try {
         this.#receive(response, address);
       } catch (error) {
-        this.#options.logger.error({ err: error, master: address }, 'message of a master not understood');
+        this.#options.logger.error({ err: error, master: address }, 'cannot process a message from the master');
         stream.cancel();
         end(error);
       }

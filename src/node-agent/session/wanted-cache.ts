@@ -41,7 +41,7 @@ export class WantedCache<S extends object = WantedState> {
       return file.format === FORMAT ? file : undefined;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
-        this.#logger.warn({ err: error, path: this.#path }, 'what masters said is not readable');
+        this.#logger.warn({ err: error, path: this.#path }, 'cannot read the cached cluster state');
       return undefined;
     }
   }
@@ -79,7 +79,7 @@ export class WantedCache<S extends object = WantedState> {
       await renameDurably(temporary, this.#path);
     } catch (error) {
       // The agent works without the cache. Only a restart without masters needs it.
-      this.#logger.error({ err: error, path: this.#path }, 'what masters said is not saved');
+      this.#logger.error({ err: error, path: this.#path }, 'cannot save the cached cluster state');
     }
   }
 }

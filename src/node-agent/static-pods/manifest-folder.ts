@@ -55,7 +55,7 @@ export class ManifestFolder {
   /** Resolves after the first scan of the directory. */
   async start(): Promise<void> {
     await mkdir(this.#options.folder, { recursive: true, mode: 0o700 }).catch((error: unknown) =>
-      this.#options.logger.warn({ err: error }, 'folder of static pods cannot be made'),
+      this.#options.logger.warn({ err: error }, 'cannot create the static pod directory'),
     );
     await this.#look();
   }
@@ -96,7 +96,7 @@ export class ManifestFolder {
     } catch (error) {
       const isGone = (error as NodeJS.ErrnoException).code === 'ENOENT';
       if (isGone) this.#manifests = new Map();
-      else logger.error({ err: error }, 'folder of static pods cannot be read: they stay as they are');
+      else logger.error({ err: error }, 'cannot read the static pod directory: static pods stay unchanged');
     }
     if (!this.#stopped) this.#tell();
   }
@@ -116,7 +116,7 @@ export class ManifestFolder {
       });
       this.#watcher.on('error', end);
     } catch (error) {
-      this.#options.logger.debug({ err: error }, 'folder of static pods cannot be watched');
+      this.#options.logger.debug({ err: error }, 'cannot watch the static pod directory');
     }
   }
 

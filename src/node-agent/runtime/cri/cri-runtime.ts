@@ -375,7 +375,7 @@ class CriRuntime implements Runtime {
     } catch (error) {
       const id = strayTaskOf(error);
       if (id === undefined) throw error;
-      this.#logger.warn({ id }, 'a task that was left by a start that broke off is ended');
+      this.#logger.warn({ id }, 'killing a task left by an interrupted container start');
       await this.#gone(this.#call('EndTask', KILL_TIMEOUT_MS, (deadline) => endTask(this.#socket, id, deadline)));
       await this.#gone(call());
     }
