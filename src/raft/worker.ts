@@ -1,7 +1,7 @@
 /**
- * Entry file of the Raft thread: gives raft-thread.ts the real disk and network.
+ * The entry file of the Raft thread. It runs raft-thread.ts with the real disk and network.
  *
- * Errors that reach the top end the thread; the API thread then ends the process.
+ * An uncaught error terminates the thread, and the API thread then exits the process.
  */
 import { flushCompileCache } from 'node:module';
 import { join } from 'node:path';
@@ -16,19 +16,19 @@ import { defaultScrubBytesPerSecond, Scrubber, scrubPauseMs } from './scrubber.t
 import type { Log, ToWorker, WorkerData } from './thread-messages.ts';
 import { GrpcTransport } from './transport/grpc-transport.ts';
 
-/** Long enough for everything that a start loads to have been loaded. */
+/** Long enough for all startup code to be loaded. */
 const compileCacheDelayMs = 5_000;
-/** Of a process before this one that was killed and still waits for its disk. */
+/** How long to wait for the log's lock, which a killed predecessor holds until its disk I/O completes. */
 const inUseTimeoutMs = 30_000;
 
-/** The error reaches the top, and with it the API thread. */
+/** Throws the error uncaught, which terminates this thread and reports it to the API thread. */
 function endThread(error: Error): void {
   setImmediate(() => {
     throw error;
   });
 }
 
-/** Its port. */
+/** Ties the lifeline and returns its port, or undefined on failure. */
 async function tied({ port, descriptor }: LifelineEnd, log: Log): Promise<number | undefined> {
   try {
     await tieLifeline(descriptor);
@@ -85,7 +85,7 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
     thread.transport.stop();
     port.close();
     await storage.close({ downgrade });
-    // Ends this thread only; a connection that is still being made must not keep it.
+    // In a worker this exits only the thread. A pending connection attempt must not keep it alive.
     process.exit(0);
   };
 
@@ -95,10 +95,10 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
   });
 
   await thread.transport.start(listen.host, listen.port);
-  // By now the threads that others need are there: a new one takes after the thread that begins it.
+  // Raise the priority only now that the helper threads exist, because a new thread inherits its creator's priority.
   makeThreadUrgent();
   useSmallPools();
-  // What was read from Node's compile cache stays in memory until then; each thread has its own.
+  // Data read from Node's compile cache stays in memory until it is flushed, separately in each thread.
   setTimeout(() => flushCompileCache(), compileCacheDelayMs).unref();
   thread.start();
 }

@@ -6,7 +6,7 @@ import { definePlugin, type Placement, type Plugin } from './framework/plugin.ts
 import { prioritySort } from './plugins/priority-sort/index.ts';
 import { PodReader, toNodeFacts } from './pod-info.ts';
 
-/** One node, and a log of what happens to each pod. */
+/** Sets up one node, and a log of each pod's binding steps. */
 function setUp(...plugins: Plugin[]) {
   const log: string[] = [];
   const note = (what: string) => (placement: Placement) => void log.push(`${placement.pod.name} ${what}`);

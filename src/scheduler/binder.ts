@@ -1,22 +1,22 @@
 /**
- * The way of a pod from its decision to its node: Reserve, Permit, PreBind, Bind, PostBind. Pods that are decided
- * together are bound together, and nobody waits for them: the next ones are decided meanwhile.
+ * The binding cycle: Reserve, Permit, PreBind, Bind, PostBind. Pods that are decided together are bound in one batch.
+ * Binding is asynchronous, so the next pods are decided meanwhile.
  */
 import type { SchedulingCore } from './core.ts';
 import type { Framework } from './framework/framework.ts';
 import type { Placement } from './framework/plugin.ts';
 import type { NodeInfo } from './types.ts';
 
-/** Pods whose binding is on its way; past that, decisions wait. */
+/** The maximum number of bindings in flight. Beyond it, scheduling waits. */
 const maxInFlight = 5_000;
 
-/** Who is told how it ended. A place that is not taken is free again only when the handler says so. */
+/** Receives the outcome of each binding. After a failure, the handler must release the pod's assumed placement. */
 export interface BinderHandlers {
   bound(placement: Placement): void;
   failed(placement: Placement, error: Error): void;
   /** The pod waits for Permit or PreBind until `ended` resolves. */
   waits?(placement: Placement, ended: Promise<unknown>): void;
-  /** Permit refused. */
+  /** Called if a Permit plugin refuses the pod. */
   refused(placement: Placement, reason: string): void;
 }
 
@@ -24,7 +24,7 @@ export class Binder {
   readonly #core: Pick<SchedulingCore, 'cluster' | 'profileOf'>;
   readonly #handlers: BinderHandlers;
   #decided: Placement[] = [];
-  /** Where places were reserved: a node may be gone when that is taken back. */
+  /** The node of each reservation. It is kept because the node may be deleted before Unreserve. */
   readonly #nodes = new WeakMap<Placement, NodeInfo>();
   #inFlight = 0;
   #isClosed = false;
@@ -50,7 +50,7 @@ export class Binder {
     return this.hasDecided || this.#inFlight > 0;
   }
 
-  /** Sends what was added. */
+  /** Starts binding the placements added so far. */
   flush(): void {
     const placements = this.#decided;
     if (placements.length === 0) return;
@@ -75,13 +75,13 @@ export class Binder {
     return this.#core.profileOf(pod).framework;
   }
 
-  /** Nobody waits for bindings any more. */
+  /** Unblocks {@link room} permanently. */
   close(): void {
     this.#isClosed = true;
     this.#roomAgain?.();
   }
 
-  /** Resolves when more may be added. */
+  /** Resolves when more placements may be added. */
   async room(): Promise<void> {
     while (this.#inFlight >= maxInFlight && !this.#isClosed) {
       await new Promise<void>((resolve) => {
@@ -90,7 +90,7 @@ export class Binder {
     }
   }
 
-  /** Permit and PreBind; undefined: there is nothing to wait for. Resolves to whether the pod may be bound. */
+  /** Runs Permit and PreBind, and resolves to whether the pod may be bound. Returns undefined if neither has work. */
   #prepare(placement: Placement): Promise<boolean> | undefined {
     const { permit, preBind } = this.#frameworkOf(placement);
     const isAwaited = preBind.some((plugin) => plugin.preBindPreFlight?.(placement) ?? true);

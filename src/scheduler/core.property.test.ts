@@ -1,4 +1,4 @@
-/** Whatever comes and goes: nothing is overcommitted, and nobody who could be placed is left waiting. */
+/** Under any sequence of changes, no node is overcommitted and no schedulable pod stays pending. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PodSpec } from '../api/generated/types/core-v1.ts';
@@ -127,7 +127,7 @@ test.each(paces)(
           }
           drain(atOnce);
         }
-        // Not so long that everybody is tried again anyway. Each turn may free somebody else's way.
+        // Stay below the interval at which all pods are retried anyway. Each iteration may unblock another pod.
         for (let turn = 0; turn < 10; turn++) {
           clock.advance(longestBackoffMs);
           drain();

@@ -1,6 +1,6 @@
 /**
- * The scheduler without its surroundings: it is told what is in the cluster, and says pod after pod where each goes. No
- * I/O, no waiting; time comes in as a clock. A pod that it has placed counts as being there until it is told otherwise.
+ * The scheduler's synchronous core: it receives the cluster's state and decides one pod at a time. It does no I/O, and
+ * gets the time from a clock. A pod that it has placed counts as being on that node until the placement is released.
  */
 import { assert } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -20,26 +20,27 @@ import type { Hopeless } from './parked.ts';
 import { SchedulingQueue } from './queue.ts';
 import type { Labels, NodeFacts, NodeInfo, PodInfo } from './types.ts';
 
-/** It fits nowhere for the time being. */
+/** The outcome for a pod that currently fits on no node. */
 export interface Unplaced {
   readonly pod: PodInfo;
   readonly nodeName?: undefined;
   readonly message: string;
-  /** Where it may go once the victims have left; empty: nowhere. */
+  /** The node that the pod may use once the victims are gone; empty if there is none. */
   readonly nominatedNode: string;
-  /** To be deleted in its favour. */
+  /** The pods to preempt. */
   readonly victims: readonly PodInfo[];
 }
 
 /**
- * Extenders have a say in it: the pod is decided when they have been asked about these nodes, or these ways to make room. It is in no queue meanwhile.
+ * The decision needs the extenders' verdict on these nodes, or on these preemption candidates. The pod is in no queue
+ * meanwhile.
  */
 export type Question = {
   readonly pod: PodInfo;
   readonly nodeName?: undefined;
   readonly victims?: undefined;
   readonly message?: undefined;
-  /** Of its group, whom it is about. */
+  /** The pod that the extenders must judge: `pod` itself, or another member of its group. */
   readonly about: PodInfo;
 } & (
   | { readonly nodes: readonly NodeInfo[]; readonly ways?: undefined }
@@ -48,7 +49,7 @@ export type Question = {
 
 export type Outcome = Placement | Unplaced | Question;
 
-/** Goes around a decision. Undefined: the pod is skipped, and leaves the queue. */
+/** Wraps a decision. Returning undefined skips the pod and removes it from the queue. */
 export type Attempt = (pod: PodInfo, decide: () => Outcome) => Outcome | undefined;
 
 export const isQuestion = (outcome: Outcome): outcome is Question => 'about' in outcome;
@@ -62,7 +63,7 @@ const hopeless = (diagnosis: Diagnosis, message: string): Hopeless => ({
 
 export interface CoreOptions {
   readonly profiles: readonly Profile[];
-  /** Who has a say in it. */
+  /** Determines which pods need the extenders. */
   readonly extenders?: Pick<Extenders, 'judgesNodesFor' | 'judgesVictimsFor'> | undefined;
   readonly clock: Clock;
   /** Called when there may be something to decide again. */
@@ -79,10 +80,10 @@ export class SchedulingCore {
   });
   readonly #followers = new NominatedDependents();
   readonly #wake: () => void;
-  /** Those that are not bound. */
+  /** The pods that are not bound yet. */
   readonly #waiting = new Map<string, PodInfo>();
   readonly #gangs = new Gangs();
-  /** Of a group that was decided at once: what `next` has not told yet. */
+  /** The remaining outcomes of a gang decision, which `next` has not returned yet. */
   readonly #decided: (Placement | Unplaced)[] = [];
   readonly #refused = new KnownRefusals();
   readonly #extenders: CoreOptions['extenders'];
@@ -99,16 +100,16 @@ export class SchedulingCore {
     }
     const [first] = this.#profiles.values();
     assert(first, 'a scheduler has a profile');
-    // All pods wait in one line.
+    // All profiles share one queue, sorted by the first profile.
     this.queue = new SchedulingQueue(clock, wake, first.framework.compare);
   }
 
-  /** Pods that name this scheduler are ours. */
+  /** Whether a profile has this scheduler name. */
   serves(schedulerName: string): boolean {
     return this.#profiles.has(schedulerName);
   }
 
-  /** Of a pod that is ours. */
+  /** Returns the pod's profile, which must exist. */
   profileOf({ shape }: PodInfo): { readonly framework: Framework; readonly decider: Decider } {
     const profile = this.#profiles.get(shape.schedulerName);
     assert(profile, 'a pod that is scheduled has a profile', { scheduler: shape.schedulerName });
@@ -124,7 +125,7 @@ export class SchedulingCore {
     const node = this.cluster.node(name);
     this.cluster.removeNode(name);
     this.#happened({ type: 'node-gone' });
-    // Nobody will get the place that was kept there.
+    // Pods nominated for the deleted node must be retried.
     if (node) this.queue.wakeNominated(name);
   }
 
@@ -132,28 +133,28 @@ export class SchedulingCore {
     if (this.cluster.setNamespace(name, labels)) this.#happened({ type: 'namespace-changed' });
   }
 
-  /** See the event of this name. */
+  /** Signals the `volume-changed` cluster event. */
   volumeChanged(claim: string | undefined): void {
     this.#happened({ type: 'volume-changed', claim });
   }
 
-  /** See the event of this name. */
+  /** Signals the `devices-changed` cluster event. */
   devicesChanged(claim: string | undefined): void {
     this.#happened({ type: 'devices-changed', claim });
   }
 
-  /** A pod that has no node, new or changed. `nominatedNode`: as its status says, from a scheduler before this one. */
+  /** Adds or updates an unbound pod. `nominatedNode` comes from its status, as set by a previous scheduler instance. */
   setWaiting(pod: PodInfo, nominatedNode = ''): void {
     const known = this.#waiting.get(pod.key);
     this.#waiting.set(pod.key, pod);
     if (known) this.#gangs.delete(known);
     const isHeld = this.profileOf(pod).framework.preEnqueue.some((plugin) => plugin.preEnqueue(pod) !== undefined);
     if (!isHeld) this.#gangs.add(pod);
-    // A change of nothing that decisions rest on must not bring a parked pod back.
+    // A change that does not affect scheduling must not requeue an unschedulable pod.
     if (known?.uid === pod.uid && known.shape === pod.shape && known.gates.length === pod.gates.length) return;
     this.#nominations.set(pod, known ? (this.#nominations.nodeOf(pod.key) ?? '') : nominatedNode);
     if (isHeld) this.queue.remove(pod.key);
-    // Not while its binding is on its way.
+    // Do not queue a pod whose binding is in flight.
     else if (!this.cluster.isPlaced(pod.key)) this.queue.add(pod);
   }
 
@@ -165,11 +166,11 @@ export class SchedulingCore {
     return this.#waiting.get(key);
   }
 
-  /** A pod that has a node, new or changed. */
+  /** Adds or updates a bound pod. */
   setBound(pod: PodInfo): void {
     this.forget(pod.key);
     const known = this.cluster.placed(pod.key);
-    // Who is to go in another one's favour still has its status changed before it is deleted.
+    // A victim's status is updated before it is deleted, and that update must not clear `isEnding`.
     const isEnding = pod.isEnding || (known?.uid === pod.uid && known.isEnding);
     this.cluster.setPod(isEnding === pod.isEnding ? pod : { ...pod, isEnding });
     if (known?.shape === pod.shape) return;
@@ -177,7 +178,7 @@ export class SchedulingCore {
     this.#movedTo('pod-placed', pod.nodeName, pod);
   }
 
-  /** It was to go in another one's favour, and could not be deleted. */
+  /** Unmarks a preemption victim that could not be deleted. */
   spare(key: string): void {
     const pod = this.cluster.placed(key);
     if (!pod?.isEnding) return;
@@ -185,7 +186,7 @@ export class SchedulingCore {
     this.queue.wakeNominated(pod.nodeName);
   }
 
-  /** Deleted, or ended. */
+  /** Removes a pod that was deleted or has finished. */
   removePod(key: string): void {
     const waiting = this.#waiting.get(key);
     const keptNode = this.#nominations.nodeOf(key);
@@ -197,7 +198,7 @@ export class SchedulingCore {
     this.#movedTo('pod-gone', pod.nodeName, pod);
   }
 
-  /** It waits no more, or for another scheduler. */
+  /** Forgets a pod that is no longer pending for this scheduler. */
   forget(key: string): void {
     this.queue.remove(key);
     this.#advice.delete(key);
@@ -207,13 +208,13 @@ export class SchedulingCore {
     this.#nominations.delete(key);
   }
 
-  /** What `next` has placed cannot be bound: its place is free again. */
+  /** Frees a placement from `next` that could not be bound. */
   release({ pod, nodeName }: Placement): void {
     this.cluster.forget(pod.key);
     this.#movedTo('pod-gone', nodeName, pod);
   }
 
-  /** Decides about the next pod; undefined: none is to be tried now. */
+  /** Decides the next pod. Returns undefined if no pod is ready to be tried. */
   next(attempt: Attempt = (_, decide) => decide()): Outcome | undefined {
     const decided = this.#decided.shift();
     if (decided) return decided;
@@ -231,18 +232,18 @@ export class SchedulingCore {
     }
   }
 
-  /** Goes on with what extenders said of the nodes; undefined: the pod has gone meanwhile. */
+  /** Resumes with the extenders' verdict on the nodes. Returns undefined if the pod is no longer pending. */
   judgedNodes({ pod, about }: Question, said: Said): Outcome | undefined {
     this.#adviceFor(about).add(said);
     return this.again(pod);
   }
 
-  /** Decides about a pod that was taken out of the queue for a question. */
+  /** Decides again for a pod that left the queue to wait for the extenders. */
   again(pod: PodInfo): Outcome | undefined {
     return this.#stays(pod) ? this.#decide(this.#waiting.get(pod.key)!) : undefined;
   }
 
-  /** Goes on with the ways that extenders have left, the best first. */
+  /** Resumes with the preemption candidates that the extenders accepted, best first. */
   judgedWays({ pod }: Question, diagnosis: Diagnosis, [way]: readonly Way[]): Unplaced | undefined {
     if (!this.#stays(pod)) return undefined;
     const message = way ? undefined : 'preemption: the extenders agree to none.';
@@ -262,7 +263,7 @@ export class SchedulingCore {
     return advice;
   }
 
-  /** Until some nodes have passed, or none is left to ask about. */
+  /** Returns the next batch of nodes for the extenders, until some have passed or no candidates remain. */
   #questionAbout(about: PodInfo, pod = about): Question | undefined {
     if (!this.#extenders?.judgesNodesFor(about.shape)) return undefined;
     const advice = this.#adviceFor(about);
@@ -290,11 +291,11 @@ export class SchedulingCore {
     const recalled = isLikeOthers ? this.#refused.get(pod, decider) : undefined;
     if (recalled) {
       const rescued = this.#findWay(pod, recalled.diagnosis);
-      // Who has to wait is told the reasons as they are.
+      // A cached diagnosis may be stale. A pod that stays pending must report current reasons, so it is decided again.
       if (recalled.isExact || rescued?.nodeName) return this.#rescue(pod, recalled.diagnosis, rescued);
     }
     const { node, diagnosis } = decider.decide(pod);
-    // Of this attempt. Whether room can be made is for the plugins to say, and then for extenders again.
+    // The extenders' advice holds for one attempt. Preemption is decided by the plugins, then by the extenders again.
     this.#advice.delete(pod.key);
     if (!node) {
       this.#refused.set(pod, diagnosis, decider);
@@ -307,13 +308,15 @@ export class SchedulingCore {
     return { pod, nodeName: node.name };
   }
 
-  /** Other pods like this one are nominated, and one of them will get on without it. */
+  /** Whether other pods of this shape are nominated, and one of them can be placed without waiting for this pod. */
   #hasForerunners({ key, shape }: PodInfo): boolean {
     const others = this.#nominations.countOf(shape) - (this.#nominations.nodeOf(key) === undefined ? 0 : 1);
     return this.#followers.canMove(shape, others);
   }
 
-  /** The node for which it is nominated, if only its forerunners are missing for it to go there. */
+  /**
+   * Returns the pod's nominated node if the pod will fit there once the other nominated pods of its shape are placed.
+   */
   #followsTo(pod: PodInfo): NodeInfo | undefined {
     const node = this.cluster.node(this.#nominations.nodeOf(pod.key) ?? '');
     if (!node || !this.#hasForerunners(pod)) return undefined;
@@ -328,7 +331,7 @@ export class SchedulingCore {
     return { pod, message, nominatedNode: name, victims: [] };
   }
 
-  /** False: there were none. */
+  /** Requeues the followers that are due. Returns whether there were any. */
   #wakeFollowers(): boolean {
     const keys = this.#followers.takeDue();
     for (const key of keys) this.queue.wakeNominated(this.#nominations.nodeOf(key) ?? '');
@@ -342,7 +345,7 @@ export class SchedulingCore {
     if (this.#followers.wentAhead(pod)) this.#wake();
   }
 
-  /** As many as it takes, or none. */
+  /** Places enough members to reach the gang's minimum, or none. */
   #decideGang(pod: PodInfo, gang: Gang, placedCount: number): Outcome {
     const members = this.#gangs.membersOf(gang).filter(({ key }) => !this.cluster.isPlaced(key));
     const missing = gang.least - placedCount - members.length;
@@ -363,7 +366,7 @@ export class SchedulingCore {
       if (!node) continue;
       this.cluster.assume(member, node.name);
       placed.push({ pod: member, nodeName: node.name });
-      // The next one must not count on the same devices or volumes.
+      // Reserve temporarily, so that the next member cannot use the same devices or volumes.
       for (const plugin of this.profileOf(member).framework.reserve) plugin.reserve(member, node);
     }
     for (const { pod: member, nodeName } of placed)
@@ -391,7 +394,7 @@ export class SchedulingCore {
     return { pod, message: why.message, nominatedNode: '', victims: [] };
   }
 
-  /** It fits nowhere: a PostFilter plugin may know a way. */
+  /** Runs the PostFilter plugins for a pod that fits on no node. */
   #findWay(pod: PodInfo, diagnosis: Diagnosis): Rescued | undefined {
     const { framework, decider } = this.profileOf(pod);
     const rescue = decider.rescue(pod, diagnosis);

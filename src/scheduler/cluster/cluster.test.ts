@@ -76,7 +76,7 @@ test('counts show what is supposed, one within the other, and are as they were a
   const node = cluster.node('a')!;
   const onA = () => cluster.count(podsOfOwner('one')).on(node);
   const seen: number[] = [];
-  // The count is first asked for in the midst of it.
+  // The count is first requested inside the whatIf.
   cluster.whatIf(node, ({ remove }) => {
     remove(cluster.placed('default/there')!);
     cluster.whatIf(node, ({ add }) => {

@@ -1,9 +1,9 @@
 /**
- * The cluster as the scheduler sees it: nodes with the pods on them, kept up to date from informers, plus *assumed*
- * pods: those whose binding is on its way. An assumed pod counts as placed until the informer confirms it or the
- * binding fails, so that one decision never ignores the one before.
+ * The scheduler's cache of nodes and their pods, fed by informers. It includes *assumed* pods, whose binding is in
+ * flight. An assumed pod counts as placed until the informer confirms it or the binding fails, so each decision
+ * accounts for the previous ones.
  *
- * Plugins read it as it is at the moment; nothing is copied for a decision, since nothing else runs during one.
+ * Plugins read the live cache. No snapshot is needed, because nothing else runs during a decision.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Labels, NodeFacts, NodeInfo, PodInfo, PodShape } from '../types.ts';
@@ -18,7 +18,7 @@ import { type PlacedTerm, PlacedTerms } from './placed-terms.ts';
 import { Services } from './services.ts';
 import type { NodeRule, PodCount, Topology } from './topology.ts';
 
-/** What plugins may ask. */
+/** The part of the cache that plugins may use. */
 export type ClusterView = Omit<
   Cluster,
   | 'setNode'
@@ -38,18 +38,18 @@ export type ClusterView = Omit<
 export class Cluster {
   readonly #nodes = new Nodes();
   #changes = 0;
-  /** Calls of `whatIf` that are under way, one within the other. */
+  /** The nesting depth of `whatIf` calls. */
   #whatIfs = 0;
   readonly #placed = new Map<string, PodInfo>();
   readonly #byShape = new PlacedPods();
   readonly #assumed = new Set<string>();
-  /** How many placed pods have which. */
+  /** The number of placed pods at each priority. */
   readonly #priorities = new Map<number, number>();
   readonly #matched = new MatchedPods();
   readonly #expected = new ExpectedPods((shape, slot, change) =>
     this.#matched.expect(shape, slot, change, this.namespaceLabels),
   );
-  /** Expected pods of this shape are counted at the moment. */
+  /** The shape whose nominated pods are currently included in counts. */
   #expecting: PodShape | undefined;
   readonly #repelling = new PlacedTerms();
   readonly #needing = new PlacedTerms();
@@ -57,7 +57,7 @@ export class Cluster {
   readonly #namespaces = new Map<string, Labels>();
   readonly #services = new Services();
 
-  /** Those that exist. Neighbours are in different zones, so that any stretch of them has a bit of everything. */
+  /** The existing nodes, interleaved by zone so that any range of them samples all zones. */
   get nodes(): readonly NodeInfo[] {
     return this.#nodes.list;
   }
@@ -66,65 +66,65 @@ export class Cluster {
     return this.#nodes.get(name);
   }
 
-  /** Numbers of all nodes by slot. */
+  /** The resource figures of all nodes, by slot. */
   get columns(): NodeColumns {
     return this.#nodes.table.columns;
   }
 
-  /** Those of {@link nodes}: a sum over a column need not touch the nodes. */
+  /** The slots of {@link nodes}, so that a column can be summed without touching the node objects. */
   get slots(): Int32Array {
     return this.#nodes.listSlots;
   }
 
-  /** Some node has a taint. */
+  /** Whether any node has a taint. */
   get hasTaints(): boolean {
     return this.#nodes.hasTaints;
   }
 
-  /** Some node has said which images it has. */
+  /** Whether any node has reported its images. */
   get hasImages(): boolean {
     return this.#nodes.hasImages;
   }
 
-  /** Another one whenever labels, taints or the number of nodes have changed. */
+  /** Changes whenever node labels, taints or the set of nodes change. */
   get version(): number {
     return this.#nodes.version;
   }
 
-  /** How often pods have come or gone. */
+  /** The number of pod additions and removals so far. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** How many placed pods match. */
+  /** Returns the counts of the placed pods that match. */
   count(matcher: PodMatcher): PodCount {
     const expected = this.#expecting && this.#expected.of(this.#expecting);
     return this.#matched.of(matcher, this.#byShape, this.namespaceLabels, expected);
   }
 
-  /** The domains of a label, among the nodes that the rule includes. */
+  /** Returns the topology domains of a label, among the nodes that the rule includes. */
   topology(key: string, rule?: NodeRule): Topology {
     return this.#nodes.topology(key, rule);
   }
 
-  /** Required anti-affinity of placed pods against this one. */
+  /** Returns the required anti-affinity terms of placed pods that match this pod. */
   repelling(pod: PodShape): PlacedTerm[] {
     return this.#repelling.about(pod, this.namespaceLabels);
   }
 
-  /** Required affinity of placed pods to this one. */
+  /** Returns the required affinity terms of placed pods that match this pod. */
   needing(pod: PodShape): PlacedTerm[] {
     return this.#needing.about(pod, this.namespaceLabels);
   }
 
-  /** Wishes of placed pods to be near this one, or (negative weights) not to be. */
+  /** Returns the preferred terms of placed pods that match this pod. Anti-affinity has negative weights. */
   attracting(pod: PodShape): PlacedTerm[] {
     return this.#attracting.about(pod, this.namespaceLabels);
   }
 
   readonly namespaceLabels = (namespace: string): Labels | undefined => this.#namespaces.get(namespace);
 
-  /** Pods that the Services of this one select; undefined: it has none. */
+  /** Returns a matcher for the pods selected by all of this pod's Services, or undefined if it has none. */
   alikeByServices(pod: PodShape): PodMatcher | undefined {
     return this.#services.alike(pod);
   }
@@ -133,7 +133,7 @@ export class Cluster {
     return this.#placed.has(key);
   }
 
-  /** Some placed pod has a lower priority. */
+  /** Whether any placed pod has a lower priority. */
   hasPodsBelow(priority: number): boolean {
     return this.#priorities.keys().some((other) => other < priority);
   }
@@ -143,15 +143,15 @@ export class Cluster {
   }
 
   /**
-   * Calls `ask` with ways to take pods off the node and to put others there, and undoes that afterwards. What was
-   * worked out from the cluster before has to be worked out again after each change. Nodes, counts and terms show the
-   * changes; `placed`, `isPlaced` and `hasPodsBelow` do not.
+   * Calls `ask` with functions that hypothetically remove pods from the node or add pods to it, and undoes the changes
+   * afterwards. State derived from the cluster must be recomputed after each change. Nodes, counts and terms reflect
+   * the changes; `placed`, `isPlaced` and `hasPodsBelow` do not.
    */
   whatIf<T>(node: NodeInfo, ask: (change: Change) => T): T {
     const entry = this.#nodes.entry(node.name);
     const removed: PodInfo[] = [];
     const added: PodInfo[] = [];
-    /** Added pods with the slots where they were expected: nobody counts twice. */
+    /** Added pods and their nominated slots. The nomination is suspended meanwhile, so that no pod counts twice. */
     const arrived: [PodInfo, number | undefined][] = [];
     const change: Change = {
       remove: (pod) => {
@@ -178,12 +178,12 @@ export class Cluster {
     }
   }
 
-  /** The pod is nominated for that node; empty: for none. */
+  /** Records that the pod is nominated for the node. An empty name clears the nomination. */
   expect(pod: PodInfo, nodeName: string): void {
     this.#expected.set(pod, this.node(nodeName)?.slot);
   }
 
-  /** During `ask`, {@link count} includes the other pods like this one that are nominated for a node. */
+  /** During `ask`, {@link count} includes the other nominated pods of this pod's shape. */
   expecting<T>(pod: PodInfo, ask: () => T): T {
     const own = this.#expected.set(pod, undefined);
     this.#expecting = pod.shape;
@@ -195,7 +195,7 @@ export class Cluster {
     }
   }
 
-  /** Returns whether anything that decisions rest on has changed. */
+  /** Returns whether anything that affects scheduling has changed. */
   setNode(facts: NodeFacts): boolean {
     return this.#nodes.set(facts);
   }
@@ -204,7 +204,7 @@ export class Cluster {
     this.#nodes.delete(name);
   }
 
-  /** Takes in what the informer says of a bound pod; confirms an assumption. */
+  /** Adds or updates a bound pod from the informer, which confirms an assumed pod. */
   setPod(pod: PodInfo): void {
     assert(pod.nodeName !== '', 'a placed pod names its node', { pod: pod.key });
     const known = this.#placed.get(pod.key);
@@ -230,12 +230,12 @@ export class Cluster {
     this.#assumed.add(pod.key);
   }
 
-  /** The binding failed: forgets the assumption unless the informer has confirmed it meanwhile. */
+  /** Drops an assumed pod after a failed binding, unless the informer has confirmed it meanwhile. */
   forget(key: string): void {
     if (this.#assumed.has(key)) this.removePod(key);
   }
 
-  /** Returns whether its labels have changed. */
+  /** Returns whether the namespace's labels have changed. */
   setNamespace(name: string, labels: Labels): boolean {
     const before = this.#namespaces.get(name);
     if (before && JSON.stringify(before) === JSON.stringify(labels)) return false;
@@ -256,7 +256,7 @@ export class Cluster {
     this.#services.set(namespace, name);
   }
 
-  /** Nothing that is counted has changed. */
+  /** Replaces a pod with a version that affects no counts. */
   #replace(known: PodInfo, pod: PodInfo): void {
     const entry = this.#nodes.entry(pod.nodeName);
     this.#placed.set(pod.key, pod);
@@ -279,7 +279,7 @@ export class Cluster {
     this.#count(pod.shape, entry.slot, -1);
   }
 
-  /** Only what filters read of a node and of counts: it is done thousands of times for one decision. */
+  /** Updates only the node state and counts that filters read, because this runs thousands of times per decision. */
   #suppose(pod: PodInfo, entry: NodeEntry, change: 1 | -1): void {
     if (change > 0) entry.add(pod);
     else entry.remove(pod);
@@ -303,7 +303,7 @@ export class Cluster {
   }
 }
 
-/** Whether it was there. The order of the others changes. */
+/** Removes the pod without preserving the order. Returns whether it was in the list. */
 function takeOut(pods: PodInfo[], pod: PodInfo): boolean {
   const index = pods.lastIndexOf(pod);
   if (index < 0) return false;
@@ -312,10 +312,10 @@ function takeOut(pods: PodInfo[], pod: PodInfo): boolean {
   return true;
 }
 
-/** What a `whatIf` supposes. */
+/** The hypothetical changes available inside `whatIf`. */
 interface Change {
-  /** One that is there. */
+  /** Removes a pod that is on the node. */
   remove(pod: PodInfo): void;
-  /** One that was removed, or one that waits. */
+  /** Adds a pod that was removed earlier, or a pending pod. */
   add(pod: PodInfo): void;
 }

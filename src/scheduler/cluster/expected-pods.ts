@@ -1,9 +1,9 @@
-/** Pods that are nominated for a node, by shape: who preempts counts those like itself as being there already. */
+/** The nominated pods, by shape. A preempting pod counts nominated pods of its own shape as already placed. */
 import type { PodInfo, PodShape } from '../types.ts';
 import type { Expected } from './matched-pods.ts';
 
 export class ExpectedPods {
-  /** Slots by key. */
+  /** For each shape, the nominated node's slot by pod key. */
   readonly #byShape = new Map<PodShape, Map<string, number>>();
   readonly #changed: (shape: PodShape, slot: number, change: number) => void;
 
@@ -11,7 +11,7 @@ export class ExpectedPods {
     this.#changed = changed;
   }
 
-  /** `slot` undefined: nowhere. @returns where it was expected until now */
+  /** Nominates the pod for `slot`, or for no node if it is undefined. Returns the previous slot. */
   set({ key, shape }: PodInfo, slot: number | undefined): number | undefined {
     const slots = this.#byShape.get(shape);
     const before = slots?.get(key);
@@ -23,7 +23,7 @@ export class ExpectedPods {
     return before;
   }
 
-  /** Undefined: none. */
+  /** Returns undefined if no pod of this shape is nominated. */
   of(shape: PodShape): Expected | undefined {
     const slots = this.#byShape.get(shape);
     return slots && { shape, slots };

@@ -1,16 +1,16 @@
 /**
- * Counts of the placed pods that a matcher means. Made when first asked for, then kept up to date; those that are no
- * longer asked for go.
+ * Caches the counts of placed pods for each matcher. A count is created on first use, updated incrementally, and
+ * evicted when it is no longer used.
  */
 import type { PodShape } from '../types.ts';
 import { MatcherIndex, type NamespaceLabels, type PodMatcher } from './matcher.ts';
 import type { PlacedPods } from './placed-pods.ts';
 import { PodCount } from './topology.ts';
 
-/** Counts that are kept: workloads that are being scheduled at about the same time. */
+/** The cache size: enough for the workloads that are scheduled at about the same time. */
 const maxKept = 1_000;
 
-/** Identical pods that are not placed yet, and the slots where they are expected, by key. */
+/** Identical nominated pods, with their nominated node's slot by pod key. */
 export interface Expected {
   readonly shape: PodShape;
   readonly slots: ReadonlyMap<string, number>;
@@ -19,12 +19,12 @@ export interface Expected {
 interface Kept {
   readonly id: string;
   readonly matcher: PodMatcher;
-  /** Pods of this shape count as soon as they are expected. */
+  /** Pods of this shape count as soon as they are nominated. */
   readonly expects: PodShape | undefined;
   readonly count: PodCount;
-  /** Since room was last looked for. */
+  /** Whether the count was used since the last eviction pass. */
   wasAsked: boolean;
-  /** Of how many supposed changes it has learnt. */
+  /** The number of hypothetical changes applied to the count. */
   learnt: number;
 }
 
@@ -33,12 +33,12 @@ export class MatchedPods {
   readonly #index = new MatcherIndex<Kept>();
   readonly #ids = new WeakMap<PodShape, Map<string, string>>();
   #idCount = 0;
-  /** Changes that will be taken back. A count learns of them only when it is asked for. */
+  /** The hypothetical changes of a `whatIf`. They are applied to a count lazily, when it is requested. */
   #supposed: (readonly [shape: PodShape, slot: number, change: number])[] = [];
-  /** Those that have learnt of some. */
+  /** The counts to which hypothetical changes have been applied. */
   readonly #misled: Kept[] = [];
 
-  /** `placed`: all pods that there are. `expected`: those count, too. */
+  /** Returns the count of matching pods among `placed` and, if given, the nominated pods in `expected`. */
   of(matcher: PodMatcher, placed: PlacedPods, namespaceLabels: NamespaceLabels, expected?: Expected): PodCount {
     const also = expected && matcher.matches(expected.shape, namespaceLabels) ? expected : undefined;
     const id = also ? this.#idWith(matcher, also.shape) : matcher.id;
@@ -61,12 +61,12 @@ export class MatchedPods {
     for (const { count } of this.#index.matching(shape, namespaceLabels)) count.add(slot, change);
   }
 
-  /** As `add`, of a change that `placed` does not show, and that another one will take back. */
+  /** Like `add`, for a hypothetical change that is not in `placed` and that a later call will reverse. */
   suppose(shape: PodShape, slot: number, change: number): void {
     this.#supposed.push([shape, slot, change]);
   }
 
-  /** All that was supposed has been taken back. */
+  /** Called once all hypothetical changes have been reversed. Restores the affected counts. */
   endSupposing(namespaceLabels: NamespaceLabels): void {
     for (let kept = this.#misled.pop(); kept; kept = this.#misled.pop()) {
       this.#upToDate(kept, namespaceLabels);
@@ -85,25 +85,25 @@ export class MatchedPods {
     return kept.count;
   }
 
-  /** As `add`, of pods that are expected. */
+  /** Like `add`, for nominated pods. */
   expect(shape: PodShape, slot: number, change: number, namespaceLabels: NamespaceLabels): void {
     for (const { count, expects } of this.#index.matching(shape, namespaceLabels))
       if (expects === shape) count.add(slot, change);
   }
 
-  /** Labels of a namespace have changed. */
+  /** Drops the counts that depend on namespace labels, because those have changed. */
   forgetNamespaces(): void {
     for (const kept of [...this.#byId.values()]) if (kept.matcher.asksNamespaces) this.#drop(kept);
   }
 
-  /** A short text for the two: a shape's own is long. */
+  /** Returns a short ID for the pair of matcher and shape, because a shape's own ID is long. */
   #idWith({ id }: PodMatcher, shape: PodShape): string {
     const ids = this.#ids.get(shape) ?? new Map<string, string>();
     if (!ids.has(id)) this.#ids.set(shape, ids.set(id, `expecting ${this.#idCount++}`));
     return ids.get(id)!;
   }
 
-  /** The oldest goes; one that was asked for gets a second chance. */
+  /** Evicts the oldest count, but gives recently used ones a second chance. */
   #makeRoom(): void {
     for (const kept of this.#byId.values()) {
       if (!kept.wasAsked) {

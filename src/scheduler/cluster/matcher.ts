@@ -1,20 +1,20 @@
 /**
- * Which pods are meant: by affinity terms, by spread constraints, by a common owner. Matchers with the same `id` mean
- * the same, and an index finds those that mean a given pod without asking all of them.
+ * Matchers select pods for affinity terms, spread constraints or a common owner. Matchers with the same `id` are
+ * equivalent. An index finds the matchers for a given pod without testing all of them.
  */
 import { type LabelRequirements, matchesLabels } from '../../api/meta/label-selector.ts';
 import type { Labels, PodShape } from '../types.ts';
 
-/** Labels of a namespace; undefined: not known. */
+/** Returns a namespace's labels, or undefined if the namespace is unknown. */
 export type NamespaceLabels = (namespace: string) => Labels | undefined;
 
 type MatchedPod = Pick<PodShape, 'namespace' | 'labels' | 'ownerUid'>;
 
 export interface PodMatcher {
   readonly id: string;
-  /** What all that match have in common, as in {@link marksOf}; undefined: nothing that is known. */
+  /** An index key from {@link marksOf} that every matching pod has, if there is one. */
   readonly mark: string | undefined;
-  /** It asks for labels of namespaces, which may change. */
+  /** Whether the matcher depends on namespace labels, which may change. */
   readonly asksNamespaces: boolean;
   matches(pod: MatchedPod, namespaceLabels: NamespaceLabels): boolean;
 }
@@ -23,7 +23,7 @@ export interface PodSelection {
   readonly namespaces: readonly string[];
   /** In addition to `namespaces`. */
   readonly namespaceSelector?: LabelRequirements | undefined;
-  /** Undefined: nobody. */
+  /** Undefined selects no pods. */
   readonly labels: LabelRequirements | undefined;
 }
 
@@ -47,7 +47,7 @@ export function podsOfOwner(uid: string): PodMatcher {
   return { id: ownerMark(uid), mark: ownerMark(uid), asksNamespaces: false, matches: (pod) => pod.ownerUid === uid };
 }
 
-/** Pods that match each of them. */
+/** Returns a matcher for the pods that match all of `matchers`. */
 export function matchingAll(matchers: readonly PodMatcher[]): PodMatcher {
   if (matchers.length === 1) return matchers[0]!;
   return {
@@ -59,17 +59,17 @@ export function matchingAll(matchers: readonly PodMatcher[]): PodMatcher {
 }
 
 const labelMark = (key: string, value: string) => `${key}=${value}`;
-/** No label begins like this. */
+/** Cannot collide with a label's mark, because label keys are never empty. */
 const ownerMark = (uid: string) => `=${uid}`;
 
-/** Under each of these an index has what may match the pod. */
+/** Returns a pod's index keys, under which the matchers that may match it are stored. */
 export function marksOf(labels: Labels, ownerUid: string | undefined): string[] {
   const marks = Object.entries(labels).map(([key, value]) => labelMark(key, value));
   if (ownerUid !== undefined) marks.push(ownerMark(ownerUid));
   return marks;
 }
 
-/** Things that have a matcher, found by a pod that it means. */
+/** Indexes items by their matcher, to find those that match a given pod. */
 export class MatcherIndex<T extends { readonly matcher: PodMatcher }> {
   readonly #byMark = new Map<string | undefined, Set<T>>();
 
@@ -88,7 +88,7 @@ export class MatcherIndex<T extends { readonly matcher: PodMatcher }> {
   matching(pod: PodShape, namespaceLabels: NamespaceLabels): T[] {
     const found: T[] = [];
     if (this.#byMark.size === 0) return found;
-    // The last turn is for those without a mark.
+    // The last iteration covers the matchers without a mark.
     for (let i = 0; i <= pod.marks.length; i++) {
       const items = this.#byMark.get(i < pod.marks.length ? pod.marks[i] : undefined);
       if (items) for (const item of items) if (item.matcher.matches(pod, namespaceLabels)) found.push(item);

@@ -17,10 +17,10 @@ export class NodeEntry implements NodeInfo {
   readonly scoredUse = { cpu: 0, memory: 0 };
   readonly pods = new Map<string, PodInfo>();
   readonly podsWithPorts = new Set<PodInfo>();
-  /** False while only pods name this node: it is not (or no longer) there. */
+  /** False if the node is unknown or deleted, but pods still refer to it. */
   exists = false;
   changes = 0;
-  /** Undefined: has to be looked up again. */
+  /** Undefined when it must be recomputed. */
   #leastPriority: number | undefined;
   #kind = '';
   #size = '';
@@ -34,7 +34,10 @@ export class NodeEntry implements NodeInfo {
     table.clear(slot);
   }
 
-  /** `kind`: it is new, or another one by labels, taints, cordon or features. `size`: it has more or less to give. */
+  /**
+   * Returns `kind` if the node is new or its labels, taints, cordon or features changed, and `size` if only its
+   * allocatable resources changed.
+   */
   setFacts(facts: NodeFacts): 'none' | 'size' | 'kind' {
     const { labels, taints, unschedulable, declaredFeatures, allocatable, maxPods, images } = facts;
     const kind = JSON.stringify([labels, taints, unschedulable, declaredFeatures]);
@@ -68,7 +71,7 @@ export class NodeEntry implements NodeInfo {
     return this.#leastPriority;
   }
 
-  /** By one that differs only in what is not summed. */
+  /** Replaces a pod with a version that does not affect the sums. */
   replace(known: PodInfo, pod: PodInfo): void {
     this.pods.set(pod.key, pod);
     if (this.podsWithPorts.delete(known)) this.podsWithPorts.add(pod);

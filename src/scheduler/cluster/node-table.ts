@@ -1,13 +1,13 @@
 /**
- * What is asked of every node for every pod, in columns by slot: going through thousands of nodes reads a few stretches
- * of memory instead of an object here and there.
+ * The node figures that are read for every pod, in columns by slot. A scan of thousands of nodes thus reads a few
+ * contiguous arrays instead of scattered objects.
  */
 const columns = [
-  /** How many pods more it takes. */
+  /** The number of additional pods that the node can take. */
   'podRoom',
   'cpuCapacity',
   'cpuRequested',
-  /** With what scoring assumes of pods that ask for nothing. */
+  /** Includes the defaults that scoring assumes for pods without requests. */
   'cpuScored',
   'memoryCapacity',
   'memoryRequested',
@@ -19,10 +19,10 @@ export type NodeColumns = { readonly [Column in (typeof columns)[number]]: Float
 const firstSlots = 16;
 
 export class NodeTable {
-  /** Another object after the table has grown: do not keep it. */
+  /** Replaced when the table grows, so callers must not keep it. */
   columns: NodeColumns = newColumns(firstSlots);
 
-  /** Makes room for this slot, and empties it. */
+  /** Zeroes the slot, growing the table if necessary. */
   clear(slot: number): void {
     const before = this.columns;
     if (slot >= before.podRoom.length) {

@@ -1,13 +1,13 @@
 /**
- * The nodes by name and by slot, and what follows from their labels, taints and number: worked out when asked for,
- * dropped when one of these changes.
+ * The nodes by name and by slot. Data derived from their labels, taints and number is computed lazily, and dropped when
+ * one of those changes.
  */
 import type { NodeFacts } from '../types.ts';
 import { NodeEntry } from './node-entry.ts';
 import { NodeTable } from './node-table.ts';
 import { type NodeRule, Topology } from './topology.ts';
 
-/** Labels and rules of workloads that are being scheduled at about the same time. */
+/** Enough for the topology keys and rules of the workloads that are scheduled at about the same time. */
 const maxTopologies = 500;
 
 export class Nodes {
@@ -22,13 +22,13 @@ export class Nodes {
   #hasImages = false;
   #version = 1;
 
-  /** Neighbours are in different zones. */
+  /** The existing nodes, interleaved by zone. */
   get list(): readonly NodeEntry[] {
     this.#list ??= zoneByZone([...this.#byName.values()].filter((node) => node.exists));
     return this.#list;
   }
 
-  /** Those of {@link list}. */
+  /** The slots of the nodes in {@link list}. */
   get listSlots(): Int32Array {
     this.#listSlots ??= Int32Array.from(this.list, ({ slot }) => slot);
     return this.#listSlots;
@@ -47,13 +47,13 @@ export class Nodes {
     return this.#version;
   }
 
-  /** Undefined: there is no such node, at most pods that name it. */
+  /** Returns undefined if the node does not exist, even if pods refer to it. */
   get(name: string): NodeEntry | undefined {
     const entry = this.#byName.get(name);
     return entry?.exists ? entry : undefined;
   }
 
-  /** Also of a node that only pods name. */
+  /** Returns the node's entry, creating a placeholder if the node does not exist. */
   entry(name: string): NodeEntry {
     let entry = this.#byName.get(name);
     if (!entry) {
@@ -63,7 +63,7 @@ export class Nodes {
     return entry;
   }
 
-  /** Returns whether anything that decisions rest on has changed. */
+  /** Returns whether anything that affects scheduling has changed. */
   set(facts: NodeFacts): boolean {
     const change = this.entry(facts.name).setFacts(facts);
     if (facts.images.size > 0) this.#hasImages = true;
@@ -79,7 +79,7 @@ export class Nodes {
     this.dropIfEmpty(entry);
   }
 
-  /** Its slot is another one's when neither node nor pods are left. */
+  /** Frees the entry's slot for reuse once both the node and its pods are gone. */
   dropIfEmpty(entry: NodeEntry): void {
     if (entry.exists || entry.pods.size > 0) return;
     this.#byName.delete(entry.name);

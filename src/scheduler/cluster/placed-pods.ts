@@ -1,9 +1,9 @@
-/** Where the pods of each shape are, and which shapes a matcher may mean: a new count need not ask all of them. */
+/** Indexes the placed pods by shape, and the shapes by mark, so that a new count need not test every pod. */
 import type { PodInfo, PodShape } from '../types.ts';
 import type { NamespaceLabels, PodMatcher } from './matcher.ts';
 
 export class PlacedPods {
-  /** Slots by key. */
+  /** For each shape, the node's slot by pod key. */
   readonly #byShape = new Map<PodShape, Map<string, number>>();
   readonly #byMark = new Map<string, Set<PodShape>>();
 
@@ -27,7 +27,7 @@ export class PlacedPods {
     }
   }
 
-  /** One for each pod that matches. */
+  /** Yields the node's slot once for each matching pod. */
   *slotsOf(matcher: PodMatcher, namespaceLabels: NamespaceLabels): Iterable<number> {
     const shapes = matcher.mark === undefined ? this.#byShape.keys() : (this.#byMark.get(matcher.mark) ?? []);
     for (const shape of shapes) if (matcher.matches(shape, namespaceLabels)) yield* this.#byShape.get(shape)!.values();

@@ -1,18 +1,18 @@
 /**
- * Affinity terms of the pods that are placed, each with how many pods have it where: a new pod is subject to them, too.
+ * The affinity terms of placed pods, which also constrain new pods. Each term counts the pods that declare it, by node.
  */
 import type { AffinityTerm, PodShape } from '../types.ts';
 import { MatcherIndex, type NamespaceLabels } from './matcher.ts';
 import { PodCount } from './topology.ts';
 
 export interface PlacedTerm extends AffinityTerm {
-  /** Those that have it, not those that it means. */
+  /** The pods that declare the term, not those that it matches. */
   readonly owners: PodCount;
 }
 
 const ids = new WeakMap<AffinityTerm, string>();
 
-/** The same string each time: a new one would have to be hashed. */
+/** Caches the ID, because a newly built string would have to be hashed on every lookup. */
 function idOf(term: AffinityTerm): string {
   let id = ids.get(term);
   if (id === undefined) {
@@ -26,7 +26,7 @@ export class PlacedTerms {
   readonly #byId = new Map<string, PlacedTerm>();
   readonly #index = new MatcherIndex<PlacedTerm>();
 
-  /** `change`: pods that have the terms and have come (or, negative, gone). */
+  /** `change` is the number of pods with these terms that were added, or removed if negative. */
   add(terms: readonly AffinityTerm[], slot: number, change: number): void {
     for (const term of terms) {
       const id = idOf(term);
@@ -43,7 +43,7 @@ export class PlacedTerms {
     }
   }
 
-  /** Those that mean the pod. */
+  /** Returns the terms that match the pod. */
   about(pod: PodShape, namespaceLabels: NamespaceLabels): PlacedTerm[] {
     return this.#index.matching(pod, namespaceLabels);
   }

@@ -1,4 +1,4 @@
-/** Which pods belong together because the same Services select them. */
+/** Groups pods by the Services that select them. */
 import { fromLabelSelector } from '../../api/meta/label-selector.ts';
 import type { Labels, PodShape } from '../types.ts';
 import { type PodMatcher, selectedPods } from './matcher.ts';
@@ -6,10 +6,10 @@ import { type PodMatcher, selectedPods } from './matcher.ts';
 export class Services {
   /** Selectors by namespace and name. */
   readonly #selectors = new Map<string, Map<string, Labels>>();
-  /** What was found out since a selector has changed. */
+  /** Cached results, cleared whenever a selector changes. */
   #found = new WeakMap<PodShape, { readonly matcher: PodMatcher | undefined }>();
 
-  /** Without a selector, or with an empty one, it selects nobody. */
+  /** A missing or empty selector selects no pods. */
   set(namespace: string, name: string, selector: Labels = {}): void {
     const own = this.#selectors.get(namespace) ?? new Map<string, Labels>();
     if (JSON.stringify(own.get(name) ?? {}) === JSON.stringify(selector)) return;
@@ -20,7 +20,7 @@ export class Services {
     this.#found = new WeakMap();
   }
 
-  /** Pods that every Service of this one selects, too; undefined: it has none. */
+  /** Returns a matcher for the pods selected by all of this pod's Services, or undefined if it has none. */
   alike(pod: PodShape): PodMatcher | undefined {
     let found = this.#found.get(pod);
     if (!found) {

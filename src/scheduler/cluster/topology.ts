@@ -1,23 +1,21 @@
-/**
- * Nodes in domains: those with the same value of a label are one. Counts of pods by domain, kept up to date pod by pod.
- */
+/** Topology domains (nodes with the same value of a label), and incrementally updated pod counts per domain. */
 import type { NodeInfo } from '../types.ts';
 
 const noDomain = -1;
 
-/** Which nodes count, with an `id` that stands for the rule. */
+/** Selects the nodes to include. Equivalent rules have the same `id`. */
 export interface NodeRule {
   readonly id: string;
   includes(node: NodeInfo): boolean;
 }
 
-/** A division of nodes into domains, as they are now: another one is made when a node's facts change. */
+/** An immutable partition of the nodes into domains. A new one is built when nodes change. */
 export class Topology {
-  /** By slot. */
+  /** The domain of each node, by slot. */
   readonly #domainOf: Int32Array;
-  /** How many domains there are. */
+  /** The number of domains. */
   readonly size: number;
-  /** Of the facts of nodes that it was made from. */
+  /** The version of the nodes from which this topology was built. */
   readonly version: number;
 
   constructor(key: string, nodes: readonly NodeInfo[], slots: number, version: number, rule?: NodeRule) {
@@ -37,17 +35,17 @@ export class Topology {
     this.size = domains.size;
   }
 
-  /** -1: in none. */
+  /** Returns -1 if the node is in no domain. */
   domainOf(slot: number): number {
     return this.#domainOf[slot] ?? noDomain;
   }
 }
 
-/** How many pods each domain has. */
+/** The number of pods in each domain. */
 export class DomainCounts {
   readonly topology: Topology;
   readonly #counts: Int32Array;
-  /** How many domains have this many pods. */
+  /** For each pod count, the number of domains that have it. */
   readonly #domainsWith: number[];
   #least = 0;
   #most = 0;
@@ -59,7 +57,7 @@ export class DomainCounts {
     this.#domainsWith = [topology.size];
   }
 
-  /** Pods in the node's domain; 0 if it is in none. */
+  /** Returns the number of pods in the node's domain, or 0 if the node is in none. */
   at(node: NodeInfo): number {
     const domain = this.topology.domainOf(node.slot);
     return domain === noDomain ? 0 : this.#counts[domain]!;
@@ -69,17 +67,19 @@ export class DomainCounts {
     return this.topology.domainOf(node.slot) !== noDomain;
   }
 
-  /** In all domains. */
+  /** The number of pods in all domains. */
   get total(): number {
     return this.#total;
   }
 
-  /** Of the emptiest domain. */
+  /** The number of pods in the emptiest domain. */
   get least(): number {
     return this.#least;
   }
 
-  /** How many more the fullest domain would be ahead of the emptiest, if the node's had `change` more pods. */
+  /**
+   * Returns how much the skew (fullest minus emptiest domain) would grow if the node's domain had `change` more pods.
+   */
   growthOfSkew({ slot }: NodeInfo, change: number): number {
     const skew = this.#most - this.#least;
     this.add(slot, change);
@@ -105,7 +105,7 @@ export class DomainCounts {
   }
 }
 
-/** Pods of one kind, by node, and by domain for whoever asks. */
+/** Counts a set of pods by node and, on request, by domain. */
 export class PodCount {
   readonly #bySlot = new Map<number, number>();
   readonly #byTopology = new Map<Topology, DomainCounts>();
@@ -120,7 +120,7 @@ export class PodCount {
     return this.#bySlot.get(node.slot) ?? 0;
   }
 
-  /** Stays true while pods come and go; ask again for each pod that is decided. */
+  /** The result tracks pod changes but not node changes, so request it again for each decision. */
   within(topology: Topology): DomainCounts {
     if (topology.version !== this.#version) {
       this.#byTopology.clear();

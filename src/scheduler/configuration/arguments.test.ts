@@ -7,7 +7,7 @@ import { readConfiguration } from './read.ts';
 const hostname = 'kubernetes.io/hostname';
 const gpu = 'example.com/gpu';
 
-/** With these arguments for one plugin. Fields without a meaning fail the test. */
+/** Creates a cluster with these arguments for one plugin. An unknown field fails the test. */
 function cluster(nodes: ConstructorParameters<typeof TestCluster>[0], name: string, args: object): TestCluster {
   const profiles = [{ pluginConfig: [{ name, args }] }];
   const whole = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'KubeSchedulerConfiguration', profiles };

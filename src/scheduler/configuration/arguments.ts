@@ -1,4 +1,4 @@
-/** The arguments that plugins take in a KubeSchedulerConfiguration, and what they mean to `defaultPlugins`. */
+/** The plugin arguments of a KubeSchedulerConfiguration, and their translation to options of `defaultPlugins`. */
 import type { NodeAffinity } from '../../api/generated/types/core-v1.ts';
 import { checkFields } from '../../lib/config/check-fields.ts';
 import { ConfigError } from '../../lib/config/config-error.ts';
@@ -8,7 +8,7 @@ import type { PluginOptions } from '../plugins/index.ts';
 import type { ScoringStrategy, ShapePoint } from '../plugins/node-resources/strategies.ts';
 import { field, needed, objects, percent, text } from './fields.ts';
 
-/** By plugin, once they are checked. */
+/** The validated arguments, by plugin name. */
 export interface PluginArguments {
   readonly NodeResourcesFit?: {
     readonly scoringStrategy?: ScoringStrategy;
@@ -37,7 +37,7 @@ export interface PluginArguments {
   };
 }
 
-/** The longest that a timer can run. */
+/** About the longest delay that a Node.js timer supports. */
 const maxTimeoutSeconds = 24 * 24 * 3_600;
 
 const texts = field({ type: 'list', of: text });
@@ -108,10 +108,14 @@ const argumentFields: Readonly<Record<string, Fields>> = {
   },
 } satisfies Record<keyof PluginArguments, Fields>;
 
-/** kube-scheduler writes them into the configuration that it prints. */
+/** kube-scheduler includes these fields in the configuration that it prints. */
 const typeFields: Fields = { apiVersion: field(text), kind: field(text) };
 
-/** `file` is for messages. @throws ConfigError */
+/**
+ * `file` is used in error messages.
+ *
+ * @throws ConfigError
+ */
 export function checkArguments(
   plugin: string,
   args: unknown,

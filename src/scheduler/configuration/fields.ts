@@ -1,9 +1,9 @@
-/** KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1), as far as it means something here. */
+/** The supported fields of KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1). */
 import { type Field, type Fields, largest, type Value } from '../../lib/config/fields.ts';
 import { type ExtenderConfiguration, extenderFields } from '../extenders/configuration.ts';
 import type { Plugin } from '../framework/plugin.ts';
 
-/** The methods of a plugin at each extension point. What works out a state and what uses it go together. */
+/** The plugin methods of each extension point. A method that computes state is toggled with those that use it. */
 export const extensionPoints = {
   preEnqueue: ['preEnqueue'],
   queueSort: ['compare'],
@@ -36,7 +36,7 @@ export interface ProfileConfiguration {
 export interface SchedulerConfiguration {
   readonly percentageOfNodesToScore?: number;
   readonly profiles?: readonly ProfileConfiguration[];
-  /** Of all profiles. */
+  /** Shared by all profiles. */
   readonly extenders?: readonly ExtenderConfiguration[];
 }
 
@@ -65,7 +65,7 @@ export const configurationFields: Fields = {
         type: 'object',
         fields: Object.fromEntries(['multiPoint', ...Object.keys(extensionPoints)].map((point) => [point, set])),
       }),
-      /** Their `args` are checked by arguments.ts. */
+      /** arguments.ts validates each entry's `args`. */
       pluginConfig: field(objects({ name: needed(text) })),
     }),
   ),

@@ -1,6 +1,4 @@
-/**
- * From the text of a KubeSchedulerConfiguration to profiles: which plugins each has, with which weights and arguments.
- */
+/** Parses a KubeSchedulerConfiguration into profiles, each with its plugins, weights and arguments. */
 import { checkFields } from '../../lib/config/check-fields.ts';
 import { ConfigError } from '../../lib/config/config-error.ts';
 import { readYaml } from '../../lib/yaml/index.ts';
@@ -29,14 +27,18 @@ export interface Profile {
   readonly extenders?: Extenders | undefined;
 }
 
-/** Makes the profiles anew for each scheduler that starts: plugins may have a state. */
+/** Creates fresh profiles for each scheduler instance, because plugins may hold state. */
 export type MakeProfiles = (options: PluginOptions) => readonly Profile[];
 
 export const defaultProfiles: MakeProfiles = (options) => [
   { schedulerName: defaultName, plugins: defaultPlugins(options) },
 ];
 
-/** `file` is for messages; `onUnknown` gets a sentence for each field without a meaning here. @throws ConfigError */
+/**
+ * `file` is used in error messages. `onUnknown` receives a message for each unsupported field.
+ *
+ * @throws ConfigError
+ */
 export function readConfiguration(text: string, file: string, onUnknown: (message: string) => void): MakeProfiles {
   const found = parse(text, file) as SchedulerConfiguration;
   const options = { file, folder: '', onUnknown };
