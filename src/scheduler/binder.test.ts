@@ -40,7 +40,7 @@ function setUp(...plugins: Plugin[]) {
   return { schedule, log };
 }
 
-test('what was decided together is bound together; each learns how it went', async () => {
+test('pods decided together are bound in one batch, and each gets its own result', async () => {
   const { schedule } = setUp();
   expect(await schedule('one', 'unlucky', 'two')).toEqual([
     'bind one unlucky two',
@@ -52,7 +52,7 @@ test('what was decided together is bound together; each learns how it went', asy
   ]);
 });
 
-test('Reserve is taken back when Permit refuses, PreBind throws or Bind fails', async () => {
+test('Reserve is undone when Permit refuses, PreBind throws or Bind fails', async () => {
   const reserved = new Set<string>();
   const plugin = definePlugin({
     name: 'Picky',
@@ -72,7 +72,7 @@ test('Reserve is taken back when Permit refuses, PreBind throws or Bind fails', 
   expect([...reserved]).toEqual(['welcome']);
 });
 
-test('a pod whose Permit takes time holds up nobody', async () => {
+test('a pod that waits for Permit does not block other pods', async () => {
   let allow: () => void = () => undefined;
   const permission = new Promise<undefined>((resolve) => {
     allow = () => resolve(undefined);
@@ -88,7 +88,7 @@ test('a pod whose Permit takes time holds up nobody', async () => {
   expect(log).toContain('late bound');
 });
 
-test('pods for which PreBind has nothing to do are bound together', async () => {
+test('pods that need no PreBind work are bound in one batch', async () => {
   const plugin = definePlugin({
     name: 'Volumes',
     preBindPreFlight: ({ pod }) => pod.name === 'stateful',

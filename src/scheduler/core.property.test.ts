@@ -69,79 +69,76 @@ const paces = [
   { name: 'things happen between decisions', atOnce: 2 },
 ];
 
-test.each(paces)(
-  '$name: nothing is overcommitted, and nobody who could be placed preempts or is left waiting',
-  ({ atOnce }) => {
-    fc.assert(
-      fc.property(fc.array(step, { minLength: 20, maxLength: 60, size: 'max' }), (steps) => {
-        const clock = new ManualClock();
-        const core = new SchedulingCore({ profiles: defaultProfiles({}), clock, wake: () => undefined });
-        const reader = new PodReader();
-        const names: string[] = [];
-        let count = 0;
-        const waiting = () => names.filter((name) => core.isWaiting(`default/${name}`));
-        const leaving: string[] = [];
-        const drain = (most = Number.POSITIVE_INFINITY) => {
-          for (let left = most; left > 0; left--) {
-            if (leaving.length > 0 && (left === 1 || most === Number.POSITIVE_INFINITY))
-              for (const key of leaving.splice(0, most)) core.removePod(key);
-            const outcome = core.next();
-            if (!outcome) return;
-            const { pod } = outcome;
-            if (outcome.nodeName !== undefined) {
-              core.setBound({ ...pod, nodeName: outcome.nodeName });
-              const { requested, allocatable, pods, maxPods } = core.cluster.node(outcome.nodeName)!;
-              if (pod.shape.requests.cpu > 0) expect(requested.cpu).toBeLessThanOrEqual(allocatable.cpu);
-              expect(pods.size).toBeLessThanOrEqual(maxPods);
-            } else if (outcome.victims?.length) {
-              expect(core.profileOf(pod).decider.explain(pod).fitting, `${pod.name} had room`).toHaveLength(0);
-              leaving.push(...outcome.victims.map(({ key }) => key));
-            }
+test.each(paces)('$name: no node is overcommitted, and no pod that fits preempts or stays pending', ({ atOnce }) => {
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 20, maxLength: 60, size: 'max' }), (steps) => {
+      const clock = new ManualClock();
+      const core = new SchedulingCore({ profiles: defaultProfiles({}), clock, wake: () => undefined });
+      const reader = new PodReader();
+      const names: string[] = [];
+      let count = 0;
+      const waiting = () => names.filter((name) => core.isWaiting(`default/${name}`));
+      const leaving: string[] = [];
+      const drain = (most = Number.POSITIVE_INFINITY) => {
+        for (let left = most; left > 0; left--) {
+          if (leaving.length > 0 && (left === 1 || most === Number.POSITIVE_INFINITY))
+            for (const key of leaving.splice(0, most)) core.removePod(key);
+          const outcome = core.next();
+          if (!outcome) return;
+          const { pod } = outcome;
+          if (outcome.nodeName !== undefined) {
+            core.setBound({ ...pod, nodeName: outcome.nodeName });
+            const { requested, allocatable, pods, maxPods } = core.cluster.node(outcome.nodeName)!;
+            if (pod.shape.requests.cpu > 0) expect(requested.cpu).toBeLessThanOrEqual(allocatable.cpu);
+            expect(pods.size).toBeLessThanOrEqual(maxPods);
+          } else if (outcome.victims?.length) {
+            expect(core.profileOf(pod).decider.explain(pod).fitting, `${pod.name} had room`).toHaveLength(0);
+            leaving.push(...outcome.victims.map(({ key }) => key));
           }
-        };
-        for (const one of steps) {
-          if (one.type === 'time') clock.advance(one.ms);
-          else if (one.type === 'node-gone') core.removeNode(one.name);
-          else if (one.type === 'delete' && names.length > 0) {
-            const [name] = names.splice(one.pod % names.length, 1);
-            core.removePod(`default/${name}`);
-          } else if (one.type === 'label' && names.length > 0) {
-            const pod = core.cluster.placed(`default/${names[one.pod % names.length]}`);
-            const metadata = { namespace: 'default', name: pod?.name, uid: pod?.uid, labels: { app: one.app } };
-            if (pod) core.setBound(reader.read({ metadata, spec: { nodeName: pod.nodeName, containers: [] } }));
-          } else if (one.type === 'node') {
-            const { name, cpu, disk, unschedulable, tainted } = one;
-            const taints = tainted ? [{ key: 'k', effect: 'NoSchedule' }] : [];
-            const labels = { [hostname]: name, [zone]: one.zone, disk };
-            const status = { allocatable: { cpu, memory: '4Gi', pods: '5' } };
-            core.setNode(toNodeFacts({ metadata: { name, labels }, spec: { unschedulable, taints }, status }));
-          } else if (one.type === 'pod') {
-            const { containers: [extra] = [], ...wish } = wishes(one.near)[one.wish]!;
-            const containers = [{ name: 'c', ...extra, resources: { requests: { cpu: one.cpu } } }];
-            for (let copy = 0; copy < one.copies; copy++) {
-              const name = `p${++count}`;
-              names.push(name);
-              const metadata = { namespace: 'default', name, uid: name, labels: { app: one.app } };
-              core.setWaiting(reader.read({ metadata, spec: { priority: one.priority, ...wish, containers } }));
-            }
+        }
+      };
+      for (const one of steps) {
+        if (one.type === 'time') clock.advance(one.ms);
+        else if (one.type === 'node-gone') core.removeNode(one.name);
+        else if (one.type === 'delete' && names.length > 0) {
+          const [name] = names.splice(one.pod % names.length, 1);
+          core.removePod(`default/${name}`);
+        } else if (one.type === 'label' && names.length > 0) {
+          const pod = core.cluster.placed(`default/${names[one.pod % names.length]}`);
+          const metadata = { namespace: 'default', name: pod?.name, uid: pod?.uid, labels: { app: one.app } };
+          if (pod) core.setBound(reader.read({ metadata, spec: { nodeName: pod.nodeName, containers: [] } }));
+        } else if (one.type === 'node') {
+          const { name, cpu, disk, unschedulable, tainted } = one;
+          const taints = tainted ? [{ key: 'k', effect: 'NoSchedule' }] : [];
+          const labels = { [hostname]: name, [zone]: one.zone, disk };
+          const status = { allocatable: { cpu, memory: '4Gi', pods: '5' } };
+          core.setNode(toNodeFacts({ metadata: { name, labels }, spec: { unschedulable, taints }, status }));
+        } else if (one.type === 'pod') {
+          const { containers: [extra] = [], ...wish } = wishes(one.near)[one.wish]!;
+          const containers = [{ name: 'c', ...extra, resources: { requests: { cpu: one.cpu } } }];
+          for (let copy = 0; copy < one.copies; copy++) {
+            const name = `p${++count}`;
+            names.push(name);
+            const metadata = { namespace: 'default', name, uid: name, labels: { app: one.app } };
+            core.setWaiting(reader.read({ metadata, spec: { priority: one.priority, ...wish, containers } }));
           }
-          drain(atOnce);
         }
-        // Stay below the interval at which all pods are retried anyway. Each iteration may unblock another pod.
-        for (let turn = 0; turn < 10; turn++) {
-          clock.advance(longestBackoffMs);
-          drain();
-        }
-        for (const name of waiting()) {
-          const pod = core.waitingPod(`default/${name}`)!;
-          const { fitting } = core.profileOf(pod).decider.explain(pod);
-          expect(
-            fitting.map((node) => node.name),
-            `${name} could be placed`,
-          ).toEqual([]);
-        }
-      }),
-      { numRuns: 300 },
-    );
-  },
-);
+        drain(atOnce);
+      }
+      // Stay below the interval at which all pods are retried anyway. Each iteration may unblock another pod.
+      for (let turn = 0; turn < 10; turn++) {
+        clock.advance(longestBackoffMs);
+        drain();
+      }
+      for (const name of waiting()) {
+        const pod = core.waitingPod(`default/${name}`)!;
+        const { fitting } = core.profileOf(pod).decider.explain(pod);
+        expect(
+          fitting.map((node) => node.name),
+          `${name} could be placed`,
+        ).toEqual([]);
+      }
+    }),
+    { numRuns: 300 },
+  );
+});

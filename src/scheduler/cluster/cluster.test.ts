@@ -22,7 +22,7 @@ const step = fc.oneof(
   fc.record({ type: fc.constant('node-gone' as const), node: fc.constantFrom(...nodeNames) }),
 );
 
-test('counts that are kept are those that counting anew gives, whatever comes and goes', () => {
+test('incremental counts equal a full recount after any changes of nodes and pods', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const world = new TestCluster({});
@@ -70,7 +70,7 @@ test('counts that are kept are those that counting anew gives, whatever comes an
   );
 });
 
-test('counts show what is supposed, one within the other, and are as they were afterwards', () => {
+test('counts reflect nested what-if changes, and are restored afterwards', () => {
   const world = new TestCluster({ a: {}, b: {} }).running('a', { name: 'there', owner: 'one' });
   const { cluster } = world;
   const node = cluster.node('a')!;
@@ -88,7 +88,7 @@ test('counts show what is supposed, one within the other, and are as they were a
   expect([...seen, onA()]).toEqual([2, 0, 1]);
 });
 
-test('nominated pods count for identical others only, and once', () => {
+test('a nominated pod counts once, and only for other identical pods', () => {
   const world = new TestCluster({ a: {} });
   const { cluster } = world;
   const node = cluster.node('a')!;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestCluster } from '../testing/test-cluster.ts';
 
-test('pods are alike that all Services of one select, as they are now', () => {
+test("alikeByServices matches the pods selected by all of a pod's current Services", () => {
   const world = new TestCluster({});
   const { cluster } = world;
   const shapeOf = (labels: Record<string, string>) => world.pod({ labels }).shape;

@@ -18,7 +18,7 @@ function cluster(nodes: ConstructorParameters<typeof TestCluster>[0], name: stri
 const requesting = (requests: Record<string, string>) => ({ containers: [{ name: 'c', resources: { requests } }] });
 const inPool = (pool: string) => ({ matchExpressions: [{ key: 'pool', operator: 'In', values: [pool] }] });
 
-test('NodeAffinity: what a profile requires holds beside what the pod does', () => {
+test("NodeAffinity: a profile's required affinity applies in addition to the pod's", () => {
   const addedAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [inPool('batch')] } };
   const world = cluster({ a: {}, b: { labels: { pool: 'batch' } } }, 'NodeAffinity', { addedAffinity });
   expect([world.place(), world.place(), world.place()]).toEqual(['b', 'b', 'b']);
@@ -27,7 +27,7 @@ test('NodeAffinity: what a profile requires holds beside what the pod does', () 
   );
 });
 
-test('NodeAffinity: what a profile prefers is weighed against what the pod does', () => {
+test("NodeAffinity: a profile's preferred affinity is weighed against the pod's", () => {
   const preferring = (pool: string, weight: number) => ({
     preferredDuringSchedulingIgnoredDuringExecution: [{ weight, preference: inPool(pool) }],
   });
@@ -50,13 +50,13 @@ test.each([
   [{}, 'b'],
   [{ hardPodAffinityWeight: 50 }, 'a'],
   [{ hardPodAffinityWeight: 50, ignorePreferredTermsOfExistingPods: true }, 'c'],
-])('InterPodAffinity with %j: a pod that others want near goes to %s', (args, node) => {
+])("InterPodAffinity with %j: a pod that matches other pods' affinity is placed on %s", (args, node) => {
   const world = cluster({ a: {}, b: {}, c: {} }, 'InterPodAffinity', args);
   world.running('a', needsDatabase).running('b', likesDatabase);
   expect(world.decide({ labels: { app: 'db' } })).toBe(node);
 });
 
-test('InterPodAffinity: required affinity of others counts for nothing with a weight of 0', () => {
+test("InterPodAffinity: other pods' required affinity is not scored if hardPodAffinityWeight is 0", () => {
   const decide = (args: object) =>
     cluster({ a: {}, b: {} }, 'InterPodAffinity', args)
       .running('a', needsDatabase)
@@ -72,7 +72,7 @@ test.each([
   expect(cluster({ a: {} }, 'NodeResourcesFit', args).decide(requesting({ [gpu]: '1' }))).toBe(said);
 });
 
-test('NodeResourcesFit: packing GPUs does not draw pods that use none', () => {
+test("NodeResourcesFit: a node's GPU usage does not attract pods that request no GPU", () => {
   const resources = [{ name: 'cpu' }, { name: gpu, weight: 10 }];
   const nodes = { a: { allocatable: { [gpu]: '4' } }, b: { allocatable: { [gpu]: '4' } } };
   const world = cluster(nodes, 'NodeResourcesFit', { scoringStrategy: { type: 'MostAllocated', resources } });
@@ -81,7 +81,7 @@ test('NodeResourcesFit: packing GPUs does not draw pods that use none', () => {
   expect(world.decide(asking('100m', '200Mi'))).toBe('b');
 });
 
-test('NodeResourcesBalancedAllocation: further resources are balanced, too', () => {
+test('NodeResourcesBalancedAllocation: balances additional configured resources', () => {
   const nodes = { a: { allocatable: { [gpu]: '1', cpu: '2100m' } }, b: { allocatable: { [gpu]: '4' } } };
   const pod = requesting({ cpu: '500m', memory: '1Gi', [gpu]: '1' });
   const decide = (...names: string[]) =>
@@ -91,7 +91,7 @@ test('NodeResourcesBalancedAllocation: further resources are balanced, too', () 
   expect([decide('cpu', 'memory'), decide(), decide('cpu', 'memory', gpu)]).toEqual(['a', 'a', 'b']);
 });
 
-test('arguments may name their type, as kube-scheduler prints them', () => {
+test('arguments may include apiVersion and kind, as kube-scheduler prints them', () => {
   const args = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'VolumeBindingArgs', bindTimeoutSeconds: 600 };
   expect(cluster({ a: {} }, 'VolumeBinding', args).decide()).toBe('a');
 });
@@ -109,7 +109,7 @@ test.each([
     { addedAffinity: { requiredDuringSchedulingIgnoredDuringExecution: {} } },
     'nodeSelectorTerms is missing',
   ],
-])('a mistake in the arguments of %s is told', (name, args, message) => {
+])('invalid arguments of %s are reported', (name, args, message) => {
   expect(() => cluster({}, name, args)).toThrow(`scheduler.yaml: arguments of ${name}: `);
   expect(() => cluster({}, name, args)).toThrow(message);
 });

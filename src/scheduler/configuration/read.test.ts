@@ -12,7 +12,7 @@ function read(configuration: object): { make: ReturnType<typeof readConfiguratio
   return { make, unknown };
 }
 
-test('profiles have names, weights, arguments of their own', () => {
+test('each profile has its own name, weights and arguments', () => {
   const packed = { name: 'NodeResourcesFit', args: { scoringStrategy: { type: 'MostAllocated' } } };
   const { make, unknown } = read({
     percentageOfNodesToScore: 30,
@@ -35,7 +35,7 @@ test('profiles have names, weights, arguments of their own', () => {
   expect([choice(spreading), choice(packing)]).toEqual(['b', 'a']);
 });
 
-test('the configuration of docs/use/scheduling.md is one, and fills nodes up', () => {
+test('the example in docs/use/scheduling.md is valid, and packs pods onto nodes', () => {
   const page = readFileSync(resolve(import.meta.dirname, '../../../docs/use/scheduling.md'), 'utf8');
   const unknown: string[] = [];
   const make = readConfiguration(/```yaml\n(apiVersion.*?)```/s.exec(page)![1]!, 'page', (message) =>
@@ -47,7 +47,7 @@ test('the configuration of docs/use/scheduling.md is one, and fills nodes up', (
   expect(unknown).toEqual([]);
 });
 
-test('a plugin can be off altogether, or at one extension point', () => {
+test('a plugin can be disabled entirely, or at one extension point', () => {
   const decide = (plugins: object) => {
     const [profile] = read({ profiles: [{ plugins }] }).make({});
     return new TestCluster({ a: { unschedulable: true } }, profile!.plugins).decide(asking('3'));
@@ -60,7 +60,7 @@ test('a plugin can be off altogether, or at one extension point', () => {
   expect(decide({ filter: { ...off('*'), enabled: [{ name: 'NodeResourcesFit' }] } })).toContain('Insufficient cpu');
 });
 
-test('mistakes are told with file, place and what is expected', () => {
+test('errors name the file, the field and the expected value', () => {
   expect(() => read({ kind: 'Pod' })).toThrow('scheduler.yaml: kind is "Pod"');
   const enabled = [{ name: 'Nonsense' }];
   expect(() => read({ profiles: [{ plugins: { filter: { enabled } } }] })).toThrow('there is no plugin "Nonsense"');
