@@ -34,7 +34,7 @@ async function tied({ port, descriptor }: LifelineEnd, log: Log): Promise<number
     await tieLifeline(descriptor);
     return port;
   } catch (error) {
-    log.warn({ reason: String(error) }, 'no lifeline: peers will notice the end of this process later');
+    log.warn({ reason: String(error) }, 'no lifeline: peers will take longer to detect the exit of this process');
     return undefined;
   }
 }
