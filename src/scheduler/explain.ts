@@ -1,6 +1,6 @@
 /**
- * What the scheduler thinks of a pod: for every node who refuses it, or who gives it which score. Asks the same plugins
- * as a decision.
+ * Explains a scheduling decision: for each node, the plugin that refuses the pod or each plugin's score. It runs the
+ * same plugins as a real decision.
  */
 import type { Namespace, Node, Pod, Service } from '../api/generated/types/core-v1.ts';
 import { systemClock } from '../lib/clock.ts';
@@ -16,26 +16,26 @@ export interface ExplainedCluster {
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
   readonly namespaces: readonly Namespace[];
-  /** Pods of one are spread. */
+  /** Used to spread the pods of each Service. */
   readonly services?: readonly Service[];
-  /** Absent: claims are not looked at. */
+  /** If absent, PersistentVolumeClaims are ignored. */
   readonly storage?: Listed | undefined;
-  /** Absent: ResourceClaims are not looked at. */
+  /** If absent, ResourceClaims are ignored. */
   readonly devices?: ListedDevices | undefined;
 }
 
 export type ExplainedNode =
   | { readonly name: string; readonly refusedBy: string; readonly reasons: readonly string[] }
-  /** By plugin, with their weights; `score` is the sum. */
+  /** `scores` holds each plugin's weighted score, and `score` their sum. */
   | { readonly name: string; readonly score: number; readonly scores: Readonly<Record<string, number>> };
 
 export interface PodExplanation {
   readonly summary: string;
-  /** Best first, then those that are refused. */
+  /** The fitting nodes, best first, followed by the refused ones. */
   readonly nodes: readonly ExplainedNode[];
 }
 
-/** A pod that has a node is asked about as if it had none. `rules`: of the cluster. */
+/** A bound pod is evaluated as if it were pending. `rules` creates the cluster's scheduler profiles. */
 export function explainPod(
   pod: Pod,
   { nodes, pods, namespaces, services = [], storage, devices }: ExplainedCluster,

@@ -1,6 +1,6 @@
 /**
- * Pods that are of use only together: with the labels `pod-group.scheduling.sigs.k8s.io/name` and `…/min-available`.
- * None of a group gets a node before that many of them have one.
+ * Gang scheduling, for pods with the labels `pod-group.scheduling.sigs.k8s.io/name` and `…/min-available`. No member is
+ * placed until at least that many fit.
  */
 import { type PodMatcher, selectedPods } from './cluster/matcher.ts';
 import { definePlugin } from './framework/plugin.ts';
@@ -12,13 +12,13 @@ const leastLabel = 'pod-group.scheduling.sigs.k8s.io/min-available';
 export interface Gang {
   readonly id: string;
   readonly name: string;
-  /** How many have to be placed at once. */
+  /** The minimum number of members that must be placed. */
   readonly least: number;
-  /** All of the group. */
+  /** Matches all members of the group. */
   readonly matcher: PodMatcher;
 }
 
-/** Refuses a group that is not complete; no event but the next pod of it cures that. */
+/** The plugin that refuses an incomplete group. No cluster event helps; only the arrival of another member does. */
 export const incompleteGang = definePlugin({ name: 'PodGroup', curedBy: [] });
 
 export function gangOf({ namespace, labels }: PodShape): Gang | undefined {
@@ -33,7 +33,7 @@ export function gangOf({ namespace, labels }: PodShape): Gang | undefined {
   return { id: `${namespace}/${name}`, name, least, matcher };
 }
 
-/** Members that wait, in the order in which they came. */
+/** The pending members of each gang, in arrival order. */
 export class Gangs {
   readonly #members = new Map<string, Map<string, PodInfo>>();
 

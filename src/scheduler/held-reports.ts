@@ -1,32 +1,32 @@
 /**
- * Why pods wait is told after the pods that can have a node have got it: each report is a write, and of a pod that is
- * placed meanwhile none is needed.
+ * Defers the reports of why pods are pending until the schedulable pods are placed. Each report is a write, and a pod
+ * that is placed meanwhile needs none.
  */
 
 import { Debounce } from '../lib/async/debounce.ts';
 import type { Clock } from '../lib/clock.ts';
 
 const lookAgainMs = 100;
-/** They are told then, however much there is to do. */
+/** After this time the reports are sent, however busy the scheduler is. */
 export const longestHoldMs = 10_000;
-/** Reports on their way at the same time. */
+/** The maximum number of reports in flight. */
 const toldAtOnce = 64;
 
 export class HeldReports {
-  /** The last one of each pod, by key. */
+  /** The latest report of each pod, by key. */
   readonly #held = new Map<string, () => Promise<void>>();
   readonly #isPressed: () => boolean;
   readonly #lull: Debounce;
   #isTelling = false;
 
-  /** `isPressed`: pods are waiting to be decided or bound. */
+  /** `isPressed` returns whether pods are waiting to be decided or bound. */
   constructor(clock: Clock, isPressed: () => boolean) {
     this.#isPressed = isPressed;
     const onLull = () => void this.#tellAll();
     this.#lull = new Debounce({ clock, quietMs: lookAgainMs, mostMs: longestHoldMs, isBusy: isPressed, onLull });
   }
 
-  /** In place of what is held of that pod. `tell` never rejects. */
+  /** Replaces any report held for the pod. `tell` must never reject. */
   add(key: string, tell: () => Promise<void>): void {
     if (this.#held.size === 0 && !this.#isPressed()) {
       void tell();
@@ -36,7 +36,10 @@ export class HeldReports {
     this.#held.set(key, tell);
   }
 
-  /** The pod was decided anew. Others may follow in a moment, as when their victims have just gone. */
+  /**
+   * Drops the report of a pod that was decided again. The quiet period restarts, because more decisions may follow, for
+   * example after victims have left.
+   */
   drop(key: string): void {
     this.#held.delete(key);
     this.#lull.disturb();
@@ -47,7 +50,7 @@ export class HeldReports {
     this.#lull.cancel();
   }
 
-  /** Those that are held now. */
+  /** Sends the reports that are held now. */
   async #tellAll(): Promise<void> {
     if (this.#isTelling) return;
     this.#isTelling = true;

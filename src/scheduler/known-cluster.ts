@@ -1,6 +1,6 @@
 /**
- * What a scheduler knows of the cluster: informers tell its core. It is kept up to date also while another replica leads, so that whoever
- * takes over decides at once.
+ * Feeds the scheduler's core from informers. It stays current while another replica leads, so a new leader can schedule
+ * at once.
  */
 import type { Namespace, Node, Pod, Service } from '../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../api/generated/types/policy-v1.ts';
@@ -30,14 +30,14 @@ export interface KnownClusterOptions {
   readonly profiles?: MakeProfiles | undefined;
 }
 
-/** Who decides on what is known here. */
+/** The active scheduler, which decides on this state. */
 export interface Decides {
   readonly client: Pick<ApiClient, 'bind' | 'get' | 'create' | 'update' | 'patch' | 'delete'>;
   /** Called when there may be something to decide. */
   wake(): void;
   /** Records an event on the pod. */
   record?(pod: Pod, type: 'Normal' | 'Warning', reason: string, message: string): void;
-  /** Of a write that nobody waits for. */
+  /** Reports the failure of a background write. */
   failed(error: unknown): void;
 }
 
@@ -60,7 +60,7 @@ export class KnownCluster {
   constructor({ informers, clock = systemClock, profiles = defaultProfiles }: KnownClusterOptions) {
     this.#volumes = new KnownVolumes(informers, clock);
     this.#devices = new KnownDevices(informers, clock, (claim) => this.core.devicesChanged(claim));
-    // Plugins are made before anybody leads.
+    // Plugins are created before this replica leads, so the client is resolved on each call.
     const client: Decides['client'] = {
       bind: (pod, nodeName) => this.#leading.client.bind(pod, nodeName),
       get: (resource, key) => this.#leading.client.get(resource, key),
@@ -109,7 +109,10 @@ export class KnownCluster {
     this.#follow();
   }
 
-  /** From now on that one decides, until the informers end. Resolves when all is known; false: they have ended before. */
+  /**
+   * Attaches the active scheduler until the informers stop. Resolves to true when they have synced, or false if they
+   * stopped first.
+   */
   async ledBy(leader: Decides, signal?: AbortSignal): Promise<boolean> {
     this.#leader = leader;
     this.metrics.showQueues(() => this.core.queue.size, signal);
@@ -169,7 +172,9 @@ export class KnownCluster {
     }
   }
 
-  /** It is not refused for want of a list, and overtaken by the next one. */
+  /**
+   * Holds the pod back until the device informers have synced, so that it is not refused and overtaken by a later pod.
+   */
   async #onceDevicesAreKnown(key: string): Promise<void> {
     const pod = (await this.#devices.synced) && this.pods.get(key);
     if (pod) this.#podChanged(pod);

@@ -1,4 +1,4 @@
-/** What the scheduler counts, under kube-scheduler's names. */
+/** The scheduler's metrics, under kube-scheduler's names. */
 import type { Observations, Value } from '../lib/metrics/metric.ts';
 import { metrics } from '../lib/metrics/registry.ts';
 import type { PodInfo } from './types.ts';
@@ -53,7 +53,7 @@ const outcomeOf = (profile: string, name: Result): Outcome => ({
   durations: attemptDurations.with(profile, name),
 });
 
-/** What a decision is about, for the label `profile`. */
+/** A decision. Its pod determines the `profile` label. */
 interface Decided {
   readonly pod: PodInfo;
   readonly nodeName?: string | undefined;
@@ -69,7 +69,7 @@ export class SchedulerMetrics {
   readonly #arrivedMs = new Map<string, number>();
   readonly #decidedFromMs = new WeakMap<object, number>();
 
-  /** Of the scheduler that leads: the others have the same pods in theirs. */
+  /** Only the leading scheduler exports its queue sizes, because the others hold the same pods. */
   showQueues(size: () => QueueSize, signal?: AbortSignal): void {
     const pending = { name: 'scheduler_pending_pods', help: 'Pods without a node, by queue.', type: 'gauge' as const };
     metrics.sampled(
@@ -90,7 +90,7 @@ export class SchedulerMetrics {
     if (!this.#arrivedMs.has(key)) this.#arrivedMs.set(key, performance.now());
   }
 
-  /** It waits no more for this scheduler. */
+  /** Forgets a pod that is no longer pending for this scheduler. */
   gone(key: string): void {
     this.#arrivedMs.delete(key);
   }

@@ -1,14 +1,14 @@
 /**
- * Nominated pods whose node was chosen as if identical nominated ones were placed. While those are not, a rule of
- * spread or affinity may refuse them there. That is no reason to preempt others: they wait, and are tried again when
- * one of those is nominated no more.
+ * Tracks nominated pods whose node was chosen assuming that identical nominated pods are placed. Until those are, a
+ * spread or affinity rule may refuse the node. That is no reason to preempt more: these pods wait, and are retried when
+ * one of the other nominations ends.
  */
 import type { PodInfo, PodShape } from './types.ts';
 
 export class NominatedDependents {
-  /** Keys of those that wait. */
+  /** The keys of the waiting pods, by shape. */
   readonly #byShape = new Map<PodShape, Set<string>>();
-  /** Of whose kind one has gone ahead since. */
+  /** The shapes for which a nomination has ended since the last `takeDue`. */
   readonly #due = new Set<PodShape>();
 
   add({ key, shape }: PodInfo): void {
@@ -20,7 +20,7 @@ export class NominatedDependents {
     if (keys?.delete(key) && keys.size === 0) this.#byShape.delete(shape);
   }
 
-  /** It is placed, or will not be where it was expected. True: others follow it. */
+  /** Records that the pod's nomination has ended. Returns whether other pods wait for it. */
   wentAhead(pod: PodInfo): boolean {
     this.delete(pod);
     if (!this.#byShape.has(pod.shape)) return false;
@@ -28,12 +28,12 @@ export class NominatedDependents {
     return true;
   }
 
-  /** Not all of so many nominated pods of this shape wait for each other. */
+  /** Whether at least one of this shape's `nominated` pods is not waiting for the others. */
   canMove(shape: PodShape, nominated: number): boolean {
     return nominated > (this.#due.has(shape) ? 0 : (this.#byShape.get(shape)?.size ?? 0));
   }
 
-  /** Takes out the keys of those that may have their turn now. */
+  /** Removes and returns the keys of the pods to retry now. */
   takeDue(): string[] {
     const keys = [...this.#due].flatMap((shape) => [...(this.#byShape.get(shape) ?? [])]);
     for (const shape of this.#due) this.#byShape.delete(shape);

@@ -1,7 +1,7 @@
 /**
- * Pods that fit nowhere. Identical ones are one group: what is said of one holds for all, until something happens that
- * may cure it. Then one of them goes ahead, and the next follows only if it has found a place. So a thousand pods that
- * wait for the same cost hardly more than one.
+ * The unschedulable pods. Identical pods form a group and share one verdict, until an event may change it. One pod is
+ * then retried, and the next follows only if that one was placed. A thousand identical pending pods thus cost little
+ * more than one.
  */
 import { type ClusterEvent, mayBeCured, type Plugin } from './framework/plugin.ts';
 import type { PodInfo } from './types.ts';
@@ -9,17 +9,17 @@ import type { PodInfo } from './types.ts';
 /** Why a pod fits nowhere. */
 export interface Hopeless {
   readonly message: string;
-  /** Who refused; none: any event may help. */
+  /** The plugins that refused the pod. If empty, any event may help. */
   readonly refusedBy: ReadonlySet<Plugin>;
-  /** Identical pods need not be tried. */
+  /** Whether the verdict also holds for identical pods. */
   readonly isShared: boolean;
-  /** Each node is too small or of the wrong kind: it does not matter which pods come and go. */
+  /** Whether every node is too small or of the wrong kind, so that pod events cannot help. */
   readonly needsOtherNodes?: boolean;
 }
 
 interface Group<W> extends Hopeless {
   readonly shapeId: string;
-  /** False: one has gone ahead, and nothing is known of it yet. */
+  /** False while one member is being retried and its result is unknown. */
   isShared: boolean;
   readonly pods: Map<string, W>;
   readonly sinceMs: number;
@@ -48,7 +48,7 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     return this.#groupOf.get(key)?.pods.get(key);
   }
 
-  /** The same was found of an identical pod, and nothing has happened since that may change it. */
+  /** Returns the verdict on an identical pod, if no event since may have changed it. */
   known(pod: PodInfo): Hopeless | undefined {
     const group = this.#groups.get(pod.shape.id);
     return group?.isShared ? group : undefined;
@@ -58,7 +58,7 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     const shapeId = waiting.pod.shape.id;
     let group = this.#groups.get(shapeId);
     if (group?.refusedBy !== why.refusedBy) {
-      // A newer answer counts for all of them.
+      // A newer verdict applies to the whole group.
       const pods = group?.pods ?? new Map<string, W>();
       if (group) this.#forget(group);
       group = { ...why, shapeId, pods, sinceMs: nowMs };
@@ -78,12 +78,12 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     if (group.pods.size === 0) this.#forget(group);
   }
 
-  /** Somebody waits for events of this type. */
+  /** Whether any group waits for events of this type. */
   awaits(type: ClusterEvent['type']): boolean {
     return this.#concerned.get(type)!.size > 0;
   }
 
-  /** Takes out the first of each group that the event may have cured. */
+  /** Removes and returns the first pod of each group that the event may have made schedulable. */
   curedBy(event: ClusterEvent): W[] {
     const cured: W[] = [];
     for (const group of [...this.#concerned.get(event.type)!]) {
@@ -96,7 +96,7 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     return cured;
   }
 
-  /** Takes out the one that follows `pod`, which has found a place or is gone. */
+  /** Removes and returns the next pod of the group, after `pod` was placed or deleted. */
   after(pod: PodInfo): W | undefined {
     const group = this.#groups.get(pod.shape.id);
     const [next] = group && !group.isShared ? group.pods.values() : [];
@@ -104,14 +104,14 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     return next;
   }
 
-  /** Takes out all that have waited since `sinceMs` or longer. */
+  /** Removes and returns the pods of all groups parked at or before `sinceMs`. */
   olderThan(sinceMs: number): W[] {
     return [...this.#groups.values()]
       .filter((group) => group.sinceMs <= sinceMs)
       .flatMap((group) => this.#dissolve(group));
   }
 
-  /** Since when the longest waits; undefined: nobody waits. */
+  /** When the oldest group was parked; undefined if there is none. */
   get oldestMs(): number | undefined {
     let oldest: number | undefined;
     for (const { sinceMs } of this.#groups.values()) if (oldest === undefined || sinceMs < oldest) oldest = sinceMs;

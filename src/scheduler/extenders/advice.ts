@@ -1,23 +1,23 @@
-/** What extenders have said of one pod, and the plugin that brings it into the decision: nobody waits there any more. */
+/** The extenders' verdicts on one pod, and the plugin that applies them synchronously during the decision. */
 import { definePlugin, finalRefusal, type Plugin, type Refusal, refusal } from '../framework/plugin.ts';
 import type { PodInfo } from '../types.ts';
 
 export interface Said {
-  /** Points by node, of those that passed. */
+  /** The score of each node that passed. */
   readonly scores: ReadonlyMap<string, number>;
-  /** Why not, by node. */
+  /** The reason for each node that failed. */
   readonly failed: ReadonlyMap<string, { readonly reason: string; readonly isFinal: boolean }>;
 }
 
 const unasked = refusal('node(s) became possible after the extenders had been asked');
 
-/** Of one attempt. It may take several questions: each is about some of the nodes. */
+/** The verdicts of one scheduling attempt. They may come from several requests, each about some of the nodes. */
 export class Advice {
   readonly scores = new Map<string, number>();
   readonly #refusals = new Map<string, Refusal>();
-  /** The same object for the same reason, so that nodes can be told together. */
+  /** Reuses one Refusal object per reason, so that nodes can be grouped by it. */
   readonly #known = new Map<string, Refusal>();
-  /** No more will be asked. */
+  /** Whether this attempt will make no further requests. */
   isComplete = false;
 
   add({ scores, failed }: Said): void {

@@ -1,4 +1,4 @@
-/** `extenders` of a KubeSchedulerConfiguration: services that have a say in where pods go. */
+/** The `extenders` of a KubeSchedulerConfiguration: HTTP services that take part in scheduling. */
 import { durationFromText } from '../../lib/cel/time.ts';
 import { ConfigError } from '../../lib/config/config-error.ts';
 import { type Field, type FieldsOf, largest, type Value } from '../../lib/config/fields.ts';
@@ -15,23 +15,23 @@ export interface ExtenderTls {
 
 export interface ExtenderConfiguration {
   readonly urlPrefix: string;
-  /** Each is what follows the prefix; absent: it is not asked that. */
+  /** Each verb is appended to `urlPrefix`. If a verb is absent, that call is not made. */
   readonly filterVerb?: string;
   readonly prioritizeVerb?: string;
   readonly preemptVerb?: string;
   readonly bindVerb?: string;
-  /** Of its scores. */
+  /** The weight of the extender's scores. */
   readonly weight?: number;
-  /** The URL says it. */
+  /** Ignored: the scheme of `urlPrefix` decides. */
   readonly enableHTTPS?: boolean;
   readonly tlsConfig?: ExtenderTls & { readonly insecure?: boolean };
   /** Such as `500ms`; default 5 s. */
   readonly httpTimeout?: string;
-  /** It knows nodes and pods itself, and is told names only. */
+  /** The extender caches nodes and pods itself, and receives only their names or UIDs. */
   readonly nodeCacheCapable?: boolean;
-  /** Only pods that request one of them concern it; absent: all pods. */
+  /** The extender is called only for pods that request one of these resources. If absent, it is called for all pods. */
   readonly managedResources?: readonly { readonly name: string; readonly ignoredByScheduler?: boolean }[];
-  /** Pods are scheduled without it when it fails. */
+  /** If the extender fails, pods are scheduled without it. */
   readonly ignorable?: boolean;
 }
 
@@ -67,7 +67,11 @@ export const extenderFields: FieldsOf<ExtenderConfiguration> = {
   ignorable: yesOrNo,
 };
 
-/** What the fields alone do not say. @throws ConfigError */
+/**
+ * Checks the rules that the field schema cannot express.
+ *
+ * @throws ConfigError
+ */
 export function checkExtenders(extenders: readonly ExtenderConfiguration[], file: string): void {
   for (const [index, extender] of extenders.entries()) {
     const fail = (problem: string): never => {
@@ -87,7 +91,7 @@ export function checkExtenders(extenders: readonly ExtenderConfiguration[], file
     throw new ConfigError(`${file}: only one of the extenders can have a bindVerb`);
 }
 
-/** NaN for what is no time. */
+/** Returns NaN for an invalid duration. */
 export function timeoutMsOf(text: string): number {
   try {
     return Number(durationFromText(text).nanos / 1_000_000n);

@@ -1,6 +1,6 @@
 /**
- * Asks the extenders about pods that concern them: one pod after the other, as they know it from kube-scheduler. Pods that concern none of them are
- * decided meanwhile.
+ * Calls the extenders for one pod at a time, as they expect from kube-scheduler. Pods that need no extender are decided
+ * meanwhile.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
@@ -33,7 +33,7 @@ export class Consultations {
   async #settle(pod: PodInfo): Promise<void> {
     const { core, settled, failed } = this.#options;
     try {
-      // Others have been placed since it was taken out of the queue.
+      // Decide again, because other pods may have been placed while this one waited for its turn.
       let outcome = core.again(pod);
       while (outcome && isQuestion(outcome)) outcome = await this.#answer(outcome);
       if (outcome) settled(outcome);

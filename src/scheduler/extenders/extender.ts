@@ -1,6 +1,6 @@
 /**
- * One extender: a service that is asked over HTTP, with the messages of kube-scheduler's extender API v1. Their members begin with capitals, as Go
- * writes them; in answers their case does not matter, as Go reads them.
+ * The HTTP client for one extender, using kube-scheduler's extender API v1. Field names are capitalized in requests and
+ * case-insensitive in responses, as in Go's JSON encoding.
  */
 import { readFileSync } from 'node:fs';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
@@ -11,23 +11,23 @@ import type { PodShape } from '../types.ts';
 import { type ExtenderConfiguration, type ExtenderTls, timeoutMsOf } from './configuration.ts';
 
 const defaultTimeoutMs = 5_000;
-/** A node has up to 50 KiB with its images; of 5,000 nodes that is the most that may come back. */
+/** Enough for 5,000 nodes of up to 50 KiB each, including their image lists. */
 const maxAnswerBytes = 256 * 1024 * 1024;
-/** Extenders give 0 to 10, plugins 0 to 100. */
+/** Extenders score from 0 to 10, and plugins from 0 to 100. */
 const scoreFactor = 10;
 
 export interface Filtered {
   readonly passed: readonly string[];
-  /** Why not, by node. */
+  /** The reason for each node that failed. */
   readonly failed: Readonly<Record<string, string>>;
-  /** The same where no preemption would help. */
+  /** Like `failed`, for nodes where preemption would not help. */
   readonly hopeless: Readonly<Record<string, string>>;
 }
 
-/** Pods that would have to leave a node. */
+/** The pods to preempt on one node. */
 export interface NodeVictims {
   readonly pods: readonly Pod[];
-  /** How many of them no disruption budget allows. */
+  /** The number of victims that would violate a disruption budget. */
   readonly violations: number;
 }
 
@@ -69,7 +69,7 @@ export class Extender {
     return Boolean(this.#options.bindVerb);
   }
 
-  /** @throws Error when it cannot be asked, or says nothing of use */
+  /** @throws Error if the call fails or the response is invalid */
   async filter(pod: Pod, nodes: readonly Node[]): Promise<Filtered> {
     const answer = members(await this.#ask(this.#options.filterVerb!, this.#about(pod, nodes)));
     if (answer.error) throw new Error(`${this.name}: ${String(answer.error)}`);
@@ -84,7 +84,7 @@ export class Extender {
     return { passed, failed: texts(answer.failednodes), hopeless: texts(answer.failedandunresolvablenodes) };
   }
 
-  /** Points by node, with its weight, to be added to those of the plugins. */
+  /** Returns each node's weighted score, to be added to the plugins' scores. */
   async prioritize(pod: Pod, nodes: readonly Node[]): Promise<Map<string, number>> {
     const answer = await this.#ask(this.#options.prioritizeVerb!, this.#about(pod, nodes));
     if (!Array.isArray(answer)) throw new Error(`${this.name} answered with no list of scores`);
@@ -97,7 +97,7 @@ export class Extender {
     );
   }
 
-  /** The nodes where it agrees that pods leave, each with the uids of those. */
+  /** Returns the nodes on which the extender accepts preemption, with the victims' UIDs. */
   async preempt(pod: Pod, victims: ReadonlyMap<string, NodeVictims>): Promise<Map<string, readonly string[]>> {
     const byNode = (podOf: (one: Pod) => unknown) =>
       Object.fromEntries(
@@ -123,7 +123,7 @@ export class Extender {
     );
   }
 
-  /** In place of the scheduler. */
+  /** Lets the extender bind the pod instead of the scheduler. */
   async bind({ pod, nodeName }: Placement): Promise<void> {
     const { name, namespace, uid } = pod;
     const binding = { PodName: name, PodNamespace: namespace, PodUID: uid, Node: nodeName };
@@ -168,7 +168,7 @@ export class Extender {
 
 const nameOf = ({ metadata }: Node) => metadata?.name ?? '';
 
-/** Its members by their names in small letters. */
+/** Returns the object's fields under lowercase names. */
 function members(answer: unknown): Record<string, unknown> {
   const entries = Object.entries((answer ?? {}) as object);
   return Object.fromEntries(entries.map(([name, value]) => [name.toLowerCase(), value ?? undefined]));

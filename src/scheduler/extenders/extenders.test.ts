@@ -1,4 +1,4 @@
-/** Extenders as a configuration names them, asked over HTTP by a whole scheduler. */
+/** Tests configured extenders, called over HTTP by a complete scheduler. */
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Node, Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -60,7 +60,7 @@ test('one that knows nodes is told names; it filters and gives points, and the o
     filter: ({ NodeNames }) => ({ NodeNames: NodeNames.filter((name: string) => name !== 'a') }),
     prioritize: ({ NodeNames }) => NodeNames.map((Host: string) => ({ Host, Score: Host === 'c' ? 10 : 0 })),
   });
-  // It is written in another language.
+  // This extender responds with lowercase field names, like one not written in Go.
   const second = await extender({
     filter: ({ Nodes }) => ({ nodes: { items: Nodes.items }, failedNodes: {}, error: '' }),
   });
@@ -102,7 +102,7 @@ test('its reasons are told, and pods that do not concern it do not wait for it',
     'a',
     'b',
   );
-  // More than the nodes say they have: that is for the extender to judge.
+  // The nodes do not advertise this resource. Only the extender checks it.
   await client.create(resources.pods, pod('computing', { 'example.com/gpu': '8' }));
   await vi.waitFor(() => expect(gpus.asked).toHaveLength(1), patience);
   await client.create(resources.pods, pod('plain', { cpu: '1' }));
@@ -151,7 +151,7 @@ test('it binds the pods that concern it, and the scheduler the others', async ()
   await vi.waitFor(() => {
     const binding = { PodName: 'computing', PodNamespace: 'default', PodUID: uid, Node: 'a' };
     expect(binder.of('bind')).toContainEqual(binding);
-    // It is tried again.
+    // The failed binding is retried.
     expect(binder.of('bind').filter(({ PodName }) => PodName === 'unlucky').length).toBeGreaterThan(1);
   }, patience);
   expect(client.calls.filter(({ verb }) => verb === 'bind').map(({ name }) => name)).toEqual(['plain']);
@@ -173,7 +173,7 @@ test.each([true, false])(
     const full = (nodeName: string, priority: number) => ({
       ...pod(`on-${nodeName}`, { cpu: '2' }, { nodeName, priority, terminationGracePeriodSeconds: 30 }),
     });
-    // By itself the scheduler would take the place of the less important one.
+    // Without the extender, the scheduler would preempt the lower-priority pod on node a.
     await client.create(resources.pods, full('a', 1));
     await client.create(resources.pods, full('b', 5));
     await client.create(resources.pods, pod('high', { cpu: '2' }, { priority: 10 }));

@@ -1,4 +1,4 @@
-/** The extenders of a configuration, asked in its order. One that fails and may be ignored is as if it were not there. */
+/** The configured extenders, called in order. An ignorable extender that fails is skipped. */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { Plugin } from '../framework/plugin.ts';
 import type { PodShape } from '../types.ts';
@@ -21,7 +21,7 @@ export class Extenders {
     return this.#all.some((one) => one.preempts && one.concerns(shape));
   }
 
-  /** @throws Error when one that counts cannot be asked */
+  /** @throws Error if a filter call to a non-ignorable extender fails */
   async judgeNodes(shape: PodShape, pod: Pod, nodes: readonly Node[]): Promise<Said> {
     const concerned = this.#all.filter((one) => one.concerns(shape));
     const failed = new Map<string, { reason: string; isFinal: boolean }>();
@@ -43,7 +43,7 @@ export class Extenders {
     const scores = new Map(left.map(({ metadata }) => [metadata?.name ?? '', 0]));
     if (left.length > 1) {
       const judging = concerned.filter(({ prioritizes }) => prioritizes);
-      // Points are advice: who gives none keeps no pod waiting.
+      // Scores are advisory, so a failed call does not keep the pod pending.
       const given = await Promise.all(judging.map((one) => one.prioritize(pod, left).catch(() => new Map())));
       for (const points of given)
         for (const [node, score] of points) if (scores.has(node)) scores.set(node, scores.get(node)! + score);
@@ -51,7 +51,11 @@ export class Extenders {
     return { scores, failed };
   }
 
-  /** The nodes that stay, with the pods that leave them. @throws Error when one that counts cannot be asked */
+  /**
+   * Returns the accepted nodes with their victims.
+   *
+   * @throws Error if a call to a non-ignorable extender fails
+   */
   async judgeVictims(
     shape: PodShape,
     pod: Pod,
@@ -66,7 +70,7 @@ export class Extenders {
       const kept = new Map<string, NodeVictims>();
       for (const [node, uids] of agreed) {
         const pods = uids.map(podOf).filter((one) => one !== undefined);
-        // Who agrees to nobody, or to somebody who has gone meanwhile, has not made room.
+        // Drop the node if the extender named no victims, or a victim that no longer exists.
         if (left.has(node) && pods.length > 0 && pods.length === uids.length)
           kept.set(node, { pods, violations: left.get(node)!.violations });
       }
@@ -75,7 +79,7 @@ export class Extenders {
     return new Map([...left].map(([node, { pods }]) => [node, pods]));
   }
 
-  /** The plugin that binds, but for pods that an extender binds itself. */
+  /** Wraps the bind plugin, so that a binding extender handles the pods that it manages. */
   bindThrough(plugin: Plugin): Plugin {
     const binder = this.#all.find(({ binds }) => binds);
     const { bind } = plugin;

@@ -1,7 +1,8 @@
 /**
- * The decision: which node for this pod. Filters leave enough nodes to choose from, scores choose among them.
+ * Chooses a node for a pod: filters find enough fitting nodes, and scores select among them.
  *
- * In a large cluster not all nodes are looked at. Each search goes on where the last one ended, so all get their turn.
+ * In a large cluster only some nodes are examined. Each search starts where the last one ended, so every node gets its
+ * turn.
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
@@ -13,14 +14,14 @@ import { RunnersUp } from './runners-up.ts';
 import { type Scores, scoreNodes } from './scores.ts';
 import { type Candidates, SharedAnswers } from './shared-answers.ts';
 
-/** Up to this many nodes all are looked at. */
+/** In a cluster of up to this many nodes, all are examined. */
 const fewNodes = 100;
 const leastPercent = 5;
 
 export interface DeciderOptions {
   /**
-   * How many nodes that fit are looked for. Absent or 0: 100 nodes; for a pod with preferred affinity 50 % in small
-   * clusters down to 5 % in those of 5,600 nodes and more.
+   * The percentage of nodes to find before scoring. If absent or 0, the search stops at 100 nodes, except for a pod
+   * with preferred affinity: from 50 % in small clusters down to 5 % at about 5,600 nodes.
    */
   readonly percentageOfNodesToScore?: number | undefined;
 }
@@ -29,7 +30,7 @@ export type Decision =
   | { readonly node: NodeInfo; readonly diagnosis?: undefined }
   | { readonly node?: undefined; readonly diagnosis: Diagnosis };
 
-/** What each node gets from each plugin. */
+/** Each plugin's verdict on each node. */
 export interface Explanation {
   readonly diagnosis: Diagnosis;
   readonly fitting: readonly NodeInfo[];
@@ -50,7 +51,7 @@ export class Decider {
   readonly #shared: SharedAnswers;
   readonly #runnersUp: RunnersUp;
   readonly #needs = new WeakMap<PodShape, string>();
-  /** Where the next search begins. */
+  /** The position at which the next search starts. */
   #turn = 0;
 
   constructor(framework: Framework, cluster: Cluster, nominations: Nominations, options: DeciderOptions = {}) {
@@ -78,12 +79,12 @@ export class Decider {
     return { node: fitting[best]! };
   }
 
-  /** Where it could go: as many nodes as are enough to choose from. */
+  /** Returns enough fitting nodes to choose from. */
   fitting(pod: PodInfo): readonly NodeInfo[] {
     return this.#search(pod, this.#enough(pod)).fitting;
   }
 
-  /** Looks at all nodes, and takes none. */
+  /** Evaluates all nodes without choosing one. */
   explain(pod: PodInfo): Explanation {
     const found = this.#search(pod, Number.POSITIVE_INFINITY);
     const { fitting } = found;
@@ -94,7 +95,7 @@ export class Decider {
     };
   }
 
-  /** What all filters say of one node, as the cluster is now. */
+  /** Runs all filters on one node against the current cluster state. */
   refusalOf(pod: PodInfo, node: NodeInfo): Refusal | undefined {
     return this.#refusalOf(pod, node, this.#framework.prepare(pod, this.#cluster));
   }
@@ -106,7 +107,10 @@ export class Decider {
     return (this.#shared.refusalOf(pod, node) ?? this.#refusedNow(pod, node, prepared))?.[1];
   }
 
-  /** The same text for pods whom a node refuses alike for what it is or holds, with the places that are kept there. */
+  /**
+   * Returns a key that is equal for pods that node-local filters treat alike. It includes the priority, which
+   * determines the nominations that apply.
+   */
   needsOf(pod: PodInfo): string {
     let needs = this.#needs.get(pod.shape);
     if (needs === undefined) {
@@ -118,8 +122,8 @@ export class Decider {
   }
 
   /**
-   * Each of the nodes is refused for what it is or holds: nothing that happens on others can change that. False, too,
-   * for a pod that is decided sooner than by a look at all nodes.
+   * Whether every given node is refused by a node-local filter, which changes on other nodes cannot affect. Also
+   * returns false if PreFilter rejects the pod or restricts its nodes.
    */
   areFull(pod: PodInfo, nodes: readonly NodeInfo[]): boolean {
     const prepared = this.#framework.prepare(pod, this.#cluster);
@@ -130,10 +134,10 @@ export class Decider {
     });
   }
 
-  /** For plugins that look for a way out. */
+  /** Builds the context for PostFilter plugins. */
   rescue(pod: PodInfo, { everywhere, refused }: Diagnosis): Rescue {
     const curable = everywhere ? [] : refused.filter(({ refusal }) => !refusal.isFinal);
-    // As in kube-scheduler: who has skipped the pod is not asked again while victims are tried.
+    // As in kube-scheduler, a plugin that skipped the pod is not run again while victims are tried.
     const { concerned } = this.#framework.prepare(pod, this.#cluster);
     const prepare = (one: PodInfo) => this.#framework.prepare(one, this.#cluster, one === pod ? concerned : undefined);
     let prepared: Prepared | undefined;
@@ -173,7 +177,7 @@ export class Decider {
     return { nodeCount: this.#cluster.nodes.length, refused, everywhere };
   }
 
-  /** Only few nodes are possible: of the others nobody asks why. */
+  /** PreFilter restricted the pod to a few nodes. The others are refused without running their filters. */
   #named(pod: PodInfo, prepared: Prepared): Candidates {
     const { onlyNodes, onlyNodesBy } = prepared;
     const nodes: NodeInfo[] = [];
@@ -191,7 +195,7 @@ export class Decider {
     };
   }
 
-  /** Once without and once with the pods that have been promised a place there: they may go elsewhere in the end. */
+  /** Filters without and then with the pods nominated for the node, because those may end up elsewhere. */
   #refusedNow(pod: PodInfo, node: NodeInfo, prepared: Prepared): [Plugin, Refusal] | undefined {
     const found = this.#framework.refusalOf(pod, node, prepared);
     if (found || this.#nominations.isEmpty) return found;
@@ -210,8 +214,8 @@ export class Decider {
   }
 
   /**
-   * How many fitting nodes are enough to choose from. What has no wishes of its own is as well off with the best of a
-   * hundred.
+   * Returns how many fitting nodes are enough to choose from. For a pod without preferences, the best of a hundred
+   * suffices.
    */
   #enough({ shape }: PodInfo): number {
     const count = this.#cluster.nodes.length;
@@ -223,7 +227,10 @@ export class Decider {
   }
 }
 
-/** The first of equals, as in kube-scheduler. Turns among them would fall in step with workloads whose pods come in turns, too. */
+/**
+ * Picks the first of equal scores, as kube-scheduler does. Rotating among them could synchronize with workloads whose
+ * pods arrive alternately.
+ */
 function indexOfBest(totals: Float64Array): number {
   let best = 0;
   for (let i = 1; i < totals.length; i++) if (totals[i]! > totals[best]!) best = i;

@@ -2,7 +2,7 @@
 import type { NodeInfo } from '../types.ts';
 import { looksAtOneNode, type Plugin, type Refusal } from './plugin.ts';
 
-/** Nodes that were refused for the same reasons. */
+/** A group of nodes that were refused for the same reasons. */
 export interface Refused {
   readonly plugin: Plugin;
   readonly refusal: Refusal;
@@ -12,14 +12,14 @@ export interface Refused {
 export interface Diagnosis {
   readonly nodeCount: number;
   readonly refused: readonly Refused[];
-  /** Said of all nodes at once. */
+  /** A refusal that applies to all nodes. */
   readonly everywhere?: Omit<Refused, 'nodes'> | undefined;
 }
 
 type Gathered = Refused & { readonly nodes: NodeInfo[] };
 
 /**
- * Gathers refusals. Plugins give the same object for the same reasons, so there are few of them for thousands of nodes.
+ * Groups nodes by refusal. Plugins return the same object for the same reasons, so thousands of nodes form few groups.
  */
 export class Refusals {
   readonly #byRefusal = new Map<Refusal, Gathered>();
@@ -38,12 +38,12 @@ export class Refusals {
   }
 }
 
-/** Events that may cure one of them may cure the pod. */
+/** Returns the plugins that refused the pod. An event relevant to any of them may make the pod schedulable. */
 export function refusingPlugins({ refused, everywhere }: Diagnosis): Set<Plugin> {
   return new Set([...(everywhere ? [everywhere] : []), ...refused].map(({ plugin }) => plugin));
 }
 
-/** No node would take the pod, whichever pods were on it and on others. */
+/** Whether every node would refuse the pod regardless of which pods run where. */
 export function needsOtherNodes({ refused, everywhere }: Diagnosis): boolean {
   return !everywhere && refused.every(({ plugin, refusal }) => refusal.isFinal && looksAtOneNode(plugin));
 }
@@ -58,7 +58,7 @@ export function explainRefusal({ nodeCount, refused, everywhere }: Diagnosis): s
   return formatReasons(nodeCount, counts);
 }
 
-/** How many nodes have which reason. */
+/** The number of nodes for each reason. */
 export type Counts = Map<string, number>;
 
 export function count(counts: Counts, reason: string, nodes = 1): void {

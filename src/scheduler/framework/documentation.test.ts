@@ -1,4 +1,4 @@
-/** The plugin of docs/internals/scheduler.md and its test, as they stand there. */
+/** Runs the example plugin and its test from docs/internals/scheduler.md. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { tmpdir } from 'node:os';

@@ -1,13 +1,13 @@
-/** Plugins in the order in which they are asked, sorted by extension point once. */
+/** A profile's plugins in execution order, grouped once by extension point. */
 import { assert } from '../../lib/assert.ts';
 import type { ClusterView } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo } from '../types.ts';
 import type { Placement, Plugin, Refusal } from './plugin.ts';
 
-/** A plugin with what a profile says of it. */
+/** A plugin with its settings from the profile. */
 export interface Enabled {
   readonly plugin: Plugin;
-  /** Of its scores; default 1. */
+  /** The weight of the plugin's scores; default 1. */
   readonly weight?: number | undefined;
 }
 
@@ -16,22 +16,22 @@ type With<Point extends keyof Plugin> = Plugin & Required<Pick<Plugin, Point>>;
 const having = <Point extends keyof Plugin>(plugins: readonly Plugin[], point: Point): With<Point>[] =>
   plugins.filter((plugin): plugin is With<Point> => plugin[point] !== undefined);
 
-/** Filters that have something to say of a pod, each with its state. */
+/** The filters that apply to a pod, each with its PreFilter state. */
 export interface Prepared {
   readonly plugins: readonly With<'filter'>[];
   readonly states: readonly unknown[];
-  /** Those that were asked and have not skipped it. */
+  /** The plugins that did not skip the pod. */
   readonly concerned: readonly Plugin[];
-  /** Names of the only nodes that are possible. */
+  /** If set, the names of the only eligible nodes. */
   readonly onlyNodes: ReadonlySet<string> | undefined;
-  /** Who said so. */
+  /** The plugins that restricted `onlyNodes`. */
   readonly onlyNodesBy: readonly Plugin[];
   readonly everywhere: { readonly plugin: Plugin; readonly refusal: Refusal } | undefined;
 }
 
 export class Framework {
   readonly plugins: readonly Plugin[];
-  /** Filters whose answers are shared between pods. */
+  /** The filters whose results are shared between pods. */
   readonly shared: readonly With<'filter' | 'sharedBy'>[];
   readonly scorers: readonly { readonly plugin: With<'score'>; readonly weight: number }[];
   readonly preEnqueue: readonly With<'preEnqueue'>[];
@@ -58,12 +58,12 @@ export class Framework {
     this.postBind = having(this.plugins, 'postBind');
   }
 
-  /** QueueSort of the one plugin that has it. */
+  /** The comparison of the only QueueSort plugin. */
   get compare(): (a: PodInfo, b: PodInfo) => number {
     return this.#only('compare').compare;
   }
 
-  /** Bind of the one plugin that has it. */
+  /** Calls the only Bind plugin. */
   bind(placements: readonly Placement[]): Promise<readonly (Error | undefined)[]> {
     return this.#only('bind').bind(placements);
   }
@@ -74,7 +74,7 @@ export class Framework {
     return plugin;
   }
 
-  /** PreFilter. `among`: those that an earlier call found concerned, where the others cannot be. */
+  /** Runs PreFilter. `among` limits it to the `concerned` plugins of an earlier call, when the others cannot apply. */
   prepare(pod: PodInfo, cluster: ClusterView, among = this.#prepared): Prepared {
     const concerned: Plugin[] = [];
     const plugins: With<'filter'>[] = [];
@@ -101,7 +101,7 @@ export class Framework {
     return { plugins, states, concerned, onlyNodes, onlyNodesBy, everywhere: undefined };
   }
 
-  /** The answer of the filters that are not shared. */
+  /** Runs the filters that are not shared, and returns the first refusal. */
   refusalOf(pod: PodInfo, node: NodeInfo, { plugins, states }: Prepared): [Plugin, Refusal] | undefined {
     for (let i = 0; i < plugins.length; i++) {
       const refusal = plugins[i]!.filter(pod, node, states[i]);

@@ -1,28 +1,28 @@
 /**
- * Why pods have fitted nowhere, so that others need not look at all nodes again. Where each node was refused for what it
- * is or holds itself, that counts for all pods that need the same of a node, and only those nodes have to be looked at
- * on which room was freed since. Any other refusal counts for identical pods, as long as nothing changes.
+ * Caches why pods fit nowhere, so that similar pods need not scan all nodes again. If only node-local filters refused,
+ * the result holds for all pods with the same needs, and only nodes with newly freed capacity must be checked. Any
+ * other result holds for identical pods until the cluster changes.
  */
 import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
 import type { Decider } from './decider.ts';
 import { type Diagnosis, refusingPlugins } from './diagnosis.ts';
 import { type ClusterEvent, looksAtOneNode } from './plugin.ts';
 
-/** Each has a list of all nodes. */
+/** The cache is bounded, because each entry lists all nodes. */
 const maxRemembered = 500;
-/** With more than these it is no shorter to look at them than at all. */
+/** Beyond this many freed nodes, a full scan is no slower. */
 const maxFreed = 5_000;
 
 interface Local {
   readonly diagnosis: Diagnosis;
   readonly changes: number;
-  /** So many of the freed nodes have been looked at. */
+  /** The number of entries in `#freed` that have been checked. */
   seen: number;
 }
 
 export interface Recalled {
   readonly diagnosis: Diagnosis;
-  /** False: it fits nowhere, but its reasons may be others. */
+  /** If false, the pod still fits nowhere, but the reasons may have changed. */
   readonly isExact: boolean;
 }
 
@@ -41,7 +41,7 @@ export class KnownRefusals {
       this.#byNeeds.set(judge.needsOf(pod), { diagnosis, changes: this.#changes, seen: this.#freed.length });
   }
 
-  /** Undefined: nothing is known. */
+  /** Returns undefined on a cache miss. */
   get(pod: PodInfo, judge: Judge): Recalled | undefined {
     const diagnosis = this.#byShape.get(pod.shape);
     if (diagnosis) return { diagnosis, isExact: true };
@@ -63,7 +63,7 @@ export class KnownRefusals {
     else this.clear();
   }
 
-  /** A pod has left the node, or no place is kept for it there any more. */
+  /** Records that a pod left the node, or that a nomination for it ended. */
   freed(node: NodeInfo): void {
     this.#changed();
     if (this.#byNeeds.size > 0 && this.#freed.push(node) > maxFreed) this.clear();

@@ -1,4 +1,7 @@
-/** Pods for which others were preempted: their place is kept until they take it, against pods of lower priority. */
+/**
+ * Tracks the pods for which others were preempted. Their capacity is reserved against pods of lower or equal priority
+ * until they are placed.
+ */
 import type { PodInfo, PodShape } from '../types.ts';
 
 export interface NominationHandlers {
@@ -16,7 +19,7 @@ export class Nominations {
     this.#handlers = handlers;
   }
 
-  /** In place of what was said of the pod before; `nodeName` empty: nowhere. */
+  /** Replaces the pod's nomination. An empty `nodeName` clears it. */
   set(pod: PodInfo, nodeName: string): void {
     const known = this.#byKey.get(pod.key);
     if (known?.nodeName === nodeName && known.pod.shape === pod.shape) return;
@@ -49,7 +52,10 @@ export class Nominations {
     return this.#byShape.get(shape)?.size ?? 0;
   }
 
-  /** Those that come before `pod` on that node. Identical ones go in their order: else each could keep the other one away. */
+  /**
+   * Returns the nominated pods that take precedence over `pod` on that node. Identical pods go in nomination order, or
+   * each could block the other.
+   */
   ahead(pod: PodInfo, nodeName: string): readonly PodInfo[] {
     const pods = this.#byNode.get(nodeName);
     if (!pods) return [];

@@ -1,21 +1,21 @@
 /**
- * In a large cluster many nodes are as good as the one that was taken. The next identical pods get those, without a
- * search of their own: at most one in each zone, none that has changed since, and only while the cluster as a whole is
- * about the same.
+ * In a large cluster, many nodes score about as well as the winner. The next identical pods take those runners-up
+ * without a search: at most one per zone, only unchanged nodes, and only while the cluster as a whole has changed
+ * little.
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
 
-/** How much less a node may score than the best, of several hundred points: about a small pod more on it. */
+/** How far a runner-up may score below the winner, out of several hundred points: about the effect of one small pod. */
 const tolerance = 3;
-/** Pods that one search serves after the first. */
+/** The maximum number of additional pods that one search serves. */
 const maxKept = 10;
 const maxShapes = 1_000;
 
 const zone = 'topology.kubernetes.io/zone';
 
 interface Kept {
-  /** With their states then; best last. */
+  /** Each node with its change count at the time of the search. They are used from the end. */
   readonly nodes: (readonly [node: NodeInfo, changes: number])[];
   readonly clusterChanges: number;
 }
@@ -28,7 +28,7 @@ export class RunnersUp {
     this.#cluster = cluster;
   }
 
-  /** `taken`: index of the winner. */
+  /** `taken` is the index of the winner. */
   keep({ shape }: PodInfo, fitting: readonly NodeInfo[], totals: Float64Array, taken: number): void {
     const enough = totals[taken]! - tolerance;
     const others: (readonly [NodeInfo, number])[] = [];
@@ -45,7 +45,7 @@ export class RunnersUp {
     this.#byShape.set(shape, { nodes: others, clusterChanges: this.#cluster.changes });
   }
 
-  /** The next one, which may have become impossible all the same. */
+  /** Returns the next runner-up. The caller must check that it still fits. */
   next({ shape }: PodInfo): NodeInfo | undefined {
     const kept = this.#byShape.get(shape);
     if (!kept || this.#cluster.changes - kept.clusterChanges > this.#cluster.nodes.length) return undefined;

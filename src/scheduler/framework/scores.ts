@@ -5,9 +5,9 @@ import type { Framework } from './framework.ts';
 import { wholePoints } from './plugin.ts';
 
 export interface Scores {
-  /** In the order of the nodes, as in each plugin's. */
+  /** In the order of the nodes, like the arrays in `byPlugin`. */
   readonly totals: Float64Array;
-  /** With their weights. A plugin that would not tell the nodes apart is not here. */
+  /** The weighted scores. Plugins that would not distinguish the nodes are omitted. */
   readonly byPlugin: ReadonlyMap<string, Float64Array>;
 }
 

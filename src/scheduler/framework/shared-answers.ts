@@ -1,6 +1,6 @@
 /**
- * Nodes that are out of the question for a pod by what they are (labels, taints, cordon), and the others. Worked out
- * once for all pods that ask the same of nodes, and again when a node has changed.
+ * Splits the nodes into candidates and those refused by static properties (labels, taints, cordon). The result is
+ * shared by all pods with the same node requirements, until a node changes.
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
@@ -13,14 +13,14 @@ export interface Candidates {
   readonly refused: readonly Refused[];
 }
 
-/** Different wishes that are remembered. Each costs two words a node. */
+/** The maximum number of cached results. Each costs two words per node. */
 const maxRemembered = 500;
 
 export class SharedAnswers {
   readonly #framework: Framework;
   readonly #cluster: Cluster;
   readonly #byWish = new Map<string, Candidates>();
-  /** The same once more, found without putting the text together. */
+  /** The same results by shape, which avoids building the key. */
   #byShape = new WeakMap<PodShape, Candidates>();
   #version = 0;
 

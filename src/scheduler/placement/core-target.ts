@@ -1,4 +1,4 @@
-/** Our scheduler's core without its surroundings, as a replay needs it: whoever is preempted is gone at once. */
+/** Adapts the scheduler's core for a replay. Preempted pods disappear at once. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { ManualClock } from '../../lib/clock.ts';
 import { defaultProfiles } from '../configuration/read.ts';
@@ -8,7 +8,7 @@ import { longestBackoffMs } from '../queue.ts';
 import type { Journal } from './journal.ts';
 import type { Target } from './replay.ts';
 
-/** Pods of each `run` have uids of their own, as an API server would give them. */
+/** Each `run` gives its pods distinct UIDs, as an API server would. */
 export function coreTarget(journal: Journal, run: number): Target {
   const clock = new ManualClock();
   const core = new SchedulingCore({ profiles: defaultProfiles({}), clock, wake: () => undefined });

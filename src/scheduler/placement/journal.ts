@@ -1,6 +1,6 @@
 /**
- * What a scheduler did, in the order in which it did it. Pods and nodes are numbers, in the order in which they came. A line for each step, with
- * spaces between `POD>NODE` (it got that node), `-POD` (it is gone) and `=POD` (the next one is a copy of that).
+ * Records a scheduler's actions in order. Pods and nodes are numbered in order of arrival. Each step is a line of
+ * space-separated items: `POD>NODE` (placed), `-POD` (deleted) and `=POD` (the next pod is a copy of this one).
  */
 export class Journal {
   readonly lines: string[] = [];
