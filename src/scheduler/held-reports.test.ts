@@ -14,13 +14,13 @@ function setUp(isPressed: boolean) {
   return { state, held, add, pass };
 }
 
-test('with nothing else to do it is told at once', () => {
+test('an idle scheduler sends a report at once', () => {
   const { state, add } = setUp(false);
   add('a');
   expect(state.told).toEqual(['a']);
 });
 
-test('afterwards only the last word is told, and none of a pod that was placed', async () => {
+test("a busy scheduler later sends only each pod's last report, and none for a placed pod", async () => {
   const { state, held, add, pass } = setUp(true);
   add('a', 'first');
   add('a', 'last');
@@ -33,7 +33,7 @@ test('afterwards only the last word is told, and none of a pod that was placed',
   expect(state.told).toEqual(['last']);
 });
 
-test('a short pause between decisions is no lull', async () => {
+test('a short pause between decisions does not release the reports', async () => {
   const { state, held, add, pass } = setUp(true);
   add('a');
   state.isPressed = false;
@@ -46,7 +46,7 @@ test('a short pause between decisions is no lull', async () => {
   expect(state.told).toEqual(['a']);
 });
 
-test('a scheduler that is never done tells all of them in the end, again and again', async () => {
+test('a permanently busy scheduler sends all reports after the maximum delay', async () => {
   const { state, add, pass } = setUp(true);
   for (let i = 0; i < 200; i++) add(`early-${i}`);
   await pass(longestHoldMs);
@@ -56,7 +56,7 @@ test('a scheduler that is never done tells all of them in the end, again and aga
   expect(state.told.at(-1)).toBe('late');
 });
 
-test('who leads no more tells nothing', async () => {
+test('no reports are sent after close', async () => {
   const { state, held, add, pass } = setUp(true);
   add('a');
   held.close();

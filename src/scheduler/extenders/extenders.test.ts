@@ -55,7 +55,7 @@ const get = (client: FakeApiClient, name: string) => client.get<Pod>(resources.p
 const nodeOf = async (client: FakeApiClient, name: string) => (await get(client, name)).spec?.nodeName;
 const conditionOf = async (client: FakeApiClient, name: string) => (await get(client, name)).status?.conditions?.[0];
 
-test('one that knows nodes is told names; it filters and gives points, and the one after it sees what is left', async () => {
+test('a nodeCacheCapable extender receives names, filters and scores, and the next extender sees only the remaining nodes', async () => {
   const first = await extender({
     filter: ({ NodeNames }) => ({ NodeNames: NodeNames.filter((name: string) => name !== 'a') }),
     prioritize: ({ NodeNames }) => NodeNames.map((Host: string) => ({ Host, Score: Host === 'c' ? 10 : 0 })),
@@ -88,7 +88,7 @@ test('one that knows nodes is told names; it filters and gives points, and the o
   expect(left.toSorted()).toEqual(['b', 'c', 'd']);
 });
 
-test('its reasons are told, and pods that do not concern it do not wait for it', async () => {
+test("an extender's reasons are reported, and pods that it does not manage do not wait for it", async () => {
   let answer: (value: unknown) => void = () => undefined;
   const gpus = await extender({ filter: () => new Promise((resolve) => (answer = resolve)) });
   const client = await cluster(
@@ -118,7 +118,7 @@ test('its reasons are told, and pods that do not concern it do not wait for it',
   }, patience);
 });
 
-test('a failed one keeps its pods waiting, unless it may be ignored', async () => {
+test('a failing extender keeps its pods pending, unless it is ignorable', async () => {
   const broken = await extender({});
   const options = { urlPrefix: broken.urlPrefix, filterVerb: 'filter' };
   const strict = await cluster([options], 'a');
@@ -137,7 +137,7 @@ test('a failed one keeps its pods waiting, unless it may be ignored', async () =
   await expect.poll(() => nodeOf(lenient, 'one'), patience).toBe('a');
 });
 
-test('it binds the pods that concern it, and the scheduler the others', async () => {
+test('an extender binds the pods that it manages, and the scheduler binds the others', async () => {
   const binder = await extender({ bind: ({ PodName }) => ({ Error: PodName === 'unlucky' ? 'no gpu left' : '' }) });
   const client = await cluster(
     [{ urlPrefix: binder.urlPrefix, bindVerb: 'bind', managedResources: [{ name: 'example.com/gpu' }] }],
@@ -158,7 +158,7 @@ test('it binds the pods that concern it, and the scheduler the others', async ()
 });
 
 test.each([true, false])(
-  'it says on which nodes pods may be preempted (it knows pods: %s)',
+  'an extender restricts the nodes for preemption (nodeCacheCapable: %s)',
   async (nodeCacheCapable) => {
     const guard = await extender({
       preempt({ NodeNameToVictims, NodeNameToMetaVictims }) {
@@ -185,7 +185,7 @@ test.each([true, false])(
   },
 );
 
-test('mistakes in the configuration are told', () => {
+test('an invalid extender configuration is reported', () => {
   const url = { urlPrefix: 'https://extender.example' };
   expect(() => read({ urlPrefix: 'extender.example' })).toThrow('extenders[0].urlPrefix is "extender.example"');
   expect(() => read({ ...url, prioritizeVerb: 'p' })).toThrow('its weight must be 1 or more');

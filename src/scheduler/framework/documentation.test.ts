@@ -10,7 +10,7 @@ import { TestCluster } from '../testing/test-cluster.ts';
 const folder = mkdtempSync(join(tmpdir(), 'trimast-documentation-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('the plugin has less than 60 lines and does what its test says', async () => {
+test('the documented example plugin has fewer than 60 lines and passes its test', async () => {
   const page = readFileSync(resolve(import.meta.dirname, '../../../docs/internals/scheduler.md'), 'utf8');
   const [plugin = '', itsTest = ''] = [...page.matchAll(/```ts\n(.*?)```/gs)].map(([, code]) => code);
   expect(plugin.split('\n').length).toBeLessThan(60);

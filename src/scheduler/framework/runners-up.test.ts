@@ -20,7 +20,7 @@ function largeCluster() {
   return { world, looks: () => looks };
 }
 
-test('identical pods share a search, and are spread over zones and nodes as if each had its own', () => {
+test('identical pods share a search, and are still spread over zones and nodes', () => {
   const { world, looks } = largeCluster();
   const nodes = Array.from({ length: 40 }, () => world.place({ owner: 'web', ...asking('100m') }));
   expect(new Set(nodes).size).toBe(40);
@@ -29,7 +29,7 @@ test('identical pods share a search, and are spread over zones and nodes as if e
   expect(looks()).toBeLessThan((40 * 100) / 2);
 });
 
-test('what became impossible meanwhile is not taken', () => {
+test('a runner-up that no longer fits is not chosen', () => {
   const { world } = largeCluster();
   const term = { topologyKey: hostname, labelSelector: { matchLabels: { app: 'x' } } };
   const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
