@@ -121,7 +121,7 @@ export class KnownCluster {
   }
 
   get #leading(): Decides {
-    assert(this.#leader, 'only who leads binds');
+    assert(this.#leader, 'only the leading scheduler may write');
     return this.#leader;
   }
 

@@ -8,12 +8,12 @@ const result = ['profile', 'result'];
 
 const attempts = metrics.counter({
   name: 'scheduler_schedule_attempts_total',
-  help: 'Attempts to place a pod, by how they ended.',
+  help: 'Attempts to schedule a pod, by result.',
   labels: result,
 });
 const attemptDurations = metrics.histogram({
   name: 'scheduler_scheduling_attempt_duration_seconds',
-  help: 'Decision and binding of one attempt.',
+  help: 'Duration of one scheduling attempt, including the binding.',
   labels: result,
   buckets: doubling(0.001, 15),
 });
@@ -33,12 +33,12 @@ const waits = metrics
   .with();
 
 const preemptions = metrics
-  .counter({ name: 'scheduler_preemption_attempts_total', help: 'Pods that others were preempted for.' })
+  .counter({ name: 'scheduler_preemption_attempts_total', help: 'Scheduling attempts that preempted other pods.' })
   .with();
 const victims = metrics
   .histogram({
     name: 'scheduler_preemption_victims',
-    help: 'Pods that were preempted for one.',
+    help: 'Number of victims per preemption.',
     buckets: doubling(1, 7),
   })
   .with();

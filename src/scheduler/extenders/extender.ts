@@ -80,14 +80,14 @@ export class Extender {
     const asked = new Set(nodes.map(nameOf));
     const stranger = passed.find((name) => !asked.has(name));
     if (stranger !== undefined)
-      throw new Error(`${this.name} lets pass ${JSON.stringify(stranger)}, of which it was not asked`);
+      throw new Error(`${this.name} returned node ${JSON.stringify(stranger)}, which was not in the request`);
     return { passed, failed: texts(answer.failednodes), hopeless: texts(answer.failedandunresolvablenodes) };
   }
 
   /** Returns each node's weighted score, to be added to the plugins' scores. */
   async prioritize(pod: Pod, nodes: readonly Node[]): Promise<Map<string, number>> {
     const answer = await this.#ask(this.#options.prioritizeVerb!, this.#about(pod, nodes));
-    if (!Array.isArray(answer)) throw new Error(`${this.name} answered with no list of scores`);
+    if (!Array.isArray(answer)) throw new Error(`${this.name} did not respond with a list of scores`);
     const { weight = 1 } = this.#options;
     return new Map(
       answer.map((one) => {

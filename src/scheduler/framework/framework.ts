@@ -70,7 +70,7 @@ export class Framework {
 
   #only<Point extends keyof Plugin>(point: Point): With<Point> {
     const [plugin, other] = having(this.plugins, point);
-    assert(plugin && !other, 'one plugin has this extension point', { point });
+    assert(plugin && !other, 'exactly one plugin must implement this extension point', { point });
     return plugin;
   }
 
