@@ -1,7 +1,7 @@
 /**
- * How long each plugin takes at each extension point, under kube-scheduler's name. A filter takes less time than a look
- * at the clock, so decisions are sampled: all of them in a quiet cluster, a few each second in a busy one. What waits
- * for others (PreBind, Bind) is always measured.
+ * Measures each plugin's duration at each extension point, under kube-scheduler's metric name. Reading the clock costs
+ * more than a filter, so decisions are sampled: all in a quiet cluster, and a few per second in a busy one. PreBind and
+ * Bind, which wait for I/O, are always measured.
  */
 import { metrics } from '../lib/metrics/registry.ts';
 import type { Profile } from './configuration/read.ts';
@@ -14,7 +14,7 @@ const durations = metrics.histogram({
   buckets: Array.from({ length: 20 }, (_, index) => Number((1e-6 * 2 ** index).toPrecision(7))),
 });
 
-/** From one sample to the next: so long, and so many times as long as the sample took. */
+/** The pause between samples is at least `restMs`, and at least `restFactor` times the last sample's duration. */
 const restMs = 100;
 const restFactor = 50;
 
@@ -22,7 +22,7 @@ const refused = (refusal: Refusal | undefined) =>
   refusal ? (refusal.isFinal ? 'UnschedulableAndUnresolvable' : 'Unschedulable') : 'Success';
 const succeeded = () => 'Success';
 
-/** Each method's extension point, and the status that its answer stands for. */
+/** Each method's extension point, and a function that maps its result to the status label. */
 const sampledPoints = {
   preFilter: [
     'PreFilter',
@@ -41,11 +41,14 @@ type Method = (...args: unknown[]) => unknown;
 type Methods = Record<string, Method | undefined>;
 
 export class PluginTimes {
-  /** The framework calls `plugin`, whose methods are swapped: between samples nothing stands in their way. */
+  /**
+   * The framework calls `plugin`. Its methods are swapped for timed ones only during a sample, so other calls have no
+   * overhead.
+   */
   readonly #swaps: { readonly plugin: Plugin; readonly plain: Methods; readonly timed: Methods }[] = [];
   #nextMs = 0;
 
-  /** The same profile with plugins that can be measured. */
+  /** Returns a copy of the profile whose plugins can be measured. */
   measured(profile: Profile): Profile {
     return { ...profile, plugins: profile.plugins.map((one) => ({ ...one, plugin: this.#copyOf(one.plugin) })) };
   }

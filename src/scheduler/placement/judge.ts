@@ -1,6 +1,6 @@
 /**
- * Judges what a scheduler did, by the rules as the Kubernetes API states them, and by nothing of ours: each placement on what was there at that
- * moment, and the result on how evenly it uses the cluster.
+ * Checks a scheduler's journal against the rules of the Kubernetes API, without using our scheduler's code. Each
+ * placement is checked against the state at that moment, and the final state is rated for evenness.
  */
 import type {
   Node,
@@ -13,12 +13,12 @@ import type {
 import { podOf, podsOf, type Scenario } from './scenario.ts';
 
 export interface Verdict {
-  /** Rules that a placement broke. */
+  /** The rules that placements violated. */
   readonly broken: readonly string[];
   readonly placed: number;
-  /** Pods of each workload in its fullest node, and zone, beyond those in its emptiest: the mean over workloads. */
+  /** A workload's pod count in its fullest node or zone minus that in its emptiest, averaged over workloads. */
   readonly skew: { readonly host: number; readonly zone: number };
-  /** Standard deviation over nodes of the used share, in percent. */
+  /** The standard deviation of node utilization, in percent. */
   readonly deviation: { readonly cpu: number; readonly memory: number };
 }
 
@@ -69,7 +69,7 @@ function meets(labels: Record<string, string>, { key, operator, values = [] }: N
   }
 }
 
-/** By its selector and required affinity. */
+/** Whether the node matches the pod's node selector and required node affinity. */
 function wants({ spec }: Pod, node: Node): boolean {
   const labels = labelsOf(node);
   const terms =
@@ -136,7 +136,7 @@ class Judge {
     this.places.set(number, { pod, node });
   }
 
-  /** Pods by domain, of all domains that `pod` could be in by its selector and affinity. */
+  /** Counts pods per domain, over all domains allowed by `pod`'s node selector and affinity. */
   #counts(topologyKey: string, isCounted: (pod: Pod) => boolean, pod: Pod): Map<string, number> {
     const counts = new Map<string, number>();
     for (const node of this.#nodes) if (wants(pod, node)) counts.set(labelsOf(node)[topologyKey]!, 0);
@@ -168,7 +168,7 @@ class Judge {
   }
 }
 
-/** `journal`: a line for each step; see `journal.ts`. */
+/** `journal` has one line per step; see `journal.ts`. */
 export function judge({ nodes, steps }: Scenario, journal: readonly string[]): Verdict {
   const judging = new Judge(nodes);
   const pods: Pod[] = [];

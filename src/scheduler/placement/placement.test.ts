@@ -1,6 +1,6 @@
 /**
- * What happens to clusters, played to our scheduler: it breaks no rule, places as many pods as kube-scheduler did, spreads them as evenly and
- * uses the nodes as evenly. `./trimast bench placement` has recorded kube-scheduler.
+ * Replays scenarios on our scheduler and compares it with kube-scheduler, as recorded by `./trimast bench placement`.
+ * Ours must break no rule, place as many pods, and spread pods and load as evenly.
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -14,12 +14,12 @@ import { podOf, podsOf, reordered, type Scenario } from './scenario.ts';
 import { scenarios } from './scenarios.ts';
 
 interface Recorded {
-  /** By scenario, a journal for each order of its nodes. */
+  /** For each scenario, one journal per node order. */
   readonly scenarios: Readonly<Record<string, readonly (readonly string[])[]>>;
 }
 
 const recorded = JSON.parse(readFileSync(new URL('kube-scheduler.json', import.meta.url), 'utf8')) as Recorded;
-/** One percent worse is as good. */
+/** A result may be up to one percent worse. */
 const tolerated = 1.01;
 
 const measures: Record<string, (verdict: Verdict) => number> = {
@@ -29,11 +29,17 @@ const measures: Record<string, (verdict: Verdict) => number> = {
   'deviation of memory': ({ deviation }) => deviation.memory,
 };
 
-/** As many as fit: one ingress for each node without a taint, and of the full cluster all but those that made room. */
+/**
+ * The number of pods that fit in each scenario. Only one ingress pod fits per untainted node, and preempted pods do not
+ * count.
+ */
 const placed = [105, 65, 38, 96, 42, 88, 74];
 const cases = scenarios.map((scenario, index) => ({ scenario, name: scenario.name, count: placed[index] }));
 
-/** The order in which nodes joined decides among equal ones, and one choice can change the end by a tenth: both get the same orders. */
+/**
+ * The order of the nodes breaks ties, and one tie can change the result by a tenth, so both schedulers get the same
+ * orders.
+ */
 const runsOf = (written: Scenario) =>
   recorded.scenarios[written.name]!.map((journal, order) => ({ scenario: reordered(written, order), journal }));
 
@@ -51,7 +57,7 @@ const compared = await Promise.all(
 );
 
 test.each(compared)('$name: no rule is broken, and nobody waits who has room', ({ count, theirs, ours }) => {
-  // A judge that finds fault with kube-scheduler is wrong.
+  // This validates the judge: kube-scheduler must pass it.
   expect(theirs.flatMap(({ broken }) => broken)).toEqual([]);
   expect(Math.max(...theirs.map(({ placed }) => placed))).toBe(count);
   expect(ours.flatMap(({ broken }) => broken)).toEqual([]);
@@ -79,7 +85,10 @@ test.each(cases)('$name: each node that kube-scheduler chose has our best score'
   expect(choices.filter(({ isBest }) => !isBest)).toEqual([]);
 });
 
-/** Follows a journal and scores each pod in it anew. It ends where pods are preempted: their successors go where room is. */
+/**
+ * Replays a journal and scores each placement with our plugins. It stops at the first preemption, after which pods
+ * simply take the freed capacity.
+ */
 function* choicesOf({ nodes, steps }: Scenario, journal: readonly string[]) {
   const world = new TestCluster({});
   const reader = new PodReader();

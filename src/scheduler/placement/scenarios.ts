@@ -1,4 +1,4 @@
-/** Clusters of several sizes, zones and taints, and what people run on them. */
+/** Scenarios with several node sizes, zones and taints, and typical workloads. */
 import type { Node, PodSpec, Taint } from '../../api/generated/types/core-v1.ts';
 import type { Scenario, Workload } from './scenario.ts';
 

@@ -2,7 +2,7 @@ import type { ApiClient } from '../../../client/types.ts';
 import { assert } from '../../../lib/assert.ts';
 import { definePlugin, type Plugin } from '../../framework/plugin.ts';
 
-/** Binds through the API: all in one turn, so that they share one round of consensus. */
+/** Binds through the API. All requests start in one event loop turn, so that they share one consensus round. */
 export function defaultBinder(client?: Pick<ApiClient, 'bind'>): Plugin {
   return definePlugin({
     name: 'DefaultBinder',

@@ -1,9 +1,9 @@
 /**
- * Between ways whose losses are the same: which leaves the cluster most even?
+ * Breaks ties between preemption candidates of equal cost, in favor of the most even cluster.
  *
- * First comes the skew over zones of the pod's and the victims' workloads, since a zone fails as a whole. Their skew
- * over hosts and the balance of cpu and memory have no common unit: a way comes later only if another one is as good
- * in both and better in one. Among the rest the lot decides.
+ * The zone skew of the pod's and the victims' workloads comes first, because a zone fails as a whole. Host skew and the
+ * balance of CPU and memory have no common unit, so a candidate ranks lower only if another is as good in both and
+ * better in one. Remaining ties are broken at random.
  */
 import { crc32 } from 'node:zlib';
 import { Prng } from '../../../lib/prng.ts';
@@ -16,16 +16,16 @@ const zoneLabel = 'topology.kubernetes.io/zone';
 const hostLabel = 'kubernetes.io/hostname';
 const balanced = ['cpu', 'memory'] as const;
 
-/** By how much each would grow. */
+/** The amount by which a candidate would increase each measure. */
 interface Effect {
   readonly zoneSkew: number;
   readonly hostSkew: number;
   readonly imbalance: number;
 }
 
-/** @returns what puts ways of equal loss in order, the best first. */
+/** Returns a function that sorts candidates of equal cost, best first. */
 export function mostEvenFirst(pod: PodInfo, cluster: ClusterView): <W extends Way>(ways: readonly W[]) => readonly W[] {
-  // A uid is random, and yet the same state leads to the same decision.
+  // Seeding with the UID varies the choice between pods, but keeps it deterministic for a given state.
   const lots = new Prng(crc32(pod.uid));
   let meanShares: readonly number[] | undefined;
   const effectOf = (way: Way): Effect => {
@@ -49,7 +49,7 @@ export function mostEvenFirst(pod: PodInfo, cluster: ClusterView): <W extends Wa
   };
 }
 
-/** Few, of which one outdoes whatever any of them outdoes. */
+/** Returns a small subset such that any dominated effect is dominated by one of its members. */
 function leadingOf(effects: readonly Effect[]): Effect[] {
   const leading: Effect[] = [];
   for (const effect of effects) if (!leading.some((other) => isAsGood(other, effect))) leading.push(effect);
@@ -77,7 +77,7 @@ function skewsOf(pod: PodInfo, { node, victims }: Way, cluster: ClusterView): Om
   return { zoneSkew, hostSkew };
 }
 
-/** Of the squares by which the node's shares in use differ from the means. */
+/** Returns the change in the sum of squared differences between the node's utilization and the cluster's mean. */
 function imbalanceOf(pod: PodInfo, { node, victims }: Way, meanShares: readonly number[]): number {
   return balanced.reduce((sum, resource, index) => {
     const now = node.requested[resource];
@@ -90,7 +90,7 @@ function imbalanceOf(pod: PodInfo, { node, victims }: Way, meanShares: readonly 
   }, 0);
 }
 
-/** In the order of `balanced`. */
+/** Returns the mean utilization of each resource in `balanced`. */
 function meanSharesOf({ slots, columns }: ClusterView): number[] {
   const { cpuRequested, cpuCapacity, memoryRequested, memoryCapacity } = columns;
   let cpu = 0;

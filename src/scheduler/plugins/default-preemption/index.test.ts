@@ -97,7 +97,7 @@ test('an identical pod does not take a node where more important pods have come 
 const inZone = (name: string) => ({ labels: { 'topology.kubernetes.io/zone': name } });
 const web = (name: string) => ({ ...small(name, 10), owner: 'web' });
 const batch = (name: string) => ({ ...small(name), owner: 'batch' });
-/** Where pods of many uids would go, each as the only one. */
+/** Returns the nodes chosen for 40 pods with different UIDs, each tried alone. */
 const chosen = (world: TestCluster) =>
   [...new Set(Array.from({ length: 40 }, (_, i) => preempt(world, world.pod(web(`new-${i}`)))?.nodeName))].sort();
 

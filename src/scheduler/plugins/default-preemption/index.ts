@@ -1,5 +1,5 @@
 /**
- * A pod that fits nowhere may take the place of pods with lower priority. Which ones is decided here; the scheduler
+ * Lets a pod that fits nowhere replace pods of lower priority. This plugin selects the victims, and the scheduler
  * deletes them.
  */
 import { type Counts, count, formatReasons } from '../../framework/diagnosis.ts';
@@ -9,17 +9,17 @@ import { mostEvenFirst } from './evenness.ts';
 import { type Budget, type Candidate, compareCandidates, selectVictims } from './victims.ts';
 
 export interface PreemptionOptions {
-  /** PodDisruptionBudgets as they are now. */
+  /** Returns the current PodDisruptionBudgets. */
   readonly budgets?: (() => readonly Budget[]) | undefined;
   /**
-   * Of the nodes where room could be made, how many are enough to choose from: percent (default 0), and at least a
-   * number (default 100).
+   * How many candidates to find: this percentage of the eligible nodes (default 0), but at least the absolute number
+   * (default 100).
    */
   readonly minCandidateNodesPercentage?: number | undefined;
   readonly minCandidateNodesAbsolute?: number | undefined;
 }
 
-/** What room on a node costs. */
+/** The cost of preempting on a node. */
 interface Cost {
   readonly violations: number;
   readonly highest: number;
@@ -30,18 +30,20 @@ interface Remembered extends Cost {
   readonly nodeName: string;
 }
 
-/** Searches whose other candidates are remembered. */
+/** The maximum number of pod shapes with cached candidates. */
 const maxRemembered = 1_000;
 
 const noVictims = refusal('No preemption victims found for incoming pod');
 
 export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   const { budgets = () => [], minCandidateNodesPercentage = 0, minCandidateNodesAbsolute = 100 } = options;
-  /** Best last. An identical pod takes the next one, if that is still good, instead of searching anew. */
+  /**
+   * The unused candidates of a search, best last. An identical pod takes the next valid one instead of searching again.
+   */
   const leftOver = new Map<PodShape, Remembered[]>();
   let turn = 0;
 
-  /** The reasons of those nodes where it would not help go into `reasons`. */
+  /** Counts in `reasons` why preemption would not help on the other nodes. */
   function search(pod: PodInfo, nodes: readonly NodeInfo[], rescue: Rescue, reasons: Counts): readonly Candidate[] {
     const enough = Math.max(minCandidateNodesAbsolute, (nodes.length * minCandidateNodesPercentage) / 100);
     const candidates: Candidate[] = [];
@@ -56,13 +58,13 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
       if (rescue.staysRefused(node)) passedOver.push(node);
       else look(node);
     }
-    // For their reasons.
+    // Evaluate the skipped nodes too, to report their reasons.
     if (candidates.length === 0) passedOver.forEach(look);
     turn += candidates.length;
     const ranked = rank(pod, candidates, rescue);
     const [best, ...others] = ranked.slice(0, servedBy(ranked));
     if (leftOver.size >= maxRemembered) leftOver.delete(leftOver.keys().next().value!);
-    // Only those that cost no more than the best: others would be worse than what a new search may find.
+    // Cache only candidates as cheap as the best. Others could be worse than the result of a new search.
     const alike = others
       .map((candidate) => ({ nodeName: candidate.node.name, ...costOf(candidate) }))
       .filter((other) => isSameCost(other, costOf(best!)));
@@ -81,7 +83,7 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
       }
       const found = node && selectVictims(pod, node, rescue, budgets());
       if (found && 'victims' in found && found.violations === 0 && isSameCost(costOf(found), other)) return found;
-      // Its zone may have had its share only for now.
+      // Keep the candidate: the refusal may be temporary, for example because of its zone's current skew.
       if (found && !('victims' in found) && !found.isFinal) others.unshift(other);
     }
     return undefined;
@@ -99,7 +101,8 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
           message: 'preemption: not eligible due to a terminating pod on the nominated node.',
         };
       }
-      // Who comes again has lost the room that was made for it: what is left of that may be the best.
+      // A nominated pod that returns has lost the capacity freed for it. Its old node may still be the cheapest, so
+      // search again.
       const remembered = nominatedNode ? undefined : next(pod, rescue);
       if (remembered) return { nodeName: remembered.node.name, victims: remembered.victims, candidates: [remembered] };
       const nodes = ([] as NodeInfo[]).concat(...curable);
@@ -113,7 +116,7 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   });
 }
 
-/** By their losses, and equal ones by what they leave behind. */
+/** Sorts the candidates by cost, and ties by the evenness of the resulting cluster. */
 function rank(pod: PodInfo, candidates: readonly Candidate[], { cluster }: Rescue): Candidate[] {
   const equals: Candidate[][] = [];
   for (const candidate of candidates.toSorted(compareCandidates)) {
@@ -124,7 +127,10 @@ function rank(pod: PodInfo, candidates: readonly Candidate[], { cluster }: Rescu
   return equals.flatMap(mostEvenFirst(pod, cluster));
 }
 
-/** Identical pods that one search serves: one among up to 14 candidates, all among 100. The fewer nodes, the more each pod changes. */
+/**
+ * The number of identical pods that one search serves: one for up to 14 candidates, and all for 100. With fewer nodes,
+ * each placement changes the ranking more.
+ */
 const servedBy = (candidates: readonly Candidate[]) => Math.max(1, Math.floor((candidates.length / 10) ** 2));
 
 function isMakingRoom(pod: PodInfo, node: NodeInfo): boolean {

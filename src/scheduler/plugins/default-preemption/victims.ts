@@ -1,4 +1,4 @@
-/** Which pods would have to leave a node, and which node's loss is the least. */
+/** Selects the victims on a node, and compares nodes by the cost of their victims. */
 import { type LabelRequirements, matchesLabels } from '../../../api/meta/label-selector.ts';
 import { sortFew } from '../../../lib/sort-few.ts';
 import type { Refusal, Rescue } from '../../framework/plugin.ts';
@@ -9,7 +9,7 @@ export interface Budget {
   readonly namespace: string;
   readonly selector: LabelRequirements | undefined;
   readonly disruptionsAllowed: number;
-  /** Names of pods whose eviction is counted already. */
+  /** The names of the pods whose eviction the budget has already counted. */
   readonly disruptedPods: ReadonlySet<string>;
 }
 
@@ -17,17 +17,17 @@ export interface Candidate {
   readonly node: NodeInfo;
   /** Most important first. */
   readonly victims: readonly PodInfo[];
-  /** How many of them no budget allows. */
+  /** The number of victims that would violate a disruption budget. */
   readonly violations: number;
-  /** Priority of the first. */
+  /** The highest priority among the victims. */
   readonly highest: number;
 }
 
 const nobody: ReadonlySet<PodInfo> = new Set();
 
 /**
- * First all pods of lower priority are gone; then as many as possible come back, those first that no budget allows to
- * go, then the most important ones. A refusal: the pod would not fit even so.
+ * Removes all pods of lower priority, then adds back as many as possible: first those protected by a budget, then in
+ * order of importance. Returns a refusal if the pod does not fit even with all of them removed.
  */
 export function selectVictims(
   pod: PodInfo,
@@ -58,8 +58,8 @@ export function selectVictims(
 }
 
 /**
- * Negative if `a` loses less: fewer violated budgets, less important pods, fewer of them, pods that have run for a
- * shorter time.
+ * Negative if `a` is cheaper: fewer budget violations, then lower priorities, fewer victims, and victims that started
+ * later.
  */
 export function compareCandidates(a: Candidate, b: Candidate): number {
   return (
@@ -71,22 +71,22 @@ export function compareCandidates(a: Candidate, b: Candidate): number {
   );
 }
 
-/** The higher priority first, then the one that has run longer. */
+/** Sorts by descending priority, then by earlier start. */
 function compareImportance(a: PodInfo, b: PodInfo): number {
   return b.priority - a.priority || a.startedAtMs - b.startedAtMs;
 }
 
-/** Negative priorities count, too: more victims are always worse. */
+/** The offset makes negative priorities positive, so an additional victim always costs more. */
 const importance = ({ victims }: Candidate) => victims.reduce((sum, { priority }) => sum + priority + 2 ** 31, 0);
 
-/** Of the most important victims. */
+/** Returns the earliest start among the highest-priority victims. */
 const firstStart = ({ victims, highest }: Candidate) =>
   victims.reduce(
     (first, { priority, startedAtMs }) => (priority === highest ? Math.min(first, startedAtMs) : first),
     Number.MAX_SAFE_INTEGER,
   );
 
-/** Those whose eviction some budget would not allow, if the ones before them were evicted. */
+/** Returns the pods whose eviction would violate a budget, assuming that the pods before them are evicted. */
 function guardedPods(pods: readonly PodInfo[], budgets: readonly Budget[]): Set<PodInfo> {
   const allowed = budgets.map(({ disruptionsAllowed }) => disruptionsAllowed);
   const guarded = new Set<PodInfo>();

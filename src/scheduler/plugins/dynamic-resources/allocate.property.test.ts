@@ -10,7 +10,7 @@ interface Model {
   readonly isTainted: boolean;
   readonly numa: number;
   readonly size: number;
-  /** Of each counter. */
+  /** The device's consumption of each counter. */
   readonly costs: readonly number[];
 }
 
@@ -25,7 +25,7 @@ interface Claim {
   readonly constraint: 'matchAttribute' | 'distinctAttribute' | undefined;
 }
 
-/** One allocated device: its index and how much of it. */
+/** One allocation: the device's index and the amount used. */
 type Use = readonly [device: number, size: number];
 
 const times = <T>(count: number, make: () => T) => Array.from({ length: count }, make);
@@ -66,7 +66,7 @@ function subsets(count: number, size: number, from = 0): number[][] {
   return [...subsets(count - 1, size, from + 1).map((rest) => [from, ...rest]), ...subsets(count, size, from + 1)];
 }
 
-/** `chosen`: the devices of each request. Returns all uses with them, or undefined if that breaks a rule. */
+/** `chosen` holds the devices of each request. Returns all uses including them, or undefined if they break a rule. */
 function judge(models: Model[], totals: number[], before: Use[], claim: Claim, chosen: number[][]): Use[] | undefined {
   const uses = [...before];
   for (const [index, { count, size, tolerates }] of claim.wants.entries()) {
@@ -124,7 +124,7 @@ test('claims are allocated exactly when some assignment is valid, and nothing is
         [[]],
       );
       const exists = assignments.some((chosen) => judge(models, totals, uses, claim, chosen));
-      // Each allocation is counted twice, as a promise and its claim are.
+      // Each allocation is counted twice, as when it is both assumed and stored in its claim.
       const world = { slices, allocated: [...allocated, ...allocated] };
       const [allocation] = allocateOn({ name: 'a', labels: {} }, [resourceClaimOf(claim)], world) ?? [];
       expect(allocation !== undefined, `seed ${seed}, round ${round}`).toBe(exists);

@@ -14,7 +14,7 @@ function allocations(claims: ResourceClaim[], slices: ResourceSlice[], taken: st
   return allocateOn(node, claims, { slices, allocated, deviceClass });
 }
 
-/** `request=device` of all claims; undefined: they cannot have what they ask for. */
+/** Returns `request=device` for all claims, or undefined if they cannot be allocated. */
 function given(claims: ResourceClaim | ResourceClaim[], models: string[], taken: string[] = []) {
   return allocations([claims].flat(), [gpusOf('a', models)], taken)
     ?.flatMap(({ devices }) => devices!.results!.map(({ request, device }) => `${request}=${device}`))
@@ -136,7 +136,7 @@ test('devices are found whenever some assignment meets all requests', () => {
   ] as const;
   fc.assert(
     fc.property(...inputs, (models, requests, areAlike) => {
-      /** `owners`: for each device the index of its request, or -1. */
+      /** `owners` holds each device's request index, or -1. */
       const isRight = (owners: number[]) =>
         requests.every(({ count }, index) => owners.filter((owner) => owner === index).length === count) &&
         owners.every((owner, at) => owner < 0 || models[at] === (requests[owner]!.model ?? models[at])) &&

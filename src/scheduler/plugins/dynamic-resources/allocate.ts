@@ -1,4 +1,4 @@
-/** From claims and the devices of a node to what each claim gets (Kubernetes API, `AllocationResult`). Pure but for random share IDs. */
+/** Allocates a node's devices to claims, producing Kubernetes `AllocationResult`s. Pure except for random share IDs. */
 import type { NodeSelector, NodeSelectorRequirement } from '../../../api/generated/types/core-v1.ts';
 import type {
   AllocationResult,
@@ -24,11 +24,11 @@ import type { SharedUsage, UsageView } from './usage.ts';
 export { alternativesOf };
 
 export interface Stock extends NodeDevices {
-  /** Of a class that exists. */
+  /** The class must exist. */
   deviceClass(name: string): DeviceClass;
-  /** A claim has the whole device. */
+  /** Whether a claim holds the whole device. */
   isTaken(id: string): boolean;
-  /** Absent: no device is shared. */
+  /** If absent, no device is shared. */
   readonly shared?: SharedUsage;
   readonly rules?: TaintRules;
   readonly selectors: Selectors;
@@ -37,7 +37,7 @@ export interface Stock extends NodeDevices {
 export interface Allocated {
   /** One for each claim. */
   readonly allocations: readonly AllocationResult[];
-  /** Higher where more requests got an earlier one of their alternatives. */
+  /** Higher if more requests got one of their earlier alternatives. */
   readonly preference: number;
 }
 
@@ -47,10 +47,14 @@ interface Wish extends Alternative {
   readonly preference: number;
 }
 
-/** Of `firstAvailable`. */
+/** The maximum length of `firstAvailable`. */
 const maxAlternatives = 8;
 
-/** Undefined: the node has not got what they ask for. @throws AllocationError */
+/**
+ * Returns undefined if the node's devices cannot satisfy the claims.
+ *
+ * @throws AllocationError
+ */
 export function allocate(claims: readonly ResourceClaim[], stock: Stock, effort: Effort): Allocated | undefined {
   effort.nextNode();
   const requests = claims.flatMap((claim, index) =>
@@ -70,7 +74,7 @@ export function allocate(claims: readonly ResourceClaim[], stock: Stock, effort:
   return { allocations, preference: met.reduce((sum, { alternative }) => sum + alternative.preference, 0) };
 }
 
-/** For each request its alternatives. */
+/** Returns the alternatives of each request. */
 function wishesOf(claim: ResourceClaim, stock: Stock, effort: Effort): Wish[][] {
   const whose = claim.metadata?.name ? `claim ${keyOf(claim)}` : 'claim for extended resources';
   const usage = usageOf(stock);
@@ -114,7 +118,7 @@ function wishesOf(claim: ResourceClaim, stock: Stock, effort: Effort): Wish[][] 
       throw new AllocationError(`${whose}, request ${name}: ${why}`);
     }
     const all = stock.devices.filter(isMeant);
-    // All of none is not enough.
+    // Mode All requires at least one device.
     return { ...common, count: Math.max(1, all.length), candidates: all.filter(isFree) };
   };
   const wishes = (requests ?? []).map((request) =>
@@ -130,7 +134,7 @@ function wishesOf(claim: ResourceClaim, stock: Stock, effort: Effort): Wish[][] 
   return wishes;
 }
 
-/** No names mean all requests, and that of a request means each of its alternatives. */
+/** An empty list selects all requests, and a request's name selects all of its alternatives. */
 function concerns(names: readonly string[] | undefined, alternative: string): boolean {
   return !names?.length || names.includes(alternative) || names.includes(alternative.split('/')[0]!);
 }
@@ -188,7 +192,7 @@ function allocationOf(claim: ResourceClaim, met: readonly Met<Wish>[], stock: St
   };
 }
 
-/** What drivers are to set up: first what the classes say, then what the claim does. */
+/** Returns the driver configuration: first that of the classes, then that of the claim. */
 function configOf({ spec }: ResourceClaim, taken: readonly Wish[]): DeviceAllocationConfiguration[] {
   const ofClasses = [...Map.groupBy(taken, ({ deviceClass }) => deviceClass)].flatMap(([deviceClass, wishes]) =>
     (deviceClass.spec.config ?? []).map((one) => ({
@@ -203,7 +207,7 @@ function configOf({ spec }: ResourceClaim, taken: readonly Wish[]): DeviceAlloca
   return [...ofClasses, ...ofClaim];
 }
 
-/** Those that reach all of the devices; undefined: every node does. */
+/** Returns a selector for the nodes that can reach all the devices, or undefined if every node can. */
 function nodesOf(devices: readonly Offered[], nodeName: string): NodeSelector | undefined {
   const termsOf = (offered: Offered) => placeOf(offered).nodeSelector?.nodeSelectorTerms ?? [];
   // Alternative terms cannot be merged into one, but this node is known to match.

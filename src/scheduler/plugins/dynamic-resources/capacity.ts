@@ -1,14 +1,17 @@
-/** What a request consumes of a device's capacity, by the device's request policies (KEP-5075). Exact, and pure. */
+/**
+ * Computes what a request consumes of a device's capacity under its request policies (KEP-5075). Pure, with exact
+ * arithmetic.
+ */
 import type { Quantity as QuantityText } from '../../../api/generated/types/apimachinery.ts';
 import type { CapacityRequirements, Device, DeviceCapacity } from '../../../api/generated/types/resource-v1.ts';
 import { parseQuantity, type Quantity } from '../../../api/meta/quantity.ts';
 
-/** By capacity name. */
+/** The consumed amounts by capacity name. */
 export type Share = ReadonlyMap<string, Quantity>;
 
 export const quantityOf = (text: QuantityText | undefined): Quantity => parseQuantity(String(text ?? 0));
 
-/** Undefined: even the unused device cannot satisfy the request. */
+/** Returns undefined if even the unused device cannot satisfy the request. */
 export function shareOf({ capacity = {} }: Device, { requests = {} }: CapacityRequirements = {}): Share | undefined {
   if (!Object.keys(requests).every((name) => Object.hasOwn(capacity, name))) return undefined;
   const share = new Map<string, Quantity>();

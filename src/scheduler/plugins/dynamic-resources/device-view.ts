@@ -1,4 +1,4 @@
-/** What the plugin asks about devices, and the answers from what was listed once. */
+/** The plugin's read-only view of devices, and an implementation over static lists. */
 import type {
   DeviceClass,
   DeviceTaintRule,
@@ -14,9 +14,9 @@ import { DevicePools, type NodeDevices } from './pools.ts';
 import { DeviceUsage, type UsageView } from './usage.ts';
 
 export interface DeviceView {
-  /** False: the others know nothing yet. */
+  /** False until the data is loaded. The other members have no data before that. */
   readonly isKnown: boolean;
-  /** `key`: namespace/name. With the devices and consumers that it is about to get. */
+  /** `key` is namespace/name. The claim includes assumed allocations and consumers that are not stored yet. */
   claim(key: string): ResourceClaim | undefined;
   deviceClass(name: string): DeviceClass | undefined;
   on(node: SelectableNode): NodeDevices;
@@ -26,12 +26,15 @@ export interface DeviceView {
   readonly rules: TaintRules;
 }
 
-/** The class that provides the resource on this node. What a node has as allocatable is a device plugin's. */
+/**
+ * Returns the class that provides the resource on this node. A resource in the node's allocatable belongs to a device
+ * plugin instead.
+ */
 export function providingClass(resource: string, node: NodeInfo, view: DeviceView | undefined): string | undefined {
   return node.allocatable.others.has(resource) ? undefined : view?.classOf(resource);
 }
 
-/** The pod requests an extended resource that a class provides. */
+/** Whether the pod requests an extended resource that a DeviceClass provides. */
 export function usesDeviceClass({ extendedRequests }: PodShape, view: DeviceView): boolean {
   return extendedRequests.length > 0 && extendedRequests.some(({ resource }) => view.classOf(resource) !== undefined);
 }
@@ -43,7 +46,7 @@ export interface ListedDevices {
   readonly rules?: readonly DeviceTaintRule[] | undefined;
 }
 
-/** To look at, not to decide on. */
+/** A static view for explanations. It does not track allocations, so it cannot be used for scheduling. */
 export function listedDevices({ claims, classes, slices, rules }: ListedDevices): DeviceView {
   const claimsByKey = new Map(claims.map((claim) => [keyOf(claim), claim]));
   const byResource = classesByResource(classes);

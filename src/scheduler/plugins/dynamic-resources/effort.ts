@@ -1,21 +1,24 @@
 /**
- * How much one attempt to place a pod may search. Claims can ask for what takes years to rule out, and the scheduler
- * shares its thread with the API: so work is counted, and no clock is asked.
+ * Limits the search of one scheduling attempt. Some claims would take years to rule out, and the scheduler shares its
+ * thread with the API. The limit counts work, not time.
  */
 
-/** Why nothing can be allocated on a node, in words for the pod's condition. */
+/** Says why allocation failed on a node. The message appears in the pod's condition. */
 export class AllocationError extends Error {}
 
-/** What kube-scheduler says when its `filterTimeout` is over. */
+/** kube-scheduler's message when its `filterTimeout` expires. */
 const exhausted = 'timed out trying to allocate devices';
 
-/** Units of cost for selectors whose answers are not known yet. 40,000 devices and a usual selector take a tenth. */
+/** The cost budget for uncached selector evaluations. A typical selector on 40,000 devices uses a tenth of it. */
 const maxSelectorCost = 5_000_000;
-/** So many nodes get the whole limit. Each further one gets what a search without much backtracking needs. */
+/**
+ * The total budget, in per-node limits. After it is spent, each node gets only enough for a search with little
+ * backtracking.
+ */
 const fullSearches = 10;
 const leastDeadEnds = 100;
 
-/** For `filterTimeout` as kube-scheduler has it: each of its milliseconds is one dead end on a node. */
+/** Corresponds to kube-scheduler's default `filterTimeout`: each millisecond allows one dead end per node. */
 export const defaultDeadEnds = 10_000;
 export const maxDeadEnds = 100_000;
 
@@ -34,7 +37,11 @@ export class Effort {
     this.#leftOnNode = Math.min(this.#perNode, Math.max(leastDeadEnds, this.#left));
   }
 
-  /** A choice had to be taken back. @throws AllocationError */
+  /**
+   * Counts one backtracking step.
+   *
+   * @throws AllocationError
+   */
   deadEnd(): void {
     this.#left--;
     if (this.#leftOnNode-- <= 0) throw new AllocationError(exhausted);

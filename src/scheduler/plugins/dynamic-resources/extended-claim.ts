@@ -1,13 +1,13 @@
-/** The ResourceClaim for the extended resources of a pod that the node does not have as allocatable (KEP-5004). Pure. */
+/** Builds the ResourceClaim for a pod's extended resources that are not in the node's allocatable (KEP-5004). Pure. */
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import { extendedClaimAnnotation } from '../../../api/meta/class-resources.ts';
 import { allocationFinalizer } from '../../../api/meta/device-claims.ts';
 import type { ExtendedRequest, PodInfo } from '../../types.ts';
 
 export interface ExtendedClaim {
-  /** Not created yet. */
+  /** The claim, which does not exist in the API yet. */
   readonly claim: ResourceClaim;
-  /** Which container gets the devices of which request. `container` counts init containers first. */
+  /** Maps containers to requests. The `container` index counts init containers first. */
   readonly mappings: readonly {
     readonly container: number;
     readonly resourceName: string;
@@ -21,10 +21,10 @@ interface Request {
   readonly container: number;
 }
 
-/** With the suffix and five random letters, the name stays within 63 characters. */
+/** With the suffix and five random characters, the name stays within 63 characters. */
 const maxPodNamePart = 38;
 
-/** `classes`: class names by the resources that the claim is to provide. */
+/** `classes` maps each resource that the claim must provide to its class name. */
 export function extendedClaimOf(pod: PodInfo, classes: ReadonlyMap<string, string>): ExtendedClaim {
   const plans = [...classes].map(([resourceName, deviceClassName]) => {
     const { requests, uses } = planResource(pod.shape.extendedRequests.filter((one) => one.resource === resourceName));
@@ -53,8 +53,8 @@ export function extendedClaimOf(pod: PodInfo, classes: ReadonlyMap<string, strin
 }
 
 /**
- * Each container and sidecar gets a request. An init container borrows those of containers that start after it, and all
- * init containers share one request for the most that any of them still lacks.
+ * Each container and sidecar gets its own request. An init container reuses the requests of containers that start after
+ * it, and all init containers share one more request for their largest shortfall.
  */
 function planResource(wanted: readonly ExtendedRequest[]) {
   const requestOf = ({ container, position }: ExtendedRequest, count: number): Request => ({

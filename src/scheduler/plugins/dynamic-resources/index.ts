@@ -1,6 +1,6 @@
 /**
- * Where a pod can have the devices that its ResourceClaims and its extended resources ask for (dynamic resource
- * allocation). A claim gets them with the first pod that uses it; the pod is bound when its claims name it.
+ * Dynamic resource allocation: finds the nodes that have the devices for a pod's ResourceClaims and extended resources.
+ * A claim is allocated for the first pod that uses it. The pod is bound once its claims are reserved for it.
  */
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import { consumersOf, isPodConsumer, isProtected } from '../../../api/meta/device-claims.ts';
@@ -21,11 +21,11 @@ import { Selectors } from './selectors.ts';
 export type { DeviceBinder };
 
 export interface DynamicResourcesOptions {
-  /** Absent: nobody looks at claims. */
+  /** If absent, claims are ignored. */
   readonly devices?: DeviceView | undefined;
-  /** Who gives devices to claims. Absent: nobody does. */
+  /** Writes the allocations. If absent, no devices are allocated. */
   readonly deviceBinder?: DeviceBinder | undefined;
-  /** See `effort.ts`. 0: as long as may be. */
+  /** See `effort.ts`. 0 means the maximum. */
   readonly filterTimeoutMs?: number | undefined;
   /** How long after its allocation a device may take to meet its binding conditions. */
   readonly bindingTimeoutMs?: number | undefined;
@@ -35,12 +35,12 @@ type Found = Allocated & { readonly extended: ExtendedClaim | undefined };
 
 interface Attempt extends PodClaims {
   readonly pod: PodInfo;
-  /** Of `allocated`, those whose binding conditions have failed or timed out. */
+  /** The claims in `allocated` whose binding conditions have failed or timed out. */
   readonly failed: readonly ResourceClaim[];
   readonly effort: Effort;
-  /** By node. */
+  /** The cached result for each node. */
   readonly found: Map<NodeInfo, Found | Refusal>;
-  /** By reason: nodes that are refused for the same share one. */
+  /** One Refusal per reason, shared by all nodes refused for it. */
   readonly refusals: Map<string, Refusal>;
 }
 
@@ -54,7 +54,7 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
   const clock = binder?.clock ?? systemClock;
   const selectors = new Selectors();
   const reservations = binder && new Reservations(binder, bindingTimeoutMs);
-  /** What the last search has found out. Scores follow it at once. */
+  /** The state of the last PreFilter, reused by the scoring that directly follows. */
   let last: Attempt | undefined;
   let namespaceLabels: ClusterView['namespaceLabels'] = () => undefined;
   const isConcerned = ({ shape }: PodInfo) =>
@@ -127,7 +127,10 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
       const found = on(attempt, node);
       return 'reasons' in found ? found : undefined;
     },
-    /** Devices that keep the pod from other nodes, and that no pod uses yet, are given back: others may do. */
+    /**
+     * Deallocates claims that no placed pod uses and that failed or restrict this pod's nodes, so that other devices
+     * can be tried.
+     */
     postFilter(pod, { cluster }) {
       if (binder && hasLeftovers(pod)) reservations?.deleteLeftovers(pod).catch(binder.failed);
       const attempt = binder && isConcerned(pod) ? begin(pod) : '';
