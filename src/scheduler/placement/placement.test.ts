@@ -56,7 +56,7 @@ const compared = await Promise.all(
   }),
 );
 
-test.each(compared)('$name: no rule is broken, and nobody waits who has room', ({ count, theirs, ours }) => {
+test.each(compared)('$name: no rule is broken, and every pod that fits is placed', ({ count, theirs, ours }) => {
   // This validates the judge: kube-scheduler must pass it.
   expect(theirs.flatMap(({ broken }) => broken)).toEqual([]);
   expect(Math.max(...theirs.map(({ placed }) => placed))).toBe(count);

@@ -10,7 +10,7 @@ function preempt(world: TestCluster, pod: PodInfo, options: PreemptionOptions = 
 const names = (pods: readonly PodInfo[] | undefined) => pods?.map(({ name }) => name);
 const small = (name: string, priority = 0) => ({ name, priority, ...asking('1') });
 
-test('the node whose most important victim matters least is chosen', () => {
+test('chooses the node whose highest-priority victim has the lowest priority', () => {
   const world = new TestCluster({ a: {}, b: {} })
     .running('a', small('a-low'), small('a-mid', 5))
     .running('b', small('b-low'), small('b-high', 8));
@@ -19,12 +19,12 @@ test('the node whose most important victim matters least is chosen', () => {
   expect(names(rescued?.victims)).toEqual(['a-mid', 'a-low']);
 });
 
-test('no more pods go than have to, the least important first', () => {
+test('preempts as few pods as possible, lowest priority first', () => {
   const world = new TestCluster({ a: {} }).running('a', small('mid', 5), small('low', 1));
   expect(names(preempt(world, world.pod({ priority: 10, ...asking('1') }))?.victims)).toEqual(['low']);
 });
 
-test('what is there afterwards is as before', () => {
+test('leaves the cluster state unchanged', () => {
   const world = new TestCluster({ a: {} }).running('a', small('one'), small('two'));
   const before = structuredClone(world.cluster.node('a')!.requested);
   preempt(world, world.pod({ priority: 10, ...asking('2') }));
@@ -32,7 +32,7 @@ test('what is there afterwards is as before', () => {
   expect([...world.cluster.node('a')!.pods.keys()].sort()).toEqual(['default/one', 'default/two']);
 });
 
-test('pods that a disruption budget protects go only if nothing else helps', () => {
+test('avoids victims that a disruption budget protects, unless there is no alternative', () => {
   const world = new TestCluster({ a: {}, b: {} })
     .running('a', { ...small('guarded'), ...asking('2'), labels: { app: 'db' } })
     .running('b', { ...small('free', 5), ...asking('2') });
@@ -44,14 +44,14 @@ test('pods that a disruption budget protects go only if nothing else helps', () 
   expect(preempt(world, pod, { budgets: () => [{ ...budget, disruptionsAllowed: 1 }] })?.nodeName).toBe('a');
 });
 
-test('anti-affinity of a victim counts no more once it is gone', () => {
+test('preempts a pod whose anti-affinity blocks the preemptor', () => {
   const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'x' } } };
   const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
   const world = new TestCluster({ a: {} }).running('a', { name: 'shy', affinity }, { name: 'calm', labels: {} });
   expect(names(preempt(world, world.pod({ priority: 1 }))?.victims)).toEqual(['shy']);
 });
 
-test('it says why it cannot help', () => {
+test('reports why preemption cannot help', () => {
   const world = new TestCluster({ a: {}, b: { unschedulable: true }, c: {} })
     .running('a', small('equal', 10), small('equal-too', 10))
     .running('c', { ...small('low'), ...asking('500m') }, { ...small('high', 10), ...asking('1500m') });
@@ -64,7 +64,7 @@ test('it says why it cannot help', () => {
   expect(preempt(world, polite)?.message).toBe('preemption: not eligible due to preemptionPolicy=Never.');
 });
 
-test('identical pods each get a place of their own', () => {
+test('nominates a different node for each identical pod', () => {
   const world = new TestCluster({ a: {}, b: {}, c: {} });
   for (const name of ['a', 'b', 'c']) world.running(name, { ...small(`on-${name}`), ...asking('2') });
   const plugin = defaultPreemption();
@@ -78,7 +78,7 @@ test('identical pods each get a place of their own', () => {
   expect(places.sort()).toEqual(['a', 'b', 'c']);
 });
 
-test('an identical pod does not take a node where more important pods have come meanwhile', () => {
+test('does not reuse a cached candidate on which higher-priority pods have since been placed', () => {
   const nodes = Array.from({ length: 30 }, (_, index) => `node-${index}`);
   const world = new TestCluster(Object.fromEntries(nodes.map((name) => [name, {}])));
   for (const name of nodes) world.running(name, small(`on-${name}`));
@@ -101,13 +101,13 @@ const batch = (name: string) => ({ ...small(name), owner: 'batch' });
 const chosen = (world: TestCluster) =>
   [...new Set(Array.from({ length: 40 }, (_, i) => preempt(world, world.pod(web(`new-${i}`)))?.nodeName))].sort();
 
-test('between equal losses a pod goes where its owner has fewer', () => {
+test('at equal cost, prefers the node with fewer pods of the same owner', () => {
   const world = new TestCluster({ a: {}, b: {} });
   world.running('a', web('web-0'), batch('on-a')).running('b', small('other', 10), batch('on-b'));
   expect(chosen(world)).toEqual(['b']);
 });
 
-test('between equal losses a pod takes from the zone where the victims have more', () => {
+test("at equal cost, preempts in the zone where the victims' workload has more pods", () => {
   const world = new TestCluster({ a: inZone('small'), b: inZone('large'), c: inZone('large') });
   for (const name of ['a', 'b', 'c']) world.running(name, batch(`${name}-0`), batch(`${name}-1`));
   expect(chosen(world)).toEqual(['b', 'c']);
@@ -115,14 +115,14 @@ test('between equal losses a pod takes from the zone where the victims have more
 
 const withMemory = (pod: object, memory: string) => ({ ...pod, ...asking('1', memory) });
 
-test('between equal losses and skews the memory that is freed is that of the fuller node', () => {
+test('at equal cost and skew, frees memory on the fuller node', () => {
   const world = new TestCluster({ a: {}, b: {} });
   world.running('a', withMemory(batch('on-a'), '1Gi'), withMemory(small('light', 10), '1Gi'));
   world.running('b', withMemory(batch('on-b'), '1Gi'), withMemory(small('heavy', 10), '3Gi'));
   expect(chosen(world)).toEqual(['b']);
 });
 
-test('between a better skew over hosts and a better balance the lot decides, but zones come first', () => {
+test('chooses at random between better host skew and better balance, but zone skew comes first', () => {
   const worldOf = (nodes: Record<string, object>) =>
     new TestCluster(nodes)
       .running('a', withMemory(batch('on-a'), '1Gi'), withMemory(small('light', 10), '1Gi'))

@@ -21,18 +21,18 @@ function given(claims: ResourceClaim | ResourceClaim[], models: string[], taken:
     .join(' ');
 }
 
-test('a claim gets free devices that its selectors mean', () => {
+test('a claim gets free devices that match its selectors', () => {
   const claim = claimOf('c', { two: gpus(2, 'big') });
   expect(given(claim, ['big', 'small', 'big', 'big'], ['gpu-0'])).toBe('two=gpu-2 two=gpu-3');
   expect(given(claim, ['big', 'small', 'big'], ['gpu-0'])).toBeUndefined();
 });
 
-test('an earlier request leaves what a later claim needs', () => {
+test('an earlier request backtracks to leave the device that a later claim needs', () => {
   const claims = [claimOf('c', { any: gpus(1) }), claimOf('d', { big: gpus(1, 'big') })];
   expect(given(claims, ['big', 'small'])).toBe('any=gpu-1 big=gpu-0');
 });
 
-test('a constraint keeps devices alike, those of all requests or of the ones that it names', () => {
+test('matchAttribute applies to all requests, or only to those that it names', () => {
   const requests = { one: gpus(1), two: gpus(2) };
   expect(given(claimOf('c', requests, sameModel), ['x', 'x', 'y', 'y', 'y'])).toBe('one=gpu-2 two=gpu-3 two=gpu-4');
   const constraints = [{ ...sameModel.constraints[0], requests: ['two'] }];
@@ -42,20 +42,20 @@ test('a constraint keeps devices alike, those of all requests or of the ones tha
   ).toBeUndefined();
 });
 
-test('the first alternative that can be had is taken', () => {
+test('the first satisfiable alternative is chosen', () => {
   const claim = claimOf('c', { gpu: { big: gpus(1, 'big'), small: gpus(2, 'small') } });
   expect(given(claim, ['small', 'small', 'big'])).toBe('gpu/big=gpu-2');
   expect(given(claim, ['small', 'small', 'big'], ['gpu-2'])).toBe('gpu/small=gpu-0 gpu/small=gpu-1');
 });
 
-test('all devices means one at least, and none that another claim has', () => {
+test('allocation mode All needs at least one matching device, and none of them in use', () => {
   const claim = claimOf('c', { all: gpus('All', 'big') });
   expect(given(claim, ['big', 'small', 'big'], ['gpu-1'])).toBe('all=gpu-0 all=gpu-2');
   expect(given(claim, ['big', 'big'], ['gpu-1'])).toBeUndefined();
   expect(given(claim, ['small'])).toBeUndefined();
 });
 
-test('who administers devices gets those that are in use, too', () => {
+test('admin access includes devices that are in use', () => {
   const claim = claimOf('c', { all: { ...gpus('All'), adminAccess: true } });
   const [allocation] = allocations([claim], [gpusOf('a', ['big'])], ['gpu-0'])!;
   expect(allocation!.devices!.results).toEqual([
@@ -63,7 +63,7 @@ test('who administers devices gets those that are in use, too', () => {
   ]);
 });
 
-test('only whole pools of the newest generation count', () => {
+test('only complete pools of the newest generation are used', () => {
   const part = (name: string, generation: number, resourceSliceCount: number, device = name) => ({
     ...gpusOf('a', [], { pool: { name: 'a', generation, resourceSliceCount }, devices: [{ name: device }] }),
     metadata: { name },
@@ -78,7 +78,7 @@ test('only whole pools of the newest generation count', () => {
   expect(() => from(gpus(1), part('x', 1, 2), part('y', 1, 2, 'x'))).toThrow('invalid resource pools were encountered');
 });
 
-test('the result says which nodes reach the devices', () => {
+test("the result's node selector matches the nodes that can reach the devices", () => {
   const inRack = (rack: string) => ({
     nodeSelectorTerms: [{ matchExpressions: [{ key: 'rack', operator: 'In', values: [rack] }] }],
   });
@@ -94,7 +94,7 @@ test('the result says which nodes reach the devices', () => {
   ]);
 });
 
-test('the result has the configuration of the class, then that of the claim for what was taken', () => {
+test("the result lists the class's configuration, then the claim's for the chosen alternatives", () => {
   const opaque = (mode: string) => ({ opaque: { driver, parameters: { mode } } });
   const config = [{ ...opaque('big'), requests: ['gpu/big'] }, { ...opaque('any'), requests: ['gpu'] }, opaque('all')];
   const claim = claimOf('c', { gpu: { big: gpus(1, 'big'), small: gpus(1, 'small') } }, { config });
@@ -110,12 +110,12 @@ test.each([
   ['device.nonsense', 'claim default/c: selector #0: CEL compile error: '],
   ['device.attributes["x"].y', 'claim default/c: selector #0: CEL runtime error: no such key: y'],
   ['device.driver', 'is "gpu.example.com", not a bool'],
-])('the selector %s is named with what is wrong', (expression, message) => {
+])('the invalid selector %s is reported with its error', (expression, message) => {
   const claim = claimOf('c', { one: { ...gpus(1), selectors: [{ cel: { expression } }] } });
   expect(() => given(claim, ['x'])).toThrow(message);
 });
 
-test('large claims are decided, and one that would take years is given up', () => {
+test('large claims are allocated, and an intractable search is aborted', () => {
   const many = (count: number, model: string) => Array<string>(count).fill(model);
   const hardForOthers = claimOf('c', { any: gpus(16), big: gpus(16, 'big') });
   expect(given(hardForOthers, [...many(16, 'big'), ...many(16, 'small')])).toMatch(/^any=gpu-16 .* big=gpu-15$/);
@@ -166,7 +166,7 @@ test.each([
   ['NoSchedule', { pool: 'b' }, 'gpu-0'],
   ['NoSchedule', undefined, 'gpu-0'],
   ['None', {}, 'gpu-0'],
-])('beside a rule with the effect %s for %j a claim gets %s', (effect, selector, device) => {
+])('with a taint rule of effect %s for %j, a claim gets %s', (effect, selector, device) => {
   const world = { slices: [gpusOf('a', ['x', 'x'])], rules: [taintRule(effect, selector)] };
   expect(firstOf(gpus(1), world)?.devices?.results?.[0]?.device).toBe(device);
 });
@@ -180,7 +180,7 @@ test('a toleration must match key, value and effect, and is copied into the resu
     expect(tolerating({ ...taint, ...other })).toBeUndefined();
 });
 
-test('a device names its own nodes, or binds to the chosen one; those with binding conditions come last', () => {
+test('a device may select its own nodes or bind to the chosen one, and devices with binding conditions are tried last', () => {
   const here = { nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: ['a'] }] }] };
   const remote = {
     name: 'remote',

@@ -24,7 +24,7 @@ function after(seconds: number, ...types: string[]) {
   );
 }
 
-test('a device is ready with all of its conditions, and fails with any failure or at the timeout', () => {
+test('a device is ready when all binding conditions are true, and fails on a failure condition or timeout', () => {
   expect(after(20, 'A')).toEqual({ type: 'pending', leftMs: 40_000 });
   expect(after(60, 'A')).toEqual({ type: 'failed', message: 'device binding timeout: claim=c' });
   expect(after(90, 'A', 'B')).toEqual({ type: 'ready' });

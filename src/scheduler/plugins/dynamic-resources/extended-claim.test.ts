@@ -9,7 +9,7 @@ const asking = (count: number, restartPolicy?: string) => ({
   resources: { requests: { [resource]: `${count}`, cpu: '1' } },
 });
 
-test('init containers borrow the devices of later containers, but not those of a sidecar that runs already', () => {
+test('init containers reuse the devices of later containers, but not those of a running sidecar', () => {
   const spec = {
     initContainers: [asking(1, 'Always'), asking(3), asking(4), asking(1)],
     containers: [asking(2), asking(0)],
