@@ -9,7 +9,7 @@ import type { Plugin, PreFiltered, Refusal, Rescued } from './framework/plugin.t
 
 const durations = metrics.histogram({
   name: 'scheduler_plugin_execution_duration_seconds',
-  help: 'One call of a plugin; of decisions a sample.',
+  help: 'Duration of one plugin call. Calls during scheduling decisions are sampled.',
   labels: ['plugin', 'extension_point', 'status'],
   buckets: Array.from({ length: 20 }, (_, index) => Number((1e-6 * 2 ** index).toPrecision(7))),
 });

@@ -7,7 +7,7 @@ export function defaultBinder(client?: Pick<ApiClient, 'bind'>): Plugin {
   return definePlugin({
     name: 'DefaultBinder',
     async bind(placements) {
-      assert(client, 'who binds has a client');
+      assert(client, 'binding requires an API client');
       const bindings = placements.map(({ pod: { namespace, name, uid }, nodeName }) =>
         client.bind({ namespace, name, uid }, nodeName),
       );
