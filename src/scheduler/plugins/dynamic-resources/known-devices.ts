@@ -1,8 +1,10 @@
 /**
- * Claims, slices and classes as the scheduler knows them, with what it has promised and the informer does not show yet.
- * Invariant: a device that is promised counts as taken until its claim shows it, or it is sure that it never will.
+ * The scheduler's cache of claims, slices and classes, plus its promises: allocations that it has decided but the
+ * informer does not show yet. Invariant: a promised device counts as taken until its claim shows the allocation, or
+ * certainly never will.
  *
- * Nothing is watched before the first pod with a claim or an extended resource: most clusters have none, and older API servers not the kinds.
+ * The informers start with the first pod that has a claim or an extended resource. Most clusters have none, and older
+ * API servers lack these kinds.
  */
 import type {
   AllocationResult,
@@ -28,19 +30,22 @@ import type { DeviceView } from './device-view.ts';
 import { DevicePools, type NodeDevices } from './pools.ts';
 import { DeviceUsage } from './usage.ts';
 
-/** Told of a claim that has changed, by namespace/name; undefined: there may be another device for anybody. */
+/**
+ * Called with the namespace/name of a changed claim, or with undefined if a device may have become available to any
+ * claim.
+ */
 export type DevicesChanged = (claim: string | undefined) => void;
 
-/** A write without an answer may still be done for so long. */
+/** How long a write with an unknown outcome may still take effect. */
 const doubtMs = 60_000;
 
 interface Promised {
-  /** As it was when the promise was made, or was last written. */
+  /** The claim as of the promise, or as of the last write. */
   claim: ResourceClaim;
   readonly allocation: AllocationResult;
-  /** Pods on their way to a node, by uid. */
+  /** The pods that are being bound, by UID. */
   readonly consumers: Map<string, ResourceClaimConsumerReference>;
-  /** Writes that are under way, or of which nobody knows. */
+  /** The number of writes that are in flight or have an unknown outcome. */
   open: number;
   writing: Promise<unknown>;
 }
@@ -53,7 +58,7 @@ interface Informers {
 }
 
 export class KnownDevices implements DeviceView {
-  /** By claims and promises. */
+  /** The usage by both stored allocations and promises. */
   readonly usage = new DeviceUsage();
   readonly #set: InformerSet;
   readonly #clock: Clock;
@@ -63,9 +68,9 @@ export class KnownDevices implements DeviceView {
   /** Both are rebuilt on first use after a change. */
   #rules: TaintRules | undefined;
   #classesByResource: ReadonlyMap<string, string> | undefined;
-  /** By the claim's uid: who waits for its next change. */
+  /** The callbacks that wait for a claim's next change, by claim UID. */
   readonly #watchers = new Map<string, Set<() => void>>();
-  /** Both by the claim's uid. */
+  /** Both maps are keyed by claim UID. */
   readonly #counted = new Map<string, AllocationResult>();
   readonly #promised = new Map<string, Promised>();
   /** Promises that wait only for the informer to show their new claim. Any change of a claim checks them again. */
@@ -78,7 +83,7 @@ export class KnownDevices implements DeviceView {
     this.#changed = changed;
   }
 
-  /** Begins to watch, unless it does. */
+  /** Starts the informers, unless they are running. */
   follow(): void {
     if (this.#informers) return;
     const claims = this.#set.of<ResourceClaim>(resources.resourceClaims).optional();
@@ -114,7 +119,7 @@ export class KnownDevices implements DeviceView {
     for (const informer of [slices, classes]) informer.addHandler({ add: anybody, update: anybody, delete: anybody });
   }
 
-  /** Who is told no hears of a change once all is known. */
+  /** Whether all informers have synced. If not, a change is signaled once they have. */
   get isKnown(): boolean {
     if (this.#all.length > 0 && this.#all.every(({ hasSynced }) => hasSynced)) return true;
     this.#awaited ??= this.synced.then(() => {
@@ -124,7 +129,7 @@ export class KnownDevices implements DeviceView {
     return false;
   }
 
-  /** False: the informers have ended. */
+  /** Resolves to false if the informers stop before they sync. */
   get synced(): Promise<boolean> {
     return Promise.all(this.#all.map(({ synced }) => synced)).then((all) => all.every(Boolean));
   }
@@ -166,7 +171,7 @@ export class KnownDevices implements DeviceView {
     return this.#informers?.claims.byIndex('extended-owner', podUid) ?? [];
   }
 
-  /** The newest state of a claim that was written. Undefined: it has been deleted since. */
+  /** Returns the newer of `written` and the informer's version, or undefined if the claim has since been deleted. */
   latest(written: ResourceClaim): ResourceClaim | undefined {
     const { claims } = this.#informers!;
     const shown = claims.get(keyOf(written));
@@ -188,7 +193,10 @@ export class KnownDevices implements DeviceView {
     }
   }
 
-  /** Counts the devices of a claim that is yet to be created, until the result is called, once. */
+  /**
+   * Counts the devices of a claim that is not created yet. The returned function releases them, and must be called
+   * exactly once.
+   */
   hold(allocation: AllocationResult): () => void {
     this.usage.count(allocation, 1);
     return () => {
@@ -200,7 +208,7 @@ export class KnownDevices implements DeviceView {
     return this.#promised.has(uidOf(claim));
   }
 
-  /** The claim has these devices, or is to get them, and the pod is to use it. */
+  /** Records that the claim has, or will get, this allocation, and that the pod will use it. */
   promise(claim: ResourceClaim, allocation: AllocationResult, { name, uid }: PodInfo): void {
     let promised = this.#promised.get(uidOf(claim));
     if (!promised) {
@@ -211,7 +219,12 @@ export class KnownDevices implements DeviceView {
     promised.consumers.set(uid, { resource: 'pods', name, uid });
   }
 
-  /** Writes what was promised. Pods that share a claim share its writes, too. Resolves to the written claim. @throws Error */
+  /**
+   * Writes the promised allocation and consumers. Pods that share a claim share its writes. Resolves to the written
+   * claim.
+   *
+   * @throws Error
+   */
   async keep(claim: ResourceClaim, client: ClaimClient): Promise<ResourceClaim> {
     const promised = this.#promised.get(uidOf(claim))!;
     const write = async () => {
@@ -235,13 +248,13 @@ export class KnownDevices implements DeviceView {
     }
   }
 
-  /** The claim names the pod by now, or the pod does not come. */
+  /** Removes the pod from the promise, because its reservation is stored or its placement was abandoned. */
   withdraw(claim: ResourceClaim, { uid }: PodInfo): void {
     const promised = this.#promised.get(uidOf(claim));
     if (promised?.consumers.delete(uid)) this.#settle(promised);
   }
 
-  /** Ends a promise that nobody needs any more. */
+  /** Drops a promise once it has no consumers or open writes, and the informer has caught up with it. */
   #settle(promised: Promised): void {
     const { claim, allocation, consumers, open } = promised;
     if (consumers.size > 0 || open > 0 || this.#promised.get(uidOf(claim)) !== promised) return;
@@ -259,7 +272,7 @@ export class KnownDevices implements DeviceView {
 
   #claimChanged(old: ResourceClaim | undefined, claim: ResourceClaim | undefined): void {
     const either = (claim ?? old)!;
-    // The last state of one that is gone may be newer than what was counted.
+    // Subtract the allocation that was counted, because a deleted claim's final state may differ from it.
     const counted = this.#counted.get(uidOf(either));
     if (claim?.status?.allocation) this.#counted.set(uidOf(claim), claim.status.allocation);
     else this.#counted.delete(uidOf(either));

@@ -11,14 +11,14 @@ export class Ledger {
   /** Both in nano-units, computed on first use. */
   readonly #counters = new Map<SharedCounter, bigint>();
   readonly #capacities = new Map<Offered, Map<string, bigint>>();
-  /** How often this search has taken each device. */
+  /** The number of times that this search has taken each device. */
   readonly #taken = new Map<Offered, number>();
 
   constructor(usage: UsageView) {
     this.#usage = usage;
   }
 
-  /** `share`: absent: the whole device. */
+  /** An undefined `share` means the whole device. */
   hasRoom(offered: Offered, share: Share | undefined): boolean {
     for (const [name, { nanos }] of share ?? []) if (nanos > this.#capacityLeft(offered).get(name)!) return false;
     if (offered.counters.length === 0 || this.#isCharged(offered)) return true;

@@ -1,4 +1,4 @@
-/** The ResourceClaims of a pod, or why it can run nowhere with them, in Kubernetes' words. Pure. */
+/** Resolves a pod's ResourceClaims, or returns why they make it unschedulable, in Kubernetes' wording. Pure. */
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import {
   alternativesOf,
@@ -11,16 +11,16 @@ import { matchesAnyTerm, type SelectableNode } from '../../../api/meta/node-sele
 import type { Labels, PodInfo } from '../../types.ts';
 import type { DeviceView } from './device-view.ts';
 
-/** Only namespaces with it may reach devices that others use. */
+/** Only namespaces with this label may request admin access to devices. */
 const adminLabel = 'resource.kubernetes.io/admin-access';
 
 export interface PodClaims {
-  /** Those that have their devices. */
+  /** The claims that are already allocated. */
   readonly allocated: readonly ResourceClaim[];
   readonly waiting: readonly ResourceClaim[];
 }
 
-/** `namespaceLabels`: of the pod's. */
+/** `namespaceLabels` are the labels of the pod's namespace. */
 export function readClaims(pod: PodInfo, view: DeviceView, namespaceLabels: Labels | undefined): PodClaims | string {
   if (!view.isKnown) return 'ResourceClaims, ResourceSlices and DeviceClasses (resource.k8s.io/v1) are not known yet';
   const allocated: ResourceClaim[] = [];
@@ -28,7 +28,7 @@ export function readClaims(pod: PodInfo, view: DeviceView, namespaceLabels: Labe
   const seen = new Set<string>();
   for (const { localName, name, template } of pod.shape.deviceClaims) {
     if (name === undefined) return notMade(localName);
-    // A pod may know one claim by two names.
+    // A pod may refer to the same claim under two names.
     if (seen.has(name)) continue;
     seen.add(name);
     const key = `${pod.namespace}/${name}`;
@@ -56,7 +56,7 @@ function problemOfRequests({ spec }: ResourceClaim, view: DeviceView, namespaceL
   return undefined;
 }
 
-/** Of a claim that has its devices. */
+/** Whether an allocated claim's devices are reachable from the node. */
 export function isAvailableOn({ status }: ResourceClaim, node: SelectableNode): boolean {
   const terms = status?.allocation?.nodeSelector?.nodeSelectorTerms;
   return !terms || matchesAnyTerm(terms, node);

@@ -1,4 +1,4 @@
-/** The devices that ResourceSlices offer, by the nodes that reach them. No I/O. */
+/** Indexes the devices of ResourceSlices by the nodes that can reach them. No I/O. */
 import type { AllocationResult, Device, ResourceSlice } from '../../../api/generated/types/resource-v1.ts';
 import { matchesAnyTerm, type SelectableNode } from '../../../api/meta/node-selector.ts';
 import { quantityOf } from './capacity.ts';
@@ -6,7 +6,7 @@ import { quantityOf } from './capacity.ts';
 /** One counter of a pool's `sharedCounters`. Amounts are in nano-units. */
 export interface SharedCounter {
   readonly total: bigint;
-  /** All devices of the pool that consume it, on whichever node. */
+  /** All devices of the pool that consume this counter, on any node. */
   readonly consumers: { readonly id: string; readonly amount: bigint }[];
 }
 
@@ -20,19 +20,25 @@ export interface Offered {
 
 export interface NodeDevices {
   readonly nodeName: string;
-  /** Of pools that are sound, by driver, pool and slice. Those with binding conditions come last: others are ready sooner. */
+  /**
+   * The devices of valid, complete pools, ordered by driver, pool and slice. Devices with binding conditions come last,
+   * because others are ready sooner.
+   */
   readonly devices: readonly Offered[];
-  /** The others. `updating`: not all slices of its newest generation are there. `invalid`: it has a name twice, or lacks a counter. */
+  /**
+   * The unusable pools. `updating`: slices of the newest generation are missing. `invalid`: a name is duplicated or a
+   * counter is missing.
+   */
   readonly unsound: readonly { readonly pool: string; readonly state: 'updating' | 'invalid' }[];
 }
 
 interface Pool {
   readonly state: 'sound' | 'updating' | 'invalid';
-  /** Of its newest generation. */
+  /** The slices of the newest generation. */
   readonly slices: readonly { readonly spec: ResourceSlice['spec']; readonly devices: readonly Offered[] }[];
 }
 
-/** In place of a node's name: slices of several nodes. */
+/** The key for slices that do not belong to a single node. */
 const shared = '';
 
 const poolOf = ({ spec }: ResourceSlice) => `${spec.driver}/${spec.pool.name}`;
@@ -43,7 +49,7 @@ export class DevicePools {
   readonly #slices = new Map<string, Map<string, ResourceSlice>>();
   /** By node, then by name. */
   readonly #ofNodes = new Map<string, Map<string, ResourceSlice>>();
-  /** Those that were read since they last changed. */
+  /** The parsed pools, cached until one of their slices changes. */
   readonly #pools = new Map<string, Pool>();
 
   add(slice: ResourceSlice): void {
@@ -133,7 +139,7 @@ function hasUniqueNames(items: readonly { readonly name: string }[]): boolean {
 
 type Place = Pick<Device, 'nodeName' | 'allNodes' | 'nodeSelector'>;
 
-/** What says which nodes reach the device. */
+/** Returns the object that holds the device's node selection: the device or its slice. */
 export const placeOf = ({ slice, device }: Offered): Place => (slice.perDeviceNodeSelection ? device : slice);
 
 function reaches(node: SelectableNode, { nodeName, allNodes, nodeSelector }: Place): boolean {
@@ -141,7 +147,7 @@ function reaches(node: SelectableNode, { nodeName, allNodes, nodeSelector }: Pla
   return allNodes === true || matchesAnyTerm(nodeSelector?.nodeSelectorTerms ?? [], node);
 }
 
-/** @deprecated A released export that knows no shares. Use `DeviceUsage`. */
+/** @deprecated A released export that ignores shares. Use `DeviceUsage`. */
 export function takenBy(allocation: AllocationResult | undefined): string[] {
   const results = allocation?.devices?.results ?? [];
   return results.flatMap(({ driver, pool, device, adminAccess }) => (adminAccess ? [] : `${driver}/${pool}/${device}`));

@@ -1,4 +1,7 @@
-/** The devices of pods between their decision and their binding: held in memory first, then written and awaited. */
+/**
+ * Reserves devices between a pod's scheduling decision and its binding: first in memory, then in the claims, and then
+ * waits until the devices are ready.
+ */
 import type { Pod } from '../../../api/generated/types/core-v1.ts';
 import type { AllocationResult, ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import { timestampOf } from '../../../api/meta/timestamp.ts';
@@ -16,16 +19,16 @@ export interface DeviceBinder {
   readonly client: ClaimClient;
   readonly clock: Clock;
   podOf(key: string): Pod | undefined;
-  /** That very pod waits for this scheduler, and is on its way to no node. */
+  /** Whether the pod with this UID is pending for this scheduler and is not being bound. */
   isUnplaced(key: string, uid: string): boolean;
   /** Records an event on the pod. */
   record(key: string, type: 'Normal' | 'Warning', reason: string, message: string): void;
-  /** Of a write that nobody waits for. */
+  /** Reports the failure of a background write. */
   failed(error: unknown): void;
 }
 
 export interface Decided {
-  /** Claims that have their devices. */
+  /** The claims that are already allocated. */
   readonly allocated: readonly ResourceClaim[];
   readonly waiting: readonly ResourceClaim[];
   readonly extended: ExtendedClaim | undefined;
@@ -41,7 +44,7 @@ interface Reservation {
 export class Reservations {
   readonly #binder: DeviceBinder;
   readonly #timeoutMs: number;
-  /** Both by the pod's uid. */
+  /** Both maps are keyed by pod UID. */
   readonly #reserved = new Map<string, Reservation | 'gone'>();
   readonly #deleting = new Map<string, Promise<void>>();
 
@@ -54,7 +57,7 @@ export class Reservations {
     return this.#reserved.has(uid);
   }
 
-  /** Undefined: the devices that the pod was placed for are no longer free. */
+  /** An undefined `decided` means that the pod's devices are no longer free. */
   reserve(pod: PodInfo, decided: Decided | undefined): void {
     if (!decided) {
       this.#reserved.set(pod.uid, 'gone');
@@ -79,7 +82,11 @@ export class Reservations {
     reservation.extended?.release();
   }
 
-  /** Resolves when the pod may be bound. @throws Error */
+  /**
+   * Resolves when the pod may be bound.
+   *
+   * @throws Error
+   */
   async write(placement: Placement): Promise<void> {
     const { pod } = placement;
     const reservation = this.#reserved.get(pod.uid);
@@ -145,7 +152,7 @@ export class Reservations {
         return state.type === 'pending' ? [state.leftMs] : [];
       });
       if (waits.length === 0) return;
-      // An allocation without a timestamp never expires by itself.
+      // An allocation without a timestamp never times out, so the wait is bounded from its own start too.
       const leftMs = Math.min(...waits, startedMs + this.#timeoutMs - clock.nowMs());
       if (leftMs <= 0) throw new Error('device binding timeout');
       const message = `waiting for binding conditions for device on node ${nodeName}`;

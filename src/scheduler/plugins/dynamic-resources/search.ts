@@ -1,9 +1,9 @@
 /**
- * Finds devices for all requests of some claims at once, or that there are none: depth first, earlier alternatives and
- * earlier devices before later ones. Pure.
+ * A depth-first search for devices that satisfy all requests of some claims at once. Earlier alternatives and earlier
+ * devices are preferred. Pure.
  *
- * Each set of devices is tried once, not in every order, and a choice that leaves a later request too few is taken back
- * at once.
+ * Each set of devices is tried once, not in every order. A choice that leaves too few devices for a later request is
+ * undone at once.
  */
 import type { DeviceConstraint } from '../../../api/generated/types/resource-v1.ts';
 import type { Share } from './capacity.ts';
@@ -12,26 +12,26 @@ import { Ledger } from './ledger.ts';
 import type { Offered } from './pools.ts';
 import { DeviceUsage } from './usage.ts';
 
-/** Of one claim. */
+/** The maximum number of devices per claim. */
 export const maxDevices = 32;
 
 /** One way to meet a request: `exactly`, or one of `firstAvailable`. */
 export interface Alternative {
   /** `request` or `request/subrequest`. */
   readonly name: string;
-  /** Those that its selectors mean and that no other claim has. */
+  /** The devices that match the selectors and are not held by another claim. */
   readonly candidates: readonly Offered[];
-  /** Of the candidates that allow multiple allocations: what it would consume. */
+  /** The capacity that this alternative would consume on each candidate that allows multiple allocations. */
   readonly shares?: ReadonlyMap<Offered, Share>;
   readonly count: number;
-  /** It takes them from nobody. */
+  /** Admin access neither consumes a device nor excludes other claims. */
   readonly isAdmin: boolean;
-  /** Of its claim, those that concern it. */
+  /** The claim's constraints that apply to this alternative. */
   readonly constraints: readonly DeviceConstraint[];
 }
 
 export interface Request<A extends Alternative> {
-  /** Which of the claims has it. */
+  /** The index of the request's claim. */
   readonly claim: number;
   readonly alternatives: readonly A[];
 }
@@ -42,7 +42,11 @@ export interface Met<A extends Alternative> {
   readonly devices: Offered[];
 }
 
-/** One for each request; undefined: not all can be met. @throws AllocationError */
+/**
+ * Returns one result per request, or undefined if not all can be satisfied.
+ *
+ * @throws AllocationError
+ */
 export function search<A extends Alternative>(
   requests: readonly Request<A>[],
   effort: Effort,
@@ -53,7 +57,7 @@ export function search<A extends Alternative>(
   return searching.meet(0) ? searching.met : undefined;
 }
 
-/** In all, whichever alternatives are taken. */
+/** A quick check that the exclusive requests have enough candidates in total, even for their smallest alternatives. */
 function areEnough(requests: readonly Request<Alternative>[]): boolean {
   const exclusive = requests.filter(
     ({ alternatives }) => !alternatives.some(({ isAdmin, shares }) => isAdmin || (shares?.size ?? 0) > 0),
@@ -68,9 +72,9 @@ class Search<A extends Alternative> {
   readonly #requests: readonly Request<A>[];
   readonly #ledger: Ledger;
   readonly #effort: Effort;
-  /** The claims that have chosen each. */
+  /** The claims that have chosen each device. */
   readonly #chosen = new Map<Offered, number[]>();
-  /** What the devices under each constraint have for its attribute. */
+  /** The attribute values of the devices chosen under each constraint. */
   readonly #values = new Map<DeviceConstraint, string[]>();
 
   constructor(requests: readonly Request<A>[], ledger: Ledger, effort: Effort) {
@@ -79,7 +83,7 @@ class Search<A extends Alternative> {
     this.#effort = effort;
   }
 
-  /** That request and all behind it. */
+  /** Tries to satisfy the request at `index` and all later ones. */
   meet(index: number): boolean {
     const request = this.#requests[index];
     if (!request) return true;
@@ -94,7 +98,7 @@ class Search<A extends Alternative> {
     return false;
   }
 
-  /** What the request still lacks, among its candidates from `first` on. */
+  /** Chooses the request's remaining devices from its candidates, starting at `first`. */
   #choose(index: number, first: number): boolean {
     const met = this.met[index]!;
     const { alternative, claim, devices } = met;
@@ -118,7 +122,7 @@ class Search<A extends Alternative> {
       .every(({ claim, alternatives }) => alternatives.some((one) => this.#has(one.count, one, claim, 0)));
   }
 
-  /** So many of its candidates from `first` on fit, each by itself. */
+  /** Whether at least `count` candidates from `first` on fit individually. */
   #has(count: number, alternative: Alternative, claim: number, first: number): boolean {
     let found = 0;
     for (let at = first; at < alternative.candidates.length && found < count; at++)
@@ -158,7 +162,10 @@ function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
   if (!lists.get(key)?.push(value)) lists.set(key, [value]);
 }
 
-/** Equal for the same value of the same type. A device may leave out the domain where that is its driver's. */
+/**
+ * Returns a key that is equal for the same value and type. A device may omit the attribute's domain if it is the
+ * driver's name.
+ */
 function attributeOf({ device, slice }: Offered, constraint: DeviceConstraint): string | undefined {
   const name = constraint.matchAttribute || constraint.distinctAttribute || '';
   const short = name.startsWith(`${slice.driver}/`) ? name.slice(slice.driver.length + 1) : name;

@@ -1,24 +1,28 @@
-/** Whether a device meets selectors. Each expression is compiled once, and evaluated once for each device. */
+/** Evaluates device selectors. Each expression is compiled once, and evaluated once per device. */
 import { compileDeviceSelector, deviceVariables } from '../../../api/cel/device.ts';
 import type { DeviceSelector } from '../../../api/generated/types/resource-v1.ts';
 import { CelCompileError, CelEvaluationError, type CompiledExpression } from '../../../lib/cel/index.ts';
 import { AllocationError, type Effort } from './effort.ts';
 import type { Offered } from './pools.ts';
 
-/** Expressions that are remembered with their answers. */
+/** The maximum number of cached expressions. */
 const maxKnown = 1_000;
 
 interface Known {
-  /** Or why it does not compile. */
+  /** The compiled expression, or the compile error's message. */
   readonly compiled: CompiledExpression | string;
-  /** A text says what went wrong. */
+  /** The result for each device. A string is an error message. */
   readonly answers: WeakMap<Offered['device'], boolean | string>;
 }
 
 export class Selectors {
   readonly #known = new Map<string, Known>();
 
-  /** `whose` begins the message. @throws AllocationError */
+  /**
+   * `whose` is the prefix of error messages.
+   *
+   * @throws AllocationError
+   */
   meets(offered: Offered, selectors: readonly DeviceSelector[], whose: string, effort: Effort): boolean {
     return selectors.every(({ cel }, index) => {
       const answer = this.#answer(cel?.expression ?? '', offered, effort);

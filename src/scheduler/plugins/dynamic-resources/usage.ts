@@ -1,15 +1,18 @@
-/** Which devices are allocated, whole or in shares. An allocation may be counted twice: as a promise and in its claim. */
+/**
+ * Tracks which devices are allocated, whole or in shares. Uses are reference-counted, because an allocation may be
+ * counted both as a promise and in its claim.
+ */
 import type { AllocationResult, DeviceRequestAllocationResult } from '../../../api/generated/types/resource-v1.ts';
 import { deviceId } from '../../../api/meta/device-taints.ts';
 import { parseQuantity } from '../../../api/meta/quantity.ts';
 
 /** Devices are named `driver/pool/device`. */
 export interface UsageView {
-  /** A claim has the whole device. */
+  /** Whether a claim holds the whole device. */
   isTaken(id: string): boolean;
-  /** A claim has the device or a share of it. */
+  /** Whether a claim holds the device or a share of it. */
   isUsed(id: string): boolean;
-  /** By all shares, in nano-units. */
+  /** Returns the capacity consumed by all shares, in nano-units. */
   consumed(id: string, capacity: string): bigint;
 }
 
@@ -20,14 +23,14 @@ interface Use {
   readonly consumed: DeviceRequestAllocationResult['consumedCapacity'];
 }
 
-/** In place of a share's ID. */
+/** The share ID that stands for the whole device. */
 const whole = '';
 
 export class DeviceUsage implements UsageView {
   /** By device, then by share. */
   readonly #uses = new Map<string, Map<string, Use>>();
 
-  /** Returns whether that has freed something. Admin access uses nothing. */
+  /** Adds or subtracts an allocation, and returns whether a device or share was freed. Admin access is not counted. */
   count(allocation: AllocationResult | undefined, change: 1 | -1): boolean {
     let hasFreed = false;
     for (const result of allocation?.devices?.results ?? []) {

@@ -1,17 +1,20 @@
 import { definePlugin, maxScore } from '../../framework/plugin.ts';
 
 const mebibyte = 1024 * 1024;
-/** Less than this in all is quickly pulled; more than this for each container makes no difference any more. */
+/** The score rises from `leastBytes` in total, which is quick to pull, to `mostBytesPerContainer` for each image. */
 const leastBytes = 23 * mebibyte;
 const mostBytesPerContainer = 1000 * mebibyte;
 
 interface Image {
   readonly name: string;
-  /** Share of the nodes that have it: one that only few have would draw all pods to them. */
+  /**
+   * The fraction of nodes that have the image. It scales the score, so that a rare image does not attract all pods to a
+   * few nodes.
+   */
   readonly share: number;
 }
 
-/** Prefers nodes that have the pod's images already, by size. */
+/** Prefers nodes that already have the pod's images, weighted by size. */
 export const imageLocality = definePlugin<undefined, readonly Image[]>({
   name: 'ImageLocality',
   preScore({ shape }, nodes, cluster) {
@@ -29,7 +32,7 @@ export const imageLocality = definePlugin<undefined, readonly Image[]>({
   },
 });
 
-/** As nodes report it: with a tag. */
+/** Adds the default tag, because nodes report images with a tag. */
 function normalized(image: string): string {
   return image.lastIndexOf(':') > image.lastIndexOf('/') ? image : `${image}:latest`;
 }

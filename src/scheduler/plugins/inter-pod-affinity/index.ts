@@ -1,7 +1,7 @@
 /**
- * Required and preferred pod affinity and anti-affinity (Kubernetes API, `PodAffinityTerm`). A term speaks of topology
- * domains: nodes with the same value of a label. Terms of pods that are there count for the new one, too: their
- * anti-affinity keeps it away, their wishes score.
+ * Required and preferred pod affinity and anti-affinity (Kubernetes API, `PodAffinityTerm`). A term applies to topology
+ * domains: nodes with the same value of a label. The terms of placed pods apply to the new pod too: their anti-affinity
+ * filters nodes, and their preferences score.
  */
 import type { ClusterView } from '../../cluster/cluster.ts';
 import { matchingAll } from '../../cluster/matcher.ts';
@@ -14,11 +14,11 @@ const tooNear = refusal("node(s) didn't match pod anti-affinity rules");
 const keptAway = refusal("node(s) didn't satisfy existing pods anti-affinity rules");
 
 interface Rules {
-  /** Pods that match all required terms, by each term's domains. */
+  /** The counts of pods that match all required affinity terms, in each term's topology. */
   readonly near: readonly DomainCounts[];
   readonly matchesItself: boolean;
   readonly far: readonly DomainCounts[];
-  /** Pods that keep this one away. */
+  /** The counts of pods whose anti-affinity matches this pod. */
   readonly repelling: readonly DomainCounts[];
 }
 
@@ -28,9 +28,9 @@ interface Wish {
 }
 
 export interface InterPodAffinityOptions {
-  /** What required affinity of placed pods to the new one scores, as the weight of a wish; default 1. */
+  /** The weight with which a placed pod's required affinity to the new pod is scored; default 1. */
   readonly hardPodAffinityWeight?: number | undefined;
-  /** A pod without wishes of its own is not scored by those of others. */
+  /** If true, a pod without preferred terms is not scored by the terms of other pods. */
   readonly ignorePreferredTermsOfExistingPods?: boolean | undefined;
 }
 
@@ -53,7 +53,7 @@ export const interPodAffinity = (options: InterPodAffinityOptions = {}): Plugin 
     filter(_pod, node, { near, matchesItself, far, repelling }) {
       if (near.length > 0) {
         if (!near.every((counts) => counts.has(node))) return alone;
-        // The first of pods that want to be together has nobody to go to.
+        // The first pod of a group with affinity to itself has no pod to join yet.
         const isFirst = matchesItself && near.every((counts) => counts.total === 0);
         if (!isFirst && !near.every((counts) => counts.at(node) > 0)) return alone;
       }
@@ -84,7 +84,7 @@ export const interPodAffinity = (options: InterPodAffinityOptions = {}): Plugin 
     },
   });
 
-/** Undefined: there are none that tell nodes apart. */
+/** Returns the weighted terms to score, or undefined if none would distinguish the nodes. */
 function wishesOf(
   shape: PodShape,
   cluster: ClusterView,

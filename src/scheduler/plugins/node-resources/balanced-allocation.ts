@@ -5,21 +5,21 @@ import type { Amounts, NodeInfo } from '../../types.ts';
 import type { DeviceView } from '../dynamic-resources/device-view.ts';
 import { resourceUse, shareWith, type UseOf } from './resource-use.ts';
 
-/** Prefers nodes whose resources would be used to about the same share. `names`: default cpu and memory. */
+/** Prefers nodes whose resources would be about equally utilized. `names` defaults to cpu and memory. */
 export function balancedAllocation(names?: readonly string[], devices?: DeviceView): Plugin {
   const useOf = resourceUse(devices);
   const asksFor = (requests: Amounts) =>
     names ? names.some((name) => amountOf(requests, name) > 0) : requests.cpu + requests.memory > 0;
   return definePlugin<undefined, NodeColumns>({
     name: 'NodeResourcesBalancedAllocation',
-    // What asks for nothing would gather where the balance is best already.
+    // Skip pods without requests, which would all gather on the best-balanced node.
     preScore: ({ shape }, _nodes, { columns }) => (asksFor(shape.requests) ? columns : undefined),
     score: ({ shape: { requests } }, node, columns) =>
       maxScore * (1 - (names ? deviationOf(names, requests, node, useOf) : deviationOfTwo(requests, node, columns))),
   });
 }
 
-/** The standard deviation of the used shares, with the pod. */
+/** Returns the standard deviation of the resources' utilization, including the pod. */
 function deviationOf(names: readonly string[], requests: Amounts, node: NodeInfo, useOf: UseOf): number {
   const shares = names
     .flatMap((name) => shareWith(name, amountOf(requests, name), node, useOf) ?? [])
@@ -29,7 +29,7 @@ function deviationOf(names: readonly string[], requests: Amounts, node: NodeInfo
   return Math.sqrt(shares.reduce((sum, share) => sum + (share - mean) ** 2, 0) / shares.length);
 }
 
-/** The same for cpu and memory, straight from the columns. */
+/** A fast path of {@link deviationOf} for cpu and memory, which reads the columns directly. */
 function deviationOfTwo(requests: Amounts, { slot }: NodeInfo, columns: NodeColumns): number {
   const cpuCapacity = columns.cpuCapacity[slot]!;
   const memoryCapacity = columns.memoryCapacity[slot]!;

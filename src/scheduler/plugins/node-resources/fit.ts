@@ -6,8 +6,8 @@ import { resourceUse } from './resource-use.ts';
 import { type ScoringStrategy, strategyScore } from './strategies.ts';
 
 /**
- * Requests of all pods on a node stay within what it can give. Scores as `scoringStrategy` says, by default the free
- * share of cpu and memory. Resources that a DeviceClass provides are left to DynamicResources.
+ * Keeps the requests of a node's pods within its allocatable resources. Scores by `scoringStrategy`, by default the
+ * free fraction of cpu and memory. Resources that a DeviceClass provides are left to DynamicResources.
  */
 export function nodeResourcesFit(
   scoringStrategy: ScoringStrategy = { type: 'LeastAllocated' },
@@ -34,11 +34,11 @@ export function nodeResourcesFit(
   });
 }
 
-/** What may be short, as bits. */
+/** Bit flags for the resources that are insufficient. */
 const pods = 1;
 const cpu = 2;
 const memory = 4;
-/** The node would be too small without any other pod. */
+/** Set if the pod would not fit even on the empty node. */
 const always = 8;
 
 function shortage(
@@ -49,7 +49,7 @@ function shortage(
 ): Refusal | undefined {
   const { slot } = node;
   let short = columns.podRoom[slot]! < 1 ? pods : 0;
-  // What asks for nothing also goes to a node that gives more than it has.
+  // A pod that does not request a resource fits even if the node is overcommitted on it.
   if (requests.cpu > 0) {
     const capacity = columns.cpuCapacity[slot]!;
     if (requests.cpu > capacity - columns.cpuRequested[slot]!) short |= requests.cpu > capacity ? cpu | always : cpu;
@@ -74,17 +74,17 @@ function shortage(
 
 const plain: Refusal[] = [];
 
-/** Asked for each node of a full cluster, so without a map. */
+/** Uses an array instead of a map, because this runs for every node of a full cluster. */
 function plainRefusal(short: number): Refusal {
   plain[short] ??= refusalOf(short, []);
   return plain[short];
 }
 
 const known = new Map<string | number, Refusal>();
-/** Names of resources are the users': what is known is forgotten when it becomes too much. */
+/** Resource names come from users, so the cache is cleared when it reaches this size. */
 const maxKnown = 1_000;
 
-/** The same object for the same reasons. */
+/** Returns the same object for the same reasons. */
 function refusalOf(short: number, names: readonly string[]): Refusal {
   const key = names.length === 0 ? short : `${short} ${names.join(' ')}`;
   let refusal = known.get(key);

@@ -1,4 +1,6 @@
-/** How much of a resource a node has and its pods use, for scoring. A DeviceClass's resource is counted in devices. */
+/**
+ * A node's allocatable and requested amount of a resource, for scoring. A DeviceClass's resource is counted in devices.
+ */
 import { amountOf } from '../../cluster/amounts.ts';
 import type { NodeInfo } from '../../types.ts';
 import { type DeviceView, providingClass } from '../dynamic-resources/device-view.ts';
@@ -33,12 +35,12 @@ export function resourceUse(devices?: DeviceView): UseOf {
   };
 }
 
-/** What every pod uses, whether it asks for it or not. */
+/** The resources that every pod uses, whether or not it requests them. */
 export const usedByAll: ReadonlySet<string> = new Set(['cpu', 'memory', 'ephemeral-storage']);
 
 /**
- * The used share with the pod. Undefined: the node lacks the resource or the pod does not use it, so that a pod without
- * a GPU is not drawn to those of others.
+ * Returns the utilization including the pod. It is undefined if the node lacks the resource or the pod does not use it,
+ * so that GPU usage does not attract pods without a GPU.
  */
 export function shareWith(resource: string, wanted: number, node: NodeInfo, useOf: UseOf): number | undefined {
   if (wanted === 0 && !usedByAll.has(resource)) return undefined;

@@ -12,7 +12,7 @@ interface WeightedResource {
 
 export interface ScoringStrategy {
   readonly type: 'LeastAllocated' | 'MostAllocated' | 'RequestedToCapacityRatio';
-  /** Default: cpu and memory alike. */
+  /** Default: cpu and memory with equal weight. */
   readonly resources?: readonly WeightedResource[] | undefined;
   readonly requestedToCapacityRatio?: { readonly shape: readonly ShapePoint[] } | undefined;
 }
@@ -44,12 +44,14 @@ export function strategyScore(strategy: ScoringStrategy, useOf: UseOf = resource
   };
 }
 
-/** @deprecated A released export that knows no DeviceClass. Use `shareWith`. */
+/** @deprecated A released export that ignores DeviceClasses. Use `shareWith`. */
 export function isScored(name: string, requests: Amounts, node: NodeInfo): boolean {
   return amountOf(node.allocatable, name) > 0 && (usedByAll.has(name) || amountOf(requests, name) > 0);
 }
 
-/** With the pod; of cpu and memory what scoring assumes. */
+/**
+ * Returns the utilization including the pod. For cpu and memory it includes the scoring defaults for missing requests.
+ */
 function usedShare(
   { shape }: PodInfo,
   node: NodeInfo,
@@ -63,7 +65,7 @@ function usedShare(
   return shareWith(name, amountOf(shape.requests, name), node, useOf);
 }
 
-/** From the used share of a resource to its score. */
+/** Returns the function that maps a resource's utilization to its score. */
 function rateOf({ type, requestedToCapacityRatio }: ScoringStrategy): (share: number) => number {
   switch (type) {
     case 'LeastAllocated':
@@ -77,7 +79,7 @@ function rateOf({ type, requestedToCapacityRatio }: ScoringStrategy): (share: nu
   }
 }
 
-/** From 0 to 100, for a used share from 0 to 1. */
+/** Maps a utilization from 0 to 1 to a score from 0 to 100. */
 export function shapeScore(points: readonly ShapePoint[], share: number): number {
   return (maxScore / highestPoint) * onLine(points, Math.min(1, share) * 100);
 }

@@ -1,4 +1,4 @@
-/** A node takes only so many volumes of a CSI driver as the driver has said there (CSINode), and none of a required driver that it lacks. */
+/** Enforces each CSI driver's volume limit from CSINode, and refuses nodes that lack a required driver. */
 
 import { claimClass } from '../../../api/volume-binding/facts.ts';
 import { definePlugin, finalRefusal, type Plugin, type Refusal, refusal } from '../../framework/plugin.ts';
@@ -7,16 +7,16 @@ import type { VolumeView } from '../volume-binding/known-volumes.ts';
 
 const full = refusal('node(s) exceed max volume count');
 
-/** By driver: its volumes. */
+/** The volume IDs, by driver. */
 type Volumes = Map<string, Set<string>>;
 
 interface Wanted {
   readonly volumes: Volumes;
-  /** By driver. Nodes that lack the same one share the refusal. */
+  /** The refusal for each missing driver, shared by all nodes that lack it. */
   readonly missing: ReadonlyMap<string, Refusal>;
 }
 
-/** `view`: absent: nobody looks at claims. */
+/** If `view` is undefined, claims are ignored. */
 export function nodeVolumeLimits(view: VolumeView | undefined): Plugin {
   return definePlugin<Wanted>({
     name: 'NodeVolumeLimits',
@@ -55,7 +55,7 @@ function volumesOn({ pods }: NodeInfo, view: VolumeView): Volumes {
   return found;
 }
 
-/** A volume that is still to be made goes by the name of its claim. */
+/** A volume that is not provisioned yet is identified by its claim. */
 function addVolumes(found: Volumes, { namespace, shape }: PodInfo, view: VolumeView): Volumes {
   for (const { name } of shape.claims) {
     const key = `${namespace}/${name}`;

@@ -1,7 +1,7 @@
 /**
- * Topology spread constraints (Kubernetes API, `TopologySpreadConstraint`): how much more pods of a kind one domain may
- * hold than the emptiest. `DoNotSchedule` filters. `ScheduleAnyway` scores, and so do the defaults, for pods without
- * constraints of their own.
+ * Topology spread constraints (Kubernetes API, `TopologySpreadConstraint`) limit how many more matching pods a domain
+ * may hold than the emptiest one. `DoNotSchedule` filters and `ScheduleAnyway` scores. Pods without constraints get the
+ * defaults.
  */
 import type { ClusterView } from '../../cluster/cluster.ts';
 import { type PodMatcher, podsOfOwner } from '../../cluster/matcher.ts';
@@ -28,20 +28,20 @@ interface Counted {
 }
 
 interface Scored extends Counted {
-  /** Domains of a label with many values would otherwise weigh less. */
+  /** Grows with the number of domains, because a label with many values has fewer pods per domain. */
   readonly weight: number;
 }
 
 interface ScoreState {
   readonly constraints: readonly Scored[];
-  /** A node without one of the labels gets no score. */
+  /** Whether a node must have all topology labels to be scored. */
   readonly needsAll: boolean;
 }
 
-/** Score of a node without a label that is needed, until `normalize`. */
+/** Marks a node that lacks a required label, until `normalize`. */
 const outside = -1;
 
-/** `defaults` are about pods of the same controller, or of the same Services. */
+/** `defaults` apply to the pods of the same controller, or of the same Services. */
 export function podTopologySpread(defaults: readonly DefaultConstraint[] = systemDefaults): Plugin {
   const isSystem = defaults === systemDefaults;
   const hardDefaults = defaults.filter(({ isHard }) => isHard);
@@ -102,7 +102,7 @@ export function podTopologySpread(defaults: readonly DefaultConstraint[] = syste
   });
 }
 
-/** Of the nodes that fit: a zone that is full does not count. */
+/** Counts the domains among the fitting nodes, so that a full zone does not count. */
 function domainsAmong(nodes: readonly NodeInfo[], { constraint: { topologyKey }, counts }: Counted): number {
   const most = Math.min(counts.topology.size, nodes.length);
   if (topologyKey === 'kubernetes.io/hostname') return most;
@@ -114,8 +114,9 @@ function domainsAmong(nodes: readonly NodeInfo[], { constraint: { topologyKey },
 const hasOwn = ({ shape }: PodInfo) => shape.hardSpread.length + shape.softSpread.length > 0;
 
 /**
- * Whom the defaults are about. As in Kubernetes: the other replicas, or without a replica controller those that the same Services select. Beyond that, pods
- * of any other controller are spread, too.
+ * Returns the pods that the default constraints spread. As in Kubernetes, these are the other replicas or, without a
+ * replica controller, the pods of the same Services. Unlike in Kubernetes, the pods of any other controller are spread
+ * too.
  */
 function alike(shape: PodShape, cluster: ClusterView): PodMatcher | undefined {
   const { ownerUid, isReplica } = shape;
@@ -157,8 +158,8 @@ function counted(
 }
 
 /**
- * Nodes that count: with all of the labels, and where the pod could go, as far as the constraint asks for that.
- * Undefined: all.
+ * Selects the nodes that count: those with all topology labels and, if the constraint's policies say so, matching the
+ * pod's affinity and tolerations. Undefined selects all nodes.
  */
 function ruleOf(pod: PodInfo, constraint: SpreadConstraint, keys: readonly string[]): NodeRule | undefined {
   const { shape } = pod;

@@ -1,6 +1,6 @@
 import { definePlugin } from '../../framework/plugin.ts';
 
-/** The higher priority first; of equals the queue takes the one that came first. */
+/** Sorts by descending priority. The queue orders pods of equal priority by arrival. */
 export const prioritySort = definePlugin({
   name: 'PrioritySort',
   compare: (a, b) => b.priority - a.priority,

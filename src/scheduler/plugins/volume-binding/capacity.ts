@@ -1,4 +1,4 @@
-/** Whether a driver can make a volume for a node, by what is known of its free storage (CSIStorageCapacity). Pure. */
+/** Decides from CSIStorageCapacity whether a driver can provision a volume for a node. Pure. */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, CSIStorageCapacity } from '../../../api/generated/types/storage-v1.ts';
 import { selectorMatches } from '../../../api/meta/label-selector.ts';
@@ -7,14 +7,15 @@ import { claimSize } from '../../../api/volume-binding/facts.ts';
 import { localDriver } from '../../../api/volume-binding/inventory.ts';
 import type { NodeInfo } from '../../types.ts';
 
-/** The largest volume that can be made there; undefined: none. */
+/** Returns the size of the largest volume that can be provisioned, or undefined if none can. */
 function largestVolume({ capacity, maximumVolumeSize = capacity }: CSIStorageCapacity): Quantity | undefined {
   return maximumVolumeSize === undefined ? undefined : parseQuantity(String(maximumVolumeSize));
 }
 
 /**
- * `known`: for this class. Drivers that do not tell are believed to have room. `beside`: the pod's other claims that the
- * same driver is to provision there. Only the local driver is known not to overcommit, so only its sizes add up.
+ * `known` holds the capacities of the claim's class. A driver that reports no capacity is assumed to have enough.
+ * `beside` holds the pod's other claims for the same driver. Their sizes are added only for the local driver, the only
+ * one known not to overcommit.
  */
 export function hasRoom(
   claim: PersistentVolumeClaim,
@@ -34,7 +35,9 @@ export function hasRoom(
   });
 }
 
-/** Of the node's largest pool of the class. Undefined: the driver does not report its capacity. */
+/**
+ * Returns the free bytes of the node's largest pool of the class, or undefined if the driver does not report capacity.
+ */
 export function freeBytes(
   driver: CSIDriver | undefined,
   known: readonly CSIStorageCapacity[],
@@ -49,7 +52,7 @@ export function freeBytes(
   return sizes.length > 0 ? Math.max(...sizes) : undefined;
 }
 
-/** May a claim fit that did not before? */
+/** Whether a claim may fit now that did not fit before. */
 export function isMore(now: CSIStorageCapacity, before: CSIStorageCapacity | undefined): boolean {
   const [larger, smaller] = [largestVolume(now), before && largestVolume(before)];
   if (larger === undefined) return false;

@@ -56,7 +56,7 @@ const claim = (name: string, storageClassName = 'late', mode = 'ReadWriteOnce'):
   status: { phase: 'Pending' },
 });
 
-/** With the volume for good. */
+/** Returns the claim, fully bound to the volume. */
 function bound(one: PersistentVolumeClaim, volume: PersistentVolume): PersistentVolumeClaim {
   return { ...claimWith(volume, one), status: boundStatus(volume, one) };
 }
@@ -124,7 +124,7 @@ test('a pod whose volume is to begin with data goes where that lies, and gets no
   const disk = volumeOn('b');
   const volumes = [{ ...disk, spec: { ...disk.spec, storageClassName: 'made' } }];
   expect(world({ claims: [copy], storageClasses: [plain], volumes }).decide(using('data'))).toBe('c');
-  // Where no volume can be made, only a claim that begins empty takes the one that is there.
+  // On a node that cannot provision, only a claim without a data source may take the existing volume.
   const onB = { ...using('data'), nodeSelector: { 'kubernetes.io/hostname': 'b' } };
   const allowedTopologies = [{ matchLabelExpressions: [{ key: 'kubernetes.io/hostname', values: ['c'] }] }];
   const storageClasses = [{ ...made, allowedTopologies }];
@@ -217,7 +217,7 @@ test('volumes are given to claims before their pods are bound, each to one', asy
   ).toEqual(['x', 'y']);
   const nodes = () => client.all<Pod>(resources.pods).map(({ spec }) => spec?.nodeName);
   expect(nodes()).toEqual([undefined, undefined]);
-  // The volume controller's part.
+  // Simulate the volume controller.
   for (const volume of volumes()) {
     const key = { namespace: 'default', name: volume.spec!.claimRef!.name! };
     client.change(resources.persistentVolumeClaims, key, (one) => Object.assign(one, bound(one, volume)));

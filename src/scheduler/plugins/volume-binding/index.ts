@@ -1,6 +1,6 @@
 /**
- * Where a pod can have its volumes. Claims that wait for their first consumer get theirs when it has a node: what is there is given to them, the rest is
- * made for that node; the pod is bound when all are.
+ * Finds the nodes on which a pod can have its volumes. A WaitForFirstConsumer claim gets an existing volume, or one
+ * provisioned for the chosen node. The pod is bound once all of its claims are.
  */
 import { resources } from '../../../api/types.ts';
 import { volumeFor } from '../../../api/volume-binding/bind.ts';
@@ -14,20 +14,20 @@ import { type Choice, chooseOn, type PodClaims, readClaims } from './pod-claims.
 import { defaultShape, storageScore } from './score.ts';
 
 export interface VolumeBindingOptions {
-  /** Absent: nobody looks at claims. */
+  /** If absent, claims are ignored. */
   readonly volumes?: VolumeView | undefined;
-  /** Who gives volumes to claims. Absent: nobody does. */
+  /** Writes the volume bindings. If absent, no volumes are bound. */
   readonly volumeBinder?: { readonly known: KnownVolumes; readonly client: Pick<ApiClient, 'update'> } | undefined;
-  /** How long a pod waits for volumes that are made for it, until it is tried again; default 600. */
+  /** How long a pod waits for its claims to be bound before it is retried; default 600. */
   readonly bindTimeoutSeconds?: number | undefined;
-  /** From the used share of storage to a score. Absent or empty: the most free storage is best. */
+  /** Maps storage utilization to a score. If absent or empty, the most free storage wins. */
   readonly storageShape?: readonly ShapePoint[] | undefined;
 }
 
 export function volumeBinding(options: VolumeBindingOptions): Plugin {
   const { volumes, volumeBinder, bindTimeoutSeconds = 600 } = options;
   const storageShape = options.storageShape?.length ? options.storageShape : defaultShape;
-  /** Of pods on their way to a node. */
+  /** The volume choices of the pods that are being bound. */
   const choices = new Map<string, Choice | 'gone'>();
   const isConcerned = ({ shape }: PodInfo) => volumes !== undefined && shape.claims.length > 0;
   const forget = ({ key }: PodInfo) => {
@@ -95,7 +95,7 @@ export function volumeBinding(options: VolumeBindingOptions): Plugin {
       pod.shape.claims.some(({ name }) => `${pod.namespace}/${name}` === event.claim),
   });
 
-  /** `gone`: of pods that were decided together, another one was quicker. */
+  /** Returns `gone` if another pod of the same batch has taken the volumes. */
   function choiceFor(pod: PodInfo, node: NodeInfo): Choice | 'gone' {
     const claims = readClaims(pod, volumes!);
     const choice = typeof claims === 'string' ? undefined : chooseOn(node, claims, volumes!);
