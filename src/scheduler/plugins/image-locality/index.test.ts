@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../testing/test-cluster.ts';
 
-test('a node that has a large image of the pod is preferred; a tag is understood', () => {
+test("prefers a node that has the pod's large image, and defaults the tag to latest", () => {
   const images = { 'registry.example:5000/big:latest': 900 * 1024 * 1024 };
   const world = new TestCluster({ a: {}, b: { images }, c: {} });
   const using = (image: string) => ({ containers: [{ name: 'c', image }] });

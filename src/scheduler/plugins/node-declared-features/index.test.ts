@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../testing/test-cluster.ts';
 
-test('a pod that needs a feature waits for a node that declares it, and others do not', () => {
+test('a pod that needs a feature is placed only on a node that declares it', () => {
   const restarting = { containers: [{ name: 'c', restartPolicyRules: [{ action: 'RestartAllContainers' }] }] };
   const world = new TestCluster({ a: {}, b: { declaredFeatures: ['Other'] } });
   expect(world.decide()).toBe('a');

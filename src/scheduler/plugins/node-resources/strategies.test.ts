@@ -13,7 +13,7 @@ function choice(strategy: ScoringStrategy): string {
     .decide(asking('100m', '100Mi'));
 }
 
-test('LeastAllocated prefers the emptiest node, MostAllocated the fullest that has room', () => {
+test('LeastAllocated prefers the emptiest node, and MostAllocated the fullest that fits', () => {
   expect(choice({ type: 'LeastAllocated' })).toBe('empty');
   expect(choice({ type: 'MostAllocated' })).toBe('full');
 });
@@ -27,7 +27,7 @@ test('RequestedToCapacityRatio follows its shape', () => {
   expect(choice({ type: 'RequestedToCapacityRatio', requestedToCapacityRatio: { shape } })).toBe('half');
 });
 
-test('all that is missing is said', () => {
+test('the refusal lists every insufficient resource', () => {
   const world = new TestCluster({ a: {} }, defaultPlugins());
   const gpu = { containers: [{ name: 'c', resources: { requests: { cpu: '3', 'example.com/gpu': '1' } } }] };
   expect(world.decide(gpu)).toBe('0/1 nodes are available: 1 Insufficient cpu, 1 Insufficient example.com/gpu.');

@@ -70,7 +70,7 @@ function world(listed: Partial<Listed>): TestCluster {
   return new TestCluster({ a: {}, b: {}, c: {} }, defaultPlugins({ volumes: view }));
 }
 
-test('the node with the most free storage is preferred, or the fullest by another shape', () => {
+test('prefers the node with the most free storage, or the fullest with a custom shape', () => {
   const drivers = [{ metadata: { name: made.provisioner }, spec: { storageCapacity: true } }];
   const capacities = Object.entries({ a: '4Gi', b: '100Gi', c: '2Gi' }).map(([node, capacity]) => ({
     storageClassName: 'made',
@@ -95,14 +95,14 @@ test('the node with the most free storage is preferred, or the fullest by anothe
   expect(world({ claims: [claim('data')], volumes }).decide(using('data'))).toBe('c');
 });
 
-test('a pod goes where its volume is, or where it can get one', () => {
+test('a pod is placed where its volume is, or where one can be bound or provisioned', () => {
   const disk = volumeOn('b');
   expect(world({ claims: [bound(claim('data'), disk)], volumes: [disk] }).decide(using('data'))).toBe('b');
   expect(world({ claims: [claim('data')], volumes: [volumeOn('c')] }).decide(using('data'))).toBe('c');
   expect(world({ claims: [claim('data', 'made')] }).decide(using('data'))).toBe('b');
 });
 
-test('a pod for which a volume is to be made goes where the driver is', () => {
+test('a pod whose volume must be provisioned is placed on a node that has the driver', () => {
   const plain: StorageClass = { ...made, allowedTopologies: [] };
   const on = (name: string, ...drivers: string[]): CSINode => ({
     metadata: { name },
@@ -113,7 +113,7 @@ test('a pod for which a volume is to be made goes where the driver is', () => {
   expect(world({ ...listed, csiNodes }).decide(using('data'))).toBe('c');
 });
 
-test('a pod whose volume is to begin with data goes where that lies, and gets no other volume', () => {
+test("a pod whose claim has a data source is placed on the source's node, and never gets an existing volume", () => {
   const plain: StorageClass = { ...made, allowedTopologies: [] };
   const one = claim('data', 'made');
   const copy: PersistentVolumeClaim = {
@@ -132,7 +132,7 @@ test('a pod whose volume is to begin with data goes where that lies, and gets no
   expect(world({ claims: [copy], storageClasses, volumes }).decide(onB)).toMatch(/^0\/3 nodes are available/);
 });
 
-test('says in the words of Kubernetes why it cannot run', () => {
+test("reports why a pod is unschedulable in Kubernetes' wording", () => {
   const decide = (listed: Partial<Listed>, ...names: string[]) => world(listed).decide(using(...names));
   const none = '0/3 nodes are available: ';
   expect(decide({}, 'data')).toBe(`${none}persistentvolumeclaim "data" not found.`);
@@ -148,7 +148,7 @@ test('says in the words of Kubernetes why it cannot run', () => {
   );
 });
 
-test('a volume is made where its driver has room for it', () => {
+test('a volume is provisioned only where its driver has enough capacity', () => {
   const drivers: CSIDriver[] = [{ metadata: { name: 'disks.example.com' }, spec: { storageCapacity: true } }];
   const anywhere: StorageClass = { ...made, allowedTopologies: [] };
   const free = (node: string, capacity: string, maximumVolumeSize?: string): CSIStorageCapacity => ({
@@ -177,14 +177,14 @@ test('the local volumes of a pod must fit on a node together', () => {
   expect(decide('2Gi')).toBe('b');
 });
 
-test('a claim for one pod alone keeps the others waiting', () => {
+test('a ReadWriteOncePod claim keeps other pods pending', () => {
   const disk = volumeOn('b');
   const cluster = world({ claims: [bound(claim('data', 'late', 'ReadWriteOncePod'), disk)], volumes: [disk] });
   expect(cluster.place(using('data'))).toBe('b');
   expect(cluster.decide(using('data'))).toContain('ReadWriteOncePod access mode already in-use by another pod');
 });
 
-test('volumes are given to claims before their pods are bound, each to one', async () => {
+test("each volume is bound to one claim before that claim's pod is bound", async () => {
   const client = new FakeApiClient();
   const end = new AbortController();
   const { signal } = end;
