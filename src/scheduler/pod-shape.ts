@@ -1,4 +1,7 @@
-/** What decisions need of a pod, parsed: selectors as requirements, terms with their matchers, defaults filled in. */
+/**
+ * Parses the parts of a pod that scheduling needs: selectors become requirements, terms get matchers, and defaults are
+ * filled in.
+ */
 import type { Pod, PodAffinityTerm, TopologySpreadConstraint } from '../api/generated/types/core-v1.ts';
 import type { LabelSelector } from '../api/generated/types/meta-v1.ts';
 import { canBeDeviceResource } from '../api/meta/class-resources.ts';
@@ -11,10 +14,12 @@ import { marksOf, type PodMatcher, selectedPods } from './cluster/matcher.ts';
 import { resizedRequests } from './resized-requests.ts';
 import type { AffinityTerm, ClaimUse, ExtendedRequest, HostPort, Labels, PodShape, SpreadConstraint } from './types.ts';
 
-/** Of pods that name none. */
+/** The scheduler of pods that name none. */
 export const schedulerName = 'default-scheduler';
 
-/** What scoring assumes of a pod that asks for nothing, so that such pods spread too: 100 millicores, 200 MiB. */
+/**
+ * The requests that scoring assumes for a pod that has none, so that such pods are spread too: 100 millicores, 200 MiB.
+ */
 const assumedCpuMillicores = 100;
 const assumedMemoryBytes = 200 * 1024 * 1024;
 
@@ -80,7 +85,10 @@ export function readShape(pod: Pod, id: string): PodShape {
   };
 }
 
-/** As {@link readShape}, of a pod that had `earlier` with other labels: what does not go by them is shared. */
+/**
+ * Like {@link readShape}, for a pod whose shape was `earlier` before its labels changed. The label-independent parts
+ * are reused.
+ */
 export function relabelled(earlier: PodShape, pod: Pod, id: string): PodShape {
   if (selectsByOwnLabels(pod.spec)) return readShape(pod, id);
   const labels = pod.metadata?.labels ?? {};
@@ -139,7 +147,10 @@ export function requiredFeaturesOf(spec: Spec | undefined): string[] {
   return features;
 }
 
-/** Without namespaces the term means the namespace of the pod that has it; an empty namespace selector means all. */
+/**
+ * Without namespaces or a namespace selector, the term applies to its pod's namespace. An empty namespace selector
+ * selects all.
+ */
 function toTerm(term: PodAffinityTerm, namespace: string, labels: Labels, weight: number): AffinityTerm {
   const { namespaces = [], namespaceSelector, matchLabelKeys, mismatchLabelKeys, labelSelector, topologyKey } = term;
   const matcher = selectedPods({
@@ -167,8 +178,8 @@ function toConstraint(constraint: TopologySpreadConstraint, namespace: string, l
 }
 
 /**
- * Adds: the same value as the pod itself (`matchLabelKeys`), or another one (`mismatchLabelKeys`). Keys that the pod
- * does not have say nothing.
+ * Adds requirements for the same value as the pod's own label (`matchLabelKeys`) or a different one
+ * (`mismatchLabelKeys`). Keys that the pod lacks are ignored.
  */
 function withKeys(
   selector: LabelSelector | undefined,

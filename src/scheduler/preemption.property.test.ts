@@ -1,4 +1,4 @@
-/** Victims take their time, and go in any order while further pods are decided. */
+/** Victims terminate slowly and in any order, while further pods are scheduled. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PodSpec } from '../api/generated/types/core-v1.ts';
@@ -19,7 +19,7 @@ const required = (topologyKey: string) => ({
 });
 const skewOf = (counts: number[]) => Math.max(...counts) - Math.min(...counts);
 
-/** Each node has two pods of low priority, and room for no more. */
+/** Creates a cluster in which two low-priority pods fill each node. */
 function fullCluster(zones: number, nodesInZone: number) {
   let looks = 0;
   const counter = definePlugin({

@@ -1,8 +1,10 @@
 /**
- * Pods that wait for a node, in three parts as in kube-scheduler: *active* (to be tried now, in the order of the
- * QueueSort plugin, then by age), *backing off* (failed for reasons that time may heal; 1 s doubling to 10 s) and
- * *unschedulable* (no node fits: tried again when something happened that may have changed that, and at the latest
- * after `unschedulableRetryMs`). A pod is in exactly one part.
+ * The pending pods, in three parts as in kube-scheduler. Each pod is in exactly one:
+ *
+ * - active: to be tried now, in the order of the QueueSort plugin, then by age;
+ * - backing off: failed for a transient reason, and waits from 1 s, doubling to 10 s;
+ * - unschedulable: fits on no node, and is retried after a relevant event or at the latest after
+ *   `unschedulableRetryMs`.
  */
 import type { Clock } from '../lib/clock.ts';
 import type { ClusterEvent } from './framework/plugin.ts';
@@ -14,18 +16,18 @@ import type { PodInfo } from './types.ts';
 export const firstBackoffMs = 1_000;
 export const longestBackoffMs = 10_000;
 export const unschedulableRetryMs = 5 * 60_000;
-/** How many that were taken out otherwise the heap of active pods may hold, beside as many as are in it. */
+/** The active heap is compacted when its stale entries outnumber its live ones by this many. */
 const maxStale = 1_000;
 
 interface Waiting {
   pod: PodInfo;
   attempts: number;
   sequence: number;
-  /** When its last attempt ended. */
+  /** When the pod's last attempt ended. */
   triedAtMs: number;
-  /** Others were preempted for it there: it waits for them only, and does not back off. */
+  /** The node on which pods were preempted for this pod. It waits only for those victims, without a backoff. */
   nominatedNode: string;
-  /** When its back-off is over. */
+  /** When the pod's backoff ends. */
   dueAtMs: number;
 }
 
@@ -34,16 +36,19 @@ const anyEvent: Hopeless = { message: '', refusedBy: new Set(), isShared: false 
 export class SchedulingQueue {
   readonly #clock: Clock;
   readonly #wake: () => void;
-  /** What was taken out otherwise stays in its heap until it comes up, or there is too much of it: while another replica leads, nothing does. */
+  /**
+   * Removed pods stay in the heap until they are popped or the heap is compacted. Compaction is needed because nothing
+   * is popped while another replica leads.
+   */
   readonly #active = new Map<string, Waiting>();
   readonly #order: Heap<Waiting>;
   readonly #backingOff = new Map<string, Waiting>();
   readonly #due = new Heap<Waiting>((a, b) => a.dueAtMs - b.dueAtMs);
   readonly #unschedulable = new Parked<Waiting>();
-  /** Those of `#backingOff` that are nominated, by node. */
+  /** The nominated pods in `#backingOff`, by node. */
   readonly #nominated = new Map<string, Set<Waiting>>();
   #sequence = 0;
-  /** Pods that are out of the queue because they are being tried. */
+  /** The pods that have been popped and are being tried. */
   readonly #tried = new Map<string, Pick<Waiting, 'attempts' | 'sequence'>>();
   #cancelTimer: (() => void) | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
@@ -55,7 +60,7 @@ export class SchedulingQueue {
     this.#order = new Heap((a, b) => compare(a.pod, b.pod) || a.sequence - b.sequence);
   }
 
-  /** A new pod, or a change of a waiting one (which may have made it schedulable). */
+  /** Adds a new pod, or updates a pending one, which may have become schedulable. */
   add(pod: PodInfo): void {
     const known = this.#active.get(pod.key) ?? this.#backingOff.get(pod.key);
     if (known && known.pod.priority === pod.priority) {
@@ -71,14 +76,15 @@ export class SchedulingQueue {
     if (waiting) this.placed(waiting.pod);
   }
 
-  /** Identical pods that wait behind it may follow. */
+  /** Releases the next identical pod that is parked behind this one. */
   placed(pod: PodInfo): void {
     const next = this.#unschedulable.after(pod);
     if (next) this.#backOff(next);
   }
 
   /**
-   * Up to `limit` active pods, best first. They are out of the queue until {@link retry}, {@link park} or {@link add}.
+   * Removes up to `limit` active pods, best first. They stay out of the queue until {@link retry}, {@link park} or
+   * {@link add}.
    */
   pop(limit: number): PodInfo[] {
     const chosen: PodInfo[] = [];
@@ -94,19 +100,19 @@ export class SchedulingQueue {
     return chosen;
   }
 
-  /** The pod is placed (or gone): forget its history. Returns how often it was tried. */
+  /** Forgets a pod that was placed or deleted. Returns its number of attempts. */
   done(key: string): number {
     const attempts = this.#tried.get(key)?.attempts ?? 0;
     this.#tried.delete(key);
     return attempts;
   }
 
-  /** Its binding failed: try again after its back-off. */
+  /** Requeues a pod with backoff after a failed attempt. */
   retry(pod: PodInfo): void {
     this.#backOff(this.#back(pod));
   }
 
-  /** No node fits: wait for a change that may cure it. */
+  /** Parks a pod that fits on no node until a relevant event occurs. */
   park(pod: PodInfo, why: Hopeless = anyEvent): void {
     const waiting = this.#back(pod);
     this.#unschedulable.add(waiting, why, waiting.triedAtMs);
@@ -114,8 +120,8 @@ export class SchedulingQueue {
   }
 
   /**
-   * Others are about to leave that node in its favour. It keeps its place in the line, before those that would have to
-   * respect its claim.
+   * Holds a pod until its victims leave the node. It keeps its queue position, ahead of the pods that must respect its
+   * nomination.
    */
   nominate(pod: PodInfo, nominatedNode: string): void {
     const { sequence = this.#sequence++ } = this.#tried.get(pod.key) ?? {};
@@ -126,26 +132,27 @@ export class SchedulingQueue {
     else this.#nominated.set(nominatedNode, new Set([waiting]));
   }
 
-  /** An identical pod is parked, and nothing has happened since that may change the answer. */
+  /** Returns the verdict on an identical parked pod, if no event since may have changed it. */
   hopeless(pod: PodInfo): Hopeless | undefined {
     return this.#unschedulable.known(pod);
   }
 
-  /** Somebody waits for events of this type. */
+  /** Whether any pod may be waiting for events of this type. */
   awaits(type: ClusterEvent['type']): boolean {
     return this.#nominated.size > 0 || this.#unschedulable.awaits(type);
   }
 
   /**
-   * Parked pods that this may have made room for are tried again, after what is left of their back-off. Without an
-   * event: all.
+   * Retries the parked pods that the event may have helped, after their remaining backoff. Without an event, retries
+   * all.
    */
   clusterChanged(event?: ClusterEvent): void {
     if (event?.type === 'pod-gone') this.wakeNominated(event.node.name);
     else if (!event || event.type === 'node-changed')
       for (const nodeName of [...this.#nominated.keys()]) this.wakeNominated(nodeName);
     const cured = event ? this.#unschedulable.curedBy(event) : this.#unschedulable.olderThan(Number.POSITIVE_INFINITY);
-    // A claim that has got its volume is what its pod has waited for: the back-off is for what may fail again.
+    // Skip the backoff when the pod's own claim changed: that is the event it was waiting for, so a retry should
+    // succeed.
     const isAwaited = event?.type === 'volume-changed' && event.claim !== undefined;
     for (const waiting of cured) {
       if (isAwaited) this.#activate(waiting);
@@ -153,7 +160,7 @@ export class SchedulingQueue {
     }
   }
 
-  /** Pods that wait for others to leave that node are tried at once. */
+  /** Activates the pods that are nominated for the node. */
   wakeNominated(nodeName: string): void {
     for (const waiting of [...(this.#nominated.get(nodeName) ?? [])]) {
       this.#take(waiting.pod.key);
@@ -165,7 +172,7 @@ export class SchedulingQueue {
     return { active: this.#active.size, backingOff: this.#backingOff.size, unschedulable: this.#unschedulable.size };
   }
 
-  /** Cancels its timer. */
+  /** Cancels the queue's timer and drops the active and backing-off pods. */
   close(): void {
     this.#cancelTimer?.();
     this.#active.clear();
@@ -214,7 +221,7 @@ export class SchedulingQueue {
     return waiting;
   }
 
-  /** One timer for all: for whoever is next. */
+  /** Keeps a single timer, set to the earliest deadline. */
   #wakeAt(atMs: number): void {
     if (atMs >= this.#timerAtMs) return;
     this.#cancelTimer?.();

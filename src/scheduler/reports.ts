@@ -1,4 +1,4 @@
-/** What users learn of a pod that waits or was placed: events, the PodScheduled condition, the nominated node. */
+/** Reports scheduling results to users: events, the PodScheduled condition and the nominated node. */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { timestampOf } from '../api/meta/timestamp.ts';
 import { ApiError, isReason } from '../api/status.ts';
@@ -14,7 +14,7 @@ export class Reports {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #events = new Map<string, EventRecorder>();
-  /** By uid, of pods whose status is being written: what is to be written next. */
+  /** For each pod UID with a status write in flight, the status to write next. */
   readonly #next = new Map<string, object | undefined>();
 
   constructor(context: LeaderContext, clock: Clock, logger: Logger) {
@@ -32,13 +32,13 @@ export class Reports {
     this.#eventsOf(pod).record(pod, 'Normal', 'Scheduled', `Successfully assigned ${namespace}/${name} to ${nodeName}`);
   }
 
-  /** Written only when the words or the nominated node change. */
+  /** Writes the status only if the message or the nominated node changed. */
   async unschedulable(pod: Pod, message: string, nominatedNodeName = '', reason = 'Unschedulable'): Promise<void> {
     const { conditions, nominatedNodeName: knownNode = '' } = pod.status ?? {};
     const known = conditions?.find((condition) => condition.type === 'PodScheduled');
     const isKnown = known?.status === 'False' && known.message === message;
     if (!isKnown) this.#eventsOf(pod).record(pod, 'Warning', 'FailedScheduling', message);
-    // While a write is under way the pod does not show what it will say.
+    // While a write is in flight, the cached pod's status may be outdated.
     const isWriting = this.#next.has(pod.metadata!.uid!);
     if (isKnown && knownNode === nominatedNodeName && !isWriting) return;
     const condition = {
@@ -55,7 +55,7 @@ export class Reports {
     if (!isWriting) await this.#writeInOrder(pod);
   }
 
-  /** The pod is about to be bound there. The binding clears it. */
+  /** Publishes the node to which the pod is about to be bound. The binding clears the field. */
   async nominate(pod: Pod, nominatedNodeName: string): Promise<void> {
     const uid = pod.metadata!.uid!;
     const isWriting = this.#next.has(uid);
@@ -64,7 +64,7 @@ export class Reports {
     if (!isWriting) await this.#writeInOrder(pod);
   }
 
-  /** One write at a time, so that the last word stays. */
+  /** Serializes a pod's writes, so that the latest status wins. */
   async #writeInOrder(pod: Pod): Promise<void> {
     const uid = pod.metadata!.uid!;
     for (let status = this.#next.get(uid); status; status = this.#next.get(uid)) {
@@ -74,7 +74,7 @@ export class Reports {
     this.#next.delete(uid);
   }
 
-  /** Deletes a pod in favour of another one, and says why. False: it stays. */
+  /** Deletes a victim and records why. Returns false if it could not be deleted. */
   async preempt(victim: Pod, preemptor: Pod, nodeName: string): Promise<boolean> {
     const condition = {
       type: 'DisruptionTarget',
@@ -101,7 +101,7 @@ export class Reports {
     }
   }
 
-  /** Each profile speaks under its own name. */
+  /** Each profile records events under its own scheduler name. */
   #eventsOf(pod: Pod): EventRecorder {
     const component = nameOf(pod);
     let events = this.#events.get(component);
@@ -128,7 +128,10 @@ export class Reports {
     }
   }
 
-  /** Expected when the pod has just gone or been bound, or this scheduler no longer leads. */
+  /**
+   * Logs a failed write. Failures are expected if the pod was just deleted or bound, or if this scheduler no longer
+   * leads.
+   */
   #failed(pod: Pod, error: unknown, what: string): void {
     if (this.#context.signal.aborted) return;
     const isExpected =

@@ -1,16 +1,16 @@
-/** What a bound pod holds while it is resized in place. Pure. */
+/** Computes the resources that a bound pod holds during an in-place resize. Pure. */
 import type { Container, ContainerStatus, Pod, PodSpec } from '../api/generated/types/core-v1.ts';
 import { podRequests, type Resources } from '../api/meta/pod-resources.ts';
 
 type List = ContainerStatus['allocatedResources'];
 
 /**
- * The most of what the spec requests, what the node has granted and what is in effect, so that the room of a pod that
- * shrinks is not given away before it is free. An infeasible resize is never granted, so its spec does not count.
- * Undefined: the same as the spec.
+ * Returns the maximum of the requested, allocated and actual resources, so that a shrinking pod's capacity is not
+ * reused before it is free. An infeasible resize is never granted, so its spec does not count. Returns undefined if the
+ * result equals the spec.
  */
 export function resizedRequests({ metadata, spec, status }: Pod): Resources | undefined {
-  // A resize moves the generation, so most pods end here.
+  // A resize increments the generation, so most pods return here.
   if ((metadata?.generation ?? 0) <= 1 || !spec?.nodeName || !status) return undefined;
   const statuses = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
   const reported = (ofContainer: (status: ContainerStatus) => List, ofPod: List): Resources => {
@@ -37,7 +37,7 @@ export function resizedRequests({ metadata, spec, status }: Pod): Resources | un
   return new Map([...wanted, ...changed.map((name) => [name, held.get(name) ?? 0] as const)]);
 }
 
-/** The status of a pod also sums up its containers. Only the resources that the spec sets for the whole pod count here. */
+/** A pod's status also sums its containers' resources. Only those that the spec sets at pod level count here. */
 function podLevel({ resources }: PodSpec, reported: List): List {
   const requests = Object.entries(resources?.requests ?? {});
   return Object.fromEntries(requests.map(([name, amount]) => [name, reported?.[name] ?? amount]));

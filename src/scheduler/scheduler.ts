@@ -1,6 +1,6 @@
 /**
- * The leader's scheduler: the core decides pod after pod on what is known of the cluster, and all that were decided in one
- * slice of time are bound together, while the next ones are decided.
+ * The leader's scheduler. The core decides one pod at a time from the cached cluster state. The pods decided in one
+ * time slice are bound in a batch, while the next ones are decided.
  */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
@@ -23,17 +23,19 @@ import type { PodInfo } from './types.ts';
 
 export { schedulerName } from './pod-shape.ts';
 
-/** The longest that a decided pod waits for others that are still being decided. */
+/** The longest time that a decided pod waits for its batch to fill. */
 const gatherMs = 250;
-/** A busy master binds only so often: pods that come one by one then share rounds of consensus, too. */
+/**
+ * A busy master binds at most once in this interval, so that pods that arrive one by one also share consensus rounds.
+ */
 const busyPaceMs = 100;
-/** For so long after a takeover nothing is gathered: pods have waited for a leader already. */
+/** Bindings are not batched for this long after a takeover, because the pods have already waited for a leader. */
 const hurryMs = 1_000;
 
-/** A pod that waits this long for volumes or devices shows its node, for autoscalers and the next leader. */
+/** A pod that waits this long for volumes or devices gets a nominated node, for autoscalers and the next leader. */
 const nominateAfterMs = 1_000;
 
-/** Victims are gathered like bindings, but no more than these: pods wait for them to go. */
+/** Victims are batched like bindings, but only up to this many, because pods wait for their deletion. */
 const victimsAtOnce = 100;
 
 const written = [
@@ -43,19 +45,19 @@ const written = [
   resources.resourceClaims,
 ];
 
-/** Of these kinds a scheduler that takes over must know all that the last one did. */
+/** Whether the scheduler writes this resource. A new leader must see all of its predecessor's writes to these. */
 export function isWrittenByScheduler({ group, resource }: GroupVersionResource): boolean {
   return written.some((one) => one.group === group && one.resource === resource);
 }
 
 export interface SchedulerOptions extends KnownClusterOptions {
-  /** What was known before this replica led, by the same informers. Absent: it begins to look. */
+  /** The cache that the same informers filled before this replica led. If absent, a new one is started. */
   readonly known?: KnownCluster | undefined;
 }
 
 /** Runs until the context's signal aborts. */
 export async function startScheduler(context: LeaderContext, options: SchedulerOptions, logger: Logger): Promise<void> {
-  // The one that led before may have bound pods of which these informers have not been told yet.
+  // The previous leader may have bound pods that these informers have not seen yet.
   if (options.known) options.informers.refresh(isWrittenByScheduler);
   const scheduler = new Scheduler(context, options, logger);
   await scheduler.run();
@@ -80,9 +82,9 @@ class Scheduler {
   readonly #binder: Binder;
   readonly #reports: Reports;
   readonly #held: HeldReports;
-  /** Chosen, and not asked to go yet. */
+  /** The victims that are chosen but whose deletion has not been requested. */
   readonly #victims: Preemption[] = [];
-  /** Victims whose deletion is on its way. */
+  /** The number of victim deletions in flight. */
   #preempting = 0;
   #wake: (() => void) | undefined;
   #isGathering = false;
@@ -137,7 +139,7 @@ class Scheduler {
     const record = this.#reports.record.bind(this.#reports);
     if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), record, failed }, signal))) return;
     this.#logger.info({ nodes: this.#known.nodes.size, waiting: this.#core.queue.size.active }, 'scheduling begins');
-    // Not by a race with one promise for all turns: it would keep something of each.
+    // Use a listener: racing every iteration against one long-lived promise would leak memory.
     const stop = () => {
       this.#wake?.();
       this.#binder.close();
@@ -151,7 +153,7 @@ class Scheduler {
       if (this.#victims.length >= victimsAtOnce) this.#preemptAll();
       await (decided ? slices.next() : this.#nextWake());
       await this.#binder.room();
-      // Who has preempted waits for news of its victims, which would not get a turn beside further decisions.
+      // Yield, so that further decisions do not starve the watch events about the victims, which preemptors wait for.
       if (this.#preempting > 0) await backlogsDone(gatherMs);
     }
     this.#held.close();
@@ -159,7 +161,7 @@ class Scheduler {
     this.#known.extenders.close();
   }
 
-  /** Undefined: no pod is to be tried now. */
+  /** Returns undefined if no pod is ready to be tried. */
   #decideNext(): Outcome | undefined {
     const startedMs = performance.now();
     const decided = this.#core.next(this.#attempt);
@@ -182,7 +184,7 @@ class Scheduler {
     }
   };
 
-  /** Pods that came together are bound together, and their victims go together: masters, agents and watchers then each hear of them once. */
+  /** Batches bindings and victim deletions, so that masters, agents and watchers each handle them in one update. */
   #bindSoon(): void {
     if (this.#isGathering || (!this.#binder.hasDecided && this.#victims.length === 0)) return;
     if (performance.now() < this.#hurriesUntilMs) {
@@ -218,13 +220,14 @@ class Scheduler {
     });
   }
 
-  /** Of a pod that has just gone nothing is told. */
+  /** Reports an unschedulable pod and queues its victims. A pod that was just deleted is skipped. */
   #unplaced({ pod, message, nominatedNode, victims }: Unplaced): void {
     if (victims.length > 0) this.#known.metrics.preempted(victims.length);
     const object = this.#known.pods.get(pod.key);
     if (!object) return;
     const leaving = victims.flatMap(({ key }) => this.#known.pods.get(key) ?? []);
-    // While victims take their time, the next leader has to know for whom they go.
+    // If victims terminate slowly, write the nomination now, so that a new leader knows which pod they were preempted
+    // for.
     if (leaving.some(takesTime)) void this.#tell(pod, message, nominatedNode);
     else this.#held.add(pod.key, () => this.#tell(pod, message, nominatedNode));
     for (const victim of leaving) this.#victims.push({ victim, preemptor: object, nodeName: nominatedNode });

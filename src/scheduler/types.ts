@@ -1,4 +1,4 @@
-/** What the scheduler keeps of pods and nodes: compact, and parsed once. Plugins read it and never change it. */
+/** The scheduler's compact, pre-parsed representation of pods and nodes. Plugins must not modify it. */
 import type { NodeSelectorTerm, PreferredSchedulingTerm, Taint, Toleration } from '../api/generated/types/core-v1.ts';
 import type { DeviceClaimUse } from '../api/meta/device-claims.ts';
 import type { LabelRequirements } from '../api/meta/label-selector.ts';
@@ -7,7 +7,10 @@ import type { NodeColumns } from './cluster/node-table.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** cpu in millicores, all else in its base unit. The two that every pod is asked about are fields. */
+/**
+ * CPU is in millicores, and everything else in its base unit. CPU and memory are fields because every decision reads
+ * them.
+ */
 export interface Amounts {
   readonly cpu: number;
   readonly memory: number;
@@ -16,11 +19,11 @@ export interface Amounts {
 
 export interface ClaimUse {
   readonly name: string;
-  /** It is made for this pod alone. */
+  /** Whether the claim is created for this pod alone. */
   readonly isEphemeral: boolean;
 }
 
-/** What one container requests of a resource that a DeviceClass may provide. */
+/** One container's request for a resource that a DeviceClass may provide. */
 export interface ExtendedRequest {
   readonly resource: string;
   readonly count: number;
@@ -28,7 +31,7 @@ export interface ExtendedRequest {
   readonly container: number;
   /** Index of the resource among the container's sorted requests. */
   readonly position: number;
-  /** It ends before the next container starts. A sidecar does not. */
+  /** Whether the container exits before the next one starts. False for a sidecar. */
   readonly isInit: boolean;
 }
 
@@ -38,17 +41,17 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** A `PodAffinityTerm`: the pods that are meant, and the label whose values are the domains. */
+/** A `PodAffinityTerm`: the pods that it matches, and the label whose values are the topology domains. */
 export interface AffinityTerm {
   readonly matcher: PodMatcher;
   readonly topologyKey: string;
-  /** 1 for a required one. */
+  /** The weight is 1 for a required term. */
   readonly weight: number;
 }
 
 export interface SpreadConstraint {
   readonly matcher: PodMatcher;
-  /** The pod itself is one of those that are counted. */
+  /** Whether the constraint's selector matches the pod itself. */
   readonly matchesItself: boolean;
   readonly topologyKey: string;
   readonly maxSkew: number;
@@ -57,7 +60,7 @@ export interface SpreadConstraint {
   readonly honorsTaints: boolean;
 }
 
-/** Everything about a pod on which decisions rest. Identical pods (of one owner, say) share one. */
+/** All properties of a pod that affect scheduling. Identical pods, such as those of one owner, share a shape. */
 export interface PodShape {
   /** Equal for identical pods only. */
   readonly id: string;
@@ -66,41 +69,41 @@ export interface PodShape {
   readonly labels: Labels;
   /** Uid of the controlling owner. */
   readonly ownerUid: string | undefined;
-  /** That owner is a ReplicaSet, a StatefulSet or a ReplicationController. */
+  /** Whether the owner is a ReplicaSet, a StatefulSet or a ReplicationController. */
   readonly isReplica: boolean;
-  /** Where an index of matchers looks for it. */
+  /** The pod's keys in a matcher index; see cluster/matcher.ts. */
   readonly marks: readonly string[];
   readonly priority: number;
-  /** Its `preemptionPolicy` is not `Never`. */
+  /** Whether `preemptionPolicy` is not `Never`. */
   readonly preempts: boolean;
   readonly requests: Amounts;
-  /** The same for scoring: a pod that asks for no cpu or memory counts with an assumed amount. */
+  /** The requests used for scoring, with defaults in place of missing CPU or memory requests. */
   readonly scoredUse: { readonly cpu: number; readonly memory: number };
   readonly hostPorts: readonly HostPort[];
   readonly images: readonly string[];
   readonly nodeSelector: LabelRequirements;
-  /** Alternatives; undefined: any node. */
+  /** A node must match one of these terms. Undefined allows any node. */
   readonly requiredNodes: readonly NodeSelectorTerm[] | undefined;
   readonly preferredNodes: readonly PreferredSchedulingTerm[];
   readonly tolerations: readonly Toleration[];
   readonly affinity: readonly AffinityTerm[];
   readonly antiAffinity: readonly AffinityTerm[];
-  /** Negative weights: rather not there. */
+  /** Anti-affinity terms have negative weights. */
   readonly preferredAffinity: readonly AffinityTerm[];
-  /** `DoNotSchedule`. */
+  /** The `DoNotSchedule` constraints. */
   readonly hardSpread: readonly SpreadConstraint[];
-  /** `ScheduleAnyway`. */
+  /** The `ScheduleAnyway` constraints. */
   readonly softSpread: readonly SpreadConstraint[];
-  /** PersistentVolumeClaims of its namespace. */
+  /** The pod's PersistentVolumeClaims. */
   readonly claims: readonly ClaimUse[];
-  /** ResourceClaims of its namespace. */
+  /** The pod's ResourceClaims. */
   readonly deviceClaims: readonly DeviceClaimUse[];
   readonly extendedRequests: readonly ExtendedRequest[];
-  /** What a node must list in `status.declaredFeatures`. */
+  /** The features that a node must list in `status.declaredFeatures`. */
   readonly requiredFeatures: readonly string[];
-  /** `requests` differ from the spec, because a resize is not complete. */
+  /** Whether `requests` differ from the spec because a resize is in progress. */
   readonly isResizing: boolean;
-  /** Texts that stand for the node selector with the required affinity, and for the tolerations. */
+  /** Cache keys for the node selector with the required affinity, and for the tolerations. */
   readonly nodesId: string;
   readonly tolerationsId: string;
 }
@@ -114,16 +117,16 @@ export interface PodInfo {
   /** Empty while not bound. */
   readonly nodeName: string;
   readonly priority: number;
-  /** Of its scheduling gates. */
+  /** The names of the pod's scheduling gates. */
   readonly gates: readonly string[];
-  /** Milliseconds since 1970 at which it started to run, or was created. */
+  /** The pod's start time, or else its creation time, in Unix milliseconds. */
   readonly startedAtMs: number;
-  /** It is being deleted. */
+  /** Whether the pod is being deleted, or was chosen as a victim. */
   readonly isEnding: boolean;
   readonly shape: PodShape;
 }
 
-/** What a Node object says. */
+/** The properties read from a Node object. */
 export interface NodeFacts {
   readonly name: string;
   readonly labels: Labels;
@@ -131,25 +134,25 @@ export interface NodeFacts {
   readonly unschedulable: boolean;
   readonly declaredFeatures: readonly string[];
   readonly allocatable: Amounts;
-  /** How many pods it takes. */
+  /** The maximum number of pods. */
   readonly maxPods: number;
-  /** Bytes by name of the images that it has. */
+  /** The sizes of the node's images in bytes, by name. */
   readonly images: ReadonlyMap<string, number>;
 }
 
 export interface NodeInfo extends NodeFacts {
-  /** A small number that no other node has at the time: an index for arrays. */
+  /** A small array index that is unique among the current nodes. */
   readonly slot: number;
-  /** How often its pods or what it can give have changed. */
+  /** The number of changes to the node or its pods so far. */
   readonly changes: number;
-  /** Where the numbers of all nodes lie by slot. */
+  /** The resource figures of all nodes, by slot. */
   readonly columns: NodeColumns;
   /** Sums over `pods`. */
   readonly requested: Amounts;
   readonly scoredUse: { readonly cpu: number; readonly memory: number };
   readonly pods: ReadonlyMap<string, PodInfo>;
-  /** Of `pods`; infinite if there are none. */
+  /** The lowest priority among `pods`; infinite if there are none. */
   readonly leastPriority: number;
-  /** Those of `pods` that have host ports. */
+  /** The pods that use host ports. */
   readonly podsWithPorts: ReadonlySet<PodInfo>;
 }

@@ -17,7 +17,7 @@ import { gpuClass } from './devices.ts';
 
 export interface DeviceWorld {
   readonly slices: readonly ResourceSlice[];
-  /** To other claims. */
+  /** The allocations of other claims. */
   readonly allocated?: readonly AllocationResult[];
   readonly rules?: readonly DeviceTaintRule[];
   readonly deviceClass?: DeviceClass;

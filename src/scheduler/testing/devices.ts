@@ -20,7 +20,7 @@ export const gpuClass: DeviceClass = {
   spec: { selectors: [{ cel: { expression: `device.driver == "${driver}"` } }] },
 };
 
-/** A pool of one node. Its devices are `gpu-0`, `gpu-1`, … with these models. */
+/** Returns a single-node pool whose devices `gpu-0`, `gpu-1`, … have these models. */
 export function gpusOf(
   node: string,
   models: readonly string[],
@@ -36,7 +36,7 @@ export function gpusOf(
   };
 }
 
-/** `model`: absent: any. */
+/** Without `model`, any model matches. */
 export function gpus(count: number | 'All', model?: string): ExactDeviceRequest {
   const expression = `device.attributes["${driver}"].model == "${model}"`;
   return {
@@ -46,7 +46,7 @@ export function gpus(count: number | 'All', model?: string): ExactDeviceRequest 
   };
 }
 
-/** Requests are called as they are here. */
+/** The keys of `wanted` are the request names. */
 export function claimOf(
   name: string,
   wanted: Record<string, ExactDeviceRequest | Record<string, ExactDeviceRequest>>,
@@ -66,7 +66,7 @@ export function claimOf(
   };
 }
 
-/** Its name and its taint's key are `broken`. */
+/** Returns a rule whose name and taint key are `broken`. */
 export function taintRule(effect: string, deviceSelector: DeviceTaintSelector | undefined): DeviceTaintRule {
   const spec = { deviceSelector, taint: { key: 'broken', effect } };
   return { apiVersion, kind: 'DeviceTaintRule', metadata: { name: 'broken' }, spec };

@@ -1,4 +1,4 @@
-/** An extender for tests: answers over HTTP on this machine, and remembers what it was asked. */
+/** An extender for tests. It serves HTTP on localhost and records its requests. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,7 +13,7 @@ export interface Asked {
 
 export class MockExtender {
   readonly asked: Asked[] = [];
-  /** By verb; what it throws, or has no answer for, is a status 500. */
+  /** The handler for each verb. A missing or throwing handler yields status 500. */
   readonly answers: Record<string, (body: Message) => unknown>;
   readonly #server: Server;
 
@@ -43,7 +43,7 @@ export class MockExtender {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/scheduler`;
   }
 
-  /** What it was asked under that verb. */
+  /** Returns the request bodies received for this verb. */
   of(verb: string): Message[] {
     return this.asked.filter((one) => one.verb === verb).map(({ body }) => body);
   }

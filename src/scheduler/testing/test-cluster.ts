@@ -1,4 +1,7 @@
-/** A small cluster for tests of plugins: nodes and pods as users write them, decisions in Kubernetes' words. */
+/**
+ * A small cluster for plugin tests. It takes nodes and pods as users write them, and reports refusals in Kubernetes'
+ * wording.
+ */
 import type { Node, Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { Decider } from '../framework/decider.ts';
@@ -51,7 +54,7 @@ export class TestCluster {
     this.cluster.setNode(facts);
   }
 
-  /** Puts pods that run already on a node. */
+  /** Adds pods that are already running on the node. */
   running(nodeName: string, ...pods: PodParts[]): this {
     for (const parts of pods) this.cluster.setPod(this.pod({ ...parts, nodeName }));
     return this;
@@ -73,13 +76,13 @@ export class TestCluster {
     return this.#reader.read(pod);
   }
 
-  /** The node's name, or why there is none. */
+  /** Returns the chosen node's name, or the reason why no node fits. */
   decide(parts: PodParts = {}): string {
     const { node, diagnosis } = this.decider.decide(this.pod(parts));
     return node ? node.name : explainRefusal(diagnosis!);
   }
 
-  /** As `decide`, and the pod stays there. */
+  /** Like `decide`, but also places the pod on the node. */
   place(parts: PodParts = {}): string {
     const pod = this.pod(parts);
     const { node, diagnosis } = this.decider.decide(pod);

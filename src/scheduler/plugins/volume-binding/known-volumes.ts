@@ -1,4 +1,7 @@
-/** Claims, volumes and their classes as the scheduler knows them, with what it has promised and nobody has written yet. */
+/**
+ * The scheduler's cache of claims, volumes and storage classes, plus the bindings that it has decided but not written
+ * yet.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, CSINode, CSIStorageCapacity, StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
@@ -11,25 +14,25 @@ import type { Clock } from '../../../lib/clock.ts';
 import type { NodeInfo } from '../../types.ts';
 import { freeBytes, hasRoom, isMore } from './capacity.ts';
 
-/** What plugins ask. */
+/** The plugins' read-only view of storage. */
 export interface VolumeView {
-  /** `key`: namespace/name. */
+  /** `key` is namespace/name. */
   claim(key: string): PersistentVolumeClaim | undefined;
   volume(name: string): PersistentVolume | undefined;
   storageClass(name: string): StorageClass | undefined;
-  /** False: the driver is on other nodes, and not on this one. */
+  /** Returns false if the driver is registered on other nodes, but not on this one. */
   canMount(node: string, driver: string): boolean;
-  /** How many volumes of the driver the node takes; undefined: any number. */
+  /** Returns the node's volume limit for the driver, or undefined if there is none. */
   volumeLimit(node: string, driver: string): number | undefined;
-  /** The driver is not on the node, and its CSIDriver sets `preventPodSchedulingIfMissing`. */
+  /** Whether the driver is missing on the node and its CSIDriver sets `preventPodSchedulingIfMissing`. */
   lacksDriver(node: string, driver: string): boolean;
-  /** Free storage of the class that the node reaches; undefined: not reported. */
+  /** Returns the class's free storage that the node can reach, or undefined if it is not reported. */
   freeBytes(className: string, node: NodeInfo): number | undefined;
-  /** Volumes of a class that a claim without one might get. */
+  /** Returns the available volumes of a class. */
   free(className: string): readonly PersistentVolume[];
-  /** It is promised to another claim. */
+  /** Whether the volume is promised to another claim. */
   isTaken(volume: PersistentVolume, claim: PersistentVolumeClaim): boolean;
-  /** Could its driver make a volume for the claim there? */
+  /** Whether the driver has the capacity to provision the claim's volume for the node. */
   hasRoom(
     claim: PersistentVolumeClaim,
     storageClass: StorageClass,
@@ -38,7 +41,10 @@ export interface VolumeView {
   ): boolean;
 }
 
-/** Told that a claim is there, has its volume, or has lost it; undefined: there may be another volume for anybody. */
+/**
+ * Called with a claim that was created, bound, lost or otherwise changed, or with undefined if a volume may have become
+ * available to any claim.
+ */
 export type VolumesChanged = (claim: string | undefined) => void;
 
 export class KnownVolumes implements VolumeView {
@@ -49,7 +55,7 @@ export class KnownVolumes implements VolumeView {
   readonly #capacities: Informer<CSIStorageCapacity>;
   readonly #csiNodes: Informer<CSINode>;
   readonly #clock: Clock;
-  /** By volume: the claim that it is promised to. */
+  /** The claim that each volume is promised to, by volume name. */
   readonly #promised = new Map<string, string>();
   readonly #waiting = new Set<() => void>();
 
@@ -69,13 +75,13 @@ export class KnownVolumes implements VolumeView {
     });
   }
 
-  /** False: the informers have ended. */
+  /** Resolves to false if the informers stop before they sync. */
   get synced(): Promise<boolean> {
     const all = [this.#claims, this.#volumes, this.#classes, this.#drivers, this.#capacities, this.#csiNodes];
     return Promise.all(all.map((one) => one.synced)).then((synced) => synced.every(Boolean));
   }
 
-  /** Call once. */
+  /** Registers the event handlers. Must be called only once. */
   follow(changed: VolumesChanged): void {
     const claimChanged = (claim: PersistentVolumeClaim, old?: PersistentVolumeClaim) => {
       for (const look of [...this.#waiting]) look();
@@ -150,14 +156,15 @@ export class KnownVolumes implements VolumeView {
     this.#promised.set(metadata!.name!, keyOf(claim));
   }
 
-  /** Its claim has it, or will not. */
+  /** Drops the volume's promise, because the binding is complete or was abandoned. */
   settle({ metadata }: PersistentVolume): void {
     this.#promised.delete(metadata!.name!);
   }
 
   /**
-   * Resolves when all of these claims have their volume. `asked`: those for which one is being made, as they were written.
-   * @throws Error when that is given up, or takes too long
+   * Resolves when all of these claims are bound. `asked` holds the claims being provisioned, as they were written.
+   *
+   * @throws Error if provisioning fails or the wait times out
    */
   async allBound(
     given: readonly PersistentVolumeClaim[],
@@ -186,7 +193,7 @@ export class KnownVolumes implements VolumeView {
     });
   }
 
-  /** Who was to make its volume has taken the node away again: another one may do. */
+  /** Whether the provisioner has removed the selected-node annotation, which asks the scheduler to try another node. */
   #isGivenUp(written: PersistentVolumeClaim): boolean {
     if (this.#claims.revision < Number(written.metadata?.resourceVersion)) return false;
     const known = this.#claims.get(keyOf(written));
@@ -194,7 +201,7 @@ export class KnownVolumes implements VolumeView {
   }
 }
 
-/** It has its volume for good, and says so: before that the node's agent would not mount it. */
+/** Whether the claim's binding is complete. The agent does not mount the volume before that. */
 export function hasVolume(claim: PersistentVolumeClaim | undefined): boolean {
   return claim?.status?.phase === 'Bound' && isBindCompleted(claim) && Boolean(claim.spec?.volumeName);
 }

@@ -1,4 +1,4 @@
-/** Which volumes the claims of a pod have, or could get on a node. Pure. */
+/** Determines the volumes that a pod's claims have, or could get on a node. Pure. */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import { compareQuantities } from '../../../api/meta/quantity.ts';
@@ -10,15 +10,15 @@ import type { NodeInfo, PodInfo } from '../../types.ts';
 import { hasVolume, type VolumeView } from './known-volumes.ts';
 
 export interface PodClaims {
-  /** Of claims that have theirs. */
+  /** The volumes of the bound claims. */
   readonly volumes: readonly PersistentVolume[];
-  /** Those that wait for their first consumer, the smallest first. */
+  /** The claims that wait for their first consumer, smallest first. */
   readonly waiting: readonly PersistentVolumeClaim[];
 }
 
 export interface Choice {
   readonly given: readonly { readonly claim: PersistentVolumeClaim; readonly volume: PersistentVolume }[];
-  /** For these somebody has to make a volume. */
+  /** The claims whose volumes must be provisioned. */
   readonly toMake: readonly PersistentVolumeClaim[];
 }
 
@@ -27,7 +27,7 @@ const noVolume = finalRefusal("node(s) didn't find available persistent volumes 
 const noContent = finalRefusal("node(s) didn't have the data that the volume is to begin with");
 const noRoom = finalRefusal('node(s) did not have enough free storage');
 
-/** Or why the pod cannot run anywhere, in Kubernetes' words. */
+/** Returns the pod's claims, or why they make it unschedulable, in Kubernetes' wording. */
 export function readClaims(pod: PodInfo, view: VolumeView): PodClaims | string {
   const volumes: PersistentVolume[] = [];
   const waiting: PersistentVolumeClaim[] = [];
@@ -79,7 +79,7 @@ export function chooseOn(node: NodeInfo, { volumes, waiting }: PodClaims, view: 
       claim.metadata?.annotations ?? {};
     const volume = asked === undefined && chooseVolume(claim, view.free(claimClass(claim)), { node, isTaken });
     if (volume) given.push({ claim, volume });
-    // It is being made for that node already.
+    // The volume is already being provisioned for this node.
     else if (asked === node.name) toMake.push(claim);
     else if (asked !== undefined || !storageClass || !canMake(storageClass, node, view)) return noVolume;
     else if (contentNode !== node.name) return noContent;
@@ -89,7 +89,10 @@ export function chooseOn(node: NodeInfo, { volumes, waiting }: PodClaims, view: 
   return { given, toMake };
 }
 
-/** Of the same driver. The space of a volume that was asked for may be deducted already. */
+/**
+ * Returns the claims of the same driver whose provisioning has not been requested. The others may already be deducted
+ * from the reported capacity.
+ */
 function notYetAsked(claims: readonly PersistentVolumeClaim[], { provisioner }: StorageClass, view: VolumeView) {
   return claims.filter(
     (claim) =>

@@ -17,7 +17,10 @@ const sum = (amounts: readonly number[]) => amounts.reduce((total, amount) => to
 const requestedBytes = (claims: readonly PersistentVolumeClaim[]) =>
   sum(claims.map((one) => unitValue(claimSize(one))));
 
-/** The mean over storage classes. Existing volumes count if the pod gets any, otherwise the drivers' free storage. */
+/**
+ * Returns the mean score over storage classes. It rates the existing volumes if the pod gets any, and otherwise the
+ * drivers' free storage.
+ */
 export function storageScore(
   { given, toMake }: Choice,
   node: NodeInfo,

@@ -1,4 +1,4 @@
-/** A volume that one pod alone may use (`ReadWriteOncePod`) keeps all others waiting, wherever they could run. */
+/** A `ReadWriteOncePod` claim that is in use makes every other pod that needs it unschedulable on all nodes. */
 import type { ClusterView } from '../../cluster/cluster.ts';
 import { definePlugin, type Plugin, refusal } from '../../framework/plugin.ts';
 import type { PodInfo } from '../../types.ts';
@@ -8,7 +8,7 @@ const inUse = refusal(
   'node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod',
 );
 
-/** `volumes`: absent: nobody looks at claims. */
+/** If `volumes` is undefined, claims are ignored. */
 export function volumeRestrictions(volumes: VolumeView | undefined): Plugin {
   const exclusiveOf = ({ namespace, shape }: PodInfo): readonly string[] =>
     shape.claims
@@ -30,7 +30,7 @@ export function volumeRestrictions(volumes: VolumeView | undefined): Plugin {
 
 const shapeHasNone = ({ shape }: PodInfo) => shape.claims.length === 0;
 
-/** Such claims are few: going through all pods costs less than to count for every claim. */
+/** Such claims are rare, so scanning all pods is cheaper than keeping a count for every claim. */
 function isUsed(keys: readonly string[], cluster: ClusterView): boolean {
   return cluster.nodes.some(({ pods }) =>
     pods

@@ -1,4 +1,4 @@
-/** A volume that says by labels in which zones or region it lies is of use only there. */
+/** Restricts a pod to the zones and region in its volumes' labels. */
 import type { PersistentVolume } from '../../../api/generated/types/core-v1.ts';
 import { definePlugin, finalRefusal, type Plugin } from '../../framework/plugin.ts';
 import type { VolumeView } from '../volume-binding/known-volumes.ts';
@@ -7,7 +7,7 @@ const elsewhere = finalRefusal('node(s) had no available volume zone');
 
 const zone = 'topology.kubernetes.io/zone';
 const region = 'topology.kubernetes.io/region';
-/** Each label, and the one of today that means the same. */
+/** Each topology label, paired with its current equivalent. */
 const topologyLabels = [
   [zone, zone],
   [region, region],
@@ -18,11 +18,11 @@ const topologyLabels = [
 interface Place {
   readonly label: string;
   readonly today: string;
-  /** Any of them will do. */
+  /** The node must match one of these values. */
   readonly values: readonly string[];
 }
 
-/** `volumes`: absent: nobody looks at claims. What is wrong with a claim is for VolumeBinding to say. */
+/** If `volumes` is undefined, claims are ignored. VolumeBinding reports invalid claims. */
 export function volumeZone(volumes: VolumeView | undefined): Plugin {
   return definePlugin<readonly Place[]>({
     name: 'VolumeZone',
@@ -35,7 +35,7 @@ export function volumeZone(volumes: VolumeView | undefined): Plugin {
       return places.length > 0 ? { state: places } : 'skip';
     },
     filter(_pod, { labels }, places) {
-      // Nodes of a cluster with one zone need not say which.
+      // Nodes of a single-zone cluster need no topology labels.
       if (topologyLabels.every(([label]) => labels[label] === undefined)) return undefined;
       const isThere = ({ label, today, values }: Place) => values.includes(labels[label] ?? labels[today] ?? '');
       return places.every(isThere) ? undefined : elsewhere;
@@ -44,7 +44,7 @@ export function volumeZone(volumes: VolumeView | undefined): Plugin {
   });
 }
 
-/** Several zones are written with two underscores between them. */
+/** A label separates multiple zones with two underscores. */
 function placesOf(volume: PersistentVolume | undefined): Place[] {
   return topologyLabels.flatMap(([label, today]) => {
     const values = volume?.metadata?.labels?.[label]?.split('__');
