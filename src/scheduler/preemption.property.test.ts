@@ -74,7 +74,7 @@ const rules = [
   },
 ];
 
-test.each(rules)('pods that must be $name get their nodes for one victim each', ({ spec, most, holds }) => {
+test.each(rules)('pods that must be $name are placed with one victim each', ({ spec, most, holds }) => {
   fc.assert(
     fc.property(
       fc.integer({ min: 2, max: 4 }),
@@ -110,7 +110,7 @@ test.each(rules)('pods that must be $name get their nodes for one victim each', 
   );
 });
 
-test.each(rules)('a node that is passed over for a pod that must be $name could not take it', ({ spec }) => {
+test.each(rules)('a node that preemption skips for a pod that must be $name could not have taken it', ({ spec }) => {
   let passedOver = 0;
   fc.assert(
     fc.property(fc.uniqueArray(fc.nat(8), { maxLength: 5 }), (withItsKind) => {
@@ -130,7 +130,7 @@ test.each(rules)('a node that is passed over for a pod that must be $name could 
   expect(passedOver).toBeGreaterThan(0);
 });
 
-test('identical pods that preempt do not each look at all nodes, though victims go meanwhile', () => {
+test('identical preempting pods do not each scan all nodes, even while victims are removed', () => {
   const nodes = 1_000;
   const { core, want, looks } = fullCluster(4, nodes / 4);
   want(50);
@@ -143,7 +143,7 @@ test('identical pods that preempt do not each look at all nodes, though victims 
   expect(looks()).toBeLessThan(3 * nodes);
 });
 
-test('nor do pods of different workloads that need the same', () => {
+test('preempting pods of different workloads with the same requests do not each scan all nodes', () => {
   const nodes = 4_000;
   const { core, want, looks } = fullCluster(4, nodes / 4);
   for (let i = 0; i < 10; i++) want(1, {}, `app-${i}`);
@@ -151,7 +151,7 @@ test('nor do pods of different workloads that need the same', () => {
   expect(looks()).toBeLessThan(2 * nodes);
 });
 
-test('nor do those that fit nowhere, and each is told why', () => {
+test('unschedulable pods with the same requests share one scan, and each gets the reason', () => {
   const nodes = 1_000;
   const { core, want, looks } = fullCluster(4, nodes / 4);
   for (let i = 0; i < 10; i++) want(1, { priority: 0 }, `app-${i}`);
@@ -163,7 +163,7 @@ test('nor do those that fit nowhere, and each is told why', () => {
 test.each([
   { cpu: '1', waitsForPods: true },
   { cpu: '3', waitsForPods: false },
-])('a pod that asks for $cpu of 2 cpus waits for pods to go: $waitsForPods', ({ cpu, waitsForPods }) => {
+])('a pod that requests $cpu of 2 CPUs waits for pod deletions: $waitsForPods', ({ cpu, waitsForPods }) => {
   const { core, want } = fullCluster(1, 2);
   want(1, { priority: 0, containers: [{ name: 'c', resources: { requests: { cpu } } }] });
   core.next();
@@ -174,16 +174,19 @@ test.each([
 test.each([
   { name: 'less', first: {}, second: { containers: [{ name: 'c' }] } },
   { name: 'other nodes', first: { nodeSelector: { [zone]: '1' } }, second: {} },
-])('a pod that needs $name than one that had to preempt takes the room that there is for it', ({ first, second }) => {
-  const { core, want } = fullCluster(2, 1);
-  if (Object.keys(second).length === 0) core.removePod('default/low-0-a');
-  want(1, first, 'first');
-  expect((core.next() as Unplaced).victims.length).toBeGreaterThan(0);
-  want(1, second, 'second');
-  expect(core.next()).toMatchObject({ pod: { name: 'second-0' }, nodeName: expect.any(String) });
-});
+])(
+  'a pod that needs $name than an earlier preemptor is placed without preemption where it fits',
+  ({ first, second }) => {
+    const { core, want } = fullCluster(2, 1);
+    if (Object.keys(second).length === 0) core.removePod('default/low-0-a');
+    want(1, first, 'first');
+    expect((core.next() as Unplaced).victims.length).toBeGreaterThan(0);
+    want(1, second, 'second');
+    expect(core.next()).toMatchObject({ pod: { name: 'second-0' }, nodeName: expect.any(String) });
+  },
+);
 
-test('a pod takes room that has become free since an identical one had to preempt', () => {
+test('a pod uses capacity that was freed after an identical pod had to preempt', () => {
   const { core, want } = fullCluster(2, 2);
   want(2);
   const { nominatedNode } = core.next() as Unplaced;
@@ -192,7 +195,7 @@ test('a pod takes room that has become free since an identical one had to preemp
   expect(core.next()).toMatchObject({ pod: { name: 'high-1' }, nodeName: `node-${other}` });
 });
 
-test('a nominated pod that is changed counts for those that are like it now', () => {
+test('a nominated pod that is updated counts for the pods of its new shape', () => {
   const { core, want } = fullCluster(2, 1);
   want(1);
   const { nominatedNode } = core.next() as Unplaced;

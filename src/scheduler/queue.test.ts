@@ -15,14 +15,14 @@ function setUp() {
   return { clock, queue, wakes: () => wakes };
 }
 
-test('pop gives the highest priority first and, among equals, the oldest', () => {
+test('pop returns the highest priority first and, among equals, the oldest', () => {
   const { queue } = setUp();
   for (const item of [pod('a'), pod('b', 10), pod('c'), pod('d', 10)]) queue.add(item);
   expect(names(queue.pop(3))).toEqual(['b', 'd', 'a']);
   expect(names(queue.pop(3))).toEqual(['c']);
 });
 
-test('where nobody pops, thousands that come and go leave the order as it is', () => {
+test('thousands of adds and removes without a pop preserve the order', () => {
   const { queue } = setUp();
   queue.add(pod('kept', 1));
   for (let i = 0; i < 5_000; i++) {
@@ -33,7 +33,7 @@ test('where nobody pops, thousands that come and go leave the order as it is', (
   expect(names(queue.pop(9))).toEqual(['urgent', 'kept', 'late']);
 });
 
-test('retry comes back after one second, then two, then at most ten', () => {
+test('retry backs off from one second, doubling up to ten', () => {
   const { queue, clock } = setUp();
   queue.add(pod('a'));
   for (const expectedMs of [1_000, 2_000, 4_000, 8_000, 10_000, 10_000]) {
@@ -46,7 +46,7 @@ test('retry comes back after one second, then two, then at most ten', () => {
   }
 });
 
-test('park waits for a change in the cluster, then for what is left of the back-off', () => {
+test('park waits for a cluster change, then for the remaining backoff', () => {
   const { queue, clock, wakes } = setUp();
   queue.add(pod('a'));
   queue.park(queue.pop(1)[0]!);
@@ -67,7 +67,7 @@ test('park ends at the latest after the retry interval', () => {
   expect(names(queue.pop(1))).toEqual(['a']);
 });
 
-test('a change of a parked pod makes it active at once', () => {
+test('updating a parked pod activates it at once', () => {
   const { queue } = setUp();
   queue.add(pod('a'));
   queue.park(queue.pop(1)[0]!);
@@ -75,7 +75,7 @@ test('a change of a parked pod makes it active at once', () => {
   expect(queue.pop(1)[0]?.priority).toBe(5);
 });
 
-test('remove takes a pod out of whichever part it is in', () => {
+test('remove drops a pod that is backing off', () => {
   const { queue, clock } = setUp();
   queue.add(pod('a'));
   queue.retry(queue.pop(1)[0]!);
