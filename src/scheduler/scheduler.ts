@@ -134,7 +134,7 @@ class Scheduler {
     const { client, signal } = this.#context;
     const failed = (error: unknown) => {
       if (!signal.aborted)
-        this.#logger.warn({ error: String(error) }, 'a claim was not changed; its pod is tried again later');
+        this.#logger.warn({ error: String(error) }, 'could not update a claim; its pod will be retried');
     };
     const record = this.#reports.record.bind(this.#reports);
     if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), record, failed }, signal))) return;
