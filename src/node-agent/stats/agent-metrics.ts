@@ -1,4 +1,7 @@
-/** What the agent counts of its own work, under kubelet's names. Of the whole process: real nodes have one each. */
+/**
+ * The agent's metrics about its own work, under kubelet's names. They are process-wide, because each real node has its
+ * own process.
+ */
 import { metrics } from '../../lib/metrics/registry.ts';
 
 const secondsBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
@@ -74,7 +77,10 @@ export const serverRenewalErrors = metrics
   })
   .with();
 
-/** `name` as CRI has it: `RunPodSandbox` is counted as `run_podsandbox`. */
+/**
+ * Records the count, errors and duration of a runtime call. `name` is the CRI method: `RunPodSandbox` is counted as
+ * `run_podsandbox`.
+ */
 export async function countRuntimeCall<T>(name: string, call: Promise<T>): Promise<T> {
   const type = name
     .replace('PodSandbox', 'Podsandbox')
@@ -94,7 +100,7 @@ export async function countRuntimeCall<T>(name: string, call: Promise<T>): Promi
 
 const turns = { create: workerDurations.with('create'), update: workerDurations.with('sync') };
 
-/** Of a pod that has not run here yet, or that has. */
+/** Records the duration of a worker iteration, as `create` for a starting pod and `sync` otherwise. */
 export function podWorked(isStarting: boolean, startedMs: number): void {
   (isStarting ? turns.create : turns.update).observe((performance.now() - startedMs) / 1000);
 }

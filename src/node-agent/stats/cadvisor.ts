@@ -1,4 +1,4 @@
-/** `/metrics/cadvisor`: what containers use, with cAdvisor's names and labels, from what the kernel counts for each. Pure. */
+/** Renders `/metrics/cadvisor`: the containers' cgroup usage, with cAdvisor's names and labels. Pure. */
 import type { CgroupUsage, DiskTraffic } from '../cgroups/usage.ts';
 import { type Labels, MetricsText } from './metrics-text.ts';
 import { pressureResources } from './pressure.ts';
@@ -7,15 +7,15 @@ import type { InterfaceStats, PodStats, Summary } from './summary.ts';
 const NANO = 1e9;
 const MICRO = 1e6;
 
-/** Of one container, or of a pod as a whole, which has neither name nor image. */
+/** The usage of one container, or of a whole pod, for which `container` and `image` are empty. */
 export interface MeasuredContainer {
   readonly namespace: string;
   readonly pod: string;
   readonly container: string;
   readonly image: string;
-  /** The runtime's; of a pod its uid. */
+  /** The runtime's container ID, or the pod's UID. */
   readonly id: string;
-  /** Its cgroup. */
+  /** The cgroup path. */
   readonly cgroup: string;
   readonly startedAtMs: number;
   readonly usage: CgroupUsage;
@@ -24,7 +24,7 @@ export interface MeasuredContainer {
 export interface MachineFacts {
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** `/dev/sda` for `8:0`. */
+  /** Maps device numbers to a name, such as `8:0` to `/dev/sda`. */
   readonly deviceName: (device: string) => string;
 }
 
@@ -144,7 +144,7 @@ function addPressure(text: MetricsText, rows: readonly (readonly [Labels, Pick<P
   }
 }
 
-/** A pod's network belongs to the pod as a whole. */
+/** Network traffic is reported per pod, because its containers share a network namespace. */
 function addTraffic(text: MetricsText, pods: Summary['pods'], byName: ReadonlyMap<string, Labels>): void {
   const traffic = pods.flatMap(({ podRef, network }) => {
     const labels = byName.get(`${podRef.namespace}/${podRef.name}/`);

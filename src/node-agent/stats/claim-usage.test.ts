@@ -6,7 +6,7 @@ import { systemClock } from '../../lib/clock.ts';
 import type { VolumeUsage } from '../volumes/volume-state.ts';
 import { ClaimVolumes, claimMetrics } from './claim-usage.ts';
 
-/** However long `stat` takes on a busy machine. */
+/** A clock whose timers never fire, so that a slow `stat` on a busy host cannot time out. */
 const patient = { ...systemClock, setTimer: () => () => {} };
 
 let folder: string;

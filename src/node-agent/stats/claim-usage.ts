@@ -1,6 +1,6 @@
 /**
- * How full the volumes behind PersistentVolumeClaims are. Drivers say it of theirs. Of others a process of its own asks the file system: one whose server is away
- * holds up that process, and not the agent.
+ * Measures the usage of the volumes behind PersistentVolumeClaims. CSI drivers report their own. For other volumes, a
+ * separate process queries the file system, so that an unresponsive server blocks that process and not the agent.
  */
 import { execFile } from 'node:child_process';
 import { readlink } from 'node:fs/promises';
@@ -29,7 +29,7 @@ export class ClaimVolumes {
     this.#ask = ask;
   }
 
-  /** Undefined: it does not answer now, or there is no file system of its own. */
+  /** Returns undefined if the volume does not respond in time, or has no file system of its own. */
   async state(place: string, askDriver: AskDriver = async () => undefined): Promise<VolumeState | undefined> {
     let answer = this.#asked.get(place);
     if (!answer) {
@@ -42,7 +42,7 @@ export class ClaimVolumes {
   async #find(place: string, askDriver: AskDriver): Promise<VolumeState | undefined> {
     const said = await askDriver().catch(() => undefined);
     if (said?.usage) return said;
-    // A link leads to a device, or to a folder on the node's own disk.
+    // A symlink points to a device or to a directory on the node's disk, so it has no file system of its own.
     const link = await readlink(place).catch(() => undefined);
     const usage = link === undefined ? await this.#ask(place) : undefined;
     return usage || said?.problem !== undefined ? { ...said, usage } : undefined;
@@ -89,7 +89,7 @@ const series: readonly (readonly [name: string, help: string, field: keyof Volum
   ['inodes_used', 'Number of used inodes in the volume', 'inodesUsed'],
 ];
 
-/** Under kubelet's names. A claim that several pods use comes once. */
+/** Renders the metrics under kubelet's names. A claim that several pods use appears once. */
 export function claimMetrics(claims: readonly ClaimUsage[]): string {
   if (claims.length === 0) return '';
   const text = new MetricsText();

@@ -1,7 +1,7 @@
 /**
- * What this node, its pods and their containers use. CPU rates need two samples: while somebody asks, one is taken every
- * {@link SAMPLE_INTERVAL_MS}; nobody has asked for a while: none. Disk usage is only walked when it is asked for, and not twice within
- * {@link DISK_INTERVAL_MS}.
+ * Collects the resource usage of this node, its pods and their containers. CPU rates need two samples, which are taken
+ * every {@link SAMPLE_INTERVAL_MS} as long as stats are being requested. Directories are walked for disk usage only on
+ * request, and at most once per {@link DISK_INTERVAL_MS}.
  */
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
@@ -31,9 +31,9 @@ import type {
 } from './summary.ts';
 
 const SAMPLE_INTERVAL_MS = 15_000;
-/** The first question waits for its second sample this long. */
+/** The first request waits this long for its second sample. */
 const FIRST_INTERVAL_MS = 1_000;
-/** Without a question for this long sampling ends. */
+/** Sampling stops after this long without a request. */
 const IDLE_AFTER_MS = 300_000;
 const DISK_INTERVAL_MS = 30_000;
 const LAYERS_GOOD_FOR_MS = 3_000;
@@ -41,7 +41,7 @@ const LAYERS_GOOD_FOR_MS = 3_000;
 export interface SampledPod {
   readonly pod: WantedPod;
   readonly sandbox: Sandbox | undefined;
-  /** Those that run. */
+  /** The running containers. */
   readonly containers: readonly RuntimeContainer[];
   readonly startedAtMs: number;
 }
@@ -53,7 +53,7 @@ export interface CollectorOptions {
   readonly storage: PodStorage;
   readonly dataDir: string;
   readonly pods: () => Iterable<SampledPod>;
-  /** Where images and writable layers lie. */
+  /** Returns the file system that holds images and writable layers. */
   readonly imageFileSystem: () => Promise<{ readonly path: string; readonly usedBytes: number }>;
   /** Bytes in the writable layers of running containers, by id. */
   readonly writableLayers: () => Promise<ReadonlyMap<string, DiskUsage>>;
@@ -87,7 +87,7 @@ export class StatsCollector {
     this.#cancelTimer?.();
   }
 
-  /** Without disks and networks when only CPU and memory are asked for. */
+  /** Omits disk and network stats if `onlyCpuAndMemory` is set. */
   async summary(onlyCpuAndMemory: boolean): Promise<Summary> {
     await this.#begin();
     const { pods, storage, writableLayers } = this.#options;
@@ -119,7 +119,7 @@ export class StatsCollector {
     return withPressure({ ...stats, containers: await Promise.all(own) }, await readPressure(folder), time);
   }
 
-  /** Every running container and its pod, as the kernel counts them now. */
+  /** Returns the current cgroup usage of every running container and its pod. */
   async measured(): Promise<MeasuredContainer[]> {
     const { pods, cgroups } = this.#options;
     const found: MeasuredContainer[] = [];
@@ -137,7 +137,7 @@ export class StatsCollector {
     return found;
   }
 
-  /** Of pods that run; without volumes that do not answer. */
+  /** Returns the usage of the running pods' claims, without volumes that do not respond. */
   async claims(): Promise<ClaimUsage[]> {
     return (await Promise.all([...this.#options.pods()].map(({ pod }) => this.#claimsOf(pod)))).flat();
   }
@@ -152,7 +152,7 @@ export class StatsCollector {
     return (await Promise.all(asked)).flat();
   }
 
-  /** What one pod uses now, for evictions. Undefined when it has no cgroup. */
+  /** Returns one pod's current usage, for eviction. Undefined if it has no cgroup. */
   async usageOf(sampled: SampledPod): Promise<PodUsage | undefined> {
     const { storage } = this.#options;
     const stats = await this.#pod(sampled, { storage, layers: await this.#writableLayers() });
@@ -173,7 +173,7 @@ export class StatsCollector {
     };
   }
 
-  /** One answer does for all pods that are looked at in a row. */
+  /** Caches the runtime's response briefly, so that one call serves all pods of an eviction round. */
   #writableLayers(): Promise<ReadonlyMap<string, DiskUsage>> {
     const nowMs = this.#options.clock.monotonicMs();
     if (!this.#layers || nowMs - this.#layers.atMs > LAYERS_GOOD_FOR_MS) {
@@ -182,7 +182,7 @@ export class StatsCollector {
     return this.#layers.usages;
   }
 
-  /** What lies on the node's disk for the pod, walked at most every {@link DISK_INTERVAL_MS}. */
+  /** Returns the pod's usage of the node's disk, measured at most once per {@link DISK_INTERVAL_MS}. */
   async podDisk(pod: WantedPod): Promise<{ volumes: Map<string, DiskUsage>; logs: DiskUsage; ownBytes: number }> {
     const { storage } = this.#options;
     const volumes = new Map<string, DiskUsage>();
@@ -195,7 +195,7 @@ export class StatsCollector {
     return { volumes, logs: await this.#walk(storage.logDirectory(pod.metadata)), ownBytes };
   }
 
-  /** Makes sure that there are two samples, and goes on taking more. */
+  /** Waits until there are two samples, and keeps the sampling running. */
   async #begin(): Promise<void> {
     this.#askedAtMs = this.#options.clock.monotonicMs();
     if (this.#before && this.#cancelTimer) return;
@@ -385,7 +385,7 @@ function fsStats({ bytes, inodes }: DiskUsage, time: string): FsStats {
   return { time, usedBytes: bytes, inodesUsed: inodes };
 }
 
-/** The first interface stands for all in the fields of its own. */
+/** The top-level fields describe the first interface. */
 function networkStats(interfaces: readonly InterfaceStats[], time: string): NetworkStats {
   return { time, ...interfaces[0]!, interfaces };
 }

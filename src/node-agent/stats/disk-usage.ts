@@ -1,4 +1,4 @@
-/** How much a folder holds, as `du` counts it: blocks, each file once, without going into other file systems. */
+/** Measures a directory like `du -x`: counts allocated blocks, counts each inode once, and stays on one file system. */
 import { lstat, opendir, statfs } from 'node:fs/promises';
 import { type BytePath, joinBytes } from '../../lib/fs/byte-path.ts';
 
@@ -8,7 +8,7 @@ export interface DiskUsage {
 }
 
 const BLOCK_BYTES = 512;
-/** A pod may make more files than is worth counting; what was counted until then is returned. */
+/** A pod can create too many files to count. At this limit, the partial result is returned. */
 const MAX_ENTRIES = 1_000_000;
 
 export async function diskUsage(folder: string): Promise<DiskUsage> {
@@ -18,7 +18,7 @@ export async function diskUsage(folder: string): Promise<DiskUsage> {
   let bytes = top.blocks * BLOCK_BYTES;
   const waiting: BytePath[] = top.isDirectory() ? [folder] : [];
   for (let at = waiting.pop(); at !== undefined && seen.size < MAX_ENTRIES; at = waiting.pop()) {
-    // Gone in between: nothing to count.
+    // Skips a directory that was removed meanwhile.
     const entries = await opendir(at, { encoding: 'buffer' as BufferEncoding }).catch(() => undefined);
     if (!entries) continue;
     for await (const entry of entries) {
@@ -40,7 +40,7 @@ export interface FileSystemUsage {
   readonly inodesFree: number;
 }
 
-/** Of the whole file system in which `path` lies. */
+/** Returns the usage of the whole file system that contains `path`. */
 export async function fileSystemUsage(path: string): Promise<FileSystemUsage> {
   const { blocks, bavail, bsize, files, ffree } = await statfs(path);
   return { capacityBytes: blocks * bsize, availableBytes: bavail * bsize, inodes: files, inodesFree: ffree };

@@ -1,8 +1,8 @@
-/** Metrics that are read once, as lines for Prometheus (exposition format 0.0.4). */
+/** Renders a one-time snapshot of metrics in the Prometheus text format (0.0.4). */
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Lines of one metric after another. */
+/** Accumulates the lines of several metrics. */
 export class MetricsText {
   #lines: string[] = [];
 

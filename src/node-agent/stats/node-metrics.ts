@@ -1,4 +1,4 @@
-/** What `/metrics` of a node samples when somebody reads it, under kubelet's names. */
+/** The node metrics that are sampled on each request to `/metrics`, under kubelet's names. */
 import { readFileSync } from 'node:fs';
 import { addProcessMetrics } from '../../lib/metrics/process-metrics.ts';
 import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
@@ -9,7 +9,7 @@ export interface NodeMetricsOptions {
   readonly nodeName: string;
   readonly version: string;
   readonly workers: ReadonlyMap<string, PodWorker>;
-  /** Shown to masters, and by port 10250. */
+  /** The node's certificate, used both as a client and on port 10250. */
   readonly certFile: string | undefined;
 }
 
@@ -42,13 +42,13 @@ export function addNodeMetrics(metrics: MetricsRegistry, options: NodeMetricsOpt
   }
 }
 
-/** `kubernetes.io/empty-dir` for `emptyDir`, as the field of a volume is called. */
+/** Maps a volume source field to kubelet's plugin name, such as `emptyDir` to `kubernetes.io/empty-dir`. */
 function pluginName(source: string): string {
   const name = source === 'configMap' ? 'configmap' : source.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   return `kubernetes.io/${name}`;
 }
 
-/** Volumes of pods that are wanted here, and of those whose containers have them. */
+/** Counts the volumes of all assigned pods as desired, and those of pods with containers as actual. */
 function addVolumes(metrics: MetricsRegistry, workers: ReadonlyMap<string, PodWorker>): void {
   const described = {
     name: 'volume_manager_total_volumes',

@@ -6,7 +6,7 @@ import type { CpuStats, MemoryStats, PsiData, PsiStats } from './summary.ts';
 export const pressureResources = ['cpu', 'memory', 'io'] as const;
 export type Pressure = { readonly [R in (typeof pressureResources)[number]]?: PsiStats };
 
-/** Of the machine if `cgroup` is absent. What the kernel does not provide is left out. */
+/** Reads the host's PSI if `cgroup` is absent. Resources that the kernel does not report are omitted. */
 export async function readPressure(cgroup?: string): Promise<Pressure> {
   const found = pressureResources.map(async (resource) => {
     const file = cgroup === undefined ? `/proc/pressure/${resource}` : join(cgroup, `${resource}.pressure`);
@@ -16,7 +16,7 @@ export async function readPressure(cgroup?: string): Promise<Pressure> {
   return Object.fromEntries((await Promise.all(found)).flat());
 }
 
-/** The statistics with their `psi` fields. */
+/** Returns the stats with their `psi` fields added. */
 export function withPressure<T extends { readonly cpu?: CpuStats; readonly memory?: MemoryStats }>(
   stats: T,
   { cpu, memory, io }: Pressure,
@@ -30,7 +30,9 @@ export function withPressure<T extends { readonly cpu?: CpuStats; readonly memor
   };
 }
 
-/** Lines as `some avg10=0.12 avg60=0.00 avg300=0.00 total=345`. Kernels before 5.13 have no `full` for CPU. */
+/**
+ * Parses lines such as `some avg10=0.12 avg60=0.00 avg300=0.00 total=345`. Kernels before 5.13 have no `full` for CPU.
+ */
 function parsePressure(text: string): PsiStats | undefined {
   const line = (kind: string): PsiData | undefined => {
     const match = new RegExp(`^${kind} avg10=(\\S+) avg60=(\\S+) avg300=(\\S+) total=(\\d+)`, 'm').exec(text);

@@ -39,7 +39,7 @@ export function parseMeminfo(text: string): MachineMemory {
   };
 }
 
-/** Processes and threads of the machine, and how many there can be. */
+/** Returns the host's number of processes and threads, and their limit. */
 export async function readProcesses(): Promise<{ current: number; max: number }> {
   const [loadavg, pidMax, threadsMax] = await Promise.all([
     readFile('/proc/loadavg', 'utf8'),
@@ -50,14 +50,16 @@ export async function readProcesses(): Promise<{ current: number; max: number }>
   return { current, max: Math.min(Number(pidMax), Number(threadsMax)) };
 }
 
-/** Of the network namespace of a process; `self` for our own. Empty when it is gone. */
+/**
+ * Returns the interfaces in a process's network namespace (`self` for the agent's). Empty if the process has exited.
+ */
 export async function readInterfaces(pid: number | 'self'): Promise<InterfaceStats[]> {
   return parseNetDev(await readFile(`/proc/${pid}/net/dev`, 'utf8').catch(() => ''));
 }
 
 const deviceNames = new Map<string, string>();
 
-/** `/dev/sda` for `8:0`; what has no name keeps its numbers. */
+/** Maps device numbers to a name, such as `8:0` to `/dev/sda`. A device without a name keeps its numbers. */
 export function deviceName(device: string): string {
   let name = deviceNames.get(device);
   if (name === undefined) {
@@ -66,14 +68,14 @@ export function deviceName(device: string): string {
       const found = /^DEVNAME=(.+)$/m.exec(readFileSync(`/sys/dev/block/${device}/uevent`, 'utf8'))?.[1];
       if (found !== undefined) name = `/dev/${found}`;
     } catch {
-      // A device without a file of its own.
+      // The device has no entry in sysfs.
     }
     deviceNames.set(device, name);
   }
   return name;
 }
 
-/** Without the loopback. */
+/** Parses /proc/net/dev, and omits the loopback interface. */
 export function parseNetDev(text: string): InterfaceStats[] {
   return text.split('\n').flatMap((line) => {
     const [, name, rest] = /^\s*([^:\s]+):\s*(.*)$/.exec(line) ?? [];

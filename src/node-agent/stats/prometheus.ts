@@ -1,4 +1,7 @@
-/** What Prometheus reads of a node, from its {@link Summary} and its probes: `/metrics/resource` and `/metrics/probes` with upstream's names. Pure. */
+/**
+ * Renders `/metrics/resource` and `/metrics/probes` from a node's {@link Summary} and probe counts, under kubelet's
+ * names. Pure.
+ */
 import { type Labels, MetricsText } from './metrics-text.ts';
 import type { PodStats, Summary, SwapStats } from './summary.ts';
 

@@ -1,4 +1,4 @@
-/** The shape of `/stats/summary` (Kubernetes' stats/v1alpha1), as far as this node can say something true. */
+/** The types of `/stats/summary` (Kubernetes' stats/v1alpha1), limited to the fields that this agent measures. */
 
 export interface Summary {
   readonly node: NodeStats;
@@ -45,7 +45,7 @@ export interface ContainerStats {
 
 export interface CpuStats {
   readonly time: string;
-  /** Over the time since the sample before; absent while there is none. */
+  /** The average between the last two samples; absent until there are two. */
   readonly usageNanoCores?: number;
   readonly usageCoreNanoSeconds: number;
   readonly psi?: PsiStats;
@@ -53,7 +53,7 @@ export interface CpuStats {
 
 export interface MemoryStats {
   readonly time: string;
-  /** Only where there is a limit. */
+  /** For a container, present only if it has a memory limit. */
   readonly availableBytes?: number;
   readonly usageBytes: number;
   readonly workingSetBytes: number;
@@ -71,7 +71,7 @@ export interface IoStats {
 export interface SwapStats {
   readonly time: string;
   readonly swapUsageBytes: number;
-  /** Only of the node. */
+  /** Present only for the node. */
   readonly swapAvailableBytes?: number;
 }
 

@@ -10,10 +10,10 @@ const terminations = metrics.counter({
 });
 
 export class TerminationCounter {
-  /** By pod: the terminations in its last status. */
+  /** The terminations in each pod's last status, by pod UID. */
   readonly #counted = new Map<string, ReadonlyMap<string, unknown>>();
 
-  /** What the pod's stored status already shows was counted by an earlier agent. */
+  /** Counts new terminations. Those already in the pod's stored status were counted by a previous agent process. */
   note(pod: WantedPod, status: PodStatus): void {
     const before = this.#counted.get(pod.metadata.uid) ?? terminatedIn(pod.status ?? {});
     const now = terminatedIn(status);

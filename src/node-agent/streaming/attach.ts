@@ -1,4 +1,6 @@
-/** Joins a client to the first process of a container: our protocols towards the client, SPDY towards containerd. */
+/**
+ * Attaches a client to a container's main process, translating between the client's protocol and SPDY to containerd.
+ */
 import type { Readable } from 'node:stream';
 import { ApiError, type Status } from '../../api/status.ts';
 import { SpdySession, type SpdyStream } from '../../lib/spdy/index.ts';
@@ -9,7 +11,7 @@ import { remoteCommandProtocol } from './spdy-streams.ts';
 
 const maxOutcomeBytes = 64 * 1024;
 
-/** Resolves when the container has ended or the client has gone. */
+/** Resolves when the container has exited or the client has disconnected. */
 export async function attach(
   runtime: RuntimeStreaming,
   containerId: string,
@@ -61,7 +63,7 @@ function ended(stream: Readable): Promise<void> {
   });
 }
 
-/** Undefined when the stream ends without a word, which means success. */
+/** Returns undefined if the error stream ends empty, which means success. */
 async function readOutcome(stream: Readable): Promise<Status | undefined> {
   const chunks: Buffer[] = [];
   let bytes = 0;

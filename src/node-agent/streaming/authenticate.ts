@@ -1,4 +1,7 @@
-/** Who may use the agent's HTTPS server: the masters, and whoever has a token and the right to what it asks for. */
+/**
+ * Authenticates and authorizes callers of the agent's HTTPS server: masters by certificate, and others by a bearer
+ * token with the right permission.
+ */
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
@@ -9,13 +12,14 @@ import type { TokenCallers } from './token-callers.ts';
 
 const mastersOrganization = 'trimast:masters';
 const allowedOrganizations: ReadonlySet<string> = new Set(['system:masters', mastersOrganization]);
-/** They may fetch images and moving volumes from each other and say who answers for addresses, and nothing else. */
+/** Nodes may only fetch image blobs and volume transfers from each other, and exchange address claims. */
 const nodesOrganization = 'system:nodes';
 
 /**
- * `route` is read only for a caller who is known. Without `tokens` none is accepted.
+ * Returns the authorized route. `route` is called only after authentication. Without `tokens`, bearer tokens are
+ * rejected.
  *
- * @throws ApiError `Unauthorized` for nobody known, `Forbidden` for somebody without the right
+ * @throws ApiError `Unauthorized` for an unknown caller, `Forbidden` for one without permission
  */
 export async function authenticate(
   request: IncomingMessage,
@@ -25,7 +29,7 @@ export async function authenticate(
   return (await identify(request, route, tokens)).route;
 }
 
-/** As {@link authenticate}, and says who calls. */
+/** Like {@link authenticate}, but also returns the caller. */
 export async function identify(
   request: IncomingMessage,
   route: () => Route,
@@ -33,7 +37,7 @@ export async function identify(
 ): Promise<{ readonly route: Route; readonly caller: Caller }> {
   const { socket, method } = request;
   if (socket instanceof TLSSocket && socket.authorized) {
-    // The types know one value per field; Node.js gives a list when a certificate has several.
+    // The type declares one value per field, but Node.js returns a list if a certificate has several.
     const subject = socket.getPeerCertificate().subject as { CN?: string; O?: string | string[] };
     const [name, organizations] = [subject.CN ?? '', [subject.O ?? []].flat()];
     const caller = { name, isMaster: organizations.includes(mastersOrganization) };

@@ -28,7 +28,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** An agent whose blob and `/doctor` never end. */
+/** Starts an agent server whose blob and `/doctor` responses never end. */
 async function start(file: string) {
   const revocations = new RevocationList(join(folder, file), logger);
   const ending = Promise.withResolvers<object>();

@@ -1,4 +1,7 @@
-/** The callers of the agent's port: refuses the revoked, closes their connections, and limits each one's streams. */
+/**
+ * Tracks the callers of the agent's port: refuses revoked identities, closes their connections, and limits each
+ * caller's streams.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
@@ -13,13 +16,13 @@ export interface StreamLimits {
   readonly perCaller: number;
 }
 
-/** Followed logs, commands, attachments and forwards at one time. */
+/** The limits on concurrent log, exec, attach and port-forward streams. */
 const defaultLimits: StreamLimits = { total: 2_000, perCaller: 500 };
 
 export interface CallersOptions {
-  /** Absent: nobody is revoked. */
+  /** If absent, no identity is revoked. */
   readonly revocations?: Pick<RevocationList, 'isRevoked' | 'onChange'> | undefined;
-  /** Judges bearer tokens. Absent: only masters are served. */
+  /** Reviews bearer tokens. If absent, only client certificates are accepted. */
   readonly tokens?: TokenCallers | undefined;
   readonly streamLimits?: StreamLimits | undefined;
 }
@@ -55,7 +58,7 @@ export class Callers {
     socket.once('close', () => this.#certificates.delete(socket));
   }
 
-  /** Undefined: the connection shows no revoked certificate. */
+  /** Returns an error if the connection's certificate is revoked, or undefined. */
   refusal(socket: Duplex): ApiError | undefined {
     const certificate = this.#certificates.get(socket);
     if (!certificate || !this.#options.revocations?.isRevoked(certificate.name, certificate.issuedMs)) return undefined;
@@ -87,7 +90,8 @@ export class Callers {
 
   #closeRevoked(): void {
     for (const socket of this.#certificates.keys()) if (this.refusal(socket)) socket.destroy();
-    // Only a master can say whether a token belongs to a pod of a removed node.
+    // Reviews the tokens of running requests again: only a master knows whether a token belongs to a pod of a removed
+    // node.
     const { tokens } = this.#options;
     tokens?.forgetUsers();
     for (const [{ socket }, token] of this.#running) {

@@ -1,7 +1,10 @@
-/** Ends exec, attach and port-forward connections whose client has gone without a word. */
+/** Closes exec, attach and port-forward connections whose client has disappeared silently. */
 import type { Socket } from 'node:net';
 
-/** Closes the socket after one to two times `timeoutMs` without a byte. WebSocket libraries reset a socket's own timeout. */
+/**
+ * Closes the socket after one to two times `timeoutMs` without traffic. It polls, because WebSocket libraries reset the
+ * socket's own timeout.
+ */
 export function closeWhenIdle(
   socket: Pick<Socket, 'bytesRead' | 'bytesWritten' | 'destroy' | 'once'>,
   timeoutMs: number,

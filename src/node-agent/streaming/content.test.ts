@@ -1,4 +1,4 @@
-/** Images from node to node: over the agent's server, with the members' certificates. */
+/** Tests the transfer of image blobs between nodes, over the agent's server with node certificates. */
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

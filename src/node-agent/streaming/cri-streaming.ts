@@ -1,6 +1,7 @@
 /**
- * containerd's CRI streaming server, for what only it can do: attach (it owns the FIFOs of a container's first process) and port-forward
- * (it dials inside the pod's network namespace). Each use asks the CRI for a URL, good once, on a loopback port of the node.
+ * A client of containerd's CRI streaming server, for the two operations that only it can do: attach (it owns the FIFOs
+ * of a container's main process) and port-forward (it dials inside the pod's network namespace). Each use requests a
+ * single-use URL on a loopback port from the CRI.
  */
 import type { ClientRequest } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -15,7 +16,7 @@ const connectTimeoutMs = 10_000;
 
 export interface UpgradedConnection {
   readonly socket: Duplex;
-  /** Of the 101 response, lower-case names. */
+  /** The headers of the 101 response, with lower-case names. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
 }
 
@@ -70,14 +71,14 @@ export class CriStreaming implements RuntimeStreaming {
 function upgrade(url: string, headers: Record<string, string>): Promise<UpgradedConnection> {
   return new Promise((resolve, reject) => {
     const call: ClientRequest = request(url, {
-      // SPDY clients post; a WebSocket handshake is a GET.
+      // A SPDY upgrade uses POST, and a WebSocket handshake uses GET.
       method: headers.upgrade?.toLowerCase() === 'websocket' ? 'GET' : 'POST',
       headers: { connection: 'Upgrade', ...headers },
       timeout: connectTimeoutMs,
     });
     call.on('upgrade', (response, socket, head) => {
       socket.setTimeout(0);
-      // Who takes it listens too; until then a reset must not end the process.
+      // Until the caller adds its own error listener, a reset must not crash the process.
       socket.on('error', () => socket.destroy());
       if (head.length > 0) socket.unshift(head);
       resolve({ socket, headers: response.headers });

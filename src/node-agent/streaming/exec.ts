@@ -19,7 +19,10 @@ import type { ProcessStreams } from './process-streams.ts';
 
 const processTypeUrl = 'types.containerd.io/opencontainers/runtime-spec/1/Process';
 const sigkill = 9;
-/** Output may be held open by children that the command left behind; this long without a byte after its exit means that no more is awaited. */
+/**
+ * Children of the command may keep its output open after it exits. Output is considered complete after this long
+ * without a byte.
+ */
 const outputIdleMs = 2_000;
 const callTimeoutMs = 30_000;
 
@@ -29,11 +32,11 @@ export interface ExecRequest {
   readonly tty: boolean;
   /** `NAME=VALUE`, in addition to the container's environment. */
   readonly env?: readonly string[];
-  /** Gets the ID of the command's process on the host. */
+  /** Called with the host PID of the command's process. */
   readonly onStart?: (pid: number) => void;
 }
 
-/** Runs a command to its end and says how it ended. Tests have one of their own. */
+/** Runs a command to completion and returns its outcome. Tests provide their own implementation. */
 export interface CommandExecutor {
   exec(request: ExecRequest, streams: ProcessStreams): Promise<Status>;
 }
@@ -50,13 +53,13 @@ export class ContainerdExecutor implements CommandExecutor {
     this.#logger = logger;
   }
 
-  /** @throws Error when the command could not be started; what it did afterwards is the returned outcome. */
+  /** Returns the command's outcome. @throws Error when the command could not be started */
   async exec(request: ExecRequest, streams: ProcessStreams): Promise<Status> {
     const { containerId } = request;
     const spec = await this.#processSpec(request);
     const fifos = await createFifos({
       stdin: streams.stdin !== undefined,
-      // The shim connects no output at all unless it is given this one.
+      // Always set, because the shim connects no output at all without a stdout FIFO.
       stdout: true,
       stderr: streams.stderr !== undefined && !request.tty,
     });
@@ -79,7 +82,7 @@ export class ContainerdExecutor implements CommandExecutor {
     }
   }
 
-  /** What still runs is not waited for any more. */
+  /** Stops waiting for commands that are still running. */
   close(): void {
     this.#abort.abort();
     this.#tasks.close();
@@ -130,7 +133,7 @@ export class ContainerdExecutor implements CommandExecutor {
   /** The shim keeps the FIFO open itself, so the command sees the end of its input only after `CloseIO`. */
   #feed(ids: { containerId: string; execId: string }, from: NonNullable<ProcessStreams['stdin']>, to: Socket): void {
     from.pipe(to, { end: false });
-    // A command that has closed its input, or has ended, leaves a client's bytes with no place to go.
+    // Discards further input from the client once the command has closed its stdin or exited.
     to.once('close', () => from.resume());
     from.once('end', () => {
       closeAfterWrites(to)
@@ -141,7 +144,9 @@ export class ContainerdExecutor implements CommandExecutor {
     });
   }
 
-  /** The container's own process (user, environment, directory, capabilities) with another command. */
+  /**
+   * Returns the container's OCI process spec (user, environment, directory, capabilities) with the command replaced.
+   */
   async #processSpec(request: ExecRequest): Promise<Uint8Array> {
     const { container } = await this.#containers.unary(Containers.method.get, { id: request.containerId }, timeLimit());
     const value = container?.spec?.value;
@@ -173,7 +178,7 @@ function closed(socket: Socket): Promise<void> {
   });
 }
 
-/** Resolves when all output was passed on, when nothing more is to be expected, or when nobody is there to read it. */
+/** Resolves when all output has been forwarded, the output has gone idle, or the client has disconnected. */
 async function drained(outputs: readonly Output[], ended: Promise<unknown>, signal: AbortSignal): Promise<void> {
   let isEnded = false;
   const end = ended.then(() => {

@@ -1,8 +1,8 @@
 /**
- * Named pipes between this process and a containerd shim, as streams on the event loop (no thread of the pool blocks on them).
+ * Named pipes between this process and a containerd shim, as non-blocking streams that use no thread pool threads.
  *
- * Opening order does not matter: a FIFO opened for reading without blocking reports its end only once a writer has come and gone (epoll),
- * and one opened for reading and writing never lacks a reader.
+ * The order of opening does not matter: with epoll, a FIFO opened for non-blocking reads reports EOF only after a
+ * writer has opened and closed it, and one opened for reading and writing always has a reader.
  */
 import { execFile } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
@@ -15,9 +15,9 @@ import { promisify } from 'node:util';
 export type FifoName = 'stdin' | 'stdout' | 'stderr';
 
 export interface Fifos {
-  /** Paths for the shim; empty for one that was not asked for. */
+  /** The paths for the shim; empty for a FIFO that was not requested. */
   readonly paths: Readonly<Record<FifoName, string>>;
-  /** What we write, the process reads. Never `end()` it (a FIFO has no shutdown): use {@link closeAfterWrites}. */
+  /** The process's input. Never call `end()` on it, because a FIFO has no shutdown: use {@link closeAfterWrites}. */
   readonly stdin: Socket | undefined;
   readonly stdout: Socket | undefined;
   readonly stderr: Socket | undefined;
@@ -28,7 +28,7 @@ export interface Fifos {
 const run = promisify(execFile);
 
 export async function createFifos(wanted: Readonly<Record<FifoName, boolean>>): Promise<Fifos> {
-  // Only root, as whom shims run, may look inside (mode 0700).
+  // The directory has mode 0700, so only root, which shims run as, can access it.
   const directory = await mkdtemp(join(tmpdir(), 'trimast-exec-'));
   const path = (name: FifoName) => (wanted[name] ? join(directory, name) : '');
   const paths = { stdin: path('stdin'), stdout: path('stdout'), stderr: path('stderr') };

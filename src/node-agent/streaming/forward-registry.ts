@@ -1,6 +1,6 @@
 /**
- * Clients that know only this node reach the cluster's image registry through it: what they ask below `/v2/` is passed on to a master as it is. The node adds
- * nothing of its own, no certificate either: who has no credentials is nobody there, too.
+ * Lets clients reach the built-in image registry through this node, by forwarding requests under `/v2/` unchanged to a
+ * master. The node adds no credentials of its own, not even its certificate, so an anonymous client stays anonymous.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { request as ask } from 'node:https';
@@ -12,7 +12,7 @@ import { reach } from '../session/reach.ts';
 
 const path = '/v2';
 const reachMs = 1_000;
-/** Of one connection only. */
+/** Hop-by-hop headers, which are not forwarded. */
 const ownHeaders = new Set(['connection', 'keep-alive', 'transfer-encoding', 'upgrade', 'expect']);
 
 export function isForMasters({ url = '' }: IncomingMessage): boolean {
@@ -24,14 +24,14 @@ export class RegistryForwarder {
   readonly #certificates: Pick<ReloadingCertificates, 'current'>;
   readonly #clock: Clock;
 
-  /** `addresses`: host:port of the masters' APIs. */
+  /** `addresses` returns the host:port of each master's API. */
   constructor(addresses: () => readonly string[], certificates: Pick<ReloadingCertificates, 'current'>, clock: Clock) {
     this.#addresses = addresses;
     this.#certificates = certificates;
     this.#clock = clock;
   }
 
-  /** Answers, whatever happens. */
+  /** Forwards the request. Never rejects: a failure is reported to the client. */
   async answer(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const gone = new AbortController();
     response.once('close', () => gone.abort());
@@ -48,7 +48,7 @@ export class RegistryForwarder {
     }
   }
 
-  /** The first that can be connected to. @throws Error */
+  /** Returns the first reachable master. @throws Error */
   async #find(signal: AbortSignal): Promise<string> {
     let reason: unknown = new Error('this node does not know any ("imageRegistries")');
     for (const address of this.#addresses()) {
@@ -71,7 +71,7 @@ export class RegistryForwarder {
         ca: this.#certificates.current.ca,
         method: incoming.method,
         path: incoming.url,
-        // With the name by which the client knows this node, so that it is sent back here.
+        // Keeps the client's Host header, so that URLs in the response point back to this node.
         headers: passed(incoming.headers),
         agent: false,
         signal,

@@ -1,4 +1,6 @@
-/** `POST /addresses`: another node says who answers for addresses of load balancers, and hears what is known here. */
+/**
+ * `POST /addresses`: receives another node's claims on load balancer addresses, and responds with this node's claims.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import { bodyOf } from '../../lib/outgoing/index.ts';

@@ -1,6 +1,6 @@
 /**
- * A TCP connection to a port of a pod, carried byte for byte: how a master reaches webhooks, aggregated APIs and what `proxy` asks for, on
- * networks in which only nodes have routes to pods.
+ * Tunnels a TCP connection to a pod's port. Masters use it to reach webhooks, aggregated APIs and `proxy` targets on
+ * networks where only nodes have routes to pods.
  */
 import { connect } from 'node:net';
 import { ApiError } from '../../api/status.ts';
@@ -8,11 +8,11 @@ import { joinDuplexes } from '../../lib/net/join-duplexes.ts';
 import type { PodTarget } from '../pod-lookup.ts';
 import type { UpgradeRequest } from './upgrade.ts';
 
-/** What the caller asks to upgrade to. */
+/** The protocol name in the caller's Upgrade header. */
 export const tcpProtocol = 'trimast-tcp';
 const connectTimeoutMs = 10_000;
 
-/** Resolves when either side has gone; then both are. @throws ApiError before the upgrade. */
+/** Resolves when either side has closed, which also closes the other. @throws ApiError before the upgrade. */
 export async function handleConnect(
   pod: PodTarget | undefined,
   name: string,

@@ -1,9 +1,9 @@
-/** `GET /content/DIGEST`: a blob of an image of this node, for another node. */
+/** `GET /content/DIGEST`: serves one of this node's image blobs to another node. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import { answerBlob, type Blob } from '../../registry/sharing/index.ts';
 
-/** @throws ApiError `NotFound` when it is not here */
+/** @throws ApiError `NotFound` when this node does not have the blob */
 export async function handleContent(
   content: ((digest: string) => Promise<Blob | undefined>) | undefined,
   digest: string,
@@ -12,6 +12,6 @@ export async function handleContent(
 ): Promise<void> {
   const blob = await content?.(digest);
   if (!blob) throw new ApiError('NotFound', `this node does not have ${digest}`);
-  // Whoever gets less than was announced asks somebody else for the rest.
+  // A client that receives a truncated body fetches the rest from another source.
   await answerBlob(request, response, digest, blob).catch(() => response.destroy());
 }

@@ -1,6 +1,7 @@
 /**
- * A call of a master to a CSI driver of this node. Body and answer are the messages of the CSI specification as protobuf; `grpc-status` and `grpc-message`
- * (as in a URL) say what the driver answered. Its node service is the agent's own business.
+ * Forwards a master's call to a CSI driver on this node. The request and response bodies are CSI protobuf messages. The
+ * `grpc-status` and URL-encoded `grpc-message` headers carry the driver's result. The driver's Node service is reserved
+ * for the agent.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { create, type DescMethodUnary, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -13,12 +14,12 @@ const maxRequestBytes = 4 * 1024 * 1024;
 
 export interface DriverCall {
   readonly driver: string;
-  /** As `csi.v1.Controller`. */
+  /** For example `csi.v1.Controller`. */
   readonly service: string;
   readonly method: string;
 }
 
-/** `findDriver` throws when it is not there. @throws ApiError */
+/** `findDriver` throws if the driver is not registered. @throws ApiError */
 export async function handleDriverCall(
   findDriver: ((name: string) => Pick<Driver, 'call'>) | undefined,
   { driver: name, service, method: methodName }: DriverCall,
