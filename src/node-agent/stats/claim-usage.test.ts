@@ -17,7 +17,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-it('a volume is as large as its file system; a link has none of its own', async () => {
+it("reports the size of the volume's file system, and nothing for a symlink or a missing path", async () => {
   const volumes = new ClaimVolumes(patient);
   const { blocks, bsize, files } = await statfs(folder);
   expect(await volumes.state(folder)).toMatchObject({ usage: { capacityBytes: blocks * bsize, inodes: files } });
@@ -26,7 +26,7 @@ it('a volume is as large as its file system; a link has none of its own', async 
   expect(await volumes.state(join(folder, 'nothing'))).toBeUndefined();
 });
 
-it('what a driver says of its volume counts; when it says nothing, its file system is asked', async () => {
+it('prefers the usage that the driver reports, and falls back to the file system', async () => {
   const volumes = new ClaimVolumes(patient);
   const usage = { capacityBytes: 10, availableBytes: 4, usedBytes: 5, inodes: 3, inodesFree: 1, inodesUsed: 2 };
   const { bsize, blocks } = await statfs(folder);
@@ -35,7 +35,7 @@ it('what a driver says of its volume counts; when it says nothing, its file syst
   expect(found?.usage?.capacityBytes).toBe(blocks * bsize);
 });
 
-it('a file system that does not answer is waited for only so long, and asked once', async () => {
+it('times out on an unresponsive file system, and does not query it again meanwhile', async () => {
   const impatient = {
     ...systemClock,
     setTimer(_: number, callback: () => void) {
@@ -59,7 +59,7 @@ it('a file system that does not answer is waited for only so long, and asked onc
   answer(undefined);
 });
 
-it('a claim of several pods has one series of each name', () => {
+it('a claim used by several pods has one series per metric', () => {
   const usage = { capacityBytes: 10, availableBytes: 4, usedBytes: 5, inodes: 3, inodesFree: 1, inodesUsed: 2 };
   const claim = { namespace: 'default', claim: 'data', state: { usage } };
   const lines = claimMetrics([claim, claim])

@@ -69,7 +69,7 @@ describe('readCgroupUsage', () => {
   });
 });
 
-it('reports the pressure of a cgroup in the summary and as metrics, as far as the kernel has it', async () => {
+it('reports the available PSI of a cgroup in the summary and as metrics', async () => {
   await files({
     'cpu.pressure': 'some avg10=1.50 avg60=0.25 avg300=0.00 total=2500000\n',
     'io.pressure':
@@ -87,7 +87,7 @@ it('reports the pressure of a cgroup in the summary and as metrics, as far as th
   expect(text).not.toContain('container_pressure_memory');
 });
 
-it('diskUsage counts a file once, however many names it has', async () => {
+it('diskUsage counts a file with several hard links once', async () => {
   await files({ 'v/a': 'x'.repeat(10_000), 'v/sub/b': 'y' });
   const before = await diskUsage(join(folder, 'v'));
   await link(join(folder, 'v/a'), join(folder, 'v/sub/a'));
@@ -98,7 +98,7 @@ it('diskUsage counts a file once, however many names it has', async () => {
   expect(await diskUsage(join(folder, 'nothing'))).toEqual({ bytes: 0, inodes: 0 });
 });
 
-it('parseMeminfo leaves out what the kernel can take back at once', () => {
+it('parseMeminfo excludes inactive file pages from the working set', () => {
   const text = 'MemTotal: 100 kB\nMemFree: 40 kB\nMemAvailable: 55 kB\nInactive(file): 10 kB\nAnonPages: 20 kB\n';
   expect(parseMeminfo(text)).toEqual({
     totalBytes: 102_400,
@@ -138,7 +138,7 @@ describe('metrics', () => {
     ],
   };
 
-  it('of resources have the names that the metrics API reads', () => {
+  it('resourceMetrics uses the names that the metrics API reads', () => {
     const lines = resourceMetrics(summary).split('\n');
     expect(lines).toContain('container_cpu_usage_seconds_total{container="a\\"b",namespace="ns",pod="p"} 2.5');
     expect(lines).toContain('node_memory_working_set_bytes 20');
@@ -146,7 +146,7 @@ describe('metrics', () => {
     expect(lines.filter((line) => line.startsWith('# TYPE')).length).toBe(8);
   });
 
-  it('of containers have the names of cAdvisor', () => {
+  it('cadvisorMetrics uses the names of cAdvisor', () => {
     const usage = {
       ...{ cpuNs: 5e9, memoryBytes: 100, workingSetBytes: 70, rssBytes: 60, swapBytes: 0, cacheBytes: 8 },
       ...{ pageFaults: 0, majorPageFaults: 0, processes: 3, cpuPeriods: 20, throttledPeriods: 5, throttledNs: 7e9 },

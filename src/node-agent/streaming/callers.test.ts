@@ -105,7 +105,7 @@ test('tokens are reviewed again after a revocation, those of running requests to
   expect([await running, (await asPod('/healthz')).statusCode]).toEqual(['ECONNRESET', 401]);
 });
 
-test('a caller at its limit is refused and another is served; a master has no limit of its own', async () => {
+test('refuses a caller at its stream limit, serves others, and has no per-caller limit for masters', async () => {
   const { ask } = await start('limits.json');
   const codes: unknown[] = [];
   for (const as of ['two', 'two', 'three', 'master', 'master', 'master']) codes.push((await ask(as)).statusCode);

@@ -4,7 +4,7 @@ import { closeWhenIdle } from './close-idle.ts';
 
 afterEach(() => vi.useRealTimers());
 
-test('a connection stays while bytes pass in either direction, and ends when none do', () => {
+test('a connection stays open while bytes pass in either direction, and is closed when idle', () => {
   vi.useFakeTimers();
   const socket = new Socket();
   const counted = { bytesRead: 0, bytesWritten: 0, destroy: () => socket.destroy(), once: socket.once.bind(socket) };
