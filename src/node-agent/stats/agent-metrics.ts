@@ -28,27 +28,27 @@ const runtimeDurations = metrics.histogram({
 });
 const workerDurations = metrics.histogram({
   name: 'kubelet_pod_worker_duration_seconds',
-  help: "One turn of a pod's worker: a look, a plan, a step.",
+  help: 'Duration of one pod worker iteration: observe, plan and execute a step.',
   labels: ['operation_type'],
   buckets: secondsBuckets,
 });
 const cgroupDurations = metrics.histogram({
   name: 'kubelet_cgroup_manager_duration_seconds',
-  help: 'Changes of the cgroups of pods.',
+  help: 'Duration of changes to pod cgroups.',
   labels: ['operation_type'],
   buckets: secondsBuckets,
 });
 export const podStarts = metrics
   .histogram({
     name: 'kubelet_pod_start_duration_seconds',
-    help: "From a new pod's arrival on the node to its running.",
+    help: "Time from a new pod's arrival on the node until it is running.",
     buckets: startBuckets,
   })
   .with();
 export const relists = metrics
   .histogram({
     name: 'kubelet_pleg_relist_duration_seconds',
-    help: 'Listing everything that the runtime has.',
+    help: 'Duration of listing all sandboxes and containers in the runtime.',
     buckets: secondsBuckets,
   })
   .with();
@@ -61,19 +61,19 @@ export const relistIntervals = metrics
   .with();
 export const evictions = metrics.counter({
   name: 'kubelet_evictions',
-  help: 'Pods that the node gave up, by what it was short of.',
+  help: 'Pods that the node evicted, by eviction signal.',
   labels: ['eviction_signal'],
 });
 export const clientRenewalErrors = metrics
   .counter({
     name: 'kubelet_certificate_manager_client_expiration_renew_errors',
-    help: 'Attempts in vain to renew the certificate that this node shows to masters.',
+    help: "Failed attempts to renew the node's client certificate.",
   })
   .with();
 export const serverRenewalErrors = metrics
   .counter({
     name: 'kubelet_server_expiration_renew_errors',
-    help: 'Attempts in vain to renew the certificate of port 10250, which is the same.',
+    help: 'Failed attempts to renew the serving certificate of port 10250, which is also the client certificate.',
   })
   .with();
 

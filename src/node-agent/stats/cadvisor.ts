@@ -52,7 +52,7 @@ export function cadvisorMetrics(
       ...rows.map(({ labels, usage }) => [labels, read(usage)] as const),
     ]);
   const { usageBytes, workingSetBytes, rssBytes } = node.memory;
-  memory('container_memory_usage_bytes', 'Memory in use, all of it.', usageBytes, (usage) => usage.memoryBytes);
+  memory('container_memory_usage_bytes', 'Total memory usage in bytes.', usageBytes, (usage) => usage.memoryBytes);
   memory(
     'container_memory_working_set_bytes',
     'Current working set in bytes.',
@@ -72,8 +72,16 @@ export function cadvisorMetrics(
       limited.map(({ labels, usage }) => [labels, read(usage)] as const),
     );
   periods('container_cpu_cfs_periods_total', 'Elapsed periods of a CPU limit.', (usage) => usage.cpuPeriods);
-  periods('container_cpu_cfs_throttled_periods_total', 'Periods that were held up.', (usage) => usage.throttledPeriods);
-  periods('container_cpu_cfs_throttled_seconds_total', 'Time held up.', (usage) => usage.throttledNs / NANO);
+  periods(
+    'container_cpu_cfs_throttled_periods_total',
+    'Number of throttled periods.',
+    (usage) => usage.throttledPeriods,
+  );
+  periods(
+    'container_cpu_cfs_throttled_seconds_total',
+    'Total time throttled, in seconds.',
+    (usage) => usage.throttledNs / NANO,
+  );
 
   const started = rows.filter(({ container }) => container !== '');
   text.metric(

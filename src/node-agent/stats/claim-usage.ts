@@ -103,7 +103,7 @@ export function claimMetrics(claims: readonly ClaimUsage[]): string {
   }
   const judged = [...unique.values()].filter(({ state }) => state.problem !== undefined);
   if (judged.length > 0) {
-    const help = 'Abnormal volume health status: 1 if the volume is not well, 0 if it is';
+    const help = 'Abnormal volume health status: 1 if the volume is unhealthy, 0 if it is healthy';
     const samples = judged.map((one) => [labelsOf(one), one.state.problem === '' ? 0 : 1] as const);
     text.metric('kubelet_volume_stats_health_status_abnormal', 'gauge', help, samples);
   }

@@ -16,7 +16,11 @@ export interface NodeMetricsOptions {
 export function addNodeMetrics(metrics: MetricsRegistry, options: NodeMetricsOptions): void {
   const { nodeName, version, workers, certFile } = options;
   addProcessMetrics(metrics);
-  const build = { name: 'kubernetes_build_info', help: 'What runs here.', type: 'gauge' as const };
+  const build = {
+    name: 'kubernetes_build_info',
+    help: 'The Kubernetes version of this agent.',
+    type: 'gauge' as const,
+  };
   metrics.sampled({ ...build, labels: ['git_version', 'major', 'minor'] }, () => [
     [[version, ...(/^v(\d+)\.(\d+)/.exec(version)?.slice(1) ?? ['', ''])], 1],
   ]);
@@ -35,7 +39,7 @@ export function addNodeMetrics(metrics: MetricsRegistry, options: NodeMetricsOpt
   if (certFile === undefined) return;
   for (const side of ['client', 'server']) {
     const name = `kubelet_certificate_manager_${side}_ttl_seconds`;
-    metrics.sampled({ name, help: "Until the node's certificate expires.", type: 'gauge' }, () => {
+    metrics.sampled({ name, help: "Seconds until the node's certificate expires.", type: 'gauge' }, () => {
       const [certificate] = parseCertificates(readFileSync(certFile));
       return certificate ? [[[], (Date.parse(certificate.validTo) - Date.now()) / 1000]] : [];
     });

@@ -13,7 +13,7 @@ export async function handleAddresses(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (!answer) throw new ApiError('NotFound', 'this node answers for no addresses');
+  if (!answer) throw new ApiError('NotFound', 'this node does not serve load balancer addresses');
   if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'claims are sent with POST');
   const claims = answer(await claimsIn(request));
   response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ claims }));
