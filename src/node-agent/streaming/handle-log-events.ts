@@ -1,4 +1,7 @@
-/** `POST /logEvents/audit` and `/logEvents/event`: masters hand over what goes to pipelines, one event a line. Answered when the node's disk has them. */
+/**
+ * `POST /logEvents/audit` and `/logEvents/event`: receives records for the log pipelines from the masters, one per
+ * line. Responds once they are on the node's disk.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import { bodyOf } from '../../lib/outgoing/index.ts';

@@ -13,7 +13,7 @@ export interface ContainerPath {
   readonly container: string;
 }
 
-/** Resolves when the response is over. @throws ApiError before anything was written. */
+/** Resolves when the response has ended. @throws ApiError before anything was written. */
 export async function handleLogs(
   pods: PodLookup,
   path: ContainerPath,
@@ -30,7 +30,7 @@ export async function handleLogs(
   const gone = new AbortController();
   response.once('close', () => gone.abort());
   const chunks = readLog(source, options, gone.signal);
-  // The first piece is read before the headers go out, so that a missing file is still an honest error.
+  // Reads the first chunk before sending the headers, so that a missing file still produces an error status.
   const first = options.follow ? undefined : await firstChunk(chunks, container);
   response.writeHead(200, { 'content-type': 'text/plain' });
   response.flushHeaders();
@@ -60,7 +60,7 @@ async function firstChunk(chunks: AsyncGenerator<Buffer>, container: ContainerTa
   }
 }
 
-/** Reasons that kubelet spells out. */
+/** The waiting reasons that kubelet replaces with a description. */
 const reasonTexts: Readonly<Record<string, string>> = {
   ErrImagePull: "image can't be pulled",
   ImagePullBackOff: 'trying and failing to pull image',

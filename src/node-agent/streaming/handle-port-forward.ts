@@ -1,6 +1,7 @@
 /**
- * Port-forward. The client's connection is carried byte for byte to the container runtime, which dials the ports inside the pod's network
- * namespace; streams and their errors are between the client and the runtime. Three forms:
+ * Port-forward. The client's connection is relayed unchanged to the container runtime, which dials the ports inside the
+ * pod's network namespace. Streams and their errors are handled between the client and the runtime. There are three
+ * forms:
  *
  *   SPDY/3.1                                    kubectl up to 1.29
  *   SPDY/3.1 in WebSocket messages              kubectl from 1.30
@@ -20,7 +21,7 @@ import {
 const maxPorts = 32;
 const handshakeHeaders = ['sec-websocket-key', 'sec-websocket-version', 'sec-websocket-protocol'] as const;
 
-/** Resolves when either side has gone; then both are. @throws ApiError before the upgrade. */
+/** Resolves when either side has closed, which also closes the other. @throws ApiError before the upgrade. */
 export async function handlePortForward(
   streaming: RuntimeStreaming,
   sandboxId: string,
@@ -51,7 +52,7 @@ export async function handlePortForward(
   await joinDuplexes(client, runtime.socket);
 }
 
-/** `ports=80&ports=443`, or joined by commas; also under a kubelet's name `port`. */
+/** Accepts `ports=80&ports=443` or a comma-separated list, also under kubelet's parameter name `port`. */
 function parsePorts(query: URLSearchParams): number[] {
   const texts = [...query.getAll('ports'), ...query.getAll('port')].flatMap((value) => value.split(','));
   const ports = texts.map(Number);

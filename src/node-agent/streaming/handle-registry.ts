@@ -1,4 +1,7 @@
-/** Requests for blobs of the cluster's image registry. Masters may do everything, other nodes read what they are to copy. */
+/**
+ * Handles requests for the built-in registry's blobs. Masters have full access. Other nodes may only read and pin the
+ * blobs that they copy.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { type NodeServer, nodeRegistryPath } from '../../registry/index.ts';
@@ -19,7 +22,7 @@ export async function handleRegistry(
   const isMaster = mastersOrganizations.some((one) => organizations.includes(one));
   if (!isMaster && !(organizations.includes(nodesOrganization) && isRead(request))) refuse(request, response, 403);
   else if (registry) await registry.answer(request, response);
-  // This node keeps none.
+  // This node stores no registry blobs.
   else refuse(request, response, 404);
 }
 

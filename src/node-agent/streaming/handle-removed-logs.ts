@@ -1,4 +1,7 @@
-/** `GET /removedLogs` lists the pods that are gone and whose logs are still on this node; `/removedLogs/ID/CONTAINER` prints one. For masters. */
+/**
+ * `GET /removedLogs` lists the removed pods whose logs are still on this node, and `/removedLogs/ID/CONTAINER` returns
+ * one log. Only masters may call it.
+ */
 import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -9,7 +12,7 @@ import { parseLogOptions } from './log-options.ts';
 import { readRemovedLog } from './removed-log.ts';
 
 export interface RemovedLogPath {
-  /** Absent: the list. */
+  /** If absent, the request is for the list. */
   readonly id?: string;
   readonly container?: string;
 }

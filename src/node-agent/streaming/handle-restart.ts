@@ -1,19 +1,22 @@
-/** An upgrade ends the agent, and begins it again as the program that was installed meanwhile. */
+/** Restarts the agent for an upgrade, so that it runs the newly installed version. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import { programState } from '../../lib/process/program.ts';
 
-/** As JSON; `trimast upgrade` reads it. */
+/** The JSON response, which `trimast upgrade` reads. */
 export interface RestartAnswer {
   readonly restarts: boolean;
-  /** Of the program that answers, and of the one that is installed. */
+  /** The version of the running process. `installedVersion` is the one on disk. */
   readonly version: string;
   readonly installedVersion: string;
-  /** Milliseconds since 1970 by its clock: another value means that it has begun again. */
+  /** The process's start time in Unix milliseconds. A different value means that the agent has restarted. */
   readonly beganMs: number;
 }
 
-/** POST begins it again, GET only tells. `restart` throws what would keep the agent from starting. @throws ApiError */
+/**
+ * POST restarts the agent, and GET only reports its state. `restart` throws if the agent could not start again. @throws
+ * ApiError
+ */
 export function handleRestart(
   restart: (() => void) | undefined,
   request: Pick<IncomingMessage, 'method'>,

@@ -14,13 +14,13 @@ import type { StreamSelection } from './process-streams.ts';
 import type { Route } from './routes.ts';
 import { acceptProcessStreams, type UpgradeRequest } from './upgrade.ts';
 
-/** What runs commands and reaches pods; containerd, or a fake in tests. */
+/** Runs commands and connects to pods: containerd, or a fake in tests. */
 export interface StreamingBackend {
   readonly executor: CommandExecutor;
   readonly streaming: RuntimeStreaming;
 }
 
-/** Resolves when the exchange is over. @throws ApiError only while the connection still speaks HTTP. */
+/** Resolves when the exchange has ended. @throws ApiError only before the connection is upgraded. */
 export async function handleUpgrade(
   pods: PodLookup,
   backend: StreamingBackend | undefined,
@@ -69,7 +69,7 @@ export async function handleUpgrade(
   }
 }
 
-/** Accepts the connection; from then on failures are told on the error channel. */
+/** Accepts the connection. Later failures are reported on the error channel. */
 async function runProcess(
   upgrade: UpgradeRequest,
   selection: StreamSelection,
@@ -93,7 +93,7 @@ function runningContainer(pods: PodLookup, path: ContainerPath): ContainerTarget
   return { ...container, containerId: container.containerId };
 }
 
-/** Both spellings: the API's (`stdin`) and a kubelet's (`input`). */
+/** Accepts both the API's parameter names (`stdin`) and kubelet's (`input`). */
 function streamSelection(query: URLSearchParams): StreamSelection {
   const asked = (...names: string[]) => names.some((name) => isTrue(query.get(name)));
   const tty = asked('tty');

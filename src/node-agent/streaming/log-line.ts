@@ -6,7 +6,7 @@
  * The tag is F for a full line (or the last part of one) and P for a part: the runtime splits at 16 KiB, and at output without a line feed.
  */
 
-/** A line that is longer is no CRI line; it is passed on in pieces of this size. */
+/** A longer line cannot be a CRI line. It is passed on in chunks of about this size. */
 export const maxLogLineBytes = 256 * 1024;
 
 const space = 0x20;
@@ -43,21 +43,21 @@ export function parseLogLine(line: Buffer): LogLine | undefined {
 
 export interface LogFormat {
   readonly timestamps: boolean;
-  /** Lines before this moment are left out. Milliseconds since 1970. */
+  /** Lines before this time, in Unix milliseconds, are omitted. */
   readonly sinceMs: number | undefined;
 }
 
 /**
- * Turns a log file into what `kubectl logs` prints: parts of a line joined, each whole line with its own line feed. Takes blocks as they come, and makes
- * one buffer of each: a busy log has hundreds of thousands of lines a second, and a buffer for every line would cost ten times as much.
+ * Converts a log file to the output of `kubectl logs`, joining partial lines. It produces one buffer per input block: a
+ * busy log has hundreds of thousands of lines per second, and a buffer per line would cost ten times as much.
  */
 export class LogFormatter {
   readonly #timestamps: boolean;
-  /** Undefined once a line was late enough: those after it are later. */
+  /** Cleared at the first line that is recent enough, because all following lines are newer. */
   #sinceMs: number | undefined;
   /** The beginning of a line whose end has not been seen. */
   #pending: Buffer = Buffer.alloc(0);
-  /** True when the last line written was a part, so that the next one goes on with it. */
+  /** Whether the last line written was partial, so that the next one continues it. */
   #insideLine = false;
 
   constructor({ timestamps, sinceMs }: LogFormat) {
@@ -65,10 +65,10 @@ export class LogFormatter {
     this.#sinceMs = sinceMs;
   }
 
-  /** Of the next bytes of the file; what follows the last line feed waits for more. */
+  /** Formats the next bytes of the file. Bytes after the last line feed are buffered. */
   push(chunk: Buffer): Buffer {
     const input = this.#pending.length === 0 ? chunk : Buffer.concat([this.#pending, chunk]);
-    // What is printed of a line is never longer than the line; only one that is cut gets a line feed more.
+    // A line's output is never longer than its input, except that a split line gets one extra line feed.
     const output = Buffer.allocUnsafe(input.length + 1);
     let written = 0;
     let start = 0;
@@ -84,12 +84,12 @@ export class LogFormatter {
     return output.subarray(0, written);
   }
 
-  /** Another file begins. */
+  /** Resets the buffer for the next file. */
   startFile(): void {
     this.#pending = Buffer.alloc(0);
   }
 
-  /** Returns where the output goes on. A line that is not in the CRI format is passed on as it is. */
+  /** Writes one line, and returns the next output offset. A line that is not in the CRI format is copied unchanged. */
   #write(input: Buffer, start: number, end: number, output: Buffer, at: number): number {
     const afterTimestamp = spaceIn(input, start, end);
     const afterStream = spaceIn(input, afterTimestamp + 1, end);
@@ -109,14 +109,14 @@ export class LogFormatter {
   }
 }
 
-/** The first space, or the end. */
+/** Returns the index of the first space, or `end`. */
 function spaceIn(input: Buffer, start: number, end: number): number {
   let at = start;
   while (at < end && input[at] !== space) at++;
   return Math.min(at, end);
 }
 
-/** `stdout` or `stderr`, and something behind it. */
+/** Whether the bytes are `stdout` or `stderr`, followed by a space. */
 function isStream(input: Buffer, start: number, end: number): boolean {
   if (end - start !== streams.stdout.length || input[end] !== space) return false;
   const name = input[start + 3] === streams.stdout[3] ? streams.stdout : streams.stderr;
@@ -129,17 +129,17 @@ function endLine(output: Buffer, at: number): number {
   return at + 1;
 }
 
-/** Calls into the engine's own code cost more than this many bytes one by one. */
+/** Up to this many bytes, a JavaScript loop is faster than a call into native code. */
 const shortBytes = 192;
 
-/** The next line feed; -1: there is none. */
+/** Returns the index of the next line feed, or -1. */
 function lineFeedIn(input: Buffer, start: number): number {
   const near = Math.min(input.length, start + shortBytes);
   for (let at = start; at < near; at++) if (input[at] === lineFeed) return at;
   return input.indexOf(lineFeed, near);
 }
 
-/** Returns where the output goes on. */
+/** Copies the bytes, and returns the next output offset. */
 function copy(input: Buffer, start: number, end: number, output: Buffer, at: number): number {
   if (end - start > shortBytes) return at + input.copy(output, at, start, end);
   let next = at;

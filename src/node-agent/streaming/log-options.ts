@@ -1,4 +1,4 @@
-/** The query of a log request (`PodLogOptions`), checked as upstream does. */
+/** Parses the query of a log request (`PodLogOptions`), with the same validation as Kubernetes. */
 import { ApiError, type StatusCause } from '../../api/status.ts';
 
 export interface LogOptions {
@@ -62,7 +62,7 @@ export function parseLogOptions(query: URLSearchParams, nowMs: number): LogOptio
   };
 }
 
-/** As Go parses booleans; the bare parameter counts as true. */
+/** Parses a boolean as Go does. A parameter without a value counts as true. */
 export function isTrue(value: string | null): boolean {
   return value !== null && ['', '1', 't', 'true'].includes(value.toLowerCase());
 }

@@ -1,11 +1,14 @@
 /**
- * Reads one attempt's log file and, with `follow`, goes on until that attempt has ended and everything it wrote was read.
+ * Reads the log file of one container attempt. With `follow`, it continues until the attempt has exited and all its
+ * output was read.
  *
- * Rotation (the file is renamed and a new one takes its path) is noticed at the end of the file: the old one is read out, then the new one
- * from its beginning, or the one that was rotated away in between. The runtime makes the new file before it has written all that belongs into the old
- * one, so that must have been quiet for a moment. A reader that is slower than the container opens what is rotated before it comes to it, up to
- * {@link maxFilesAhead}: so it loses nothing when older files are compressed and removed. One that falls further behind goes on with the oldest that is
- * not compressed.
+ * Rotation renames the file and creates a new one at its path. The reader finishes the old file, then continues with
+ * the next: the new file, or one that was rotated in between. The runtime creates the new file before it has finished
+ * writing the old one, so the old one must be quiet for a moment first.
+ *
+ * A reader that is slower than the container opens up to {@link maxFilesAhead} rotated files in advance, so it loses
+ * nothing when they are compressed and removed. If it falls further behind, it continues with the oldest uncompressed
+ * file.
  */
 import { type FSWatcher, watch } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
@@ -16,11 +19,13 @@ import type { LogOptions } from './log-options.ts';
 import { findTailOffset } from './log-tail.ts';
 
 const readBytes = 64 * 1024;
-/** Changes are announced by the file system and the agent; this is the safety net. */
+/** The fallback poll interval. Normally the file system and the agent signal changes. */
 const followPollMs = 1_000;
-/** The runtime writes the last output a little after the container's end is known, or after a new file is there. */
+/**
+ * The runtime may write the last output shortly after the container's exit is reported, or after it created a new file.
+ */
 const lastOutputDelayMs = 200;
-/** They take room on the disk until they are read. */
+/** Limited, because open files use disk space until they are read, even after deletion. */
 const maxFilesAhead = 10;
 const openTries = 10;
 const openPauseMs = 50;
@@ -30,11 +35,14 @@ export interface LogSource {
   readonly path: string;
   /** True once the attempt that writes this log has ended. */
   ended(): boolean;
-  /** Calls back when the answer of `ended` may have changed; returns how to stop. */
+  /** Calls `onChange` when the result of `ended` may have changed. Returns a function that unsubscribes. */
   subscribe(onChange: () => void): () => void;
 }
 
-/** Yields what `kubectl logs` prints, at most `limitBytes` of it; without `follow` what was there at the beginning. Ends early when `signal` aborts. @throws ENOENT without a file. */
+/**
+ * Yields the output of `kubectl logs`, up to `limitBytes`. Without `follow`, it reads only what the file held when it
+ * was opened. Ends early when `signal` aborts. @throws ENOENT without a file.
+ */
 export async function* readLog(source: LogSource, options: LogOptions, signal: AbortSignal): AsyncGenerator<Buffer> {
   let remainingBytes = options.limitBytes ?? Number.POSITIVE_INFINITY;
   for await (const chunk of readFormatted(source, options, signal)) {
@@ -51,16 +59,16 @@ async function* readFormatted(source: LogSource, options: LogOptions, signal: Ab
   const formatter = new LogFormatter(options);
   const changes = options.follow ? new Changes(source) : undefined;
   let file = await openLog(source.path);
-  /** What follows `file`, opened already. */
+  /** The files that follow `file`, already opened. */
   const ahead: FileHandle[] = [];
   try {
     const { size } = await file.stat();
-    // A container may write faster than its log can be read.
+    // Without `follow`, stop at the initial size, because a container may write faster than its log is read.
     const endBytes = options.follow ? Number.POSITIVE_INFINITY : size;
     let offset = options.tailLines === undefined ? 0 : await findTailOffset(file, size, options.tailLines);
     let lastLook = !options.follow;
     while (!signal.aborted) {
-      // Asked before reading: what was written before the end is then read in any case.
+      // Checked before reading, so that all output written before the exit is read.
       const ended = source.ended();
       const before = offset;
       for (;;) {
@@ -76,7 +84,7 @@ async function* readFormatted(source: LogSource, options: LogOptions, signal: Ab
       if (changes) await openAhead(source.path, file, ahead);
       const [next] = ahead;
       if (next && !isKnown) {
-        // What was written between our last read and the new file is still to come.
+        // The old file may still get output that was written between the last read and the rotation.
         if (ahead.length === 1) await changes?.wait(lastOutputDelayMs, signal, false);
       } else if (next && ahead.length === 1 && offset > before) {
         await changes?.wait(lastOutputDelayMs, signal, false);
@@ -102,7 +110,7 @@ async function* readFormatted(source: LogSource, options: LogOptions, signal: Ab
   }
 }
 
-/** Between its renaming and the runtime's new one a log has no file for a moment. @throws ENOENT when there is none for longer */
+/** Retries, because the path is briefly missing during rotation. @throws ENOENT when it stays missing */
 async function openLog(path: string): Promise<FileHandle> {
   for (let tries = 1; ; tries++) {
     try {
@@ -114,7 +122,7 @@ async function openLog(path: string): Promise<FileHandle> {
   }
 }
 
-/** Opens what was rotated since, in order; the last of them is the one that is written now, unless there are too many. */
+/** Opens the files that follow `current`, in order, up to the live file or the limit. */
 async function openAhead(path: string, current: FileHandle, ahead: FileHandle[]): Promise<void> {
   while (ahead.length < maxFilesAhead) {
     const next = await openRotated(path, ahead.at(-1) ?? current);
@@ -123,7 +131,7 @@ async function openAhead(path: string, current: FileHandle, ahead: FileHandle[])
   }
 }
 
-/** The file that follows the one we have open: the one at the path, or one that was rotated away since, too. */
+/** Opens the file that follows `current`: the live file, or one that has been rotated in the meantime. */
 async function openRotated(path: string, current: FileHandle): Promise<FileHandle | undefined> {
   const [there, here] = await Promise.all([stat(path).catch(() => undefined), current.stat()]);
   if (!there || there.ino === here.ino) return undefined;
@@ -133,18 +141,21 @@ async function openRotated(path: string, current: FileHandle): Promise<FileHandl
     .sort();
   const inodes = await Promise.all(rotated.map(async (name) => (await stat(join(folder, name)).catch(() => here)).ino));
   const position = inodes.indexOf(here.ino);
-  // The oldest are compressed and removed first: when ours has been, the oldest that is there follows it.
+  // The oldest files are compressed and removed first. If `current` is no longer listed, the oldest remaining file
+  // follows it.
   const following = rotated[position + 1];
-  // Between the renaming and the new file there is none; the next look finds it.
+  // The live file is briefly missing during rotation. The next check finds it.
   const isNewest = following === undefined;
   const file = await open(isNewest ? path : join(folder, following), 'r').catch(() => undefined);
   if (!file || !isNewest || (await file.stat()).ino === there.ino) return file;
-  // Rotated meanwhile: there is one in between.
+  // Another rotation happened meanwhile, so there is a file in between.
   await file.close();
   return undefined;
 }
 
-/** Wakes a reader on changes of the log's folder or of the container. A change while nobody waits is not lost. */
+/**
+ * Wakes a reader when the log's directory or the container changes. A change while no reader is waiting is remembered.
+ */
 class Changes {
   readonly #watcher: FSWatcher | undefined;
   readonly #unsubscribe: () => void;
@@ -165,12 +176,12 @@ class Changes {
       });
       this.#watcher.on('error', () => this.#watcher?.close());
     } catch {
-      // Without inotify instances left there is still the poll.
+      // If inotify instances have run out, polling still works.
       this.#watcher = undefined;
     }
   }
 
-  /** Whether a file has come or gone since this was asked last. */
+  /** Whether a file was created, renamed or removed since the last call. */
   takeRenamed(): boolean {
     const renamed = this.#renamed;
     this.#renamed = false;

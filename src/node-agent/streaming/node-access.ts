@@ -1,9 +1,12 @@
-/** Which right on its Node a request to the agent's server needs, as kubelet maps paths (Kubernetes, "Kubelet authorization"). Pure. */
+/**
+ * Maps a request to the permission on the Node that it needs, as kubelet does (Kubernetes, "Kubelet authorization").
+ * Pure.
+ */
 import type { NodePage, Route } from './routes.ts';
 
 export interface NodeAccess {
   readonly verb: string;
-  /** Of the node; any of them is enough. */
+  /** Subresources of the Node. Permission on any one of them is enough. */
   readonly subresources: readonly string[];
 }
 
@@ -18,7 +21,7 @@ const finerThanProxy: Readonly<Partial<Record<NodePage, string>>> = {
   configz: 'configz',
 };
 
-/** Undefined: only masters may, whatever rights somebody has; no kubelet has such a path. */
+/** Returns undefined for paths that kubelet does not have. No token grants access to those. */
 export function accessTo(route: Route, method = 'GET'): NodeAccess | undefined {
   const verb = verbs[method] ?? method.toLowerCase();
   switch (route.kind) {
@@ -44,7 +47,7 @@ export function accessTo(route: Route, method = 'GET'): NodeAccess | undefined {
     case 'logs':
       return { verb, subresources: ['proxy'] };
     default:
-      // A WebSocket begins with GET: whoever may only read must not run commands all the same.
+      // A WebSocket upgrade uses GET, but read-only users must not be able to run commands.
       return { verb: 'create', subresources: ['proxy'] };
   }
 }

@@ -14,7 +14,7 @@ export function exitOutcome(exitCode: number): Status {
 
 export function failureOutcome(error: unknown): Status {
   if (error instanceof ApiError) return error.toStatus();
-  // A gRPC error's `details` is containerd's own sentence, without the code.
+  // A gRPC error's `details` is containerd's message without the status code.
   const { details, message } = error as { details?: unknown; message?: string };
   return new ApiError(
     'InternalError',

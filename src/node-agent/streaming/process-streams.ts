@@ -1,4 +1,4 @@
-/** The standard streams of a process that runs in a container, as a remote client holds their other ends. */
+/** The standard streams of a process in a container, whose other ends a remote client holds. */
 import type { Readable, Writable } from 'node:stream';
 import type { Status } from '../../api/status.ts';
 
@@ -8,23 +8,23 @@ export interface TerminalSize {
 }
 
 /**
- * What a wire protocol (WebSocket, SPDY) gives to exec and attach. The streams keep back-pressure in both directions; each is absent when
- * the client did not ask for it.
+ * The streams that a wire protocol (WebSocket or SPDY) provides to exec and attach. They apply backpressure in both
+ * directions. A stream is undefined if the client did not request it.
  */
 export interface ProcessStreams {
   /** Ends when the client has closed its standard input. */
   readonly stdin: Readable | undefined;
   readonly stdout: Writable | undefined;
   readonly stderr: Writable | undefined;
-  /** Called with every later size of the client's terminal, and with the last one known. */
+  /** Calls `listener` with the last known terminal size, and with every later one. */
   onResize(listener: (size: TerminalSize) => void): void;
   /** Aborts when the client is gone. */
   readonly signal: AbortSignal;
-  /** Tells the outcome, flushes, and closes. To be called once; nothing may be written afterwards. */
+  /** Sends the outcome, flushes and closes. Call it once, and write nothing afterwards. */
   finish(outcome: Status): Promise<void>;
 }
 
-/** What the client asked for in the query. */
+/** The streams that the client requested in the query. */
 export interface StreamSelection {
   readonly stdin: boolean;
   readonly stdout: boolean;
@@ -33,16 +33,16 @@ export interface StreamSelection {
   readonly tty: boolean;
 }
 
-/** How much of one stream is kept for a reader that does not keep up, before its source is paused. */
+/** The amount buffered per stream for a slow reader before the source is paused. */
 export const streamBufferBytes = 64 * 1024;
 
 /**
- * A connection that is not read, since the process does not read its input, shows no end. Pings make the system notice that nobody is
- * there, so that a client's death is known after at most a few of these.
+ * While the process does not read its input, the connection is not read either, so its closing goes unnoticed. Pings
+ * detect a dead client within a few intervals.
  */
 export const pingIntervalMs = 15_000;
 
-/** Reads a resize message (`{"Width":80,"Height":24}`); undefined when it is none. */
+/** Parses a resize message (`{"Width":80,"Height":24}`). Returns undefined if it is invalid. */
 export function parseTerminalSize(text: string): TerminalSize | undefined {
   let value: unknown;
   try {

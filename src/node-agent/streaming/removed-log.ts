@@ -1,4 +1,7 @@
-/** Prints all that is left of a container whose pod is gone: every attempt, compressed files too, oldest first. */
+/**
+ * Reads the remaining logs of a container whose pod was removed: every attempt, including compressed files, oldest
+ * first.
+ */
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -34,7 +37,7 @@ export async function* readRemovedLog(
   }
 }
 
-/** Keeps no more than it has to. */
+/** Yields the last `count` lines, and buffers only the chunks needed for them. */
 async function* lastLines(parts: AsyncIterable<Buffer>, count: number): AsyncGenerator<Buffer> {
   const kept: { part: Buffer; lines: number }[] = [];
   let lines = 0;

@@ -1,4 +1,4 @@
-/** What a request to the agent's server asks for. */
+/** Parses the paths of the agent's server. */
 import { ApiError } from '../../api/status.ts';
 import { digestPattern } from '../../registry/sharing/index.ts';
 import type { DriverCall } from './handle-driver-call.ts';
@@ -24,7 +24,7 @@ export type Route =
 /** For `trimast doctor` and `trimast net explain`. */
 export type HostPage = 'doctor' | 'firewall';
 
-/** What the node tells of itself. */
+/** The node's informational endpoints. */
 export type NodePage = (typeof nodePages)[number];
 
 const nodePages = [

@@ -61,7 +61,7 @@ const pods: PodLookup = {
 let commands: ExecRequest[] = [];
 let resizes: unknown[] = [];
 let aborted: Promise<unknown> | undefined;
-/** Answers like a shell that knows four commands. */
+/** A fake executor that implements four commands. */
 async function run(command: ExecRequest, streams: ProcessStreams): Promise<Status> {
   commands.push(command);
   streams.onResize((size) => resizes.push(size));
@@ -89,7 +89,7 @@ interface AnyReview {
     resourceAttributes: Record<'verb' | 'resource' | 'subresource' | 'name', string>;
   };
 }
-/** Masters who know two tokens. What they were asked is in `asked`. */
+/** Fake masters that know two tokens. `asked` records their reviews. */
 let asked: string[] = [];
 const users: Record<string, string> = { scraper: 'prometheus', admin: 'root' };
 const mayDo = (user: string, verb: string, subresource: string) =>
@@ -126,7 +126,7 @@ beforeAll(async () => {
       executor: { exec: run },
       streaming: {
         attach: () => Promise.reject(new Error('not in this test')),
-        // A runtime whose SPDY server answers every stream with what it says.
+        // A fake runtime whose SPDY server echoes every stream.
         async portForward(_sandboxId, ports, headers) {
           if (headers.upgrade === 'websocket') {
             forwardedPorts = ports;
@@ -246,7 +246,7 @@ describe('callers with a token', () => {
 
   test('are served what they have the right to, and masters are asked once', async () => {
     asked = [];
-    // This server has no pages of its own: a 404 means that the caller came through.
+    // This server has no node pages, so a 404 means that the caller was authorized.
     for (const path of ['/metrics', '/metrics/cadvisor', '/metrics'])
       expect((await ask(path, 'scraper')).code).toBe(404);
     expect(asked).toEqual(['scraper', 'prometheus get nodes/metrics node']);

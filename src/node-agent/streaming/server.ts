@@ -1,20 +1,23 @@
 /**
- * The agent's HTTPS server: logs and streams of the pods on this node, for the masters and for callers whose token gives them the right. Paths are those of a
- * kubelet:
+ * The agent's HTTPS server. It serves the logs and streams of this node's pods to the masters, and to callers with an
+ * authorized token. These paths are the same as kubelet's:
  *
- *   POST /restart?onlyIfOutdated=true (no kubelet has it: the agent begins again as the program that is installed now, and pods go on)
- *   POST /csi/DRIVER/SERVICE/METHOD (no kubelet has it: a call to a CSI driver)
- *   GET /content/DIGEST (no kubelet has it: a blob of an image, for other nodes)
- *   POST /addresses (no kubelet has it: who answers for addresses of load balancers, among nodes)
- *   POST /volumeJobs/ID, GET /volumeImage/ID (no kubelet has them: backups and moves of volumes, `../volume-jobs`)
- *   /v2/… (no kubelet has it: the cluster's image registry, of which masters answer)
- *   /registry/… (no kubelet has it: blobs of the cluster's image registry, `src/registry/blobs/node-server.ts`)
- *   GET /doctor, /firewall (no kubelet has them: measurements of this host, `src/doctor`)
  *   GET /healthz, /pods, /configz, /stats/summary, /metrics, /metrics/resource, /metrics/cadvisor, /metrics/probes
  *   GET /logs/PATH, /logs/?query=SERVICE
  *   GET /containerLogs/NAMESPACE/POD/CONTAINER
- *   GET, upgraded: /connect/NAMESPACE/POD/PORT (a raw TCP connection; no kubelet has it)
  *   GET or POST, upgraded: /exec/NAMESPACE/POD/CONTAINER, /attach/NAMESPACE/POD/CONTAINER, /portForward/NAMESPACE/POD
+ *
+ * These are specific to Trimast:
+ *
+ *   POST /restart?onlyIfOutdated=true           restarts the agent as the installed version; pods keep running
+ *   POST /csi/DRIVER/SERVICE/METHOD             a call to a CSI driver
+ *   GET /content/DIGEST                         an image blob, for other nodes
+ *   POST /addresses                             claims on load balancer addresses, between nodes
+ *   POST /volumeJobs/ID, GET /volumeImage/ID    volume backups and moves (`../volume-jobs`)
+ *   /v2/…                                       the built-in image registry, forwarded to a master
+ *   /registry/…                                 that registry's blobs (`src/registry/blobs/node-server.ts`)
+ *   GET /doctor, /firewall                      checks of this host (`src/doctor`)
+ *   GET, upgraded: /connect/NAMESPACE/POD/PORT  a raw TCP connection
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -54,9 +57,9 @@ import { handleSystemLogs, type SystemLogs } from './system-logs/index.ts';
 import { refuseUpgrade } from './upgrade.ts';
 
 const keepAliveMs = 30_000;
-/** Layers of images have many GiB. */
+/** Long, because image layers can be many GiB. */
 const requestTimeoutMs = 24 * 3_600_000;
-/** How long closing waits for what was cut off to end. */
+/** How long `close` waits for interrupted streams to finish. */
 const endLimitMs = 3_000;
 const endPollMs = 20;
 
@@ -65,39 +68,39 @@ const maxHeaderBytes = 128 * 1024;
 
 export interface StreamingServerOptions extends CallersOptions {
   readonly address: string;
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
   readonly certificates: ReloadingCertificates;
   readonly pods: PodLookup;
-  /** For exec, attach and port-forward. Absent: no limit. */
+  /** The idle timeout for exec, attach and port-forward. If absent, there is none. */
   readonly idleTimeoutMs?: number | undefined;
-  /** Absent: only `/healthz` is answered. */
+  /** If absent, only `/healthz` is served. */
   readonly nodePages?: NodePages | undefined;
   /** Absent on a hollow node. */
   readonly hostPages?: Readonly<Record<HostPage, () => Promise<object>>> | undefined;
-  /** Absent: `/logs/` is not served. */
+  /** If absent, `/logs/` is not served. */
   readonly systemLogs?: SystemLogs | undefined;
-  /** Finds a CSI driver of this node. @throws Error when it is not there */
+  /** Finds a CSI driver of this node. @throws Error when it is not registered */
   readonly driver?: ((name: string) => Pick<Driver, 'call'>) | undefined;
-  /** Absent: this node has no local volumes. */
+  /** Absent if this node has no local volumes. */
   readonly volumeJobs?: Pick<VolumeJobs, 'answerJob' | 'answerImage'> | undefined;
-  /** Takes what masters have for log pipelines. */
+  /** Receives the masters' records for the log pipelines. */
   readonly logEvents?: TakeLogEvents | undefined;
-  /** Pods that are gone, whose logs are still here. */
+  /** Returns the removed pods whose logs are still on this node. */
   readonly removedPods?: (() => Promise<readonly RemovedPod[]>) | undefined;
-  /** A blob of an image; undefined: it is not here. */
+  /** Returns an image blob, or undefined if this node does not have it. */
   readonly content?: ((digest: string) => Promise<Blob | undefined>) | undefined;
-  /** What another node says of addresses of load balancers; returns what is known here. */
+  /** Applies another node's claims on load balancer addresses, and returns this node's claims for them. */
   readonly addresses?: ((claims: readonly Claim[]) => Claim[]) | undefined;
-  /** Blobs of the cluster's image registry. Absent: this node keeps none. */
+  /** Serves the built-in registry's blobs. Absent if this node stores none. */
   readonly registry?: NodeServer | undefined;
-  /** Carries requests for the image registry to masters. Absent: they are not answered. */
+  /** Forwards image registry requests to the masters. If absent, they are not served. */
   readonly forwarder?: RegistryForwarder | undefined;
   /** Absent on a hollow node: exec, attach and port-forward are refused with a reason. */
   readonly containerd: { readonly socket: string } | undefined;
-  /** Instead of containerd; for tests and other runtimes. */
+  /** Replaces containerd, for tests and other runtimes. */
   readonly backend?: StreamingBackend | undefined;
-  /** Ends this agent and begins it again, a moment later. Absent: it cannot. */
+  /** Restarts this agent a moment later. If absent, restart requests are refused. */
   readonly restart?: (() => void) | undefined;
   readonly logger: Logger;
 }
@@ -136,7 +139,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
     socket.once('close', () => sockets.delete(socket));
   });
 
-  /** Runs one exchange within the limit, after authentication. */
+  /** Authenticates a request, and runs it within the stream limits. */
   const admit = async (request: IncomingMessage, run: (route: Route) => Promise<void>): Promise<void> => {
     const { route, caller } = await identify(request, () => parseRoute(request.url ?? '/'), tokens);
     await callers.run(caller, request, () => run(route));
@@ -145,7 +148,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const refusal = callers.refusal(request.socket);
     if (refusal) {
-      // A client shows a new certificate only on a new connection.
+      // Closes the connection, because a client can present a new certificate only on a new one.
       answerError(response.setHeader('connection', 'close'), refusal, logger);
       return;
     }
@@ -224,7 +227,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
       forgetCertificates();
       callers.stop();
       await closeServer(server, sockets);
-      // Commands whose clients are gone now are killed, which needs the runtime.
+      // The commands of the disconnected clients are being killed, which needs the runtime connection.
       const deadlineMs = performance.now() + endLimitMs;
       while (callers.streams > 0 && performance.now() < deadlineMs) await delay(endPollMs);
       ownBackend?.close();
@@ -245,7 +248,7 @@ function containerdBackend(socket: string, logger: Logger): StreamingBackend & {
   };
 }
 
-/** `closeAllConnections` knows nothing of upgraded ones. */
+/** Destroys the sockets itself, because `closeAllConnections` ignores upgraded connections. */
 function closeServer(server: Server, sockets: ReadonlySet<Duplex>): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve());

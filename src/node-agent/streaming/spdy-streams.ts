@@ -19,7 +19,7 @@ export const remoteCommandProtocol = 'v4.channel.k8s.io';
 const streamCreationTimeoutMs = 30_000;
 const maxResizeMessageBytes = 1024;
 
-/** Waits until the client has opened every stream that its query announced. @throws ApiError when it does not. */
+/** Waits until the client has opened every stream that its query requested. @throws ApiError when it does not. */
 export async function spdyStreams(connection: Duplex, selection: StreamSelection): Promise<ProcessStreams> {
   const expected = new Set(['error']);
   if (selection.stdin) expected.add('stdin');
@@ -34,7 +34,7 @@ export async function spdyStreams(connection: Duplex, selection: StreamSelection
     role: 'server',
     onStream(stream) {
       const type = stream.headers.streamtype ?? '';
-      // A reset stream is a client that is gone: there is no use in the others.
+      // A stream reset means that the client is gone, so the whole session is closed.
       stream.on('error', () => session.destroy());
       if (!expected.has(type) || opened.has(type)) {
         stream.destroy();
@@ -53,7 +53,7 @@ export async function spdyStreams(connection: Duplex, selection: StreamSelection
       new ApiError('BadRequest', 'connection closed before all streams were opened', undefined, { cause: error }),
     );
   });
-  // The session ends only when all that was sent has been read; a client that is gone is gone before that.
+  // The session closes only after all received data has been read, so a disconnect is detected on the connection.
   connection.once('close', () => gone.abort());
   const timer = setTimeout(() => {
     complete.reject(
@@ -74,8 +74,8 @@ export async function spdyStreams(connection: Duplex, selection: StreamSelection
   const stderr = opened.get('stderr');
   const error = opened.get('error')!;
   const stdin = opened.get('stdin');
-  // Our end of stdin stays open until the outcome is known: kubectl takes its FIN as the order to stop sending.
-  // The client has nothing to say on these; its FIN must still be read.
+  // Our side of stdin stays open until the outcome is known, because kubectl stops sending when it gets our FIN. The
+  // client sends no data on the output streams, but its FIN must still be read.
   for (const output of [stdout, stderr, error]) output?.resume();
   return {
     stdin,

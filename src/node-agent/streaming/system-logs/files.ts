@@ -7,7 +7,7 @@ import { ApiError } from '../../../api/status.ts';
 import { descriptorPath, openInside } from '../../volumes/safe-open.ts';
 
 const MAX_LISTED_ENTRIES = 10_000;
-/** Of a larger file, the end is sent. */
+/** For a larger file, only this much of the end is sent. */
 const MAX_FILE_BYTES = 1024 ** 3;
 
 /** Undefined if the path does not exist or leads out of the directory. The caller closes the handle. */
@@ -20,7 +20,7 @@ export function openLog(directory: string, path: string): Promise<FileHandle | u
   });
 }
 
-/** Copies what the file holds now, without ending `output`. @throws ApiError for a device, pipe or socket */
+/** Copies the file's current content, without ending `output`. @throws ApiError for a device, pipe or socket */
 export async function copyLog(handle: FileHandle, output: Writable): Promise<void> {
   const stats = await handle.stat();
   if (!stats.isFile()) throw new ApiError('BadRequest', 'only regular files can be read as logs');

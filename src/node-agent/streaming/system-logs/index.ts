@@ -18,7 +18,7 @@ export interface SystemLogSettings {
   readonly systemLogDir?: string;
 }
 
-/** With kubelet's defaults. */
+/** Applies kubelet's defaults. Returns undefined if the handler is disabled. */
 export function systemLogsOf(settings: SystemLogSettings): SystemLogs | undefined {
   const { enableSystemLogHandler = true, enableSystemLogQuery = false, systemLogDir = '/var/log' } = settings;
   if (!enableSystemLogHandler) return undefined;
@@ -46,7 +46,7 @@ export async function handleSystemLogs(
     if (query && 'services' in query) await sendServices(logs, query.services, query.filters, response);
     else await sendPath(logs, query?.file.replace(/^\/+/, '') ?? path, response);
   } catch (error) {
-    // The client has gone.
+    // Errors are ignored once the client has disconnected.
     if (!response.destroyed) throw error;
   }
   response.end();

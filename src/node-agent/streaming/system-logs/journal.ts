@@ -19,7 +19,10 @@ export async function journalUnits(journalctl: string): Promise<ReadonlySet<stri
   }
 }
 
-/** Does not end `output`. The status has been sent by then, so errors and truncation are its last line. */
+/**
+ * Copies journal entries without ending `output`. The HTTP status has already been sent, so errors and truncation are
+ * reported in the last line.
+ */
 export async function copyJournal(journalctl: string, args: readonly string[], output: Writable): Promise<void> {
   const child = spawn(journalctl, ['--utc', '--no-pager', '--output=short-precise', ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
