@@ -22,21 +22,21 @@ function print(text: string, format: Partial<LogFormat> = {}, blockBytes = text.
 }
 
 describe('LogFormatter', () => {
-  it('prints messages, with parts of a line joined, however the file is cut into blocks', () => {
+  it('prints messages and joins partial lines, for any block size', () => {
     const expected = 'one\ntwo, its end\n\n indented\nno CRI line\n stdout F neither\n';
     for (const blockBytes of [1, 7, 64, 10_000]) expect(print(file, {}, blockBytes)).toBe(expected);
   });
 
-  it('prints the time of each whole line', () => {
+  it('prints one timestamp per joined line', () => {
     const [one, two, four] = [time(1), time(2), time(4)];
     expect(print(file, { timestamps: true })).toMatch(`${one} one\n${two} two, its end\n${four} \n`);
   });
 
-  it('leaves out what was before a moment', () => {
+  it('omits lines before sinceMs', () => {
     expect(print(file, { sinceMs: Date.parse(time(4)) })).toBe('\n indented\nno CRI line\n stdout F neither\n');
   });
 
-  it('waits for the end of a line, but not for ever', () => {
+  it('buffers an unfinished line up to the size limit', () => {
     expect(print(`${time(1)} stdout F begun`)).toBe('');
     const endless = 'x'.repeat(maxLogLineBytes + 1);
     expect(print(endless)).toBe(`${endless}\n`);

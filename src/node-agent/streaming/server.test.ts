@@ -190,7 +190,7 @@ function resetContainer(): void {
 
 describe('callers', () => {
   test('without a certificate: 401', async () => expect((await get('/healthz', null)).statusCode).toBe(401));
-  test('with a certificate of someone else: 403', async () =>
+  test('with a certificate of an unrelated user: 403', async () =>
     expect((await get('/healthz', 'stranger')).statusCode).toBe(403));
   test('with the certificate of another node: 403', async () =>
     expect((await get('/healthz', 'node')).statusCode).toBe(403));
@@ -209,7 +209,7 @@ describe('callers', () => {
   });
 });
 
-test('nodes tell each other who answers for addresses, and nobody else does', async () => {
+test('nodes can exchange address claims, and other users cannot', async () => {
   const claim = { address: '192.0.2.1', holder: 'node', revision: 4 };
   const tell = async (user: string | null, body: string) => {
     const [response] = await once(request({ ...options('/addresses', user), method: 'POST' }).end(body), 'response');
@@ -244,7 +244,7 @@ describe('callers with a token', () => {
   };
   const upgrade = { connection: 'Upgrade', upgrade: 'websocket' };
 
-  test('are served what they have the right to, and masters are asked once', async () => {
+  test('are served what they are authorized for, and the reviews are cached', async () => {
     asked = [];
     // This server has no node pages, so a 404 means that the caller was authorized.
     for (const path of ['/metrics', '/metrics/cadvisor', '/metrics'])
@@ -252,7 +252,7 @@ describe('callers with a token', () => {
     expect(asked).toEqual(['scraper', 'prometheus get nodes/metrics node']);
   });
 
-  test('are refused everything else, by name', async () => {
+  test('are refused everything else, with a message that names the user', async () => {
     expect(await ask('/containerLogs/default/web/main', 'scraper')).toEqual({
       code: 403,
       message: 'user "prometheus" may not get nodes/proxy of node "node"',
@@ -260,7 +260,7 @@ describe('callers with a token', () => {
     expect((await ask('/exec/default/web/main?command=cat&stdout=true', 'scraper', 'GET', upgrade)).code).toBe(403);
   });
 
-  test('never restart the agent, nor open raw connections', async () => {
+  test('can never restart the agent or open raw connections', async () => {
     expect((await ask('/restart', 'admin', 'POST')).code).toBe(403);
     expect((await ask('/connect/default/web/80', 'admin', 'GET', upgrade)).code).toBe(403);
   });
@@ -269,7 +269,7 @@ describe('callers with a token', () => {
     for (const path of ['/metrics', '/secrets']) expect((await ask(path, 'invented')).code).toBe(401);
   });
 
-  test('without a master the answer says so', async () =>
+  test('get a 503 when no master can review the token', async () =>
     expect(await ask('/metrics', 'no-master')).toEqual({
       code: 503,
       message: 'no master says who may use this node: connection refused',
@@ -281,13 +281,13 @@ describe('logs', () => {
     `2026-01-02T03:04:0${n}.000000000Z ${stream} ${tag} line${n}\n`;
   const logs = async (query = '') => text(await get(`/containerLogs/default/web/main${query}`));
 
-  test('parts are joined and streams are not told apart', async () => {
+  test('partial lines are joined, and stdout and stderr are merged', async () => {
     resetContainer();
     writeFileSync(logPath, line(1) + line(2, 'P') + line(3, 'F') + line(4, 'F', 'stderr'));
     expect(await logs()).toBe('line1\nline2line3\nline4\n');
   });
 
-  test('timestamps, tailLines, sinceTime and limitBytes do what they say', async () => {
+  test('timestamps, tailLines, sinceTime and limitBytes are applied', async () => {
     resetContainer();
     writeFileSync(logPath, line(1) + line(2, 'P') + line(3) + line(4));
     expect(await logs('?tailLines=2')).toBe('line2line3\nline4\n');
@@ -320,7 +320,7 @@ describe('logs', () => {
     ]);
   });
 
-  test('a log that grows faster than it is read ends all the same', async () => {
+  test('the response ends at the initial size of a log that keeps growing', async () => {
     resetContainer();
     const many = Array.from({ length: 100_000 }, (_, i) => line(i)).join('');
     writeFileSync(logPath, many);
@@ -331,7 +331,7 @@ describe('logs', () => {
     expect(rest.endsWith('line99999\n')).toBe(true);
   });
 
-  test('follow goes on through a rotation and ends after the container has', async () => {
+  test('follow continues through a rotation, and ends after the container exits', async () => {
     resetContainer();
     writeFileSync(logPath, line(1));
     const response = await get('/containerLogs/default/web/main?follow=true');
@@ -353,7 +353,7 @@ describe('logs', () => {
     expect(listeners.size).toBe(0);
   });
 
-  test('what the runtime writes into the old file when the new one is there already is not lost', async () => {
+  test('follow includes output written to the old file after the new one was created', async () => {
     resetContainer();
     writeFileSync(logPath, line(1));
     const response = await get('/containerLogs/default/web/main?follow=true');
@@ -369,7 +369,7 @@ describe('logs', () => {
     expect(await text(response)).toBe('line2\nline3\nline4\n');
   });
 
-  test('a follower whose file was compressed meanwhile goes on with the oldest that is left', async () => {
+  test('a follower whose file was compressed continues with the oldest remaining file', async () => {
     resetContainer();
     writeFileSync(logPath, line(1));
     const response = await get('/containerLogs/default/web/main?follow=true');
@@ -385,14 +385,14 @@ describe('logs', () => {
     expect(await text(response)).toBe('line2\nline3\n');
   });
 
-  test('a log that is just being rotated is read as soon as it has a file again', async () => {
+  test('a log that is being rotated is read as soon as its file exists again', async () => {
     resetContainer();
     rmSync(logPath, { force: true });
     setTimeout(() => writeFileSync(logPath, line(1)), 60);
     expect(await text(await get('/containerLogs/default/web/main'))).toBe('line1\n');
   });
 
-  test('a follower that goes away is forgotten', async () => {
+  test('a follower that disconnects is unsubscribed', async () => {
     resetContainer();
     writeFileSync(logPath, line(1));
     const response = await get('/containerLogs/default/web/main?follow=true');
@@ -437,7 +437,7 @@ describe('exec over WebSocket', () => {
     expect(commands).toEqual([{ containerId: 'c1', command: ['cat', '-'], tty: false }]);
   });
 
-  test('v5: a first, empty message says that the connection stands, before there is any output', async () => {
+  test('v5: an initial empty message confirms the connection before any output', async () => {
     resetContainer();
     const socket = execSocket('command=cat&command=-&stdin=true&stdout=true');
     const [first] = (await once(socket, 'message')) as [Buffer];
@@ -445,7 +445,7 @@ describe('exec over WebSocket', () => {
     socket.terminate();
   });
 
-  test('v4: a non-zero exit code is told with its cause', async () => {
+  test('v4: a non-zero exit code is reported as a Status cause', async () => {
     resetContainer();
     const socket = execSocket('command=fail&stdout=true&stderr=true', 'v4.channel.k8s.io');
     const channels = await received(socket);
@@ -454,7 +454,7 @@ describe('exec over WebSocket', () => {
     expect([status.reason, status.details.causes]).toEqual(['NonZeroExitCode', [{ reason: 'ExitCode', message: '3' }]]);
   });
 
-  test('before v4: success says nothing, failure is a text', async () => {
+  test('before v4: a failure is reported as plain text', async () => {
     resetContainer();
     const socket = execSocket('command=cat&stdin=true&stdout=true', 'channel.k8s.io');
     await once(socket, 'open');
@@ -465,15 +465,18 @@ describe('exec over WebSocket', () => {
     socket.terminate();
   });
 
-  test.each(['v4.base64.channel.k8s.io', 'base64.channel.k8s.io'])('%s: text of digit and base64', async (protocol) => {
-    resetContainer();
-    const socket = execSocket('command=fail&stdout=true&stderr=true', protocol);
-    const messages: string[] = [];
-    socket.on('message', (data: Buffer, isBinary) => messages.push(isBinary ? 'binary' : data.toString()));
-    await once(socket, 'close');
-    expect(messages.slice(0, 2)).toEqual(['1', `2${Buffer.from('it failed\n').toString('base64')}`]);
-    expect(messages[2]?.[0]).toBe('3');
-  });
+  test.each(['v4.base64.channel.k8s.io', 'base64.channel.k8s.io'])(
+    '%s: sends text messages with a channel digit and base64 data',
+    async (protocol) => {
+      resetContainer();
+      const socket = execSocket('command=fail&stdout=true&stderr=true', protocol);
+      const messages: string[] = [];
+      socket.on('message', (data: Buffer, isBinary) => messages.push(isBinary ? 'binary' : data.toString()));
+      await once(socket, 'close');
+      expect(messages.slice(0, 2)).toEqual(['1', `2${Buffer.from('it failed\n').toString('base64')}`]);
+      expect(messages[2]?.[0]).toBe('3');
+    },
+  );
 
   test('base64 input is decoded', async () => {
     resetContainer();
@@ -512,7 +515,7 @@ describe('exec over WebSocket', () => {
     expect(commands[0]?.tty).toBe(true);
   });
 
-  test('a client that goes away aborts the command', async () => {
+  test('a client that disconnects aborts the command', async () => {
     resetContainer();
     const socket = execSocket('command=hang&stdin=true&stdout=true');
     await once(socket, 'open');
@@ -559,7 +562,7 @@ describe('SPDY/3.1', () => {
     await session.closed;
   });
 
-  test('port-forward: carried to the runtime', async () => {
+  test('port-forward: is relayed to the runtime', async () => {
     resetContainer();
     const session = new SpdySession(await upgradeSpdy('/portForward/default/web', 'portforward.k8s.io'), {
       role: 'client',
@@ -570,7 +573,7 @@ describe('SPDY/3.1', () => {
     session.destroy();
   });
 
-  test('port-forward inside WebSocket, under the subprotocol that is no token', async () => {
+  test('port-forward: tunnels SPDY in WebSocket, although the subprotocol name is not a valid HTTP token', async () => {
     resetContainer();
     const socket = execSocketRaw('/portForward/default/web');
     const [response, connection, head] = (await once(socket, 'upgrade')) as [IncomingMessage, Duplex, Buffer];
@@ -604,7 +607,7 @@ test("port-forward over WebSocket channels: the ports must be valid, and the han
   runtime.close();
 });
 
-test('a TCP connection to a port of a pod, byte for byte', async () => {
+test("tunnels a raw TCP connection to a pod's port", async () => {
   const echo = createTcpServer((socket) => socket.pipe(socket));
   const port = await freePort('127.0.0.1');
   await once(echo.listen(port, '127.0.0.1'), 'listening');
@@ -657,7 +660,7 @@ function clientWebSocketStream(connection: Duplex, head: Buffer): Duplex {
   return createWebSocketStream(socket);
 }
 
-test('a hollow node says why it cannot', async () => {
+test('a hollow node refuses exec with an explanation', async () => {
   const hollow = await startStreamingServer({
     address: '127.0.0.1',
     port: 0,
