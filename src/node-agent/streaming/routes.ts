@@ -76,7 +76,7 @@ export function parseRoute(url: string): Route {
     if (first === 'connect' && namespace && pod && container) {
       const port = Number(container);
       if (!Number.isInteger(port) || port < 1 || port > 65_535) {
-        throw new ApiError('BadRequest', `"${container}" is no port: expected 1 to 65535`);
+        throw new ApiError('BadRequest', `"${container}" is not a valid port: expected 1 to 65535`);
       }
       return { kind: 'connect', namespace, pod, port };
     }
