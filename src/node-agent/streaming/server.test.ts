@@ -623,7 +623,7 @@ test("tunnels a raw TCP connection to a pod's port", async () => {
   for (const [path, status, message] of [
     [`/connect/default/web/${port}`, 503, `dial tcp 127.0.0.1:${port}: `],
     ['/connect/default/other/80', 503, 'pod "other" has no address on this node'],
-    ['/connect/default/web/0', 400, '"0" is no port: expected 1 to 65535'],
+    ['/connect/default/web/0', 400, '"0" is not a valid port: expected 1 to 65535'],
   ] as const) {
     const [response] = await once(connectTo(path), 'response');
     expect(response.statusCode).toBe(status);
