@@ -1,6 +1,6 @@
 /**
- * Callers with a bearer token, judged by the masters: a TokenReview says who it is, a SubjectAccessReview what they may do. Answers are kept for as long as
- * kubelet keeps them by default, so a scrape every few seconds costs the masters nothing.
+ * Authenticates and authorizes bearer tokens through the masters, with a TokenReview and a SubjectAccessReview. Results
+ * are cached for as long as kubelet's defaults, so frequent scrapes add no load on the masters.
  */
 import { createHash } from 'node:crypto';
 import type { TokenReview, UserInfo } from '../../api/generated/types/authentication-v1.ts';
@@ -16,7 +16,7 @@ const tokenLifeMs = 120_000;
 const allowedLifeMs = 300_000;
 const deniedLifeMs = 30_000;
 const maxKept = 4_096;
-/** Nobody keeps the masters busy with invented tokens. */
+/** Limits concurrent reviews, so that made-up tokens cannot overload the masters. */
 const reviewsAtOnce = 10;
 
 const tokenReviews: GroupVersionResource = { group: 'authentication.k8s.io', version: 'v1', resource: 'tokenreviews' };
@@ -26,7 +26,7 @@ const accessReviews: GroupVersionResource = {
   resource: 'subjectaccessreviews',
 };
 
-/** Gives a review to a master and resolves with its answer. @throws Error when no master answers */
+/** Sends a review to a master and resolves with the result. @throws Error when no master responds */
 export type AskMasters = <T extends TypedObject>(resource: GroupVersionResource, review: T) => Promise<T>;
 
 export class TokenCallers {
@@ -45,14 +45,14 @@ export class TokenCallers {
     this.#decisions = new ExpiringCache(maxKept, clock);
   }
 
-  /** Whose token it is. @throws ApiError `Unauthorized`, or `ServiceUnavailable` when no master can be asked */
+  /** Returns the token's user. @throws ApiError `Unauthorized`, or `ServiceUnavailable` when no master is reachable */
   async identify(token: string): Promise<UserInfo> {
     const user = await this.#userOf(token);
     if (!user) throw new ApiError('Unauthorized', 'Unauthorized');
     return user;
   }
 
-  /** @throws ApiError `Forbidden`, or `ServiceUnavailable` when no master can be asked */
+  /** @throws ApiError `Forbidden`, or `ServiceUnavailable` when no master is reachable */
   async authorize(user: UserInfo, access: NodeAccess | undefined): Promise<void> {
     if (!access) throw new ApiError('Forbidden', `user "${user.username}" may not do this on a node: only masters may`);
     for (const subresource of access.subresources) {
@@ -65,13 +65,13 @@ export class TokenCallers {
     );
   }
 
-  /** Every token is reviewed again. */
+  /** Clears the cache of users, so that every token is reviewed again. */
   forgetUsers(): void {
     this.#users = new ExpiringCache(maxKept, this.#clock);
   }
 
   async #userOf(token: string): Promise<UserInfo | undefined> {
-    // Tokens themselves are not kept.
+    // The cache key is a hash, so that it holds no tokens.
     const key = createHash('sha256').update(token).digest('base64');
     // A review that began before `forgetUsers` must not fill the new cache.
     const users = this.#users;

@@ -1,4 +1,4 @@
-/** The HTTP/1.1 side of upgraded connections: which protocol the client asks for, the 101, and refusals. */
+/** The HTTP/1.1 handshake of upgraded connections: protocol negotiation, the 101 response, and refusals. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws';
@@ -14,11 +14,13 @@ const portForwardProtocol = 'portforward.k8s.io';
 export interface UpgradeRequest {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
-  /** What came after the request's head. */
+  /** The bytes received after the request's headers. */
   readonly head: Buffer;
 }
 
-/** Accepts exec or attach in whichever protocol the client speaks. @throws ApiError before the 101 when it speaks none of ours. */
+/**
+ * Accepts exec or attach in the client's protocol. @throws ApiError before the 101 when that protocol is unsupported.
+ */
 export async function acceptProcessStreams(
   upgrade: UpgradeRequest,
   selection: StreamSelection,
@@ -43,7 +45,10 @@ export async function acceptProcessStreams(
   }
 }
 
-/** Accepts a port-forward; the result carries plain SPDY/3.1. @throws ApiError before the 101 when the client speaks something else. */
+/**
+ * Accepts a port-forward, and returns a stream of plain SPDY/3.1. @throws ApiError before the 101 when the client's
+ * protocol is unsupported.
+ */
 export async function acceptPortForward(upgrade: UpgradeRequest): Promise<Duplex> {
   if (requestedProtocol(upgrade.request) === 'spdy') {
     acceptSpdy(upgrade, portForwardProtocol);
@@ -59,7 +64,9 @@ export async function acceptPortForward(upgrade: UpgradeRequest): Promise<Duplex
   });
 }
 
-/** Passes the container runtime's 101 to a WebSocket whose protocol is between the client and the runtime. */
+/**
+ * Forwards the container runtime's 101 response, for a WebSocket that is relayed between the client and the runtime.
+ */
 export function acceptRelayed(
   { socket, head }: UpgradeRequest,
   headers: Readonly<Record<string, string | string[] | undefined>>,
@@ -74,7 +81,7 @@ export function acceptRelayed(
   if (head.length > 0) socket.unshift(head);
 }
 
-/** Answers an upgrade request with an error and closes. */
+/** Responds to an upgrade request with an error, and closes the connection. */
 export function refuseUpgrade(socket: Duplex, error: ApiError): void {
   if (socket.destroyed || !socket.writable) return;
   const body = JSON.stringify(error.toStatus());
@@ -119,8 +126,8 @@ function acceptSpdy({ request, socket, head }: UpgradeRequest, protocol: string)
 }
 
 /**
- * `ws` refuses a request whose subprotocol is no RFC 7230 token, which `SPDY/3.1+portforward.k8s.io` is not. So it never sees the request's
- * subprotocols: we have chosen one and add it to the response.
+ * `ws` rejects subprotocol names that are not RFC 7230 tokens, such as `SPDY/3.1+portforward.k8s.io`. So the request's
+ * subprotocols are hidden from it, and the chosen one is added to the response.
  */
 function acceptWebSocket({ request, socket, head }: UpgradeRequest, subprotocol: string): Promise<WebSocket> {
   delete request.headers['sec-websocket-protocol'];

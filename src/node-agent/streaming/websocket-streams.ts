@@ -1,10 +1,12 @@
 /**
- * The remote command protocol over WebSocket: messages whose first byte names the channel: 0 stdin, 1 stdout, 2 stderr, 3 error,
- * 4 resize. The subprotocols differ in (see `webSocketProtocols`): the error channel, which carries a Status since v4 and before that a
- * text, for failures only; the close signal of v5, channel 255 with one byte of payload; and the encoding, binary or (`base64`) text of
- * the channel's digit and base64.
+ * The remote command protocol over WebSocket. The first byte of each message is the channel: 0 stdin, 1 stdout, 2
+ * stderr, 3 error, 4 resize. The subprotocols (`webSocketProtocols`) differ in three ways:
  *
- * All channels share one connection: when the process does not read its input, the connection is paused at `maxStdinBufferBytes`.
+ * - The error channel carries a Status since v4. Before that it carries text, and only for failures.
+ * - v5 adds a close signal: channel 255 with one byte of payload.
+ * - Messages are binary, or with `base64` a channel digit followed by base64 text.
+ *
+ * All channels share one connection, which is paused at `maxStdinBufferBytes` if the process does not read its input.
  */
 import { type Duplex, Readable, Writable } from 'node:stream';
 import type { RawData, WebSocket } from 'ws';
@@ -26,7 +28,7 @@ const maxStdinBufferBytes = 1024 * 1024;
 /** The largest message taken from a client; kubectl's are 32 KiB. */
 export const maxMessageBytes = 4 * 1024 * 1024;
 
-/** In the order of preference. The empty name is that of a client that offers none. */
+/** In order of preference. The empty name is for a client that offers no subprotocol. */
 export const webSocketProtocols = [
   'v5.channel.k8s.io',
   'v4.channel.k8s.io',
@@ -37,7 +39,10 @@ export const webSocketProtocols = [
 ] as const;
 export type WebSocketProtocol = (typeof webSocketProtocols)[number];
 
-/** `socket` has just been accepted under `protocol` on `connection`, without compression; from here on both belong to the streams. */
+/**
+ * `socket` has just been accepted with `protocol` on `connection`, without compression. The returned streams take
+ * ownership of both.
+ */
 export function webSocketStreams(
   socket: WebSocket,
   connection: Duplex,
@@ -135,14 +140,14 @@ function outputOf(socket: WebSocket, connection: Duplex, encoding: Encoding, cha
 }
 
 /**
- * The same for output in binary, which is what there is most of: the message is put together in one buffer and written by one call. `ws` would write its
- * head and its payload, for which TLS copies both into one.
+ * A fast path of {@link send} for binary output, the bulk of the traffic. It builds the frame in one buffer and writes
+ * it once. `ws` would write the header and the payload separately, and TLS would then copy them together.
  */
 function sendBinary(connection: Duplex, channel: number, payload: Buffer): Promise<void> {
   const length = payload.length + 1;
   const headBytes = length < 126 ? 2 : length < 65_536 ? 4 : 10;
   const frame = Buffer.allocUnsafe(headBytes + length);
-  // Final, of type binary; what a server sends is not masked.
+  // A final binary frame. Server frames are not masked.
   frame[0] = 0x82;
   frame[1] = headBytes === 2 ? length : headBytes === 4 ? 126 : 127;
   if (headBytes === 4) frame.writeUInt16BE(length, 2);
@@ -176,7 +181,7 @@ function decode(message: Buffer, encoding: Encoding): { channel: number | undefi
 
 const digitZero = '0'.charCodeAt(0);
 
-/** What goes to the error channel; undefined: nothing. */
+/** Returns the payload for the error channel, or undefined if nothing is sent. */
 function encodeOutcome(outcome: Status, protocol: WebSocketProtocol): string | undefined {
   if (protocol.startsWith('v')) return JSON.stringify(outcome);
   return outcome.status === 'Success' ? undefined : outcome.message;

@@ -1,4 +1,7 @@
-/** A master as an agent sees it, in this process: hands out what a test says, acknowledges and records what comes in. For tests only. */
+/**
+ * An in-process fake of a master's dispatcher, for tests. It sends the objects that a test sets, and records and
+ * acknowledges the agent's reports.
+ */
 import * as grpc from '@grpc/grpc-js';
 import type { TypedObject } from '../../api/types.ts';
 import {
@@ -20,14 +23,14 @@ export class FakeDispatcher {
   readonly hellos: Hello[] = [];
   readonly updates: { kind: StatusUpdate_Kind; name: string; uid: string; object: unknown }[] = [];
   heartbeats = 0;
-  /** Told with the answers to heartbeats. */
+  /** Reported in heartbeat responses. */
   overloaded = false;
   idleIntervalMs = 0;
-  /** Of the latest heartbeat. */
+  /** The `nextMs` of the latest heartbeat. */
   nextMs = 0;
   /** While false, batches are recorded but not acknowledged. */
   acknowledges = true;
-  /** A pod that is gone is removed from what is wanted, as a real master does. */
+  /** Whether a pod that is reported as gone is removed from the assignments, as a real master does. */
   removesGonePods = true;
   address = '';
   readonly #objects = new Map<string, TypedObject>();
@@ -70,7 +73,7 @@ export class FakeDispatcher {
     this.#streams.clear();
   }
 
-  /** Tells every agent that has a session here. */
+  /** Sends the list of masters to every connected agent. */
   tellMasters(...addresses: string[]): void {
     for (const stream of this.#streams) stream.write({ message: { case: 'masters', value: { addresses } } });
   }
@@ -89,7 +92,7 @@ export class FakeDispatcher {
     return [...this.#objects.values()].find((object) => object.kind === kind && object.metadata?.name === name);
   }
 
-  /** The last status reported of a pod. */
+  /** Returns the last status reported for a pod. */
   podStatus(name: string): Record<string, unknown> | undefined {
     const last = this.updates.findLast(
       (update) => update.kind === StatusUpdate_Kind.POD_STATUS && update.name === name,
@@ -101,7 +104,7 @@ export class FakeDispatcher {
     return this.updates.some((update) => update.kind === StatusUpdate_Kind.POD_GONE && update.name === name);
   }
 
-  /** Resolves as soon as `check` holds, looked at after every message. */
+  /** Resolves as soon as `check` is true. It is evaluated after every message. */
   until(check: () => boolean): Promise<void> {
     if (check()) return Promise.resolve();
     return new Promise((resolve) => {

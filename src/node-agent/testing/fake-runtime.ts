@@ -1,4 +1,7 @@
-/** A runtime in memory that does at once what it is told, and lets a test end containers, break calls and read what was asked. For tests only. */
+/**
+ * An in-memory runtime for tests. Calls complete immediately. A test can make containers exit, make calls fail, and
+ * inspect the calls.
+ */
 import { repositoryOf } from '../images/image-access.ts';
 import {
   type ContainerResources,
@@ -25,15 +28,15 @@ export class FakeRuntime implements Runtime {
   readonly images = new Set<string>(['app:1']);
   readonly sandboxes = new Map<string, Sandbox>();
   readonly containers = new Map<string, RuntimeContainer>();
-  /** Calls by name that fail. */
+  /** The errors to throw, by call name. */
   readonly broken = new Map<string, Error>();
-  /** Containers by name that take TERM as a hint only: they end when the grace period does. */
+  /** The names of containers that ignore SIGTERM, and exit only when the grace period ends. */
   readonly stubborn = new Set<string>();
-  /** Who may pull an image; of others everybody may. */
+  /** The only user that may pull each image. Unlisted images are public. */
   readonly owners = new Map<string, string>();
-  /** No registry can be reached. */
+  /** Whether all registries are unreachable. */
   isAway = false;
-  /** Of every image's manifest. */
+  /** The manifest digest of every image. */
   readonly digest = `sha256:${'0'.repeat(64)}`;
   execExitCode = 0;
   listings = 0;
@@ -46,7 +49,7 @@ export class FakeRuntime implements Runtime {
     this.nowMs = nowMs;
   }
 
-  /** Ends a container as its process would, and reports it. */
+  /** Makes a container exit, and reports the event. */
   exit(name: string, exitCode: number): void {
     const running = [...this.containers.values()].find((c) => c.name === name && c.state === 'running');
     if (!running) throw new Error(`no container "${name}" runs`);
@@ -54,7 +57,10 @@ export class FakeRuntime implements Runtime {
     this.#listener?.({ id: running.id, kind: 'exited' });
   }
 
-  /** Reports the end of a container first and shows it only later, as a loaded containerd does. Returns what shows it. */
+  /**
+   * Reports a container's exit event before its state changes, as containerd does under load. Returns a function that
+   * changes the state.
+   */
   exitLate(name: string, exitCode: number): () => void {
     const running = [...this.containers.values()].find((c) => c.name === name && c.state === 'running');
     if (!running) throw new Error(`no container "${name}" runs`);
@@ -62,7 +68,7 @@ export class FakeRuntime implements Runtime {
     return () => this.#end(running, exitCode);
   }
 
-  /** Lets the grace period of a stubborn container end. */
+  /** Ends the grace period of a container in `stubborn`. */
   kill(name: string): void {
     const kill = this.#kills.get(name);
     this.#kills.delete(name);
@@ -189,7 +195,7 @@ export class FakeRuntime implements Runtime {
   }
 
   async removeImage(): Promise<void> {
-    // There is none.
+    // The fake lists no images.
   }
 
   async imageFileSystem(): Promise<{ path: string; usedBytes: number }> {
@@ -201,7 +207,7 @@ export class FakeRuntime implements Runtime {
   }
 
   async reopenLog(): Promise<void> {
-    // Nothing is written.
+    // The fake writes no logs.
   }
 
   async pullImage(image: string, auth: RegistryAuth | undefined): Promise<void> {

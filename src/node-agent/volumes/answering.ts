@@ -1,12 +1,12 @@
 /**
- * Who opens a file on a server that is away hangs until it is back, and all files of the agent share a few threads. So a process of its own looks first at
- * volumes that may lie elsewhere.
+ * Opening a file on an unreachable server blocks until it is back, and all the agent's file I/O shares a few threads.
+ * So a separate process first probes volumes that may be remote.
  */
 import { runWithin, TimeoutError } from './run-within.ts';
 
 const ANSWER_WITHIN_MS = 10_000;
 
-/** @throws Error when the file system of the folder does not answer */
+/** @throws Error when the directory's file system does not respond */
 export async function expectAnswer(folder: string, withinMs = ANSWER_WITHIN_MS): Promise<void> {
   await runWithin(withinMs, 'stat', ['--file-system', '--format=%T', folder]).catch((error) => {
     if (!(error instanceof TimeoutError)) throw error;

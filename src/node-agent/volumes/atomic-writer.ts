@@ -25,13 +25,13 @@ import type { Payload } from './payload.ts';
 
 const DATA_LINK = '..data';
 
-/** Brings the folder to this content; does nothing when it has it already. `group` becomes the files' group. Returns whether it changed. */
+/** Updates the directory to this content, and returns whether it changed. `group` becomes the files' group. */
 export async function writeAtomically(folder: string, payload: Payload, group?: number): Promise<boolean> {
   await mkdir(folder, { recursive: true, mode: 0o755 });
   const current = await readlink(join(folder, DATA_LINK)).catch(() => undefined);
   const names = new Set([...payload.keys()].map((path) => path.split('/')[0]!));
   if (current !== undefined && (await isSame(join(folder, current), payload))) {
-    // The agent may have ended between the change and its links.
+    // The agent may have exited after the rename, before creating the links.
     await linkNames(folder, names);
     return false;
   }
@@ -50,7 +50,7 @@ export async function writeAtomically(folder: string, payload: Payload, group?: 
   return true;
 }
 
-/** A reader of the folder's current files; undefined if it was never written. */
+/** Returns a reader of the directory's current files, or undefined if it was never written. */
 export async function publishedIn(
   folder: string,
 ): Promise<((path: string) => Promise<string | undefined>) | undefined> {
@@ -70,7 +70,7 @@ async function writeFiles(folder: string, payload: Payload, group: number | unde
     await mkdir(dirname(target), { recursive: true, mode: 0o755 });
     await writeFile(target, file.data, { mode: 0o600 });
     if (group !== undefined || file.owner !== undefined) await chown(target, file.owner ?? 0, group ?? 0);
-    // Set after writing: the mode given at creation is cut by the umask. A group must at least be able to read.
+    // Sets the mode explicitly, because the umask applies at creation. With `group`, the file must be group-readable.
     await chmod(target, group === undefined ? file.mode : file.mode | 0o040);
   }
 }

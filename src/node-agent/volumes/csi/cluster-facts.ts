@@ -1,4 +1,7 @@
-/** What a node has to ask the cluster for before it mounts a driver's volume. The authorizer gives a node only what its own pods' volumes name. */
+/**
+ * Fetches the API objects and tokens that a node needs to mount a CSI volume. The node authorizer allows only those
+ * that the node's own pods refer to.
+ */
 import type { CSIPersistentVolumeSource, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import type { Quantity } from '../../../api/meta/quantity.ts';
@@ -23,9 +26,9 @@ interface Held extends Token {
 }
 
 const DEFAULT_TOKEN_SECONDS = 3_600;
-/** A token is asked for anew when so much of its life is over, as kubelet does. */
+/** A token is renewed after this fraction of its lifetime, as in kubelet. */
 const RENEW_AFTER_SHARE = 0.8;
-/** Then the pod says what it waits for, and tries again. */
+/** After this wait, the pod gets an event with the cause, and the mount is retried. */
 const ATTACH_TIMEOUT_MS = 10_000;
 const ATTACH_LOOK_MS = 200;
 
@@ -33,9 +36,9 @@ export class ClusterFacts {
   readonly #access: () => Promise<ClusterAccess>;
   readonly #nodeName: string;
   readonly #clock: Clock;
-  /** By pod, then by audience and life. */
+  /** By pod UID, then by lifetime and audience. */
   readonly #tokens = new Map<string, Map<string, Held>>();
-  /** For while no master answers. */
+  /** The last known CSIDriver objects, used while no master responds. */
   readonly #drivers = new Map<string, CSIDriver | undefined>();
 
   constructor({ cluster, nodeName, clock }: Pick<CsiOptions, 'cluster' | 'nodeName' | 'clock'>) {
@@ -44,7 +47,7 @@ export class ClusterFacts {
     this.#clock = clock;
   }
 
-  /** Undefined: there is no object about it, and the defaults count. */
+  /** Returns undefined if the driver has no CSIDriver object, in which case the defaults apply. */
   async driver(name: string): Promise<CSIDriver | undefined> {
     try {
       const found = await (await this.#access()).api.get<CSIDriver>(resources.csiDrivers, { name });
@@ -57,8 +60,8 @@ export class ClusterFacts {
   }
 
   /**
-   * What attaching the volume to this node has brought. Waits a while for it.
-   * @throws Error when it is not attached yet, or cannot be
+   * Waits for the volume to be attached to this node, and returns the attachment metadata.
+   * @throws Error when attaching fails or takes too long
    */
   async attachment(volume: string, csi: CSIPersistentVolumeSource): Promise<Texts> {
     const name = attachmentName(csi, this.#nodeName);
@@ -67,7 +70,7 @@ export class ClusterFacts {
     for (;;) {
       const { metadata, status } = await api
         .get<VolumeAttachment>(resources.volumeAttachments, { name })
-        // Also of one that does not exist yet it is said that the node has nothing to do with it.
+        // The node authorizer also responds with Forbidden for an attachment that does not exist yet.
         .catch((error: unknown) => {
           if (isReason(error, 'NotFound') || isReason(error, 'Forbidden'))
             return { metadata: undefined, status: undefined };
@@ -82,22 +85,22 @@ export class ClusterFacts {
     }
   }
 
-  /** The claim has what its volume has. */
+  /** Records in the claim's status that its file system has been expanded to `size`. */
   async hasGrown({ metadata }: PersistentVolumeClaim, size: Quantity): Promise<void> {
     const { api } = await this.#access();
     const name = { namespace: metadata?.namespace, name: metadata!.name! };
     const claim = await api.get<PersistentVolumeClaim>(resources.persistentVolumeClaims, name);
-    // Another node may have told it, or the volume grows again.
+    // Another node may have updated the claim already, or another expansion may have begun.
     if (!isNodeToGrow(claim)) return;
     await api.update(resources.persistentVolumeClaims, { ...claim, status: grown(claim.status, size) }, 'status');
   }
 
-  /** @throws Error when there is none, or the node may not have it */
+  /** @throws Error when the Secret is missing, or the node may not read it */
   async secret(secret: SecretName = {}): Promise<Texts> {
     return secret.name ? readVolumeSecret((await this.#access()).api, secret) : {};
   }
 
-  /** Of the pod's service account, for drivers that ask for them. */
+  /** Returns the service account tokens that the driver requests, as a volume context entry. */
   async tokens({ metadata, spec }: WantedPod, about: CSIDriver | undefined): Promise<Texts> {
     const asked = about?.spec.tokenRequests ?? [];
     if (asked.length === 0) return {};
@@ -110,7 +113,7 @@ export class ClusterFacts {
     return { 'csi.storage.k8s.io/serviceAccount.tokens': JSON.stringify(Object.fromEntries(tokens)) };
   }
 
-  /** Its volumes are gone. */
+  /** Drops the pod's tokens once its volumes are released. */
   forget(podUid: string): void {
     this.#tokens.delete(podUid);
   }
@@ -120,7 +123,7 @@ export class ClusterFacts {
     const key = `${expirationSeconds} ${audience}`;
     const nowMs = this.#clock.nowMs();
     const before = held.get(key);
-    // A renewal further away than the token's whole life was planned under a wrong clock.
+    // A renewal time beyond the token's whole lifetime was computed with a wrong clock.
     if (before && before.renewAtMs > nowMs && before.renewAtMs <= nowMs + expirationSeconds * 1_000) return before;
     const token = await (await this.#access()).issueToken({
       namespace: metadata.namespace,

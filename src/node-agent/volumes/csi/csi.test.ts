@@ -1,4 +1,4 @@
-/** Drivers with real sockets and mounts. */
+/** Tests CSI drivers with real sockets and mounts. */
 import { spawnSync } from 'node:child_process';
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -39,7 +39,7 @@ let objects: Map<string, TypedObject>;
 let inUse: readonly string[];
 let attachmentsRead: number;
 let masterHears: () => Promise<void>;
-/** Timers of 15 seconds and more wait here until a test lets them go off. */
+/** Timers of 15 seconds or more are held here until a test fires them. */
 let late: (() => void)[] = [];
 const problems: string[] = [];
 const running: { stop(): void }[] = [];
@@ -69,14 +69,14 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   for (const one of running.splice(0)) one.stop();
-  // Connections that end keep their folder busy for a moment.
+  // Closing connections keep their directory busy for a moment.
   await eventually(async () => {
     await unmountAll(mounter, folder);
   });
   await rm(folder, { recursive: true });
 });
 
-/** However busy the machine is. */
+/** Waits with a long timeout, because the host may be busy. */
 const eventually = <T>(check: () => T | Promise<T>) => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 const keyOf = (resource: string, namespace = '', object = '') => `${resource}/${namespace}/${object}`;
@@ -85,7 +85,7 @@ function put(resource: string, object: TypedObject): void {
   objects.set(keyOf(resource, object.metadata?.namespace, object.metadata?.name), object);
 }
 
-/** Objects in memory. */
+/** An in-memory API. */
 const api: NodeApi = {
   list: () => Promise.reject(new Error('not expected')),
   delete: () => Promise.reject(new Error('not expected')),
@@ -250,7 +250,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await writeFile(join(await shownTo(storage, one), 'file'), 'kept');
     expect(await readFile(join(await shownTo(storage, two), 'file'), 'utf8')).toBe('kept');
     expect(methods(driver)).toEqual(['Stage', 'Publish', 'Publish']);
-    // As an agent leaves it that ends between a pod's last volume and its folders.
+    // The state left by an agent that exits after removing a pod's last volume, but before its directories.
     await mkdir(join(folder, 'kubelet/pods/uid-0/volumes/kubernetes.io~csi'), { recursive: true });
     const next = await startAgent();
     await eventually(() => next.remove(one.metadata));
@@ -505,7 +505,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await prepare(storage, podOf('uid-1'));
     await eventually(() => expect(methods(driver)).toEqual(['Stage', 'Publish', 'Publish']));
     expect(driver.calls[2]?.request).toEqual(driver.calls[1]?.request);
-    // An agent that begins anew does not know when it was told last.
+    // A restarted agent does not know when the volume was last published.
     const next = await startAgent();
     await eventually(async () => {
       aMomentLater();

@@ -28,7 +28,7 @@ it('says in a sentence that a driver hangs, and that it has vanished', async () 
     'rpc error: code = DeadlineExceeded desc = the driver has not answered NodeStageVolume within 0.5 s',
   );
   driver.stop();
-  // The connection that is breaking is said to have ended.
+  // The first call may fail differently, while the connection is still closing.
   await stage().catch(() => undefined);
   await expect(stage()).rejects.toThrow(
     'rpc error: code = Unavailable desc = the driver does not answer on its socket: does it run?',

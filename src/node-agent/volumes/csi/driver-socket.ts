@@ -1,4 +1,4 @@
-/** Calls over the unix socket of a driver. */
+/** gRPC calls over a CSI driver's Unix socket. */
 import { closeSync, constants, openSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
@@ -7,7 +7,7 @@ import { Identity } from '../../../gen/csi/v1/csi_pb.ts';
 import { asRpcError, RpcError } from '../../../lib/grpc/rpc-error.ts';
 import { GrpcClient } from '../../../lib/grpc/service.ts';
 
-/** As kubelet has it: making a file system on a large disk takes its time. */
+/** The same as in kubelet: creating a file system on a large disk is slow. */
 export const CALL_TIMEOUT_MS = 120_000;
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 
@@ -16,16 +16,19 @@ const channelOptions: grpc.ClientOptions = {
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 1_000,
   'grpc.use_local_subchannel_pool': 1,
-  // A proxy in the environment is not meant for these.
+  // HTTP proxy settings in the environment must not apply to these calls.
   'grpc.enable_http_proxy': 0,
 };
 
 export class DriverSocket {
   readonly #client: GrpcClient<typeof Identity>;
-  /** The path of a socket has at most 107 bytes; an open folder has a short one. */
+  /**
+   * The descriptor of the socket's directory. Socket paths are limited to 107 bytes, so the client connects through
+   * /proc/self/fd.
+   */
   readonly #folder: number;
 
-  /** @throws Error when the folder of the socket is not there */
+  /** @throws Error when the socket's directory does not exist */
   constructor(path: string) {
     this.#folder = openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY);
     const address = `unix:${join(`/proc/self/fd/${this.#folder}`, basename(path))}`;
@@ -51,7 +54,10 @@ export class DriverSocket {
   }
 }
 
-/** Pods and claims show it: the client's own words for these two are about sockets and load balancing. */
+/**
+ * Rewrites timeout and connection errors for pod and claim events, because gRPC's own texts are about sockets and load
+ * balancing.
+ */
 function inASentence(error: unknown, method: string, timeoutMs: number): unknown {
   if (!(error instanceof RpcError)) return error;
   const options = { cause: error };

@@ -1,4 +1,4 @@
-/** What a driver says of a volume on this node: how full it is, and what is wrong with it, in whichever way its version of CSI has for that. */
+/** Queries a CSI driver for a volume's usage and health, with whichever calls its CSI version supports. */
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import {
   VolumeHealthErrorType as Health,
@@ -12,7 +12,7 @@ import type { VolumeState, VolumeUsage } from '../volume-state.ts';
 import { type Driver, NodeCapability } from './driver.ts';
 
 const ANSWER_WITHIN_MS = 10_000;
-/** Of earlier versions: the statistics say whether the volume is well. */
+/** A capability of earlier CSI versions, in which the volume stats include the volume's condition. */
 const VOLUME_CONDITION = 4 as NodeCapability;
 
 const kinds: Readonly<Record<number, string>> = {
@@ -23,7 +23,7 @@ const kinds: Readonly<Record<number, string>> = {
 
 export interface VolumeOnNode {
   readonly id: string;
-  /** As the driver sees them. */
+  /** Both paths are as the driver sees them. */
   readonly path: string;
   readonly stagingPath: string;
 }
@@ -32,7 +32,7 @@ export function tellsHealth({ capabilities }: Pick<Driver, 'capabilities'>): boo
   return capabilities.has(NodeCapability.GET_VOLUME_HEALTH) || capabilities.has(VOLUME_CONDITION);
 }
 
-/** @throws RpcError that of the driver */
+/** @throws RpcError from the driver */
 export async function askState(driver: Driver, { id, path, stagingPath }: VolumeOnNode): Promise<VolumeState> {
   const { capabilities } = driver;
   const stats = capabilities.has(NodeCapability.GET_VOLUME_STATS)
@@ -58,7 +58,7 @@ export async function askState(driver: Driver, { id, path, stagingPath }: Volume
   return { usage, problem: problems.join('; ') };
 }
 
-/** Undefined: it does not say how many bytes there are. */
+/** Returns undefined if the driver reports no usage in bytes. */
 function usageOf({ usage }: NodeGetVolumeStatsResponse): VolumeUsage | undefined {
   const bytes = usage.find(({ unit }) => unit === Unit.BYTES);
   const inodes = usage.find(({ unit }) => unit === Unit.INODES);
@@ -73,7 +73,7 @@ function usageOf({ usage }: NodeGetVolumeStatsResponse): VolumeUsage | undefined
   };
 }
 
-/** A field that the present form of the message does not know is kept as it came. */
+/** The current message schema lacks this field but preserves it as unknown, so it is decoded with the older schema. */
 function conditionOf(stats: NodeGetVolumeStatsResponse) {
   const bytes = toBinary(NodeGetVolumeStatsResponseSchema, stats);
   return fromBinary(NodeGetVolumeStatsConditionSchema, bytes).volumeCondition;

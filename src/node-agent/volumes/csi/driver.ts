@@ -1,4 +1,4 @@
-/** A driver that has made itself known on this node: what it can, and how it is called. */
+/** A CSI driver that has registered on this node: its capabilities and its client. */
 import {
   Node,
   NodeServiceCapability_RPC_Type as NodeCapability,
@@ -16,12 +16,12 @@ export interface Driver {
   readonly info: NodeGetInfoResponse;
   readonly capabilities: ReadonlySet<NodeCapability>;
   readonly call: DriverSocket['call'];
-  /** A path of ours as the driver sees it. */
+  /** Translates a host path to the path that the driver sees. */
   pathFor(path: string): string;
   close(): void;
 }
 
-/** `endpoint`: its socket, as the driver calls it. @throws Error when it does not answer as a driver does */
+/** `endpoint` is the socket path that the driver reported. @throws Error when it does not respond as a CSI driver */
 export async function greetDriver(name: string, endpoint: string, folder: KubeletFolder): Promise<Driver> {
   const socket = new DriverSocket(folder.onNode(endpoint));
   try {
@@ -30,7 +30,8 @@ export async function greetDriver(name: string, endpoint: string, folder: Kubele
       socket.call(Node.method.nodeGetCapabilities, {}, GREETING_TIMEOUT_MS),
     ]);
     if (info.nodeId === '') throw new Error(`driver "${name}" has no name for this node`);
-    // One that names its socket by the usual path runs in a pod, and sees that path's folder.
+    // A driver that reports a socket under the standard kubelet path runs in a pod, and sees the kubelet directory
+    // there.
     const isInPod = folder.onNode(endpoint) !== endpoint;
     return {
       name,

@@ -1,4 +1,4 @@
-/** What a driver is told of a volume and its pod, as kubelet tells it. Pure. */
+/** Builds the volume capability and pod info that a CSI driver receives, as kubelet does. Pure. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { PersistentVolumeSpec } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver } from '../../../api/generated/types/storage-v1.ts';
@@ -38,7 +38,7 @@ export function capabilityOf(use: VolumeUse, can: Driver['capabilities']): Capab
   return { accessMode, accessType: { case: 'mount', value } };
 }
 
-/** `knowsPods`: the driver tells apart writers of one node. */
+/** `knowsPods` means that the driver distinguishes single and multiple writers on one node. */
 function modeOf(accessMode: string | undefined, knowsPods: boolean): Mode {
   switch (accessMode) {
     case 'ReadOnlyMany':
@@ -52,7 +52,7 @@ function modeOf(accessMode: string | undefined, knowsPods: boolean): Mode {
   }
 }
 
-/** Whether the node has to give the volume's files to the pod's group. */
+/** Whether the node must change the group of the volume's files to the pod's fsGroup. */
 export function changesGroup(use: VolumeUse, about: CSIDriver | undefined, can: Driver['capabilities']): boolean {
   if (use.fsGroup === undefined || use.isDevice || use.isReadOnly) return false;
   if (can.has(NodeCapability.VOLUME_MOUNT_GROUP)) return false;
@@ -68,7 +68,7 @@ export function changesGroup(use: VolumeUse, about: CSIDriver | undefined, can: 
   }
 }
 
-/** For drivers that want to know the pod. */
+/** Returns the pod's details for drivers that set `podInfoOnMount`. */
 export function podFacts({ metadata, spec }: WantedPod, about: CSIDriver | undefined, isEphemeral: boolean): Texts {
   if (about?.spec.podInfoOnMount !== true) return {};
   return {

@@ -1,6 +1,7 @@
 /**
- * Volumes of CSI drivers on this node. Drivers make themselves known ({@link Registrations}), the cluster is told of them ({@link NodeReport}), and their
- * volumes come to pods by way of {@link Mounting}. docs/use/external-storage.md says how it is used.
+ * The CSI volumes on this node. Drivers register ({@link Registrations}), are reported to the cluster
+ * ({@link NodeReport}), and mount their volumes for pods ({@link Mounting}). See docs/use/external-storage.md for
+ * usage.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
@@ -33,31 +34,31 @@ import { Registrations } from './registrations.ts';
 import { Republishing } from './republishing.ts';
 import { VolumeLimits } from './volume-limits.ts';
 
-/** Then the pod says what it waits for, and tries again. */
+/** After this wait, the pod gets an event with the cause, and the mount is retried. */
 const NOTICE_TIMEOUT_MS = 10_000;
-/** A call may take two minutes: long before that the pod says what it waits for. */
+/** A call may take two minutes, so the pod gets an event about the delay after this long. */
 const SLOW_MS = 15_000;
 
 export interface CsiOptions {
   readonly nodeName: string;
   readonly folder: KubeletFolder;
   readonly mounter: Mounter;
-  /** Resolves once the node has begun. */
+  /** Resolves once the node agent has started. */
   readonly cluster: () => Promise<ClusterAccess>;
-  /** What of drivers' volumes the node needs, as in its status, whenever that changes. Resolves once a master has taken note. */
+  /** Called with the node's `volumesInUse` whenever it changes. Resolves once a master has stored it. */
   readonly onVolumesInUse: (names: readonly string[]) => Promise<void>;
-  /** The pod's volumes have to be looked at again. */
+  /** Called when the pod's volumes need a refresh. */
   readonly onDue?: (podUid: string) => void;
-  /** A driver says that a volume of the pod is not well; again and again, as long as it says so. */
+  /** Records a warning on the pod, such as for an unhealthy volume. It is repeated while the problem lasts. */
   readonly onProblem?: (podUid: string, reason: string, message: string) => void;
-  /** Absent: SELinux is disabled. */
+  /** Absent if SELinux is disabled. */
   readonly seLinux?: SeLinux | undefined;
   readonly lease?: MountLease | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** As often as kubelet asks drivers for it. */
+/** The same interval as in kubelet. */
 const HEALTH_INTERVAL_MS = 60_000;
 
 interface Request {
@@ -69,7 +70,7 @@ interface Request {
   readonly attributes: Texts;
   readonly stageSecrets: Texts;
   readonly publishSecrets: Texts;
-  /** In the pod's folder. */
+  /** The volume's mount point in the pod's directory. */
   readonly place: string;
 }
 
@@ -111,7 +112,7 @@ export class CsiVolumes {
     this.inline = this.#inlineSource();
   }
 
-  /** @throws Error when the folder of the plugins cannot be used */
+  /** @throws Error when the plugin directory cannot be used */
   async start(): Promise<void> {
     await this.#options.folder.open();
     await this.#registrations.start();
@@ -132,14 +133,14 @@ export class CsiVolumes {
     this.#limits.follow(this.#registrations.drivers());
   }
 
-  /** @throws Error when it is not there */
+  /** @throws Error when the driver is not registered */
   driver(name: string): Driver {
     const driver = this.#registrations.drivers().find((one) => one.name === name);
     if (!driver) throw new Error(`driver name ${name} not found in the list of registered CSI drivers`);
     return driver;
   }
 
-  /** Creates the pod's directory below `/var/lib/kubelet/pods`. It goes when the pod's volumes are released. */
+  /** Creates the pod's directory below `/var/lib/kubelet/pods`. It is removed when the pod's volumes are released. */
   addPod(podUid: string): Promise<void> {
     return this.#published.addPod(podUid);
   }
@@ -148,12 +149,15 @@ export class CsiVolumes {
     return this.#published.emptyDirsOf(podUid);
   }
 
-  /** What the node needs of drivers' volumes, as in its status. */
+  /** Returns the CSI volumes for the node's `status.volumesInUse`. */
   volumesInUse(): Promise<readonly string[]> {
     return this.#published.inUse();
   }
 
-  /** Of a volume as the pod calls it. Undefined: no driver says anything of it. @throws Error that of the driver */
+  /**
+   * Returns the usage and health of a volume, by its name in the pod. Undefined if it is not a published CSI volume.
+   * @throws Error from the driver
+   */
   async state(podUid: string, volume: string): Promise<VolumeState | undefined> {
     const found = (await this.#published.ofPod(podUid)).find((one) => one.volume === volume);
     return found && this.#stateOf(found);
@@ -176,7 +180,7 @@ export class CsiVolumes {
     });
   }
 
-  /** Never rejects: a driver that does not answer is told where pods need it. */
+  /** Never rejects. An unresponsive driver is reported by the operations that need it. */
   async #lookAtHealth(): Promise<void> {
     const telling = new Set(
       this.#registrations
@@ -202,9 +206,10 @@ export class CsiVolumes {
   }
 
   /**
-   * An attachment that is read after this stays: who detaches looks first at what nodes need, however soon the API forgets the pod.
+   * Reports the volume as in use before its attachment is read. An attachment read after this stays, because detaching
+   * checks `volumesInUse` first, even if the pod has left the API.
    *
-   * @throws Error when no master takes note
+   * @throws Error when no master confirms the report
    */
   async #announce(volume: Published): Promise<void> {
     this.#published.expect(volume);
@@ -235,14 +240,14 @@ export class CsiVolumes {
           bytes: unitValue(size),
           secrets: await this.#facts.secret(spec.csi?.nodeExpandSecretRef),
         });
-        // Otherwise the claim goes on saying that a pod has to be started anew; this one runs with what there is.
+        // Otherwise the claim keeps saying that a pod restart is needed, and this pod runs with the old size.
         if (hasGrown) await this.#facts.hasGrown(claim, size);
       },
       release: (podUid) => this.#release(podUid),
     };
   }
 
-  /** `isNew`: the pod does not have it yet. */
+  /** `isNew` means that the volume is not published to the pod yet. */
   async #ofPersistent(request: ShowRequest, isNew: boolean): Promise<Request> {
     const { name, spec, pod, place, isDevice, isReadOnly } = request;
     const csi = spec.csi!;
@@ -347,7 +352,7 @@ export class CsiVolumes {
       await giveToGroup(path, use.fsGroup!, onlyIfRootDiffers);
     });
     const target = await published.finally(cancel);
-    // Last: an agent that ends before finds no volume there, and begins anew.
+    // The bind mount comes last, so that an agent that exits earlier finds no volume there and starts over.
     if (volume.isDevice) await writeFile(place, '', { mode: 0o600 });
     else await mkdir(place, { recursive: true });
     await mounter.mount({ type: 'bind', source: target, target: place, options: [] });
@@ -373,11 +378,14 @@ export class CsiVolumes {
     };
   }
 
-  /** Tells the driver again, if it wants that and it is time. The pod runs on whatever comes of it, so this never rejects. */
+  /**
+   * Republishes the volume if the driver requires it and it is due. Never rejects, because the pod keeps running
+   * regardless.
+   */
   async #refresh({ metadata }: WantedPod, name: string, driver: string, ask: () => Promise<Request>): Promise<void> {
     const { uid } = metadata;
     if (!this.#republishing.isDue(uid, name)) return;
-    // Until the answer is there, nobody else asks.
+    // Recorded first, so that concurrent refreshes do not repeat the call.
     this.#republishing.told(uid, name, true);
     try {
       const isWanted = (await this.#facts.driver(driver))?.spec.requiresRepublish === true;

@@ -1,6 +1,6 @@
 /**
- * The way of a volume to a pod and back, in the order of the CSI specification: stage once for the node, publish for each pod; unpublish, and unstage after the
- * last one. Every step may be repeated, so what was cut off begins anew.
+ * Mounts and unmounts CSI volumes in the order of the specification: stage once per node, publish per pod, unpublish,
+ * and unstage after the last pod. Every step is idempotent, so an interrupted sequence can start over.
  */
 import { status } from '@grpc/grpc-js';
 import { Node } from '../../../gen/csi/v1/csi_pb.ts';
@@ -18,12 +18,12 @@ export interface PublishRequest {
   readonly driver: Driver;
   readonly capability: Capability;
   readonly isReadOnly: boolean;
-  /** No other pod may have it at the same time, not even one that the API has forgotten. */
+  /** No other pod may use the volume at the same time, not even one that has been removed from the API. */
   readonly isAlone: boolean;
   readonly attributes: Texts;
-  /** Beside the attributes, when it is published. */
+  /** Added to the attributes in the publish call. */
   readonly podFacts: Texts;
-  /** What attaching it has brought. */
+  /** The attachment metadata (publish context). */
   readonly attachment: Texts;
   readonly stageSecrets: Texts;
   readonly publishSecrets: Texts;
@@ -34,11 +34,11 @@ export interface GrowRequest extends Pick<PublishRequest, 'volume' | 'driver' | 
   readonly secrets: Texts;
 }
 
-/** Of pods that may have their volumes only while the node has a lease. */
+/** Guards the mounts of pods that may use their volumes only while the node has a lease. */
 export interface MountLease {
   /** @throws Error when nothing may be mounted for the pod now */
   check(podUid: string): void;
-  /** Something of the pod is going to be mounted below the folder. */
+  /** Records that something will be mounted for the pod below this directory. */
   mountsAt(podUid: string, folder: string): void;
 }
 
@@ -46,13 +46,13 @@ export class Mounting {
   readonly #volumes: PublishedVolumes;
   readonly #mounter: Mounter;
   readonly #turns = new KeyedSemaphore();
-  /** By this agent. One that begins anew stages again, which changes nothing. */
+  /** The volumes staged by this agent process. A restarted agent stages them again, which is idempotent. */
   readonly #staged = new Set<string>();
 
   readonly #onChange: () => void;
   readonly #lease: MountLease | undefined;
 
-  /** `onChange`: the volumes that the node needs are others. */
+  /** `onChange` is called when the set of volumes in use may have changed. */
   constructor(volumes: PublishedVolumes, mounter: Mounter, onChange: () => void, lease?: MountLease) {
     this.#lease = lease;
     this.#onChange = onChange;
@@ -60,7 +60,7 @@ export class Mounting {
     this.#mounter = mounter;
   }
 
-  /** Resolves with where the driver has put it, once `prepare` has seen to it. @throws RpcError that of the driver */
+  /** Publishes the volume, runs `prepare` on it, and resolves with the target path. @throws RpcError from the driver */
   publish(request: PublishRequest, prepare: (target: string, isShared: boolean) => Promise<void>): Promise<string> {
     const { volume } = request;
     return this.#turns.run(keyOf(volume), async () => {
@@ -80,7 +80,10 @@ export class Mounting {
     });
   }
 
-  /** Tells the driver again what may have changed. False: the pod does not have the volume any more. @throws RpcError that of the driver */
+  /**
+   * Repeats the publish call with current values. Returns false if the pod no longer has the volume. @throws RpcError
+   * from the driver
+   */
   republish(request: PublishRequest): Promise<boolean> {
     const { volume } = request;
     return this.#turns.run(keyOf(volume), async () => {
@@ -92,7 +95,10 @@ export class Mounting {
     });
   }
 
-  /** After the volume itself has grown. False: the driver cannot do it while it is used. @throws RpcError that of the driver */
+  /**
+   * Expands the file system after the volume has grown. Returns false if the driver cannot do that while it is in use.
+   * @throws RpcError from the driver
+   */
   grow({ volume, driver, capability, bytes, secrets }: GrowRequest): Promise<boolean> {
     return this.#turns.run(keyOf(volume), async () => {
       if (!driver.capabilities.has(NodeCapability.EXPAND_VOLUME)) return true;
@@ -115,7 +121,7 @@ export class Mounting {
     });
   }
 
-  /** @throws RpcError that of the driver */
+  /** @throws RpcError from the driver */
   unpublish(volume: Published, driver: Driver): Promise<void> {
     return this.#turns.run(keyOf(volume), async () => {
       const target = this.#volumes.targetOf(volume);
@@ -131,7 +137,7 @@ export class Mounting {
     });
   }
 
-  /** Where, as the driver sees it; empty when it does not stage. */
+  /** Returns the staging path as the driver sees it, or an empty string if the driver does not stage. */
   async #stage({ volume, driver, ...request }: PublishRequest): Promise<string> {
     if (!driver.capabilities.has(NodeCapability.STAGE_UNSTAGE_VOLUME)) return '';
     const stagingTargetPath = driver.pathFor(await this.#volumes.stagingOf(volume));
