@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { expectAnswer } from './answering.ts';
 
-it('does not wait for a server that is away', async () => {
+it('times out on a file system that does not respond', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'answering-test-'));
   const { PATH } = process.env;
   try {

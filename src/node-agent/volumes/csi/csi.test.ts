@@ -191,7 +191,7 @@ async function shownTo(storage: PodStorage, pod: WantedPod): Promise<string> {
 const methods = (driver: FakeDriver) => driver.calls.map(({ method }) => method.replace(/^node|Volume$/g, ''));
 
 describe.skipIf(!canMount)('a driver', () => {
-  it('is told to the cluster when its socket comes, and when it goes', async () => {
+  it('is reported to the cluster when its socket appears, and removed when it disappears', async () => {
     await startAgent();
     const driver = await startDriver({ segments: { 'example.com/rack': 'r1' }, maxVolumes: 7 });
     const entry = { name, nodeID: 'one', topologyKeys: ['example.com/rack'], allocatable: { count: 7 } };
@@ -205,7 +205,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(drivers()).toEqual([]));
   });
 
-  it('is asked for its volume limit again if its CSIDriver names a period', async () => {
+  it('is queried for its volume limit again if its CSIDriver sets an update period', async () => {
     put('csidrivers', { metadata: { name }, spec: { nodeAllocatableUpdatePeriodSeconds: 60 } } as CSIDriver);
     await startAgent();
     const driver = await startDriver({ maxVolumes: 7 });
@@ -240,7 +240,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(await readdir(join(folder, 'kubelet/pods'))).toEqual([]);
   });
 
-  it('stages a volume once, publishes it to each pod, and gets it back in reverse, also from the next agent', async () => {
+  it('stages a volume once, publishes it to each pod, and undoes both, also after an agent restart', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -263,7 +263,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(await readdir(join(folder, `kubelet/plugins/kubernetes.io/csi/${name}`))).toEqual([]);
   });
 
-  it('is not asked to give a volume for one pod to a second one before the first has let go', async () => {
+  it('is not called to publish a ReadWriteOncePod volume to a second pod until the first has released it', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -276,7 +276,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(methods(driver)).toEqual(['Stage', 'Publish', 'Unpublish', 'Unstage', 'Stage', 'Publish']);
   });
 
-  it('that fails, hangs for a volume or is missing is told in a sentence, and holds up no other volume', async () => {
+  it('that fails, hangs or is missing produces a clear error, and blocks no other volume', async () => {
     const storage = await startAgent();
     const pod = podOf('uid-1');
     await expect(prepare(storage, pod)).rejects.toThrow(
@@ -299,7 +299,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await hanging;
   });
 
-  it('gets secrets, facts of the pod and tokens, and the volume the group of the pod', async () => {
+  it("receives secrets, pod info and tokens, and the volume gets the pod's fsGroup", async () => {
     const about: CSIDriver = {
       metadata: { name },
       spec: {
@@ -334,7 +334,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect((await stat(driver.folderOf('vol'))).gid).toBe(4000);
   });
 
-  it('gives a volume to the group of each new pod, and leaves the modes of a pod of the same group', async () => {
+  it('applies the fsGroup of each new pod, but keeps the modes if a pod with that group uses the volume', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     const [file, outside] = [join(driver.folderOf('vol'), 'file'), join(folder, 'outside')];
@@ -375,7 +375,7 @@ describe.skipIf(!canMount)('a driver', () => {
       await prepare(storage, other);
     });
 
-    it('shares a mount that was made without SELinux support', async () => {
+    it('shares a mount that was created without SELinux support', async () => {
       const earlier = await startAgent();
       const driver = await startDriver();
       await mkdir(driver.folderOf('vol'));
@@ -395,7 +395,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect((await stat(driver.folderOf('vol'))).gid).toBe(4000);
   });
 
-  it('shows a claim that a pod names twice read-only and writable, as each says', async () => {
+  it('mounts a claim that a pod lists twice both read-only and writable', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -426,7 +426,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(await readdir(join(folder, 'kubelet/pods'))).toEqual([]);
   });
 
-  it('gets a volume once it is attached, and the node says that it needs it until all pods have let go', async () => {
+  it('gets a volume once it is attached, which the node reports as in use until all pods release it', async () => {
     put('csidrivers', { metadata: { name }, spec: {} } as CSIDriver);
     const storage = await startAgent();
     const driver = await startDriver();
@@ -443,7 +443,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(inUse).toEqual([]));
   });
 
-  it('is asked for nothing before a master knows that the node needs the volume, and not while that is being detached', async () => {
+  it('is not called before a master knows that the volume is in use, nor while it is being detached', async () => {
     put('csidrivers', { metadata: { name }, spec: {} } as CSIDriver);
     const attachment = attachmentName({ driver: name, volumeHandle: 'vol' }, 'node-1');
     const metadata = { name: attachment, deletionTimestamp: new Date(0).toISOString() };
@@ -464,7 +464,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(methods(driver)).toEqual(['Stage', 'Publish']);
   });
 
-  it('lets what a pod sees grow after its volume, and says so in the claim', async () => {
+  it('expands the file system after its volume, and updates the claim', async () => {
     const claim: PersistentVolumeClaim = {
       metadata: { namespace: 'default', name: 'mine' },
       status: { phase: 'Bound', capacity: { storage: '1Gi' } },
@@ -492,7 +492,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(grown.status?.conditions).toBeUndefined();
   });
 
-  it('is told again of a volume that a pod has, if it wants that', async () => {
+  it('is called to republish a volume if it sets requiresRepublish', async () => {
     const spec = { attachRequired: false, requiresRepublish: true, tokenRequests: [{ audience: 'vault' }] };
     put('csidrivers', { metadata: { name }, spec } as CSIDriver);
     const storage = await startAgent();
@@ -514,7 +514,7 @@ describe.skipIf(!canMount)('a driver', () => {
     });
   });
 
-  it('says how full a volume is and what is wrong with it, and the pod hears of that', async () => {
+  it('reports the usage and health of a volume, and the pod gets an event for a problem', async () => {
     const storage = await startAgent();
     const nodeCan = [NodeCapability.STAGE_UNSTAGE_VOLUME, NodeCapability.GET_VOLUME_STATS, 4 as NodeCapability];
     const driver = await startDriver({ nodeCan });
@@ -529,7 +529,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(problems).toEqual(['uid-1 Volume data: a disk is missing']));
   });
 
-  it('makes a volume for one pod alone, if it says that it can', async () => {
+  it('creates an inline volume only if it declares the Ephemeral lifecycle mode', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     const pod = podOf('uid-1', { volumes: [{ name: 'data', csi: { driver: name } }] });

@@ -21,7 +21,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-it('says in a sentence that a driver hangs, and that it has vanished', async () => {
+it('returns readable errors for a driver that hangs and for one that has stopped', async () => {
   const stage = () => socket.call(Node.method.nodeStageVolume, { volumeId: 'vol' }, 500);
   driver.failures.set('nodeStageVolume', 'hangs');
   await expect(stage()).rejects.toThrow(
