@@ -45,7 +45,7 @@ export async function askState(driver: Driver, { id, path, stagingPath }: Volume
   const usage = stats && usageOf(stats);
   if (!capabilities.has(NodeCapability.GET_VOLUME_HEALTH)) {
     const condition = stats && capabilities.has(VOLUME_CONDITION) ? conditionOf(stats) : undefined;
-    return { usage, problem: condition && (condition.abnormal ? condition.message || 'it is not well' : '') };
+    return { usage, problem: condition && (condition.abnormal ? condition.message || 'it is unhealthy' : '') };
   }
   const { volumeHealth } = await driver.call(
     Node.method.nodeGetVolumeHealth,
@@ -53,7 +53,7 @@ export async function askState(driver: Driver, { id, path, stagingPath }: Volume
     ANSWER_WITHIN_MS,
   );
   const problems = (volumeHealth?.healthStatuses ?? []).map(
-    ({ status, reason, message }) => message || reason || kinds[status] || 'it is not well',
+    ({ status, reason, message }) => message || reason || kinds[status] || 'it is unhealthy',
   );
   return { usage, problem: problems.join('; ') };
 }

@@ -29,7 +29,7 @@ export async function greetDriver(name: string, endpoint: string, folder: Kubele
       socket.call(Node.method.nodeGetInfo, {}, GREETING_TIMEOUT_MS),
       socket.call(Node.method.nodeGetCapabilities, {}, GREETING_TIMEOUT_MS),
     ]);
-    if (info.nodeId === '') throw new Error(`driver "${name}" has no name for this node`);
+    if (info.nodeId === '') throw new Error(`driver "${name}" reported no ID for this node`);
     // A driver that reports a socket under the standard kubelet path runs in a pod, and sees the kubelet directory
     // there.
     const isInPod = folder.onNode(endpoint) !== endpoint;

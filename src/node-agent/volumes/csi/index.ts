@@ -311,7 +311,7 @@ export class CsiVolumes {
     const about = await this.#facts.driver(driver);
     if (!about?.spec.volumeLifecycleModes?.includes('Ephemeral'))
       throw new Error(
-        `driver "${driver}" does not support volumes that a pod has for itself: its CSIDriver must say so`,
+        `driver "${driver}" does not support inline volumes: its CSIDriver must list the lifecycle mode Ephemeral`,
       );
     const { namespace, uid } = pod.metadata;
     const id = createHash('sha256').update(`${uid}/${name}`).digest('hex');
@@ -341,7 +341,7 @@ export class CsiVolumes {
     const { pod, volume, use, about, place } = request;
     const publish = await this.#publishRequest(request);
     const cancel = this.#options.clock.setTimer(SLOW_MS, () => {
-      const message = `MountVolume.SetUp waits for volume "${volume.name}": driver "${volume.driver}" is still at it after ${SLOW_MS / 1000} s`;
+      const message = `MountVolume.SetUp waits for volume "${volume.name}": driver "${volume.driver}" has not finished after ${SLOW_MS / 1000} s`;
       this.#options.onProblem?.(volume.podUid, 'FailedMount', message);
     });
     const published = this.#mounting.publish(publish, async (path, isShared) => {
@@ -392,7 +392,7 @@ export class CsiVolumes {
       const isThere = isWanted && (await this.#mounting.republish(await this.#publishRequest(await ask())));
       if (!isThere) this.#republishing.told(uid, name, false);
     } catch (error) {
-      this.#options.logger.warn({ err: error, pod: metadata.name, volume: name }, 'volume not published again');
+      this.#options.logger.warn({ err: error, pod: metadata.name, volume: name }, 'cannot republish the volume');
     }
   }
 
