@@ -290,7 +290,7 @@ describe.skipIf(!canMount)('a driver', () => {
     const hanging = prepare(storage, pod).catch(() => undefined);
     await eventually(() => expect(methods(driver)).toEqual(['Stage', 'Stage']));
     aMomentLater();
-    const waits = `MountVolume.SetUp waits for volume "pv": driver "${name}" is still at it after 15 s`;
+    const waits = `MountVolume.SetUp waits for volume "pv": driver "${name}" has not finished after 15 s`;
     await eventually(() => expect(problems).toEqual([`uid-1 ${waits}`]));
     driver.failures.clear();
     await prepare(storage, podOf('uid-2'), { volumeHandle: 'other' });
@@ -533,7 +533,7 @@ describe.skipIf(!canMount)('a driver', () => {
     const storage = await startAgent();
     const driver = await startDriver();
     const pod = podOf('uid-1', { volumes: [{ name: 'data', csi: { driver: name } }] });
-    await expect(prepare(storage, pod)).rejects.toThrow('does not support volumes that a pod has for itself');
+    await expect(prepare(storage, pod)).rejects.toThrow('does not support inline volumes');
     put('csidrivers', { metadata: { name }, spec: { volumeLifecycleModes: ['Ephemeral'] } } as CSIDriver);
     await prepare(storage, pod);
     await writeFile(join(await shownTo(storage, pod), 'file'), 'mine');
