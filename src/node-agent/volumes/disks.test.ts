@@ -1,4 +1,4 @@
-/** A volume on the node's own disk comes to a pod by the way of all drivers, and goes by it. */
+/** Tests that a local volume is mounted and released through the same path as any CSI volume. */
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

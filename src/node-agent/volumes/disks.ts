@@ -1,4 +1,7 @@
-/** Starts the driver for volumes on this node's disks. It makes itself known like any other driver; the agent knows nothing more of it. */
+/**
+ * Starts the CSI driver for volumes on this node's disks. It registers like any other driver, and the agent has no
+ * special handling for it.
+ */
 import { join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
 import { startLocalStorage } from '../../storage/local/index.ts';
@@ -14,7 +17,7 @@ export interface Disks {
   stop(): void;
 }
 
-/** A node without it does everything else. */
+/** A failure is logged, and the node runs without local volumes. */
 export async function startDisks(config: AgentConfig, folder: KubeletFolder, logger: Logger): Promise<Disks> {
   const { nodeName, dataDir, disks } = config;
   const defaultDisk = join(dataDir, 'disk');
@@ -23,7 +26,7 @@ export async function startDisks(config: AgentConfig, folder: KubeletFolder, log
   try {
     return await startLocalStorage({
       nodeName,
-      // Agents of one machine may share a disk.
+      // Each node gets its own subdirectory, because agents on one host may share a disk.
       disks: disks?.map((disk) => join(disk, nodeName)) ?? [defaultDisk],
       formerDisks: [defaultDisk],
       stateFolder: dataDir,

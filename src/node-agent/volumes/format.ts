@@ -1,22 +1,27 @@
-/** A file system for a device that has nothing on it. */
+/** Creates a file system on an empty device. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 const run = promisify(execFile);
-/** A large disk takes its time. */
+/** Formatting a large disk is slow. */
 const FORMAT_TIMEOUT_MS = 10 * 60_000;
-/** What `blkid` says of a device on which it finds nothing. */
+/** The exit code of `blkid` when it finds no signature on the device. */
 const NOTHING_FOUND = 2;
 
-/** One at a time: two pods may begin with the same device. */
+/** Serializes formatting, because two pods may start with the same device. */
 let last: Promise<void> = Promise.resolve();
 
 export interface FormatOptions {
-  /** Other nodes can reach the device. Where the file system can, it refuses the second that mounts it. */
+  /**
+   * The device is reachable from other nodes but meant for one. Enables multi-mount protection where the file system
+   * has it (ext4).
+   */
   readonly isForOneNode?: boolean;
 }
 
-/** Leaves a device alone on which there is anything. @throws Error when it cannot be read or formatted */
+/**
+ * Does nothing if the device has a file system or partition table. @throws Error when it cannot be read or formatted
+ */
 export function formatIfEmpty(device: string, type: string, { isForOneNode }: FormatOptions = {}): Promise<void> {
   const options = [...quiet(type), ...(isForOneNode && type === 'ext4' ? ['-O', 'mmp'] : [])];
   const formatted = last.then(async () => {
@@ -36,7 +41,7 @@ async function isEmpty(device: string): Promise<boolean> {
   }
 }
 
-/** Without questions; and of ext no share is kept for root. */
+/** Returns the options for a non-interactive mkfs. For ext file systems, no blocks are reserved for root. */
 function quiet(type: string): string[] {
   return type.startsWith('ext') ? ['-q', '-F', '-m0'] : ['-q'];
 }

@@ -19,7 +19,7 @@ export function hostsFile(pod: WantedPod, podIps: readonly string[], clusterDoma
   ].join('\n');
 }
 
-/** `nodeHosts`: the text of the node's own file. */
+/** `nodeHosts` is the content of the node's own /etc/hosts. */
 export function hostNetworkHostsFile(pod: WantedPod, nodeHosts: string): string {
   return ['# Kubernetes-managed hosts file (host network).', nodeHosts.trimEnd(), ...aliasLines(pod), ''].join('\n');
 }

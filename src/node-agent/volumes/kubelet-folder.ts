@@ -1,6 +1,7 @@
 /**
- * What pods know as `/var/lib/kubelet`: drivers and their sockets, and the volumes that drivers mount. It lies in the agent's own folder, because several
- * agents may share a machine. Manifests name the usual path, so a hostPath at or below it leads here.
+ * The directory that pods see as `/var/lib/kubelet`, with drivers' sockets and the volumes that they mount. It is
+ * inside the agent's data directory, because several agents may share a host. A hostPath in the standard location is
+ * redirected here.
  */
 import { mkdir } from 'node:fs/promises';
 import { join, normalize } from 'node:path';
@@ -15,7 +16,7 @@ export class KubeletFolder {
     this.root = root;
   }
 
-  /** Sockets by which plugins make themselves known. */
+  /** The directory of the plugins' registration sockets. */
   get registrations(): string {
     return join(this.root, 'plugins_registry');
   }
@@ -37,17 +38,17 @@ export class KubeletFolder {
     return join(this.root, 'plugins');
   }
 
-  /** Where a path lies that somebody names; others than those below `/var/lib/kubelet` lie where they say. */
+  /** Maps a path in `/var/lib/kubelet` to this directory. Other paths are returned unchanged. */
   onNode(path: string): string {
     return isBelow(path, USUAL) ? join(this.root, normalize(path).slice(USUAL.length)) : path;
   }
 
-  /** What pods call a path of ours. */
+  /** Maps a path in this directory to the one that pods see. */
   inPods(path: string): string {
     return isBelow(path, this.root) ? join(USUAL, normalize(path).slice(this.root.length)) : path;
   }
 
-  /** Makes it, and lets mounts that drivers make in their pods appear on the node. */
+  /** Creates the directory as a shared mount, so that mounts from drivers' pods propagate to the host. */
   async open(): Promise<void> {
     for (const folder of [this.registrations, this.pods, this.plugins])
       await mkdir(folder, { recursive: true, mode: 0o750 });

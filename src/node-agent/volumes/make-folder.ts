@@ -2,8 +2,8 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /**
- * Makes a folder and those above it, and says what is really wrong when that fails: of a file system that takes nothing, Node.js tells that something does
- * not exist.
+ * Creates a directory and its parents, and reports the real cause of a failure. Node.js's recursive mkdir reports
+ * ENOENT on a file system that rejects writes.
  */
 export async function makeFolder(path: string, mode: number): Promise<void> {
   try {

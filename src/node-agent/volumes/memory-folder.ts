@@ -1,6 +1,7 @@
 /**
- * Secrets and tokens of pods lie in memory, never on the node's disk: in one file system for the whole node, `ROOT/<uid>/<volume>`, to which a link in
- * the pod's own folder leads. It outlives the agent; after a reboot it is empty and is filled again.
+ * Keeps pods' secrets and tokens in memory, never on the node's disk. One tmpfs serves the whole node, as
+ * `ROOT/<uid>/<volume>`, and a symlink in the pod's directory points there. It outlives the agent, and is refilled
+ * after a reboot.
  */
 import { chmod, lstat, mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,7 +10,7 @@ import { makeFolder } from './make-folder.ts';
 import type { Mounter } from './mounts.ts';
 import { removeTree } from './remove-tree.ts';
 
-/** As kubelet has it: ConfigMaps are no secrets. */
+/** As in kubelet, ConfigMap volumes are stored on disk. */
 export function belongsInMemory({ secret, projected, downwardAPI }: Volume): boolean {
   return (secret ?? projected ?? downwardAPI) !== undefined;
 }
@@ -24,7 +25,10 @@ export class MemoryFolder {
     this.#mounter = mounter;
   }
 
-  /** The folder in memory that `link` leads to. One that an earlier version made on the disk stays as long as its pod: containers have it. */
+  /**
+   * Returns the tmpfs directory that `link` points to. A directory that an earlier version created on disk is kept for
+   * the life of its pod, because containers have it mounted.
+   */
   async behind(link: string, podUid: string, volume: string): Promise<string> {
     const found = await lstat(link).catch(() => undefined);
     if (found?.isDirectory()) return link;
@@ -41,7 +45,10 @@ export class MemoryFolder {
     await removeTree(join(this.#root, podUid));
   }
 
-  /** Looked at every time: what is written must not land on the disk below. @throws Error when nothing can be mounted here */
+  /**
+   * Checked on every call, so that secrets never land on the underlying disk. @throws Error when the tmpfs cannot be
+   * mounted
+   */
   async ensureMounted(): Promise<void> {
     if (await this.#mounter.isMounted(this.#root)) return;
     this.#mounting ??= this.#mount().finally(() => {
@@ -52,7 +59,7 @@ export class MemoryFolder {
 
   async #mount(): Promise<void> {
     await makeFolder(this.#root, 0o700);
-    // Linux knows since 6.3 how to keep it out of swap.
+    // `noswap` needs Linux 6.3 or later, so it falls back to a plain tmpfs.
     await this.#mounter.tmpfs(this.#root, 'mode=0700,noswap').catch(() => this.#mounter.tmpfs(this.#root, 'mode=0700'));
   }
 }

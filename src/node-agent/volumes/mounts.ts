@@ -1,15 +1,15 @@
-/** Mounts that the agent makes for pods: tmpfs volumes, and the places that subPaths stand for. */
+/** The mounts that the agent creates for pods, such as tmpfs volumes and subPath bind mounts. */
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, sep } from 'node:path';
 import { parseMounts } from '../../lib/fs/mountinfo.ts';
 import { runWithin, TimeoutError } from './run-within.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
-/** A server may be slow to answer. */
+/** A file server may be slow to respond. */
 const MOUNT_TIMEOUT_MS = 60_000;
 
 export interface MountRequest {
-  /** Of the file system; `bind` shows a folder of this machine. */
+  /** The file system type, or `bind` for a bind mount. */
   readonly type: string;
   readonly source: string;
   readonly target: string;
@@ -18,19 +18,19 @@ export interface MountRequest {
 }
 
 export interface Mounter {
-  /** @throws Error in the words of `mount` */
+  /** @throws Error with the output of `mount` */
   mount(request: MountRequest): Promise<void>;
   /** `options` as for mount -o. @throws Error */
   tmpfs(target: string, options: string): Promise<void>;
-  /** Shows `source` at `target`, which must be there and of the same kind. @throws Error */
+  /** Bind-mounts `source` at `target`, which must exist and be of the same kind (file or directory). @throws Error */
   bind(source: string, target: string): Promise<void>;
-  /** Is another file system shown there? */
+  /** Whether another file system is mounted at `target`. */
   isMounted(target: string): Promise<boolean>;
-  /** What a server that is away still shows is given up. @throws Error when it is in use. */
+  /** Forces the unmount if it times out, as with an unreachable server. @throws Error when the mount is in use. */
   unmount(target: string): Promise<void>;
-  /** Mount points below a folder, the innermost first; those that are mounted twice are named twice. */
+  /** Returns the mount points below a directory, innermost first. A point with two mounts is listed twice. */
   below(folder: string): Promise<string[]>;
-  /** Mount points that show the same folder of the same file system as this one, itself included. */
+  /** Returns the mount points of the same directory of the same file system as `target`, including itself. */
   alike(target: string): Promise<string[]>;
 }
 
@@ -76,17 +76,17 @@ export function createMounter(): Mounter {
   };
 }
 
-/** Does another place below `folder` show the same? */
+/** Whether the same source is also mounted elsewhere below `folder`. */
 export async function hasOtherMounts(mounter: Mounter, target: string, folder: string): Promise<boolean> {
   return (await mounter.alike(target)).some((path) => path !== target && path.startsWith(folder + sep));
 }
 
-/** Also where a folder of the same file system is shown. */
+/** Also detects bind mounts within the same file system. */
 export async function isMountPoint(mounter: Mounter, path: string): Promise<boolean> {
   return (await mounter.below(dirname(path))).includes(path);
 }
 
-/** Of a /proc/PID/mountinfo. */
+/** `mountinfo` is the text of /proc/PID/mountinfo. */
 export function mountPointsBelow(mountinfo: string, folder: string): string[] {
   return parseMounts(mountinfo)
     .map(({ target }) => target)
@@ -94,7 +94,7 @@ export function mountPointsBelow(mountinfo: string, folder: string): string[] {
     .reverse();
 }
 
-/** Of a /proc/PID/mountinfo: those with the device and the root of the one at `target`. */
+/** Returns the mount points in `mountinfo` with the same device and root as the mount at `target`. */
 export function mountsAlike(mountinfo: string, target: string): string[] {
   const mounts = parseMounts(mountinfo);
   const own = mounts.findLast((mount) => mount.target === target);

@@ -1,4 +1,4 @@
-/** Storage of pods that have no processes: nothing is written; the objects that volumes need must still be there. */
+/** Storage for hollow pods. It writes nothing, but still requires the objects that the volumes refer to. */
 import { volumePayload } from './payload.ts';
 import type { PodStorage } from './pod-storage.ts';
 import { boundVolume } from './sources/claim.ts';

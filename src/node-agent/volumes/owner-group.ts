@@ -1,6 +1,7 @@
 /**
- * `fsGroup`: everything in a volume belongs to a group that may read and write it, and what is made in it later does too.
- * Another pod may be changing the volume meanwhile, so entries are reached through descriptors and never through links.
+ * Applies `fsGroup`: makes the group own everything in a volume, with read and write access, and sets setgid so that
+ * new files inherit it. Another pod may be changing the volume meanwhile, so entries are accessed through descriptors
+ * and symlinks are never followed.
  */
 import { constants, type Stats } from 'node:fs';
 import { chmod, chown, lchown, lstat, open, readdir } from 'node:fs/promises';
@@ -10,16 +11,16 @@ import { descriptorPath, O_PATH } from './safe-open.ts';
 const SET_GROUP = 0o2000;
 const FOLDER_BITS = SET_GROUP | 0o770;
 const FILE_BITS = 0o660;
-/** For chown(2). */
+/** Tells chown(2) to keep the owner. */
 const SAME_OWNER = -1;
 
-/** `onlyIfRootDiffers`: what is in it is believed to be right when the folder itself is. */
+/** With `onlyIfRootDiffers`, the contents are assumed to be correct if the root directory is. */
 export async function giveToGroup(folder: BytePath, group: number, onlyIfRootDiffers: boolean): Promise<void> {
   const root = await lstat(folder);
   if (!(onlyIfRootDiffers && isGiven(root, group))) await giveEntry(folder, group);
 }
 
-/** The group that the volume was given to, if any. */
+/** Returns the fsGroup that was applied to the volume, if any. */
 export async function groupOfVolume(folder: BytePath): Promise<number | undefined> {
   const { gid, mode } = await lstat(folder);
   return (mode & SET_GROUP) === 0 ? undefined : gid;
@@ -36,7 +37,7 @@ async function giveEntry(path: BytePath, group: number): Promise<void> {
     if (stats.isDirectory())
       for (const name of (await readdir(opened, 'buffer').catch(unlessMissing)) ?? [])
         await giveEntry(joinBytes(opened, name), group);
-    // The folder last: until then, somebody who was interrupted begins anew.
+    // The directory is changed after its contents, so that an interrupted run is repeated.
     const bits = bitsFor(stats);
     if (stats.gid !== group) await chown(opened, SAME_OWNER, group);
     if ((stats.mode & bits) !== bits) await chmod(opened, (stats.mode & 0o7777) | bits);

@@ -16,7 +16,7 @@ import { type FieldContext, fieldValue, resourceValue } from '../pod/fields.ts';
 export interface PayloadFile {
   readonly data: Uint8Array;
   readonly mode: number;
-  /** Absent: root. */
+  /** Default: root. */
   readonly owner?: number;
 }
 
@@ -30,10 +30,10 @@ export interface VolumeObjects extends PodObjects {
 const DEFAULT_MODE = 0o644;
 const MAX_PATH_BYTES = 4096;
 
-/** Undefined for a volume of another kind. @throws MissingObjectError when an object or key is not there and not optional. */
+/** Returns undefined for other kinds of volume. @throws MissingObjectError when a required object or key is missing. */
 export function volumePayload(volume: Volume, context: FieldContext, objects: VolumeObjects): Payload | undefined {
   const files = filesOf(volume, context, objects);
-  // The files belong to root, and a stored pod may ask for the setuid bit.
+  // Keeps only the permission bits, because the files belong to root and a stored pod may request setuid.
   return files && new Map([...files].map(([path, file]) => [path, { ...file, mode: file.mode & permissionBits }]));
 }
 
@@ -73,7 +73,7 @@ function tokenFile(
   return credentialFiles([[source.path, token]], mode, context);
 }
 
-/** Readable by its user only, where the pod says who that is (kubelet's rule). */
+/** As in kubelet, the files get mode 0600 if the pod has a common user or an fsGroup. */
 function credentialFiles(texts: Iterable<readonly [string, string]>, mode: number, { pod }: FieldContext): Payload {
   const owner = commonUser(pod);
   const isPrivate = owner !== undefined || pod.spec.securityContext?.fsGroup !== undefined;
@@ -81,7 +81,7 @@ function credentialFiles(texts: Iterable<readonly [string, string]>, mode: numbe
   return new Map([...texts].map(([path, text]) => [checkPath(path), { data: Buffer.from(text), ...access }]));
 }
 
-/** The user that all containers run as, when the pod says so and it is one. */
+/** Returns the user that all containers run as, if the spec sets the same one for all. */
 function commonUser({ spec }: FieldContext['pod']): number | undefined {
   const users = [...(spec.initContainers ?? []), ...spec.containers].map(
     ({ securityContext }) => securityContext?.runAsUser ?? spec.securityContext?.runAsUser,
@@ -155,7 +155,7 @@ function downwardFiles(
   return files;
 }
 
-/** Relative, within the volume, and not one of our own names (which begin with `..`). */
+/** Requires a relative path inside the volume that does not begin with `..`, which the atomic writer reserves. */
 function checkPath(path: string): string {
   const parts = path.split('/');
   const bad = path === '' || path.startsWith('/') || parts.includes('..') || path.startsWith('..');

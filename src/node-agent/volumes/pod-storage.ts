@@ -1,7 +1,7 @@
 /**
- * Everything of a pod on the node, below `ROOT/<uid>/`: `volumes/<name>`, `subpaths/<container>/<n>`, `etc-hosts`, `termination/<container>/<attempt>`, and its logs.
- * Volumes with secrets are links to where they lie in memory.
- * What is written is remembered nowhere else: a restarted agent finds it by the same paths.
+ * Manages a pod's files on the node: its logs, and below `ROOT/<uid>/` the paths `volumes/<name>`,
+ * `subpaths/<container>/<n>`, `etc-hosts` and `termination/<container>/<attempt>`. Volumes with secrets are symlinks
+ * into a tmpfs. There is no separate state: a restarted agent finds everything by these paths.
  */
 
 import { readlinkSync } from 'node:fs';
@@ -45,79 +45,82 @@ export interface MountRequest {
   readonly attempt: number;
   readonly env: readonly { readonly name: string; readonly value: string }[];
   readonly podIps: readonly string[];
-  /** The runtime can make all that is mounted below a volume read-only with it. */
+  /** Whether the runtime supports recursive read-only mounts. */
   readonly hasRecursiveReadOnly: boolean;
 }
 
 export interface PodClaim {
   readonly name: string;
-  /** What the pod calls it. */
+  /** The volume's name in the pod. */
   readonly volume: string;
   readonly place: string;
 }
 
 export interface PodStorage {
-  /** Makes or refreshes all volumes. @throws MissingObjectError while something they need is not there. */
+  /** Creates or refreshes all volumes. @throws MissingObjectError while an object that they need is missing. */
   prepare(pod: WantedPod, context: FieldContext, objects: PodObjects): Promise<void>;
-  /** False when what {@link prepare} has made is not there any more. */
+  /** False if anything that {@link prepare} created is missing. */
   hasVolumes(pod: WantedPod): Promise<boolean>;
-  /** Removes the volumes that are the pod's own, mounts included. */
+  /** Unmounts and removes the pod's volumes. */
   removeVolumes(podUid: string): Promise<void>;
-  /** The file of a volume of ours as it is now; undefined when there is none. */
+  /** Returns the current content of a file that the agent wrote into a volume, or undefined if it is missing. */
   written(podUid: string, volume: string, path: string): Promise<string | undefined>;
-  /** The text of a file in a volume, for `fileKeyRef`. Undefined when there is none. @throws Error when it leads out of the volume. */
+  /**
+   * Returns a file in a volume, for `fileKeyRef`, or undefined if it is missing. @throws Error when the path leads out
+   * of the volume.
+   */
   volumeFile(pod: WantedPod, volume: string, path: string): Promise<string | undefined>;
-  /** The mounts of one container; makes its termination-message file and the pod's hosts file. */
+  /** Returns one container's mounts, and creates its termination message file and the pod's hosts file. */
   mounts(request: MountRequest): Promise<Mount[]>;
-  /** The devices of volumes that a container gets as they are. @throws Error unless each is a claim's block device or a hostPath */
+  /** Returns the container's `volumeDevices`. @throws Error unless each is a claim's block device or a hostPath */
   devices(pod: WantedPod, container: Container): Promise<Device[]>;
   /** At most 4 KiB; empty when there is none. */
   terminationMessage(podUid: string, container: string, attempt: number): Promise<string>;
-  /** A shutdown of the node stopped this run of a container. */
+  /** Whether a node shutdown stopped this run of a container. */
   wasInterrupted?(run: Run): Promise<boolean>;
-  /** The folder of a volume whose content counts as the pod's own use of the node's disk; undefined for others. */
+  /** Returns the directory of a volume that counts toward the pod's ephemeral storage; undefined for other volumes. */
   localVolume(pod: WantedPod, volume: Volume): string | undefined;
-  /** The pod's PersistentVolumeClaims, and where their volumes are shown. */
+  /** Returns the pod's PersistentVolumeClaims, and where their volumes are mounted. */
   claims(pod: WantedPod): readonly PodClaim[];
-  /** What the driver of a volume says of it; undefined: nothing. @throws Error that of the driver */
+  /** Returns the usage and health that the volume's driver reports, if any. @throws Error from the driver */
   driverState(podUid: string, volume: string): Promise<VolumeState | undefined>;
-  /** Other files of ours that the pod can write: termination messages and its hosts file. */
+  /** Returns the other paths that the pod can write to: its termination messages and its hosts file. */
   ownFiles(podUid: string): readonly string[];
   logDirectory(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): string;
   /** Removes log and termination message of one run of a container. */
   removeRun(pod: PodRef, container: string, attempt: number): Promise<void>;
   /** Removes everything of a pod, mounts included. */
   remove(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): Promise<void>;
-  /** Pods that have something on disk. Of folders without a log, namespace and name are empty. */
+  /** Returns the pods that have files on disk. Namespace and name are empty for a pod without a log directory. */
   list(): Promise<{ namespace: string; name: string; uid: string }[]>;
 }
 
 const MAX_TERMINATION_MESSAGE_BYTES = 4096;
 
 export interface DiskStorageOptions {
-  /** Folder of all pods' data. */
+  /** The directory for all pods' data. */
   readonly root: string;
-  /** Where their secrets are in memory. Not below `root`. */
+  /** The tmpfs for the pods' secrets. Must not be below `root`. */
   readonly memoryRoot: string;
   readonly logsRoot: string;
   readonly clusterDomain: string;
-  /** Default: the machine's own mounts. */
+  /** Default: the host's real mounts. */
   readonly mounter?: Mounter;
-  /** Absent: there are no volumes of images. */
+  /** If absent, image volumes are not supported. */
   readonly mountImage?: MountImage;
-  /** Where paths lie that manifests name; default: where they say. */
+  /** Maps the host paths in manifests to real paths. Default: unchanged. */
   readonly onNode?: OnNode;
-  /** Absent: there are no volumes of drivers. */
+  /** If absent, CSI volumes are not supported. */
   readonly drivers?: DriverVolumes;
-  /** Absent: volumes cannot project trust bundles or pod certificates. */
+  /** If absent, volumes cannot project trust bundles or pod certificates. */
   readonly projections?: Projections;
-  /** Absent: SELinux is disabled. */
+  /** Absent if SELinux is disabled. */
   readonly seLinux?: SeLinux | undefined;
   /** Throws when no PersistentVolume may be mounted for the pod now. */
   readonly mayMount?: (podUid: string) => void;
-  /** The Secret that a PersistentVolume names. Absent: there is none. */
+  /** Reads a Secret that a PersistentVolume refers to. If absent, no Secrets are available. */
   readonly volumeSecret?: (name: SecretName) => Promise<Texts>;
-  /** Who may still need logs that are to go. Absent: nobody. */
+  /** The log shipper, which may still need logs before they are deleted. If absent, they are deleted at once. */
   readonly logs?: Pick<NodeLogs, 'podRemoved' | 'files'>;
 }
 
@@ -150,12 +153,13 @@ class DiskStorage implements PodStorage {
     const all = (pod.spec.volumes ?? []).map((volume) => ({ volume, source: sourceOf(this.#sources, volume) }));
     const prepare = ({ volume, source }: (typeof all)[number]) =>
       source.prepare({ pod, volume, place: this.#placeOf(pod.metadata.uid, volume.name), context, objects });
-    // What is missing in the cluster is told before anything is mounted; what has to be mounted does not wait for the others.
+    // Volumes built from API objects come first, so that a missing object is reported before anything is mounted. The
+    // others are then mounted in parallel.
     const errors: unknown[] = [];
     // A volume whose object was deleted must not keep the tokens and certificates in the others from being renewed.
     for (const one of all.filter(({ source }) => !source.outlivesPod))
       await prepare(one).catch((error: unknown) => errors.push(error));
-    // Only other errors are retried by a timer.
+    // Prefers an error other than a missing object, because only those are retried by a timer.
     if (errors.length > 0) throw errors.find((error) => !(error instanceof MissingObjectError)) ?? errors[0];
     const mounted = await Promise.allSettled(all.filter(({ source }) => source.outlivesPod).map(prepare));
     const failed = mounted.find((one) => one.status === 'rejected');
@@ -169,7 +173,9 @@ class DiskStorage implements PodStorage {
     return found.every(Boolean);
   }
 
-  /** A folder that only stands where a volume was mounted is not that volume: a container would write beside it. */
+  /**
+   * An unmounted mount point does not count, because a container would write to the node's disk instead of the volume.
+   */
   async #hasVolume(podUid: string, volume: Volume): Promise<boolean> {
     const place = this.#placeOf(podUid, volume.name);
     const { outlivesPod } = sourceOf(this.#sources, volume);
@@ -205,7 +211,7 @@ class DiskStorage implements PodStorage {
       mounts.push(await this.#volumeMount(request, volume, mount, mounts.length));
     }
     const taken = new Set(mounts.map(({ containerPath }) => containerPath));
-    // Without a file of ours, the runtime shows a copy of the node's.
+    // Without this file, the runtime mounts a copy of the node's /etc/hosts.
     const hasOwnHosts = !pod.spec.hostNetwork || (pod.spec.hostAliases?.length ?? 0) > 0;
     if (hasOwnHosts && !taken.has('/etc/hosts')) mounts.push(await this.#hostsMount(request));
     const messagePath = terminationMessagePath(container);
@@ -261,7 +267,7 @@ class DiskStorage implements PodStorage {
     try {
       return volume.emptyDir ? readlinkSync(place) : place;
     } catch {
-      // It is no link.
+      // The path is not a symlink.
       return place;
     }
   }
@@ -294,7 +300,7 @@ class DiskStorage implements PodStorage {
   }
 
   async remove(pod: { namespace: string; name: string; uid: string }): Promise<void> {
-    // They show what is in memory, or what a driver has mounted.
+    // Volumes are removed first, because they refer to the tmpfs or to drivers' mounts.
     await this.removeVolumes(pod.uid);
     await this.#removeTree(join(this.#options.root, pod.uid));
     if (pod.namespace === '') return;
@@ -317,7 +323,7 @@ class DiskStorage implements PodStorage {
     return [...found.values()];
   }
 
-  /** Unmounts first. @throws Error when something is still mounted there: what it shows must not be removed */
+  /** Unmounts first. @throws Error when something is still mounted there, because its content must not be deleted */
   async #removeTree(folder: string): Promise<void> {
     for (const target of await this.#mounter.below(folder)) await this.#mounter.unmount(target);
     await removeTree(folder);
@@ -331,7 +337,10 @@ class DiskStorage implements PodStorage {
     return join(this.#options.root, podUid, 'volumes', volume);
   }
 
-  /** Where the volume lies whose place this is. What is mounted there is not looked at: a server that is away would hold up the agent. */
+  /**
+   * Resolves a volume's symlink, if it has one. It does not access the mount, because an unreachable server would block
+   * the agent.
+   */
   async #shownAt(place: string): Promise<string> {
     return readlink(place).catch(() => place);
   }
@@ -353,7 +362,10 @@ class DiskStorage implements PodStorage {
     };
   }
 
-  /** The runtime mounts by path, and the pod could change that path in between: it is given a place of ours that shows what was opened. */
+  /**
+   * Bind-mounts the opened subPath at a path that only the agent controls. The runtime mounts by path, and the pod
+   * could otherwise swap that path in between.
+   */
   async #showSubPath(folder: string, subPath: string, place: string, create: boolean): Promise<string> {
     const handle = await openInside(folder, subPath, create).catch((error: Error) => {
       throw new Error(`failed to prepare subPath for volumeMount: ${error.message}`, { cause: error });
@@ -369,7 +381,7 @@ class DiskStorage implements PodStorage {
     }
   }
 
-  /** Of the run before: what its subPaths stood for may be another thing now. */
+  /** Removes the subPath mounts of the container's previous run, because their sources may have changed. */
   async #dropSubPaths(podUid: string, container: string): Promise<void> {
     const folder = join(this.#options.root, podUid, 'subpaths', container);
     if (await stat(folder).catch(() => undefined)) await this.#removeTree(folder);
@@ -390,7 +402,7 @@ class DiskStorage implements PodStorage {
     return { containerPath, hostPath, readOnly: false, propagation: 'private', ...relabel };
   }
 
-  /** Never paths of the host, images, or file systems whose label comes from a mount option. */
+  /** Never relabels host paths, images, or file systems whose label comes from a mount option. */
   async #isRelabeled(podUid: string, volume: Volume): Promise<boolean> {
     const { seLinux } = this.#options;
     if (!seLinux || volume.image) return false;

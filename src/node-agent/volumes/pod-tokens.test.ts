@@ -79,7 +79,7 @@ test('a restarted agent takes over what is on the disk, unless it has expired or
   const vault = { ...source, audience: 'vault' };
   expect((await tokens.forPod(pod(vault)))(vault)).toBe(written);
   expect(asks).toHaveLength(0);
-  // It counts as what was asked for, however long the API lets it live.
+  // Renewal follows the requested lifetime, even if the API issued a longer one.
   clock.advance(710_000);
   expect(due).toHaveLength(1);
 

@@ -1,4 +1,4 @@
-/** What the cluster is told of a node's drivers: its CSINode, and labels of the Node that say from where volumes can be reached. Pure. */
+/** Computes how a node's CSI drivers are published: its CSINode, and the Node's topology labels. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode, CSINodeDriver } from '../../../api/generated/types/storage-v1.ts';
@@ -12,7 +12,7 @@ function entryOf({ name, info }: Registered): CSINodeDriver {
   return { name, nodeID: info.nodeId, topologyKeys, ...(count > 0 && { allocatable: { count } }) };
 }
 
-/** The object as it has to be written, one state after the other; none: it is as it should be. */
+/** Returns the successive versions of the CSINode to write. Empty if it is up to date. */
 export function planCsiNode(node: Node, current: CSINode | undefined, registered: readonly Registered[]): CSINode[] {
   const drivers = registered.map(entryOf).sort((a, b) => (a.name < b.name ? -1 : 1));
   const { name = '', uid = '' } = node.metadata ?? {};
@@ -25,7 +25,7 @@ export function planCsiNode(node: Node, current: CSINode | undefined, registered
     current.metadata?.ownerReferences?.some((one) => one.uid === uid),
   ];
   if (isOwned && isDeepStrictEqual(plain(before), plain(drivers))) return [];
-  // An entry cannot be changed but for its count: one that is another must be gone first.
+  // A driver entry is immutable except for its count, so a changed entry must be removed in a separate update first.
   const stays = before.filter((old) => {
     const now = drivers.find((one) => one.name === old.name);
     return !now || isDeepStrictEqual(fixed(now), fixed(old));
@@ -33,7 +33,7 @@ export function planCsiNode(node: Node, current: CSINode | undefined, registered
   return stays.length === before.length ? [wanted] : [{ ...wanted, spec: { drivers: stays } }, wanted];
 }
 
-/** Labels that the Node lacks, or has otherwise. */
+/** Returns the topology labels that are missing from the Node or have another value. */
 export function planLabels(node: Node, registered: readonly Registered[]): Readonly<Record<string, string>> {
   const wanted = registered.flatMap(({ info }) => Object.entries(info.accessibleTopology?.segments ?? {}));
   return Object.fromEntries(wanted.filter(([key, value]) => node.metadata?.labels?.[key] !== value));

@@ -1,4 +1,7 @@
-/** Keeps the CSINode and the Node's labels as the registered drivers say. Until a master takes it, it is tried again; pods do not wait for that. */
+/**
+ * Keeps the CSINode and the Node's labels in sync with the registered drivers. Failed writes are retried, and pods do
+ * not wait for them.
+ */
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode } from '../../../api/generated/types/storage-v1.ts';
 import { isReason } from '../../../api/status.ts';
@@ -11,7 +14,7 @@ import { planAnnotations, planCsiNode, planLabels } from './node-plan.ts';
 
 const FIRST_RETRY_MS = 250;
 const MAX_RETRY_MS = 30_000;
-/** Somebody may have deleted it. */
+/** The resync interval, in case the CSINode was deleted. */
 const LOOK_INTERVAL_MS = 300_000;
 
 export interface NodeReportOptions {
@@ -34,7 +37,7 @@ export class NodeReport {
     this.#options = options;
   }
 
-  /** The drivers have changed, or may have. */
+  /** Call when the drivers may have changed. */
   changed(): void {
     this.#isStale = true;
     if (!this.#writing) void this.#run();
@@ -69,7 +72,7 @@ export class NodeReport {
     const { nodeName: name, drivers } = this.#options;
     const api = await this.#options.api();
     const node = await api.get<Node>(resources.nodes, { name });
-    // Labels first: who sees the driver in the CSINode looks for them.
+    // Labels are written first, because a client that sees the driver in the CSINode expects them.
     const labels = planLabels(node, drivers());
     const annotations = planAnnotations(node, drivers());
     if (Object.keys({ ...labels, ...annotations }).length > 0)

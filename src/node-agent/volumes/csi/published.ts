@@ -1,6 +1,7 @@
 /**
- * What drivers have mounted for pods on this node: `pods/UID/volumes/kubernetes.io~csi/NAME/` holds the mount and a record of it. The record is written
- * before the driver is called and removed after the driver has let go, so an agent that begins anew knows what there may be.
+ * Records the volumes that drivers have mounted for pods on this node. `pods/UID/volumes/kubernetes.io~csi/NAME/` holds
+ * the mount and its record. The record is written before the driver is called and removed after the driver has
+ * unpublished, so a restarted agent knows everything that may be mounted.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, rmdir } from 'node:fs/promises';
@@ -12,14 +13,14 @@ import { removeTree } from '../remove-tree.ts';
 
 export interface Published {
   readonly podUid: string;
-  /** Of the PersistentVolume, or of the pod's volume when it has none. */
+  /** The name of the PersistentVolume, or of the pod's volume for an inline volume. */
   readonly name: string;
-  /** What the pod calls it. Absent in records of earlier versions. */
+  /** The volume's name in the pod. Absent in records of earlier versions. */
   readonly volume?: string;
   readonly driver: string;
   readonly handle: string;
   readonly isDevice: boolean;
-  /** Made for the pod, and gone with it. */
+  /** Whether it is an inline volume, which is created and deleted with the pod. */
   readonly isEphemeral: boolean;
   /** Its `context` mount option, or empty. Absent without SELinux, and in records of earlier versions. */
   readonly seLinuxLabel?: string;
@@ -31,7 +32,7 @@ const KIND = 'kubernetes.io~csi';
 export class PublishedVolumes {
   readonly #folder: KubeletFolder;
   #records: Promise<Map<string, Published>> | undefined;
-  /** Nothing is mounted of them yet. */
+  /** Volumes that count as in use but are not mounted yet. */
   readonly #expected = new Map<string, Published>();
 
   constructor(folder: KubeletFolder) {
@@ -50,13 +51,13 @@ export class PublishedVolumes {
     return [...(await this.#all()).values()];
   }
 
-  /** Other uses of the same volume. */
+  /** Returns the other publications of the same volume. */
   async others(than: Published): Promise<Published[]> {
     const isOther = (one: Published) => one.driver === than.driver && one.handle === than.handle;
     return [...(await this.#all())].filter(([key, one]) => key !== keyOf(than) && isOther(one)).map(([, one]) => one);
   }
 
-  /** Names of volumes that the node needs, as in the Node's status. */
+  /** Returns the names for the Node's `status.volumesInUse`. */
   async inUse(): Promise<string[]> {
     const needed = [...(await this.#all()).values(), ...this.#expected.values()].filter(
       ({ isEphemeral }) => !isEphemeral,
@@ -64,12 +65,12 @@ export class PublishedVolumes {
     return [...new Set(needed.map(({ driver, handle }) => volumeInUse({ driver, volumeHandle: handle })))].sort();
   }
 
-  /** The node needs it, and may not have it yet. */
+  /** Counts the volume as in use before it is mounted. */
   expect(one: Published): void {
     this.#expected.set(keyOf(one), one);
   }
 
-  /** Of a pod that has ended. Returns whether there was any. */
+  /** Drops the expected volumes of a pod that has terminated. Returns whether there were any. */
   expectNoMore(podUid: string): boolean {
     const ended = [...this.#expected].filter(([, one]) => one.podUid === podUid);
     for (const [key] of ended) this.#expected.delete(key);
@@ -78,7 +79,7 @@ export class PublishedVolumes {
 
   /** Backup agents such as Velero's expect a directory for every running pod. */
   async addPod(podUid: string): Promise<void> {
-    // Reading the records removes empty directories.
+    // Loads the records first, because that removes empty directories.
     await this.#all();
     await mkdir(join(this.#folder.pods, podUid, 'volumes'), { recursive: true, mode: 0o750 });
   }
@@ -88,7 +89,7 @@ export class PublishedVolumes {
     return join(this.#folder.pods, podUid, 'volumes', 'kubernetes.io~empty-dir');
   }
 
-  /** Once its volumes are removed. What others have put there stays. */
+  /** Removes the pod's directories if they are empty. Files of other programs stay. */
   async removePod(podUid: string): Promise<void> {
     const folder = join(this.#folder.pods, podUid);
     for (const empty of [join(folder, 'volumes', KIND), join(folder, 'volumes'), folder])
@@ -108,12 +109,12 @@ export class PublishedVolumes {
     (await this.#all()).delete(keyOf(one));
   }
 
-  /** What the driver makes. The folder above is there. */
+  /** Returns the target path, which the driver creates. Its parent directory exists. */
   targetOf(one: Published): string {
     return join(this.#placeOf(one), one.isDevice ? 'device' : 'mount');
   }
 
-  /** Where the driver prepares the volume for all pods; the folder is made. */
+  /** Creates and returns the staging directory, which all pods that use the volume share. */
   async stagingOf({ driver, handle }: Published): Promise<string> {
     const staging = join(this.stagingRootOf({ driver, handle }), 'globalmount');
     await mkdir(staging, { recursive: true, mode: 0o750 });
@@ -148,14 +149,14 @@ export class PublishedVolumes {
         const record = readKept(join(volumes, name, RECORD)) as Published | undefined;
         if (record?.podUid === podUid && record.name === name) records.set(keyOf(record), record);
       }
-      // An agent that ended between the last volume of a pod and its folders has left them empty.
+      // Removes the empty directories of an agent that exited after releasing a pod's last volume.
       await this.removePod(podUid);
     }
     return records;
   }
 }
 
-/** The same under kubelet's names, for programs that read its records. */
+/** Returns the record's fields under kubelet's names, for programs that read kubelet's records. */
 function kubeletKeys({ name, driver, handle, isEphemeral }: Published): Record<string, string> {
   const volumeLifecycleMode = isEphemeral ? 'Ephemeral' : 'Persistent';
   return { specVolID: name, driverName: driver, volumeHandle: handle, volumeLifecycleMode };

@@ -10,7 +10,7 @@ export interface RegistrationsOptions {
   readonly folder: KubeletFolder;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The drivers have changed. */
+  /** Called when the drivers change. */
   readonly onChange: () => void;
 }
 
@@ -19,7 +19,7 @@ export class Registrations extends PluginWatcher<Driver> {
     super({
       ...options,
       folder: folder.registrations,
-      // Plugins of unknown types are refused here.
+      // Also handles plugins of unknown types, in order to refuse them.
       handles: (type) => !devicePluginTypes.includes(type),
       async connect(info, endpoint) {
         const problem = problemOf(info);
@@ -29,7 +29,7 @@ export class Registrations extends PluginWatcher<Driver> {
     });
   }
 
-  /** Each name once: of two sockets with the same driver the later one counts. */
+  /** Returns one driver per name. If two sockets have the same driver, the newer one wins. */
   drivers(): Driver[] {
     return [...new Map(this.plugins().map((driver) => [driver.name, driver])).values()];
   }

@@ -1,10 +1,10 @@
 /**
- * Some drivers want to be told of a volume again and again while a pod has it (`requiresRepublish`), mostly to get a new token of the pod before the old one
- * is over. Here it is kept which volumes that concerns, and when it is time.
+ * Tracks which volumes need periodic republishing (`requiresRepublish`), and when it is due. Drivers mostly use it to
+ * get a new service account token before the old one expires.
  */
 import type { Clock } from '../../../lib/clock.ts';
 
-/** As often as kubelet does. */
+/** The same interval as in kubelet. */
 export const REPUBLISH_MS = 90_000;
 
 interface Next {
@@ -23,7 +23,7 @@ export class Republishing {
     this.#onDue = onDue;
   }
 
-  /** Also of one that nothing is known of: the agent has begun anew. */
+  /** An unknown volume is due, as after an agent restart. */
   isDue(podUid: string, volume: string): boolean {
     return this.#pods.get(podUid)?.get(volume)?.isDue ?? true;
   }

@@ -1,4 +1,7 @@
-/** Asks drivers for the node's volume limit again, as often as their CSIDriver's `nodeAllocatableUpdatePeriodSeconds` says. */
+/**
+ * Queries drivers for the node's volume limit periodically, according to `nodeAllocatableUpdatePeriodSeconds` in their
+ * CSIDriver.
+ */
 import type { CSIDriver } from '../../../api/generated/types/storage-v1.ts';
 import { Node } from '../../../gen/csi/v1/csi_pb.ts';
 import type { Clock } from '../../../lib/clock.ts';
@@ -12,7 +15,7 @@ const ANSWER_TIMEOUT_MS = 10_000;
 
 export interface VolumeLimitsOptions {
   readonly about: (driver: string) => Promise<CSIDriver | undefined>;
-  /** A driver's `info` has another limit. */
+  /** Called when the limit in a driver's `info` has changed. */
   readonly onChange: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -27,7 +30,7 @@ export class VolumeLimits {
     this.#options = options;
   }
 
-  /** Follows exactly these drivers from now on. */
+  /** Sets the drivers to poll. */
   follow(drivers: readonly Driver[]): void {
     for (const [driver, cancel] of this.#followed) {
       if (drivers.includes(driver)) continue;

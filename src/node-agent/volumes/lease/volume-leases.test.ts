@@ -1,4 +1,4 @@
-/** Pods that are held to the node's lease, with their real worker. */
+/** Tests pods that depend on the node's volume lease, with a real pod worker. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,10 +25,10 @@ let runtime: FakeRuntime;
 let leases: VolumeLeases;
 let worker: PodWorker | undefined;
 let watchdogs: number;
-/** What was done with volumes, in order. */
+/** The volume operations, in order. */
 let volumes: string[];
 let statuses: PodStatus[];
-/** As the API has it. */
+/** The pod as the API returns it. */
 let known: WantedPod;
 
 const pod = testPod({ volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }] });
@@ -136,7 +136,7 @@ it('a pod begins once there is a lease, ends before that is over, and begins aga
   grant('next');
   clock.advance(10_000);
   await until(() => starts() === 2);
-  // They may be brought up to date in between.
+  // Repeats are ignored, because the volumes may be refreshed in between.
   expect(volumes.filter((step, index) => step !== volumes[index - 1])).toEqual(['mount', 'unmount', 'mount']);
 });
 

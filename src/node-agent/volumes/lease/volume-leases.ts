@@ -1,6 +1,7 @@
 /**
- * Holds pods to the node's lease (src/volume-lease): pods whose volumes may all move when the node is lost. They begin only while a master grants the lease,
- * and end before it does. What counts is on disk before anything is mounted, for the next agent and for the watchdog.
+ * Enforces the node's volume lease (src/volume-lease) on pods whose volumes can all fail over when the node is lost.
+ * Such pods start only while a master grants the lease, and stop before it expires. The state is written to disk before
+ * anything is mounted, for the next agent process and for the watchdog.
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
@@ -21,30 +22,30 @@ import { startWatchdog } from './watchdog.ts';
 
 export interface VolumeLeasesOptions {
   readonly folder: string;
-  /** The kernel's folder below which all processes of the pod are. */
+  /** Returns the cgroup directory that contains all processes of the pod. */
   cgroupOf(pod: WantedPod): string;
-  /** Below which its volumes are mounted. */
+  /** Returns the directories below which the pod's volumes are mounted. */
   mountsOf(podUid: string): readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Since the machine has started, sleep included; default: the machine's. */
+  /** Returns the time since boot, including suspend. Default: the host's uptime. */
   readonly uptimeMs?: () => number;
-  /** Default: the machine's. */
+  /** Default: the host's boot ID. */
   readonly bootId?: string;
   readonly watch?: typeof startWatchdog;
 }
 
-/** What the rest of the agent does for it. */
+/** The parts of the agent that the lease logic uses. */
 export interface LeaseSurroundings {
   readonly api: NodeApi;
-  /** Asks masters for the lease now. */
+  /** Requests the lease from the masters immediately. */
   ask(): void;
-  /** The pod may go on, or has to end. */
+  /** Called when the pod may run again, or must stop. */
   changed(podUid: string): void;
 }
 
 const LOOK_MS = 1_000;
-/** A master answers within milliseconds. */
+/** Generous, because a master normally responds within milliseconds. */
 const GRANT_TIMEOUT_MS = 5_000;
 
 export class VolumeLeases {
@@ -52,7 +53,7 @@ export class VolumeLeases {
   readonly #uptimeMs: () => number;
   readonly #bootId: string;
   readonly #leases: PodLeases;
-  /** Of whom a master has said under the present lease that they are wanted here. */
+  /** The pods that a master has confirmed, under the current lease, as still assigned to this node. */
   readonly #confirmed = new Set<string>();
   readonly #waiting = new Set<() => void>();
   #around: LeaseSurroundings | undefined;
@@ -64,7 +65,7 @@ export class VolumeLeases {
 
   constructor(options: VolumeLeasesOptions) {
     this.#options = options;
-    // The kernel's count of it goes on while the machine sleeps; that of `performance.now` does not.
+    // The kernel's uptime keeps counting during suspend, and `performance.now` does not.
     this.#uptimeMs = options.uptimeMs ?? (() => uptime() * 1000);
     this.#bootId = options.bootId ?? readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
     mkdirSync(this.#podsFolder, { recursive: true, mode: 0o700 });
@@ -82,13 +83,13 @@ export class VolumeLeases {
     this.#watch();
   }
 
-  /** Pods and watchdog go on. */
+  /** Leaves the pods and the watchdog running. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelLook?.();
   }
 
-  /** Whether the master of the present session knows of leases. */
+  /** Records whether the current session's master supports volume leases. */
   offered(areOffered: boolean): void {
     this.#areOffered = areOffered;
   }
@@ -101,21 +102,24 @@ export class VolumeLeases {
     return this.#leases.has(podUid);
   }
 
-  /** The pod has to end now, and to let go of its volumes. It may begin again when there is a lease. */
+  /** Whether the pod must stop now and release its volumes. It may start again once there is a lease. */
   mustLetGo(podUid: string): boolean {
     return this.#leases.has(podUid) && !this.#leases.isUsable;
   }
 
-  /** Before anything is started or mounted for the pod. @throws Error when it must not be */
+  /** Call before starting or mounting anything for the pod. @throws Error when it needs a lease that the node lacks */
   check(podUid: string): void {
     if (this.mustLetGo(podUid)) throw new Error(this.#problem);
   }
 
-  /** Before the pod's volumes are prepared. Whoever is not held to the lease by now keeps its volumes whatever happens. @throws Error when it has to wait */
+  /**
+   * Decides whether the pod depends on the lease, and waits for it if so. Call before preparing its volumes. A pod that
+   * is not leased by then keeps its volumes even if the node is lost. @throws Error when the pod has to wait
+   */
   async admit(pod: WantedPod, objects: PodObjects): Promise<void> {
     const { uid, namespace, name } = pod.metadata;
     if (!this.#leases.has(uid)) {
-      // One that bears the mark has it from an agent whose folder was emptied.
+      // A pod that has the leased condition but no record here lost it when the agent's directory was wiped.
       if (!isLeased(pod) && !(this.#areOffered && canAllMove(pod, objects))) return;
       this.#writePod(uid, [`cgroup ${this.#options.cgroupOf(pod)}`, ...this.#options.mountsOf(uid).map(mountsLine)]);
       this.#leases.add(uid);
@@ -124,7 +128,7 @@ export class VolumeLeases {
     await this.#untilUsable();
     if (this.#confirmed.has(uid)) return;
     this.#leases.begin(uid);
-    // What this agent knows may be from before the volumes were taken from the node.
+    // Rereads the pod, because the agent's copy may predate a failover of its volumes to another node.
     const now = await this.#around!.api.get<Pod>(resources.pods, { namespace, name });
     if (now.metadata?.uid !== uid || now.metadata.deletionTimestamp)
       throw new Error('the pod is not wanted here any more');
@@ -132,20 +136,20 @@ export class VolumeLeases {
     this.#confirmed.add(uid);
   }
 
-  /** Something of the pod is going to be mounted below this folder, too. */
+  /** Records another directory below which something will be mounted for the pod. */
   mountsAt(podUid: string, folder: string): void {
     if (!this.#leases.has(podUid)) return;
     const lines = readFileSync(join(this.#podsFolder, podUid), 'utf8').split('\n').filter(Boolean);
     if (!lines.includes(mountsLine(folder))) this.#writePod(podUid, [...lines, mountsLine(folder)]);
   }
 
-  /** Nothing of it is mounted any more. */
+  /** Called when all the pod's volumes are unmounted. */
   released(podUid: string): void {
     this.#confirmed.delete(podUid);
     this.#leases.released(podUid);
   }
 
-  /** Nothing of the pod is left. */
+  /** Called when the pod has been removed completely. */
   forget(podUid: string): void {
     if (!this.#leases.has(podUid)) return;
     this.#confirmed.delete(podUid);
@@ -153,12 +157,12 @@ export class VolumeLeases {
     rmSync(join(this.#podsFolder, podUid), { force: true });
   }
 
-  /** Undefined: the node has nothing that needs a lease. */
+  /** Returns undefined if no pod on the node needs a lease. */
   ask(): LeaseAsk | undefined {
     return this.#leases.pods.length > 0 ? this.#leases.ask() : undefined;
   }
 
-  /** The last question but one was answered, at least. */
+  /** Whether at least one of the last two requests was granted. */
   isFresh(intervalMs: number): boolean {
     return this.#leases.leftMs > leaseMs - 2.5 * intervalMs;
   }
@@ -192,10 +196,10 @@ export class VolumeLeases {
     if (!this.#leases.isUsable) throw new Error(this.#problem);
   }
 
-  /** Tells pods when they may go on, and when they may not. */
+  /** Notifies the pods when the lease becomes usable or unusable. */
   #look(): void {
     const { isUsable } = this.#leases;
-    // The last watchdog may have ended with the last pod, just when this one came.
+    // The watchdog may have exited with the last pod, just as a new one arrived.
     if (isUsable) this.#watch();
     if (isUsable) for (const settle of this.#waiting) settle();
     if (isUsable === this.#wasUsable) return;
@@ -207,7 +211,7 @@ export class VolumeLeases {
     for (const uid of pods) this.#around?.changed(uid);
   }
 
-  /** While there are pods: a watchdog, and a look each second. */
+  /** While there are leased pods, runs the watchdog and checks the lease every second. */
   #watch(): void {
     if (this.#isStopped || this.#leases.pods.length === 0) return;
     const { clock, folder, logger, watch = startWatchdog } = this.#options;
@@ -215,7 +219,8 @@ export class VolumeLeases {
       this.#isWatched = true;
       watch(folder, logger, () => {
         this.#isWatched = false;
-        // Not at once, where it cannot run at all; and without a lease there is nothing to end.
+        // Restarts it after a delay, in case it cannot run at all. Without a usable lease, no pod is left for it to
+        // stop.
         clock.setTimer(LOOK_MS, () => this.#leases.isUsable && this.#watch());
       });
     }
@@ -227,7 +232,7 @@ export class VolumeLeases {
     this.#cancelLook = clock.setTimer(LOOK_MS, look);
   }
 
-  /** None from before the machine has started: what it was for is gone. */
+  /** Ignores a lease from before the last boot, because the pods and mounts that it covered are gone. */
   #readLease(): HeldLeaseState | undefined {
     try {
       const [, untilMs, bootId, epoch = ''] = readFileSync(join(this.#options.folder, 'lease'), 'utf8')
@@ -250,7 +255,7 @@ export class VolumeLeases {
     this.#write(join('pods', podUid), `${lines.join('\n')}\n`);
   }
 
-  /** As a whole: the watchdog reads at any time. */
+  /** Replaces the file atomically, because the watchdog may read it at any time. */
   #write(name: string, text: string): void {
     const { folder } = this.#options;
     writeFileSync(join(folder, 'new'), text, { mode: 0o600 });
@@ -262,7 +267,7 @@ function mountsLine(folder: string): string {
   return `mounts ${folder.replace(/[ \t\n]/g, (found) => `\\0${found.charCodeAt(0).toString(8).padStart(2, '0')}`)}`;
 }
 
-/** One that could not move would hold the pod back: then the others may as well stay. */
+/** Whether all the pod's claims can fail over. If one cannot, the pod cannot move anyway, so it needs no lease. */
 function canAllMove(pod: WantedPod, objects: PodObjects): boolean {
   const claims = (pod.spec.volumes ?? []).flatMap((volume) => claimNameOf(pod.metadata.name, volume) ?? []);
   return (

@@ -9,7 +9,7 @@ import { startWatchdog } from './watchdog.ts';
 
 let root: string;
 let folder: string;
-/** As the kernel shows a pod's processes. */
+/** A fake cgroup directory that lists the pod's processes. */
 let cgroup: string;
 
 beforeEach(() => {
@@ -25,7 +25,7 @@ const uptime = () => Math.floor(Number(readFileSync('/proc/uptime', 'utf8').spli
 
 it('kills what runs for a pod once the lease is over, and not before; ends when there are no pods', async () => {
   const child = spawn('sleep', ['600']);
-  // What is in other namespaces has no number here: never our own group.
+  // A process in another PID namespace is listed as 0, which must not make the watchdog kill its own process group.
   writeFileSync(join(cgroup, 'container', 'cgroup.procs'), `0\n${child.pid}\n`);
   writeFileSync(join(cgroup, 'cgroup.procs'), '');
   writeFileSync(join(folder, 'pods', 'uid'), `cgroup ${cgroup}\nmounts ${root}/nothing\n`);

@@ -1,13 +1,13 @@
 /**
- * Ends pods and unmounts their volumes when the lease for them is over, also while the agent is stopped or dead: a shell of its own, which costs nothing. It
- * goes by what it finds in its folder:
+ * Kills pods and unmounts their volumes when the lease expires, even while the agent is paused or dead. It is a
+ * separate, lightweight shell process, driven by the files in its directory:
  *
- *     lease       KILL_AT ...     hundredths of a second since the machine has started, sleep included (/proc/uptime)
- *     pods/UID    cgroup PATH     whose processes are killed
- *                 mounts PATH     below which everything is unmounted; spaces as in /proc/self/mountinfo
- *     watchdog    PID             of the newest; others end
+ *     lease       KILL_AT ...     hundredths of a second since boot, including suspend (/proc/uptime)
+ *     pods/UID    cgroup PATH     the cgroup whose processes are killed
+ *                 mounts PATH     everything below is unmounted; spaces are escaped as in /proc/self/mountinfo
+ *     watchdog    PID             the newest watchdog; the others exit
  *
- * It ends when there are no pods, and when there has been nothing to end for a minute after the lease was over.
+ * It exits when no pods are left, or when the lease has expired and it has found nothing to stop for a minute.
  */
 import { spawn } from 'node:child_process';
 import type { Logger } from '../../../lib/logger.ts';
@@ -51,7 +51,7 @@ while read -r owner <watchdog && [ "$owner" = $$ ]; do
 done
 `;
 
-/** It outlives this process. `onEnd`: it has ended, whoever did that. */
+/** The watchdog outlives this process. `onEnd` is called when it exits, for any reason. */
 export function startWatchdog(folder: string, logger: Logger, onEnd: () => void): void {
   const child = spawn('/bin/sh', ['-c', script, 'trimast-volume-watchdog', folder], {
     detached: true,

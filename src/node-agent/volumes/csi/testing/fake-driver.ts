@@ -1,6 +1,6 @@
 /**
- * A CSI driver for tests. Its volumes are folders that it shows by bind mounts, so what pods write is really there. Drivers with the same root share them,
- * as drivers of one storage system do. Each call is noted in the order in which it came.
+ * A CSI driver for tests. Its volumes are directories that it bind-mounts, so pods' writes are really stored. Drivers
+ * with the same root share the volumes, like drivers of one storage system. Calls are recorded in order of arrival.
  */
 import { execFile } from 'node:child_process';
 import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,13 +34,13 @@ const run = promisify(execFile);
 export interface FakeDriverOptions {
   readonly name: string;
   readonly nodeId: string;
-  /** Volumes and the transcript. */
+  /** The directory for the volumes and the call log. */
   readonly root: string;
   readonly controllerCan?: readonly ControllerCan[];
   readonly nodeCan?: readonly NodeCan[];
   readonly segments?: Readonly<Record<string, string>>;
   readonly maxVolumes?: number;
-  /** When a call has come, before anything is done. */
+  /** Called when a call arrives, before it is handled. */
   readonly onCall?: (call: { readonly method: string; readonly volume: string }) => void;
 }
 
@@ -51,7 +51,7 @@ interface Call {
   readonly request: Readonly<Record<string, unknown>>;
 }
 
-/** For the calls that the driver knows. */
+/** Handlers for the calls that the driver implements. */
 type Answers<S extends DescService> = {
   [K in keyof S['method']]?: S['method'][K] extends DescMethodUnary<infer I, infer O>
     ? (request: MessageShape<I>) => MessageInitShape<O> | Promise<MessageInitShape<O>>
@@ -62,22 +62,22 @@ type Answer = (request: object) => object | Promise<object>;
 export class FakeDriver {
   readonly #options: FakeDriverOptions;
   readonly #server = new grpc.Server();
-  /** By method: what it answers instead, or that it never does. */
+  /** By method: the error to return, or `hangs` for no response. */
   readonly failures = new Map<string, { readonly code: grpc.status; readonly details: string } | 'hangs'>();
-  /** Of every volume. */
+  /** The stats reported for every volume. */
   usage: MessageInitShape<typeof NodeGetVolumeStatsResponseSchema> = {};
-  /** What is wrong with every volume, in the way of earlier versions. */
+  /** The problem reported for every volume, as a volume condition of earlier CSI versions. */
   problem: string | undefined;
   /** Overrides the option while the driver runs. */
   maxVolumes: number | undefined;
-  /** What the agent has said of the registration. */
+  /** The registration status that the agent reported. */
   registered: boolean | undefined;
 
   constructor(options: FakeDriverOptions) {
     this.#options = options;
   }
 
-  /** Serves everything on the socket `NAME-reg.sock` of the agent's folder. */
+  /** Serves all services on the socket `NAME-reg.sock` in the registration directory. */
   async start(registrations: string): Promise<void> {
     const { name, nodeId, root, segments, maxVolumes = 0 } = this.#options;
     const { nodeCan = [NodeCan.STAGE_UNSTAGE_VOLUME], controllerCan = [ControllerCan.CREATE_DELETE_VOLUME] } =
@@ -116,7 +116,7 @@ export class FakeDriver {
       },
       nodePublishVolume: async ({ volumeId, stagingTargetPath, targetPath, readonly }) => {
         mkdirSync(targetPath, { recursive: true });
-        // An inline volume is made here.
+        // An inline volume is created at publish time.
         if (stagingTargetPath === '') mkdirSync(this.folderOf(volumeId), { recursive: true });
         await show(stagingTargetPath || this.folderOf(volumeId), targetPath, readonly);
         return {};
@@ -190,7 +190,7 @@ export class FakeDriver {
     });
   }
 
-  /** As a driver that is killed; its socket stays. */
+  /** Stops like a killed driver, which leaves its socket behind. */
   stop(): void {
     this.#server.forceShutdown();
   }
@@ -203,7 +203,7 @@ export class FakeDriver {
     return join(this.#options.root, 'snapshots', snapshot);
   }
 
-  /** Of all drivers with this root. */
+  /** The calls of all drivers with this root. */
   get calls(): Call[] {
     return readCalls(this.#options.root);
   }
@@ -230,7 +230,7 @@ export class FakeDriver {
     addService(this.#server, service, Object.fromEntries(handlers) as ServiceHandlers<S>);
   }
 
-  /** Questions that change nothing are not noted. */
+  /** Read-only calls are not recorded. */
   #note(method: string, request: object): void {
     if (/^(get|probe|notify|nodeGet|controllerGet)/.test(method)) return;
     const { $typeName: _, ...rest } = request as Record<string, unknown>;
@@ -242,7 +242,7 @@ export class FakeDriver {
   }
 }
 
-/** What all drivers with this root were asked. */
+/** Returns the calls of all drivers with this root. */
 export function readCalls(root: string): Call[] {
   const file = join(root, 'calls');
   if (!existsSync(file)) return [];
