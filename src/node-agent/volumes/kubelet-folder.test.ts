@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { KubeletFolder } from './kubelet-folder.ts';
 import { isShared } from './shared-mounts.ts';
 
-it('stands for /var/lib/kubelet, and for nothing beside it', () => {
+it('maps paths in /var/lib/kubelet, and no others', () => {
   const folder = new KubeletFolder('/data/worker-1/kubelet');
   const pairs = [
     ['/var/lib/kubelet', '/data/worker-1/kubelet'],
@@ -17,7 +17,7 @@ it('stands for /var/lib/kubelet, and for nothing beside it', () => {
     expect(folder.onNode(path)).toBe(path);
 });
 
-it('tells whether a folder lies on a shared mount', () => {
+it('detects whether a directory is on a shared mount', () => {
   const mountinfo = [
     '28 1 254:0 / / rw,relatime - ext4 /dev/vda rw',
     '40 28 0:30 / /srv rw shared:5 - tmpfs tmpfs rw',

@@ -43,7 +43,7 @@ function signed(claims: object): string {
   return `x.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.y`;
 }
 
-test('a token is asked for once, and again after most of its time', async () => {
+test('a token is requested once, and renewed after most of its lifetime', async () => {
   const lookup = await tokens.forPod(pod(source));
   expect(lookup(source)).toBe('token 1');
   expect(asks[0]).toMatchObject({ serviceAccount: 'robot', audience: '', expirationSeconds: 1_000 });
@@ -64,7 +64,7 @@ test('each audience has its own token', async () => {
   expect([lookup(source), lookup(vault)]).toEqual(['token 1', 'token 2']);
 });
 
-test('while no master answers, a token that is still good stays; one that has expired is an error', async () => {
+test('without a master, a valid token is kept and an expired one is an error', async () => {
   await tokens.forPod(pod(source));
   failure = new Error('no master');
   clock.advance(900_000);
@@ -73,7 +73,7 @@ test('while no master answers, a token that is still good stays; one that has ex
   await expect(tokens.forPod(pod(source))).rejects.toThrow('no master');
 });
 
-test('a restarted agent takes over what is on the disk, unless it has expired or is for somebody else', async () => {
+test('a restarted agent reuses the token on disk, unless it has expired or has another audience', async () => {
   const nowS = Math.floor(clock.nowMs() / 1_000);
   written = signed({ iat: nowS - 100, exp: nowS + 365 * 86_400, aud: ['vault'] });
   const vault = { ...source, audience: 'vault' };
@@ -91,7 +91,7 @@ test('a restarted agent takes over what is on the disk, unless it has expired or
   expect((await tokens.forPod(pod(vault)))(vault)).toBe('token 2');
 });
 
-test('a token from a time when the clock was ahead is replaced once it is corrected', async () => {
+test('a token issued while the clock was ahead is replaced once the clock is corrected', async () => {
   clock.wallOffsetMs = 86_400_000;
   await tokens.forPod(pod(source));
   clock.wallOffsetMs = 0;

@@ -116,7 +116,7 @@ async function settle(): Promise<void> {
 const grant = (epoch = 'e') => leases.take({ ...leases.ask()!, epoch, granted: true });
 const starts = () => runtime.calls.filter((call) => call.startsWith('start ')).length;
 
-it('a pod begins once there is a lease, ends before that is over, and begins again with the next', async () => {
+it('a pod starts once there is a lease, stops before it expires, and restarts with the next lease', async () => {
   start('move');
   await until(() => leases.has('uid-1'));
   await settle();
@@ -140,7 +140,7 @@ it('a pod begins once there is a lease, ends before that is over, and begins aga
   expect(volumes.filter((step, index) => step !== volumes[index - 1])).toEqual(['mount', 'unmount', 'mount']);
 });
 
-it('a pod that was taken away meanwhile does not begin again', async () => {
+it('a pod that was replaced in the API meanwhile does not start', async () => {
   known = { ...pod, metadata: { ...pod.metadata, uid: 'another' } };
   start('move');
   await until(() => leases.has('uid-1'));
@@ -149,14 +149,14 @@ it('a pod that was taken away meanwhile does not begin again', async () => {
   expect(volumes).toEqual([]);
 });
 
-it('a pod whose volumes stay needs no lease, whatever its class says later', async () => {
+it('a pod whose volumes stay on a lost node needs no lease', async () => {
   start('stay');
   await until(() => starts() === 1);
   expect(leases.ask()).toBeUndefined();
   expect(isLeased({ status: statuses.at(-1) })).toBe(false);
 });
 
-it('the next agent goes on with the lease, but not after a start of the machine', async () => {
+it('the lease survives an agent restart, but not a reboot', async () => {
   start('move');
   await until(() => leases.has('uid-1'));
   grant();

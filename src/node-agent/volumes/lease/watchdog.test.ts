@@ -23,7 +23,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const uptime = () => Math.floor(Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]) * 100);
 
-it('kills what runs for a pod once the lease is over, and not before; ends when there are no pods', async () => {
+it("kills a pod's processes when the lease expires and not before, and exits when no pods are left", async () => {
   const child = spawn('sleep', ['600']);
   // A process in another PID namespace is listed as 0, which must not make the watchdog kill its own process group.
   writeFileSync(join(cgroup, 'container', 'cgroup.procs'), `0\n${child.pid}\n`);
@@ -39,7 +39,7 @@ it('kills what runs for a pod once the lease is over, and not before; ends when 
   await ended;
 });
 
-it('gives way to a newer one', async () => {
+it('exits when a newer watchdog starts', async () => {
   writeFileSync(join(folder, 'pods', 'uid'), '');
   writeFileSync(join(folder, 'lease'), `${uptime() + 100_000} 0 boot epoch\n`);
   const first = new Promise<void>((resolve) => startWatchdog(folder, silentLogger, resolve));
@@ -63,7 +63,7 @@ const mayMount = (() => {
   }
 })();
 
-it.runIf(mayMount)('unmounts what the pod had, the innermost first, also where names have spaces', async () => {
+it.runIf(mayMount)("unmounts the pod's mounts, innermost first, also if their names have spaces", async () => {
   const place = join(root, 'a pod', 'data');
   for (const target of [place, join(place, 'inner')]) {
     mkdirSync(target, { recursive: true });
