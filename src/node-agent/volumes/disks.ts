@@ -36,7 +36,7 @@ export async function startDisks(config: AgentConfig, folder: KubeletFolder, log
       logger,
     });
   } catch (error) {
-    logger.error({ err: error }, 'no volumes on the disks of this node');
+    logger.error({ err: error }, 'cannot start local volumes on this node');
     return { stop: () => undefined };
   }
 }

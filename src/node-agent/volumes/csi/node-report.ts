@@ -60,7 +60,7 @@ export class NodeReport {
         await this.#write();
         this.#failures = 0;
       } catch (error) {
-        logger.debug({ err: error }, 'drivers not reported, will be tried again');
+        logger.debug({ err: error }, 'cannot report the CSI drivers, will retry');
         nextMs = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 16), MAX_RETRY_MS);
       }
     }

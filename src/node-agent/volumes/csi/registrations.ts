@@ -36,7 +36,7 @@ export class Registrations extends PluginWatcher<Driver> {
 }
 
 function problemOf({ type, name, supportedVersions }: PluginInfo): string | undefined {
-  if (type !== 'CSIPlugin') return `this node has no use for plugins of type "${type}"`;
+  if (type !== 'CSIPlugin') return `this node does not support plugins of type "${type}"`;
   if (name === '') return 'the driver has no name';
   if (supportedVersions.some((version) => /^v?1\./.test(version))) return undefined;
   return `driver "${name}" speaks version ${supportedVersions.join(', ') || 'none'} of CSI, this node 1.x`;

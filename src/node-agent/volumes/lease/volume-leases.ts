@@ -206,8 +206,12 @@ export class VolumeLeases {
     this.#wasUsable = isUsable;
     const { logger } = this.#options;
     const pods = this.#leases.pods;
-    if (isUsable) logger.info({ pods: pods.length }, 'the node may use volumes that move');
-    else if (pods.length > 0) logger.warn({ pods: pods.length }, 'the node has to let go of volumes that move');
+    if (isUsable) logger.info({ pods: pods.length }, 'the node holds its volume lease');
+    else if (pods.length > 0)
+      logger.warn(
+        { pods: pods.length },
+        'the node lost its volume lease: stopping the pods whose volumes can fail over',
+      );
     for (const uid of pods) this.#around?.changed(uid);
   }
 

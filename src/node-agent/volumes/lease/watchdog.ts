@@ -58,7 +58,7 @@ export function startWatchdog(folder: string, logger: Logger, onEnd: () => void)
     stdio: 'ignore',
   });
   child.on('error', (error) => {
-    logger.error({ err: error }, 'nobody watches over the lease for volumes');
+    logger.error({ err: error }, 'cannot start the volume lease watchdog');
     onEnd();
   });
   child.on('exit', onEnd);
