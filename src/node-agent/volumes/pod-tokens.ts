@@ -1,6 +1,7 @@
 /**
- * Service-account tokens for projected volumes: asked for when a pod first needs them, and again when most of their time is over. One timer
- * for all. A token that an earlier life of the agent wrote is taken over from the disk: pods start again also while no master answers.
+ * Service account tokens for projected volumes. A token is requested when a pod first needs it, and renewed after most
+ * of its lifetime, with one timer for all. A token that a previous agent process wrote is reused from disk, so pods can
+ * restart while no master responds.
  */
 import type { ServiceAccountTokenProjection } from '../../api/generated/types/core-v1.ts';
 import { type Clock, isFromFuture } from '../../lib/clock.ts';
@@ -24,11 +25,11 @@ export interface Token {
 export interface PodTokensOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** @throws Error when no master gives one */
+  /** @throws Error when no master issues the token */
   readonly issue: (ask: TokenAsk) => Promise<Token>;
-  /** What the volume holds now. */
+  /** Returns the current content of a file in the volume. */
   readonly written: (podUid: string, volume: string, path: string) => Promise<string | undefined>;
-  /** Tokens of this pod are due. */
+  /** Called when some of the pod's tokens are due for renewal. */
   readonly onDue: (podUid: string) => void;
 }
 
@@ -37,17 +38,17 @@ export type TokenLookup = (source: ServiceAccountTokenProjection) => string | un
 
 interface Held extends Token {
   readonly refreshAtMs: number;
-  /** By the clock of this node or of the master, whichever is later. */
+  /** The issue time by this node's clock or the master's, whichever is later. */
   readonly issuedMs: number;
   /** Monotonic time of the last request; absent for a token from the disk. */
   readonly requestedMs?: number;
 }
 
 const defaultSeconds = 3_600;
-/** Refreshed when this share of its time is over, as kubelet does; at the latest after a day. */
+/** A token is renewed after this fraction of its lifetime, as in kubelet, and after a day at the latest. */
 const refreshShare = 0.8;
 const maxAgeMs = 24 * 3_600_000;
-/** After a failure to renew one that is still good. */
+/** The retry delay after a failure to renew a token that is still valid. */
 const retryMs = 30_000;
 /** A corrected clock is noticed within this time. */
 const maxTimerMs = 60_000;
@@ -61,7 +62,10 @@ export class PodTokens {
     this.#options = options;
   }
 
-  /** All tokens that the pod's volumes need, fresh. @throws Error when one is missing and cannot be had */
+  /**
+   * Returns all tokens that the pod's volumes need, renewing those that are due. @throws Error when one cannot be
+   * obtained
+   */
   async forPod(pod: WantedPod): Promise<TokenLookup> {
     const tokens = this.#held.get(pod.metadata.uid) ?? new Map<string, Held>();
     for (const { volume, source } of sourcesOf(pod)) {
@@ -84,7 +88,10 @@ export class PodTokens {
     this.#held.clear();
   }
 
-  /** Masters refuse a token from the future. While the clocks still differ, it is replaced at a limited rate. */
+  /**
+   * A token issued in the future is due too, because masters reject it. While the clocks still differ, it is replaced
+   * at a limited rate.
+   */
   #isDue({ refreshAtMs, issuedMs, requestedMs = Number.NEGATIVE_INFINITY }: Held): boolean {
     const { clock } = this.#options;
     if (refreshAtMs <= clock.nowMs()) return true;
@@ -111,7 +118,7 @@ export class PodTokens {
       });
       const lifeMs = Math.min(token.expiresAtMs - askedMs, maxAgeMs / refreshShare);
       const issuedMs = Math.max(askedMs, (claimsOf(token.token)?.iat ?? 0) * 1_000);
-      // To a node whose clock is ahead, every new token looks expired.
+      // If this node's clock is ahead, every new token looks expired, so renewal is rate-limited.
       const refreshAtMs = askedMs + (lifeMs > 0 ? lifeMs * refreshShare : retryMs);
       tokens.set(keyOf(source), { ...token, issuedMs, requestedMs, refreshAtMs });
     } catch (error) {
@@ -137,7 +144,7 @@ export class PodTokens {
     if (source.audience && !audiences.includes(source.audience)) return;
     const askedSeconds = source.expirationSeconds ?? defaultSeconds;
     const issuedMs = claims.iat * 1_000;
-    // The API may make a token live longer than its client is to count on.
+    // The API may issue a token with a longer lifetime than requested, which the client should not rely on.
     const expiresAtMs = Math.min(claims.exp * 1_000, issuedMs + askedSeconds * 1_000);
     if (expiresAtMs <= this.#options.clock.nowMs()) return;
     tokens.set(keyOf(source), {
@@ -163,7 +170,8 @@ export class PodTokens {
     const due = [...this.#held].filter(([, tokens]) => [...tokens.values()].some((held) => this.#isDue(held)));
     for (const [podUid] of due) this.#options.onDue(podUid);
     if (due.length === 0) this.#schedule();
-    // Those that are due schedule anew once they have asked; a pod that never does must not hold the others up.
+    // Pods with due tokens reschedule the timer when they renew. This fallback keeps a pod that never does from
+    // blocking the others.
     else this.#cancelTimer = this.#options.clock.setTimer(retryMs, () => this.#schedule());
   }
 }

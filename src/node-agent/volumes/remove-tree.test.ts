@@ -1,4 +1,4 @@
-/** With real mounts: what a pod's folder shows of volumes is there after the folder has gone. */
+/** Tests with real mounts that volume data survives the removal of a pod's directory. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises';
@@ -77,7 +77,7 @@ it.skipIf(!canMount)('an agent that is killed at any step of a removal leaves th
   await show(join(data, 'deep'), join(pod, 'subpaths/app/0'));
   await fill(join(folder, 'logs/default_web_uid-1'));
   let deaths = 0;
-  // Each agent does one step more than the one before, on what that has left.
+  // Each agent process is allowed one more step than the previous one, and continues from its leftovers.
   for (let steps = 0; ; steps++) {
     const { status, signal, stderr } = spawnSync(process.execPath, [
       join(import.meta.dirname, 'testing/dying-removal.ts'),

@@ -1,6 +1,7 @@
 /**
- * Removes a folder with all that is in it, and never what a mount shows there: data of volumes outlives the folders in which it is shown. A volume can be a
- * folder of the same disk, so devices tell nothing. The kernel says of each open folder by which mount it was reached.
+ * Removes a directory tree without ever entering a mount, because volume data must outlive its mount points. A volume
+ * can be a bind mount of the same disk, so device numbers cannot detect it. Each open directory's mount ID is compared
+ * instead.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, open, readdir, readFile, rmdir, unlink } from 'node:fs/promises';
@@ -10,7 +11,10 @@ import { descriptorPath, O_PATH } from './safe-open.ts';
 
 const FOLDER = O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
-/** Does nothing if it is not there. @throws Error when something is mounted in it; then that, and what is mounted there, is as it was */
+/**
+ * Does nothing if the path does not exist. @throws Error when something is mounted in it; that mount and its content
+ * stay untouched
+ */
 export async function removeTree(path: string): Promise<void> {
   const parent = await open(dirname(path), O_PATH | constants.O_DIRECTORY).catch(unlessMissing);
   if (!parent) return;
@@ -21,7 +25,7 @@ export async function removeTree(path: string): Promise<void> {
   }
 }
 
-/** `path` is for people: all is reached from the open folder above. */
+/** `path` is only for error messages. The entry is accessed through the open parent directory. */
 async function removeEntry(parent: FileHandle, name: BytePath, mount: string, path: string): Promise<void> {
   const entry = joinBytes(descriptorPath(parent), name);
   const folder = await open(entry, FOLDER).catch((error: NodeJS.ErrnoException) => {

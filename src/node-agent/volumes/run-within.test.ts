@@ -10,7 +10,7 @@ it('gives what a command prints, and fails in its words', async () => {
 });
 
 it('ends with its time, and so does all that the command has started', async () => {
-  // As mount waits for mount.nfs, which goes on when only mount is ended.
+  // Imitates `mount` waiting for mount.nfs, which keeps running if only `mount` is killed.
   const script = 'trap "" TERM; sleep 1000 & echo $! >"$0"; wait; sleep 1000';
   const file = `/tmp/run-within-${process.pid}`;
   await expect(runWithin(1_000, 'sh', ['-c', script, file])).rejects.toThrow(TimeoutError);
@@ -18,7 +18,7 @@ it('ends with its time, and so does all that the command has started', async () 
   await expect.poll(() => isAlive(inner)).toBe(false);
 });
 
-/** What has ended and was not reaped yet is dead, too. */
+/** A zombie process counts as dead. */
 function isAlive(pid: number): boolean {
   try {
     return !/^\d+ \(.*\) Z/.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));

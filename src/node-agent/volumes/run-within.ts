@@ -1,12 +1,12 @@
 /**
- * Runs a command that may hang in the kernel, such as one for a file system whose server is away. When its time is over, it is killed with all that it has
- * started, and nobody waits for its end: that may come only with the server.
+ * Runs a command that may hang in the kernel, for example on a file system whose server is unreachable. At the timeout
+ * it is killed with its children, without waiting for its exit, which may not come until the server is back.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 
 const MAX_OUTPUT_BYTES = 64 * 1024;
 
-/** Resolves with what it has printed. @throws Error in its own words, or saying that it did not end in time */
+/** Resolves with the command's stdout. @throws Error with its stderr, or TimeoutError */
 export function runWithin(timeoutMs: number, command: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -45,11 +45,11 @@ function collect(stream: NodeJS.ReadableStream): () => string {
   return () => text;
 }
 
-/** It leads a process group of its own. */
+/** Kills the process group, which the child leads. */
 function killAll({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) process.kill(-pid, 'SIGKILL');
   } catch {
-    // It has just ended.
+    // The process has just exited.
   }
 }

@@ -1,26 +1,30 @@
 /**
- * Opens what lies below a folder that a pod can change at any moment, without ever being led out of it: each step is opened relative to the one
- * before (through /proc/self/fd, which is what openat does) and never follows a link. Links that point to another place within the folder are
- * resolved first; one that is planted in between makes the opening fail, not lead elsewhere.
+ * Safely opens paths inside a directory that a pod can change at any time. Each component is opened relative to the
+ * previous one (through /proc/self/fd, like openat) without following symlinks. Symlinks that stay inside the directory
+ * are resolved first. One that is planted afterwards makes the open fail instead of escaping.
  */
 import { constants } from 'node:fs';
 import { chmod, type FileHandle, mkdir, open, realpath } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 
-/** Only a place in the file system: opens no device, waits for no pipe. Not among Node's constants. */
+/**
+ * Opens only a reference to the path, so it neither opens a device nor blocks on a FIFO. Node.js has no constant for
+ * it.
+ */
 export const O_PATH = 0o10000000;
 
-/** Files that the agent itself reads for a pod. */
+/** The size limit of files that the agent reads for a pod. */
 const MAX_READ_BYTES = 1024 * 1024;
 
-/** The path of an open file that also other processes can use, as long as it is open here. */
+/** Returns a path to an open file that other processes can use too, as long as the handle stays open. */
 export function descriptorPath(handle: FileHandle): string {
   return `/proc/${process.pid}/fd/${handle.fd}`;
 }
 
 /**
- * The file or folder `path` below `folder`, to be closed by the caller; what is missing becomes a folder with `create`.
- * @throws Error when it leads out of the folder, does not exist, or changes under our hands
+ * Opens `path` inside `folder`. The caller closes the handle. With `create`, missing components are created as
+ * directories.
+ * @throws Error when the path leads out of `folder`, does not exist, or changes while it is opened
  */
 export async function openInside(folder: string, path: string, create = false): Promise<FileHandle> {
   const what = `path "${path}"`;
@@ -41,7 +45,10 @@ export async function openInside(folder: string, path: string, create = false): 
   }
 }
 
-/** The whole text of a regular file below `folder`; undefined when there is none. @throws Error when it leads out or is too large */
+/**
+ * Returns the text of a regular file inside `folder`, or undefined if it is missing. @throws Error when the path leads
+ * out of `folder` or the file is too large
+ */
 export async function readInside(folder: string, path: string): Promise<string | undefined> {
   const place = await openInside(folder, path).catch((error: Error) => {
     if (error.message.endsWith('does not exist in the volume')) return undefined;
@@ -65,7 +72,7 @@ export async function readInside(folder: string, path: string): Promise<string |
   }
 }
 
-/** What of the path is there, with its links resolved, and what is not. */
+/** Splits the path into its existing components, with symlinks resolved, and the missing ones. */
 async function resolve(root: string, path: string): Promise<{ existing: string[]; missing: string[] }> {
   const parts = path.split('/').filter((part) => part !== '' && part !== '.');
   let current = root;
@@ -95,7 +102,7 @@ async function step(parent: FileHandle, name: string, what: string): Promise<Fil
   return handle;
 }
 
-/** With the mode of the folder above: open to the pod's user where the volume is, and with the volume's group. */
+/** Creates a directory with its parent's mode, so that it has the same access and setgid bit as the volume. */
 async function makeFolder(parent: FileHandle, name: string, what: string): Promise<FileHandle> {
   const { mode } = await parent.stat();
   await mkdir(join(descriptorPath(parent), name));

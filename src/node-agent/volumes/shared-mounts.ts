@@ -1,4 +1,7 @@
-/** Mounts that are made in a container appear on the node only below a shared mount. systemd shares all; other machines do not. */
+/**
+ * Mounts made in a container propagate to the host only below a shared mount. systemd makes all mounts shared, but
+ * other hosts may not.
+ */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -6,15 +9,15 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 10_000;
 
-/** @throws Error when the folder cannot be made a mount of its own */
+/** @throws Error when the directory cannot be made a shared mount */
 export async function shareMounts(folder: string): Promise<void> {
   if (isShared(await readFile('/proc/self/mountinfo', 'utf8'), folder)) return;
-  // With what is mounted below: it would be hidden otherwise.
+  // The bind is recursive, because existing mounts below would otherwise be hidden.
   await run('mount', ['--rbind', folder, folder], { timeout: COMMAND_TIMEOUT_MS });
   await run('mount', ['--make-rshared', folder], { timeout: COMMAND_TIMEOUT_MS });
 }
 
-/** Of a /proc/PID/mountinfo: whether the mount that `folder` is on is shared (proc(5), optional fields). */
+/** Whether the mount that contains `folder` is shared, according to /proc/PID/mountinfo (proc(5), optional fields). */
 export function isShared(mountinfo: string, folder: string): boolean {
   let shared = false;
   let longest = -1;
@@ -24,7 +27,7 @@ export function isShared(mountinfo: string, folder: string): boolean {
       String.fromCharCode(Number.parseInt(octal, 8)),
     );
     const holds = point === '/' || folder === point || folder.startsWith(`${point}/`);
-    // Of several at one place the last one counts.
+    // If several mounts have the same mount point, the last one wins.
     if (point === '' || !holds || point.length < longest) continue;
     longest = point.length;
     shared = fields.slice(6, fields.indexOf('-')).some((field) => field.startsWith('shared:'));

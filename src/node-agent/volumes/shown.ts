@@ -1,7 +1,10 @@
 import { readlink } from 'node:fs/promises';
 import { isMountPoint, type Mounter } from './mounts.ts';
 
-/** Does the place lead to data that lies elsewhere? What is mounted is not looked at: a server that is away would hold up the agent. */
+/**
+ * Whether `place` is a symlink or a mount point. It does not access the mount, because an unreachable server would
+ * block the agent.
+ */
 export async function isShown(mounter: Mounter, place: string): Promise<boolean> {
   const link = await readlink(place).catch(() => undefined);
   return link !== undefined || (await isMountPoint(mounter, place));

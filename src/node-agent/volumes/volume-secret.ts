@@ -1,4 +1,7 @@
-/** The Secret that a PersistentVolume names. The authorizer gives a node only those of its own pods' volumes. */
+/**
+ * Reads the Secret that a PersistentVolume refers to. The node authorizer allows only those of the node's own pods'
+ * volumes.
+ */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { NodeApi } from '../session/node-api.ts';
@@ -10,7 +13,7 @@ export interface SecretName {
   readonly name?: string | undefined;
 }
 
-/** @throws Error when there is none, or the node may not have it */
+/** @throws Error when the Secret is missing, or the node may not read it */
 export async function readVolumeSecret(api: Pick<NodeApi, 'get'>, { namespace, name }: SecretName): Promise<Texts> {
   try {
     return textsOf(await api.get<Secret>(resources.secrets, { namespace, name: name! }));

@@ -1,4 +1,4 @@
-/** How full a volume is, and whether it is well. */
+/** The usage and health of a volume. */
 
 export interface VolumeUsage {
   readonly capacityBytes: number;
@@ -11,6 +11,6 @@ export interface VolumeUsage {
 
 export interface VolumeState {
   readonly usage?: VolumeUsage | undefined;
-  /** Undefined: nobody can say. Empty: it is well. Else what is wrong with it. */
+  /** Undefined if the health is unknown, empty if the volume is healthy, and otherwise a description of the problem. */
   readonly problem?: string | undefined;
 }

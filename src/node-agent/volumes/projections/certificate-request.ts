@@ -1,4 +1,4 @@
-/** Creates a pod's PodCertificateRequest and reads its answer. */
+/** Creates a pod's PodCertificateRequest and reads the signer's decision. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type {
   PodCertificateRequest,
@@ -55,13 +55,13 @@ export async function ensureRequest(
   return stored.status ?? {};
 }
 
-/** Undefined while the signer has not answered. Pure. */
+/** Returns undefined while the signer has not decided. Pure. */
 export function answerOf(status: PodCertificateRequestStatus, { keyPem }: PodKey): Answer | undefined {
   const { type, reason = '', message = '' } = status.conditions?.[0] ?? {};
   if (type === 'Denied' || type === 'Failed') return { outcome: type, message: `${reason}: ${message}` };
   if (type !== 'Issued') return undefined;
   const chain = pemBlocks(status.certificateChain ?? '').map(({ der }) => new X509Certificate(der));
-  // Somebody else may have created a request of this name.
+  // Checks the key, because another client may have created a request with this name.
   if (!chain[0]?.checkPrivateKey(createPrivateKey(keyPem)))
     return { outcome: 'Failed', message: "the certificate was not issued for the pod's key" };
   const credential = {

@@ -1,4 +1,4 @@
-/** What the agent keeps of one `podCertificate` source. The file is on the node's tmpfs and outside of every volume. */
+/** The persisted state of one `podCertificate` source. The file is on the node's tmpfs, outside every volume. */
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { makeDirectory, replaceFile } from '../../../lib/fs/durable-file.ts';
@@ -12,9 +12,11 @@ export interface Credential {
 }
 
 export interface CertificateState {
-  /** What the pod has. */
+  /** The credential that the pod currently has. */
   readonly current?: Credential | undefined;
-  /** Saved before its request is created, so that a restarted agent can use the answer. */
+  /**
+   * The next key. It is saved before its request is created, so that a restarted agent can use the issued certificate.
+   */
   readonly pending?: PodKey | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** The content of `clusterTrustBundle` and `podCertificate` sources, from what the node's session delivers. */
+/**
+ * Provides the content of `clusterTrustBundle` and `podCertificate` sources, from the objects that the node's session
+ * delivers.
+ */
 import { join } from 'node:path';
 import type {
   ClusterTrustBundleProjection,
@@ -15,7 +18,7 @@ import type { WantedSet } from '../../session/wanted-set.ts';
 import { ensureRequest } from './certificate-request.ts';
 import { PodCertificate } from './pod-certificate.ts';
 
-/** A signer that answers within this time causes no FailedMount event. */
+/** A signer that responds within this time causes no FailedMount event. */
 const FIRST_ANSWER_MS = 2_000;
 
 export interface ProjectionNode {
@@ -90,7 +93,7 @@ export class Projections {
     await Promise.all([...this.#pods.keys()].map((podUid) => this.release(podUid)));
   }
 
-  /** Those of all volumes, so that their requests overlap. */
+  /** Starts the certificates of all the pod's volumes together, so that their requests run concurrently. */
   async #startCertificates(node: ProjectionNode, pod: WantedPod): Promise<ReadonlyMap<string, PodCertificate>> {
     if (this.#isStopped) throw new MissingObjectError('the agent is stopping');
     const known = this.#pods.get(pod.metadata.uid);
@@ -133,7 +136,7 @@ export class Projections {
     return held;
   }
 
-  /** No volume's name starts with a dot. */
+  /** The directory cannot clash with a volume, because volume names never start with a dot. */
   #stateFile({ metadata }: WantedPod, volume: Volume, index: number): string {
     return join(this.#options.memoryRoot, metadata.uid, '.certificates', `${volume.name}.${index}.json`);
   }
@@ -142,7 +145,7 @@ export class Projections {
 function bundleFiles(node: ProjectionNode, { metadata }: WantedPod, source: ClusterTrustBundleProjection): SourceFiles {
   const found = node.wanted.get('trustanchors', metadata.namespace, trustQueryName(source));
   const anchors = found as TrustAnchors | undefined;
-  // Not even an optional source is written empty then: bundles may exist.
+  // Even an optional source must wait for the master's response, because matching bundles may exist.
   if (!anchors)
     throw new MissingObjectError('no master has sent the ClusterTrustBundles yet: are all masters upgraded?');
   if (anchors.problem) throw new MissingObjectError(anchors.problem);

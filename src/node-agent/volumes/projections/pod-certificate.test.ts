@@ -31,7 +31,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** Does something that wakes the certificate, and waits until it sleeps again. */
+/** Runs an action that wakes the certificate's loop, and waits until it sleeps again. */
 async function settled(action: () => unknown): Promise<void> {
   const before = sleeps;
   await action();

@@ -1,6 +1,6 @@
 /**
- * Keeps one `podCertificate` source supplied: generates a key, requests its certificate, and starts over at
- * `beginRefreshAt`. The current certificate is replaced only by an issued one, whatever fails in between.
+ * Maintains the credential of one `podCertificate` source: generates a key, requests its certificate, and starts over
+ * at `beginRefreshAt`. The current certificate is replaced only by an issued one, whatever fails in between.
  */
 import type { PodCertificateRequestStatus } from '../../../api/generated/types/certificates-v1.ts';
 import type { PodCertificateProjection } from '../../../api/generated/types/core-v1.ts';
@@ -13,11 +13,14 @@ import { createPodKey, type PodKey } from './pod-key.ts';
 
 /** A corrected clock is noticed within this time. */
 const MAX_SLEEP_MS = 60_000;
-/** The least time between an answer and the next request. To a clock that is ahead, every new certificate looks due. */
+/**
+ * The minimum time between a signer's decision and the next request. If the clock is ahead, every new certificate looks
+ * due.
+ */
 const MIN_REQUEST_INTERVAL_MS = 60_000;
 /** The interval doubles with each refusal, up to this. */
 const MAX_REQUEST_INTERVAL_MS = 600_000;
-/** A request that the session does not show is read, or created again, this often. */
+/** A request that the session has not delivered is read, or created again, at this interval. */
 const CONFIRM_INTERVAL_MS = 10_000;
 const OVERDUE_MS = 600_000;
 
@@ -45,7 +48,7 @@ export class PodCertificate {
   #problem: string | undefined;
   #failures = 0;
   #refusals = 0;
-  /** Monotonic. Neither a key is generated nor a master asked before it. */
+  /** No key is generated and no request is sent before this monotonic time. */
   #restUntilMs = 0;
 
   constructor(options: PodCertificateOptions) {
@@ -82,7 +85,7 @@ export class PodCertificate {
     return this.#loaded;
   }
 
-  /** The session has delivered a change of the pod's requests. */
+  /** Called when the session delivers a change of the pod's requests. */
   wake(): void {
     this.#wakeUp?.();
   }
@@ -162,7 +165,7 @@ export class PodCertificate {
       ? ' (the service account must exist, and all masters must be upgraded)'
       : '';
     this.#problem = `no certificate could be requested from signer "${source.signerName}": ${error.message}${hint}`;
-    // Without a certificate, the failed mount reports it.
+    // Without a current certificate, the FailedMount event reports the problem.
     if (this.#state.current) warn('FailedCertificateRefresh', this.#problem);
     this.#firstOutcome.resolve();
     const delayMs = retryDelayMs(++this.#failures);

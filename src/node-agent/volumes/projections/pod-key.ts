@@ -9,7 +9,10 @@ export interface PodKey {
   readonly keyPem: string;
   /** DER in base64. */
   readonly stub: string;
-  /** Of its PodCertificateRequest. It derives from the public key, so a repeated create makes no second request. */
+  /**
+   * The name of its PodCertificateRequest. It is derived from the public key, so a repeated create adds no second
+   * request.
+   */
   readonly requestName: string;
 }
 

@@ -1,4 +1,4 @@
-/** What volumes need to know of the host's SELinux. */
+/** Detects the host's SELinux configuration, for labeling volumes. */
 import { readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { storesLabels } from './labels.ts';
@@ -8,7 +8,7 @@ const DEFAULT_FILE_CONTEXT = 'system_u:object_r:container_file_t:s0';
 export interface SeLinux {
   /** The policy's label for files of containers. */
   readonly fileContext: string;
-  /** False for what is no mount point, such as a hostPath. */
+  /** Whether the mount at `target` stores labels per file. False if it is not a mount point, as for a hostPath. */
   storesLabels(target: string): Promise<boolean>;
 }
 

@@ -1,7 +1,7 @@
 /** Decides how a volume gets a pod's SELinux label: by the mount option `context`, or by relabeling its files. Pure. */
 import { allContainers, type WantedPod } from '../../pod/types.ts';
 
-/** They become part of a mount option, so nothing may close its quotes. */
+/** These values become part of a mount option, so they must not be able to close its quotes. */
 const USER = /^\w+$/;
 const LEVEL = /^[\w.,:-]+$/;
 

@@ -145,7 +145,7 @@ describe.skipIf(!canMount)('a local folder', () => {
       { name: claimed.persistentVolumeClaim!.claimName, volume: claimed.name, place: mount!.hostPath },
     ]);
     expect(await storageWith().hasVolumes(pod)).toBe(true);
-    // As after a new start of the node.
+    // As after a reboot.
     await mounter.unmount(mount!.hostPath);
     expect(await storageWith().hasVolumes(pod)).toBe(false);
     await prepare(pod, local);

@@ -1,4 +1,4 @@
-/** A PersistentVolumeClaim: the volume that it is bound to, as a file system or as a device. */
+/** The volume source for PersistentVolumeClaims: provides the bound volume as a file system or a block device. */
 import type { Container, PersistentVolume, Volume } from '../../../api/generated/types/core-v1.ts';
 import { claimNameOf } from '../../../api/meta/pod-claims.ts';
 import { isNodeToGrow } from '../../../api/volume-binding/growth.ts';
@@ -21,7 +21,7 @@ export function claimSource(
     usesPodDisk: () => false,
     outlivesPod: true,
     async prepare({ pod, volume, place, objects }) {
-      // Whatever has become of the claim since: the pod keeps what it has.
+      // A mounted volume stays, whatever has happened to its claim since.
       if (await isShown(mounter, place)) {
         refresh(pod, volume, place, objects);
         await grow(pod, volume, objects);
@@ -75,7 +75,10 @@ export function boundVolume(pod: WantedPod, volume: Volume, objects: PodObjects)
   return bound;
 }
 
-/** A claim that a pod names twice is mounted writable if either asks for it. The container's own mount is read-only. */
+/**
+ * Whether all the pod's references to this claim are read-only. Otherwise it is mounted writable, and only the
+ * container mounts of the read-only references are read-only.
+ */
 function isOnlyRead({ metadata, spec }: WantedPod, volume: Volume): boolean {
   const claim = claimNameOf(metadata.name, volume);
   return [volume, ...(spec.volumes ?? [])].every(
@@ -83,7 +86,7 @@ function isOnlyRead({ metadata, spec }: WantedPod, volume: Volume): boolean {
   );
 }
 
-/** A device is no folder, and the other way around. */
+/** Rejects a Block volume in `volumeMounts`, and a Filesystem volume in `volumeDevices`. */
 function checkUse(pod: WantedPod, { name }: Volume, isDevice: boolean): void {
   const names = (use: (container: Container) => readonly { readonly name: string }[] | undefined) =>
     allContainers(pod).some((container) => use(container)?.some((one) => one.name === name));

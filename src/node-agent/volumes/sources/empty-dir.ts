@@ -1,4 +1,7 @@
-/** A folder that is empty when the pod begins and goes with it: on the node's disk, in memory or in huge pages. */
+/**
+ * The emptyDir volume: a directory that starts empty and is removed with the pod. It is on the node's disk, in memory
+ * or in huge pages.
+ */
 import { chmod, chown, lstat, mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { EmptyDirVolumeSource } from '../../../api/generated/types/core-v1.ts';
@@ -14,7 +17,10 @@ const SET_GROUP = 0o2000;
 /** Kubelet leaves the root of a tmpfs with the kernel's default mode, which has this bit. */
 const STICKY = 0o1000;
 
-/** `directoryOf`: where those on disk lie, with a link at their place. One that already lies at its place stays there. */
+/**
+ * `directoryOf` returns the directory for a pod's disk-backed emptyDirs, which are symlinked from their usual place.
+ * One that already exists at the usual place stays there.
+ */
 export function emptyDirSource(mounter: Mounter, directoryOf?: (podUid: string) => string): VolumeSource {
   return {
     handles: ({ emptyDir }) => emptyDir !== undefined,
@@ -25,7 +31,7 @@ export function emptyDirSource(mounter: Mounter, directoryOf?: (podUid: string) 
       const source = volume.emptyDir!;
       const { medium } = source;
       const found = await lstat(place).catch(() => undefined);
-      // An earlier agent has put huge pages on the disk, and containers have that directory.
+      // An earlier agent version put this huge pages volume on disk, and containers have that directory mounted.
       if (found?.isSymbolicLink() && isInMemory(source)) return;
       const isNew = !(await stat(place).catch(() => undefined));
       const isLinked = isNew && directoryOf !== undefined && !isInMemory(source);
@@ -40,7 +46,8 @@ export function emptyDirSource(mounter: Mounter, directoryOf?: (podUid: string) 
           options: hugePageOptions(pod, medium),
         });
       else if (needsMount) await mounter.tmpfs(place, memoryOptions(source, podLimitsOf(pod, 0).memoryBytes));
-      // Later changes of mode are the pod's own business. After a reboot, a mount is new though its place is not.
+      // Sets the mode only for a new directory or mount, because the pod may change it later. After a reboot, the mount
+      // is new although its directory is not.
       if (!isNew && !needsMount) return;
       const group = pod.spec.securityContext?.fsGroup;
       if (group !== undefined) await chown(path, 0, group);
@@ -60,7 +67,7 @@ function isInMemory(source: EmptyDirVolumeSource | undefined): boolean {
   return source?.medium === 'Memory' || isHugePageMedium(source?.medium);
 }
 
-/** `podBytes`: the pod's memory limit, 0 without one; what lies in memory counts towards it. */
+/** `podBytes` is the pod's memory limit, or 0. It caps the size, because tmpfs content counts toward it. */
 function memoryOptions({ sizeLimit }: EmptyDirVolumeSource, podBytes: number): string {
   const limits = [sizeLimit === undefined ? 0 : bytes(sizeLimit), podBytes].filter((limit) => limit > 0);
   return ['mode=0777', ...(limits.length === 0 ? [] : [`size=${Math.min(...limits)}`])].join(',');

@@ -1,4 +1,7 @@
-/** ConfigMaps, Secrets, fields of the pod, tokens and certificates as files. All but ConfigMaps are kept in memory. */
+/**
+ * The volume source for ConfigMaps, Secrets, downward API fields, tokens and certificates. All but ConfigMaps are kept
+ * in memory.
+ */
 import { projectsCertificates } from '../../../api/meta/pod-projections.ts';
 import { publishedIn, writeAtomically } from '../atomic-writer.ts';
 import { belongsInMemory, type MemoryFolder } from '../memory-folder.ts';

@@ -1,4 +1,4 @@
-/** Mounts a PersistentVolume at the place of a pod, once it belongs to the pod's `fsGroup`. */
+/** Applies the pod's `fsGroup` to a PersistentVolume, and then mounts it for the pod. */
 import { mkdir, rmdir } from 'node:fs/promises';
 import type { WantedPod } from '../../pod/types.ts';
 import { hasOtherMounts, isMountPoint, type Mounter } from '../mounts.ts';
@@ -10,7 +10,7 @@ export interface PodPlace {
   readonly isReadOnly: boolean;
 }
 
-/** `podsRoot`: below it are the places of all pods. `mount` is for a folder that is there, and may be asked twice. */
+/** `podsRoot` contains the directories of all pods. `mount` gets an existing directory, and may be called twice. */
 export async function mountForPod(
   mounter: Mounter,
   podsRoot: string,
@@ -23,10 +23,10 @@ export async function mountForPod(
   };
   const { fsGroup, fsGroupChangePolicy } = pod.spec.securityContext ?? {};
   if (fsGroup !== undefined && !isReadOnly) {
-    // Beside its place: an agent that ends meanwhile finds no volume there, and begins anew.
+    // Uses a temporary mount point, so that an agent that exits meanwhile finds no volume at `place` and starts over.
     const beside = `${place}.group`;
     if (!(await isMountPoint(mounter, beside))) await mountAt(beside);
-    // Of pods that share a volume the first one with a group decides: others must not take it away.
+    // Among pods that share a volume, the first with an fsGroup decides, and later pods must not change the group.
     if ((await groupOfVolume(beside)) === undefined || !(await hasOtherMounts(mounter, beside, podsRoot)))
       await giveToGroup(beside, fsGroup, fsGroupChangePolicy === 'OnRootMismatch');
     await mounter.unmount(beside);

@@ -1,11 +1,11 @@
-/** A folder or file of the host, checked or made according to its type. */
+/** The hostPath volume: a file or directory of the host, checked or created according to its type. */
 import { mkdir, open, stat } from 'node:fs/promises';
 import type { HostPathVolumeSource } from '../../../api/generated/types/core-v1.ts';
 import { showLink } from '../show-link.ts';
 import type { PersistentSource } from './persistent.ts';
 import type { VolumeSource } from './source.ts';
 
-/** Where a path lies that a manifest names. */
+/** Maps a host path in a manifest to the real path on this node. */
 export type OnNode = (path: string) => string;
 
 export function hostPathSource(onNode: OnNode): VolumeSource {
@@ -31,7 +31,7 @@ export function persistentHostPath(onNode: OnNode): PersistentSource {
   };
 }
 
-/** @throws Error when what is there does not fit the type. */
+/** @throws Error when the path does not match the type. */
 async function prepareHostPath(source: HostPathVolumeSource, onNode: OnNode): Promise<string> {
   const path = onNode(source.path);
   const type = source.type ?? '';
@@ -40,7 +40,7 @@ async function prepareHostPath(source: HostPathVolumeSource, onNode: OnNode): Pr
     const file = await open(path, 'a', 0o644);
     await file.close();
   }
-  // Without a type nothing is checked, but a missing path becomes a folder, as container runtimes do.
+  // Without a type nothing is checked, but a missing path is created as a directory, as container runtimes do.
   if (type === '') {
     if (!(await stat(path).catch(() => undefined))) await mkdir(path, { recursive: true, mode: 0o755 });
     return path;

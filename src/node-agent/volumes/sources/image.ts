@@ -1,11 +1,11 @@
-/** The files of an image, as they were when the pod began. */
+/** The image volume: the files of an image, as it was when the pod started. */
 import { mkdir } from 'node:fs/promises';
 import { isMountPoint, type Mounter } from '../mounts.ts';
 import type { VolumeSource } from './source.ts';
 
 export type MountImage = (image: string, target: string) => Promise<void>;
 
-/** `mountImage`: absent where there are no volumes of images. */
+/** `mountImage` is undefined if image volumes are not supported. */
 export function imageSource(mounter: Mounter, mountImage: MountImage | undefined): VolumeSource {
   return {
     handles: ({ image }) => image !== undefined,

@@ -1,4 +1,7 @@
-/** PersistentVolumes on this very machine: a folder, a device as it is, or a device with a file system, which it gets when it has none. */
+/**
+ * Local PersistentVolumes: a directory, a raw block device, or a device with a file system, which is created if the
+ * device is empty.
+ */
 import { stat } from 'node:fs/promises';
 import { formatIfEmpty } from '../format.ts';
 import type { Mounter } from '../mounts.ts';
@@ -8,7 +11,7 @@ import type { PersistentSource } from './persistent.ts';
 
 export const DEFAULT_FILE_SYSTEM = 'ext4';
 
-/** `podsRoot`: below it are the places of all pods. */
+/** `podsRoot` contains the directories of all pods. */
 export function persistentLocal(mounter: Mounter, podsRoot: string): PersistentSource {
   return {
     handles: ({ local }) => local !== undefined,

@@ -1,4 +1,4 @@
-/** A folder of an NFS server, for pods that name it themselves and for PersistentVolumes. The node needs `mount.nfs` (Debian: nfs-common). */
+/** NFS volumes, inline and as PersistentVolumes. The node needs `mount.nfs` (Debian: nfs-common). */
 import { mkdir } from 'node:fs/promises';
 import type { NFSVolumeSource } from '../../../api/generated/types/core-v1.ts';
 import type { Mounter } from '../mounts.ts';
@@ -36,7 +36,7 @@ async function mountNfs(
   options: readonly string[],
 ): Promise<void> {
   await mkdir(place, { recursive: true });
-  // An address of IPv6 needs its brackets.
+  // An IPv6 address needs brackets.
   const host = server.includes(':') && !server.startsWith('[') ? `[${server}]` : server;
   await mounter.mount({
     type: 'nfs',

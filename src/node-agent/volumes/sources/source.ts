@@ -1,6 +1,6 @@
 /**
- * One kind of volume. Each volume of a pod has a place of its own in the pod's folder: there is what containers get to see, as a folder, as a link to
- * where it lies, or as a mount.
+ * The interface of one kind of volume. Each volume has a path in its pod's directory, called its place, from which
+ * containers mount it. The place is a directory, a symlink or a mount point.
  */
 import type { Volume } from '../../../api/generated/types/core-v1.ts';
 import type { PodObjects } from '../../pod/env.ts';
@@ -10,7 +10,7 @@ import type { WantedPod } from '../../pod/types.ts';
 export interface VolumeRequest {
   readonly pod: WantedPod;
   readonly volume: Volume;
-  /** Its place. The folder above is there. */
+  /** The volume's place. Its parent directory exists. */
   readonly place: string;
   readonly context: FieldContext;
   readonly objects: PodObjects;
@@ -18,14 +18,20 @@ export interface VolumeRequest {
 
 export interface VolumeSource {
   handles(volume: Volume): boolean;
-  /** False: containers can only read it, whatever they ask for. */
+  /** If false, containers get a read-only mount regardless of their spec. */
   isWritable(volume: Volume): boolean;
-  /** What lies in it counts as the pod's own use of the node's disk. */
+  /** Whether its content counts toward the pod's ephemeral storage. */
   usesPodDisk(volume: Volume): boolean;
-  /** Its data is there before the pod and after it, so it never lies in the pod's folder: its place is a link or a mount. */
+  /**
+   * Whether the data exists independently of the pod. It is then never stored in the pod's directory, and the place is
+   * a symlink or a mount point.
+   */
   readonly outlivesPod: boolean;
-  /** Makes its place show it, or brings that up to date; also after the node has started anew. @throws Error saying what is missing */
+  /** Sets up or refreshes the volume at its place, also after a reboot. @throws Error that says what is missing */
   prepare(request: VolumeRequest): Promise<void>;
-  /** Gives back what it holds for the pod outside of the pod's folder. There, mounts are undone for all kinds alike: nobody may know the pod any more. */
+  /**
+   * Releases what the source holds for the pod outside the pod's directory. Mounts inside it are removed generically
+   * for all kinds, because the pod's spec may no longer be known.
+   */
   release?(podUid: string): Promise<void>;
 }

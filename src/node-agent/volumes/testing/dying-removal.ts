@@ -1,6 +1,6 @@
 /**
- * A process that removes a pod's folder as the agent does, and dies in the way of `kill -9` before its n-th change: `dying-removal.ts FOLDER N`.
- * It ends with status 0 when the removal took fewer changes than that.
+ * `dying-removal.ts FOLDER N`: removes a pod's directory as the agent does, and kills itself with SIGKILL after N
+ * changes. It exits with status 0 if the removal needed no more than that.
  */
 import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
@@ -21,7 +21,7 @@ promises.rmdir = dying(promises.rmdir);
 promises.rm = dying(promises.rm);
 syncBuiltinESMExports();
 
-// Only now: what they import is what was put there.
+// Imported only now, so that these modules get the patched functions.
 const { createMounter } = await import('../mounts.ts');
 const { createDiskStorage } = await import('../pod-storage.ts');
 const mounter = createMounter();

@@ -1,4 +1,4 @@
-/** For tests without root: a place shows its source through a link, a tmpfs is an ordinary folder. */
+/** A mounter for tests without root: a bind mount is a symlink, and a tmpfs is an ordinary directory. */
 import { lstat, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { sep } from 'node:path';
 import type { Mounter, MountRequest } from '../mounts.ts';

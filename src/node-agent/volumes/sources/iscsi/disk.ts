@@ -1,17 +1,17 @@
-/** The block device of a LUN, once the kernel has made it. */
+/** Waits for the kernel to create the block device of a LUN. */
 import { watch } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Login, multipathOf, readSessions, sessionOf } from './sessions.ts';
 import type { Target } from './target.ts';
 
-/** Where the machine shows its devices; others only in tests. */
+/** The locations of /sys and /dev. Only tests use others. */
 export interface DeviceFolders {
   readonly sys: string;
   readonly dev: string;
 }
 
-/** From when the kernel knows of a disk until it can be opened, and until multipathd has made one of several. */
+/** The time allowed for a new disk's device node to appear, and for multipathd to combine its paths. */
 const APPEARS_WITHIN_MS = 10_000;
 
 /** @throws Error when the target has no such LUN */
@@ -36,7 +36,8 @@ export async function diskOf(
     if (multipath === undefined && more.length > 0) return undefined;
     return pathTo(multipath ?? first);
   });
-  // multipathd may have been told to leave it alone. The first way is the one that other pods use.
+  // No multipath device appeared, perhaps because multipathd ignores this disk. Falls back to the first path, which
+  // other pods use too.
   const [first] = found === undefined ? await disks() : [];
   const path = found ?? (first === undefined ? undefined : await pathTo(first));
   if (path === undefined)
@@ -47,7 +48,7 @@ export async function diskOf(
   return path;
 }
 
-/** Looks, and again whenever something in the folder has changed, until there is something or the time is over. */
+/** Calls `look` now and after every change in the directory, until it finds something or the time is up. */
 async function awaitChange<T>(
   folder: string,
   withinMs: number,

@@ -1,6 +1,6 @@
 /**
- * A disk of an iSCSI target, for pods that name it themselves and for PersistentVolumes: a device as it is, or with a file system, which it gets when there is
- * nothing on it. The node needs open-iscsi.
+ * iSCSI volumes, inline and as PersistentVolumes: a raw block device, or a file system, which is created if the disk is
+ * empty. The node needs open-iscsi.
  */
 import { stat, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -24,9 +24,9 @@ import { targetOf } from './target.ts';
 
 export interface IscsiOptions {
   readonly mounter: Mounter;
-  /** Below it are the places of all pods. */
+  /** Contains the directories of all pods. */
   readonly podsRoot: string;
-  /** Of a PersistentVolume. @throws Error when there is none, or the node may not have it */
+  /** Reads a PersistentVolume's Secret. @throws Error when it is missing, or the node may not read it */
   readonly secret: (name: SecretName) => Promise<Texts>;
   readonly seLinux?: SeLinux | undefined;
   readonly iscsiadm?: Command | undefined;
@@ -56,7 +56,7 @@ export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; per
     const { logins: ways, isShared } = await logins.use(pod.metadata.uid, basename(place), target);
     const disk = await diskOf(machine, target, ways);
     if (isDevice) {
-      // No link: after a new start of the machine, another disk may have the name.
+      // A bind mount instead of a symlink, because after a reboot the device name may belong to another disk.
       await writeFile(place, '', { mode: 0o600 });
       await mounter.mount({ type: 'bind', source: disk, target: place, options: [] });
       return;
@@ -65,7 +65,8 @@ export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; per
     if (!isReadOnly) await formatIfEmpty(disk, type, { isForOneNode: true });
     const mount = (at: string, options: readonly string[]) =>
       mounter.mount({ type, source: disk, target: at, options }).catch((error: Error) => {
-        // In the words of mount, what ext4 says when another node has it (MMP).
+        // `mount` reports "already mounted" when ext4's multi-mount protection (MMP) finds the disk in use on another
+        // node.
         if (isShared || !error.message.includes('already mounted')) throw error;
         const what = `LUN ${target.lun} of iSCSI target "${target.name}"`;
         throw new Error(`${what} is in use on another node: its pods there have to end first`, { cause: error });
@@ -73,7 +74,8 @@ export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; per
     await mountForPod(mounter, podsRoot, { pod, place, isReadOnly }, async (at) => {
       if (!isReadOnly) return mount(at, mountOptions);
       await mount(at, [...mountOptions, 'ro']).catch((error) => {
-        // Another pod writes to it: the kernel mounts it for both in the same way, and only this pod's containers cannot write.
+        // Another pod has it mounted writable, and the kernel requires the same mode for both. This pod's container
+        // mounts are still read-only.
         if (!isShared) throw error;
         return mount(at, mountOptions);
       });

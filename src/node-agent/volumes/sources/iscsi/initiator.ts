@@ -1,6 +1,6 @@
 /**
- * Logs in to targets and out again with `iscsiadm` of open-iscsi. A volume names its target and portals, so nothing has to be discovered. What is written into
- * open-iscsi's own database, passwords included, is there as long as the session.
+ * Logs in to and out of iSCSI targets with open-iscsi's `iscsiadm`. A volume names its target and portals, so no
+ * discovery is needed. The record in open-iscsi's database, including passwords, exists only as long as the session.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -8,7 +8,7 @@ import type { Texts } from '../../volume-secret.ts';
 import type { Login } from './sessions.ts';
 import { isOwnInterface, type Target } from './target.ts';
 
-/** @throws Error as that of `execFile` */
+/** @throws Error like that of `execFile` */
 export type Command = (args: readonly string[]) => Promise<string>;
 
 const run = promisify(execFile);
@@ -19,19 +19,19 @@ export async function iscsiadm(args: readonly string[]): Promise<string> {
 }
 
 const settings: Texts = {
-  // The next start of the machine is no reason to log in: a pod is.
+  // No automatic login at boot: the agent logs in when a pod needs the volume.
   'node.startup': 'manual',
-  // A portal that is away is told within seconds, and tried again with the pod.
+  // An unreachable portal fails within seconds. The pod's own retry loop tries it again.
   'node.session.initial_login_retry_max': '1',
 };
 
 /** Exit codes of iscsiadm (its manual, EXIT STATUS). */
 const NO_SESSION = 2;
-/** Also for an interface that is not there. */
+/** Also returned for an interface that does not exist. */
 const INVALID = 7;
 const ALREADY_THERE = 15;
 const NO_RECORD = 21;
-/** Of a session that has just ended. */
+/** Returned for a session that has just ended. */
 const NOT_IN_SYSFS = 22;
 
 export class Initiator {
@@ -41,7 +41,7 @@ export class Initiator {
     this.#command = command;
   }
 
-  /** @throws Error that names cause and cure */
+  /** @throws Error that names the cause and the remedy */
   async logIn(login: Login, { initiator, credentials }: Target): Promise<void> {
     try {
       if (initiator) await this.#makeInterface(login.interface, initiator);
@@ -55,8 +55,9 @@ export class Initiator {
   }
 
   /**
-   * `session`: its number; undefined when it has ended already. By number, because open-iscsi keeps one record for all interfaces by which a portal is used.
-   * @throws Error that names cause and cure
+   * `session` is the session ID, or undefined if the session has already ended. Logout is by ID, because open-iscsi
+   * keeps one record per portal for all interfaces.
+   * @throws Error that names the cause and the remedy
    */
   async logOut(login: Login, session: number | undefined, isLastOfInterface: boolean): Promise<void> {
     try {
@@ -72,7 +73,7 @@ export class Initiator {
     }
   }
 
-  /** Disks that are new, and new sizes of others, are known when it resolves. @throws Error that names cause and cure */
+  /** Makes the kernel detect new and resized disks. @throws Error that names the cause and the remedy */
   async rescan(session: number, login: Login): Promise<void> {
     try {
       await this.#command(['-m', 'session', '-r', String(session), '--rescan']);
@@ -81,7 +82,7 @@ export class Initiator {
     }
   }
 
-  /** With all that is set in the one that it is like, but for the initiator's name. */
+  /** Creates an interface as a copy of `like`, with another initiator name. */
   async #makeInterface(name: string, { name: initiatorName, like }: NonNullable<Target['initiator']>): Promise<void> {
     const shown = await this.#command(['-m', 'iface', '-I', like, '-o', 'show']);
     const wanted: Record<string, string> = {};
@@ -111,7 +112,7 @@ function unless(...codes: readonly number[]): (error: unknown) => string {
   };
 }
 
-/** Never with the command: a password may be in it. */
+/** The error never includes the command line, which may contain a password. */
 function explain(error: unknown, { target, portal }: Login): Error {
   const { code, killed, stderr = '' } = error as { code?: unknown; killed?: boolean; stderr?: string };
   const what = `iSCSI target "${target}" at ${portal}`;

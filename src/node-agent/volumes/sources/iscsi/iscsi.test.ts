@@ -1,4 +1,4 @@
-/** Volumes of iSCSI targets on a machine that is made of files. e2e/node/kernel has them with a real kernel. */
+/** Tests iSCSI volumes against a fake host built from files. e2e/node/kernel tests them with a real kernel. */
 import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true }));
 
-/** An agent, or the one after it. */
+/** Returns the iSCSI sources of a newly started agent. */
 const agent = () =>
   iscsiSources({
     mounter,
@@ -59,7 +59,7 @@ async function show(
   return mounter.mounted.get(place)!;
 }
 
-/** As the agent does when a pod is gone. */
+/** Releases the volume as the agent does for a removed pod. */
 async function remove(uid: string, { inline } = agent()): Promise<void> {
   await mounter.unmount(placeOf(uid));
   await inline.release!(uid);

@@ -1,6 +1,7 @@
 /**
- * Which pod uses which session. `PODS/UID/iscsi/VOLUME.json` is written before the node logs in and removed after it has logged out, so an agent that begins
- * anew knows what there may be. A session that was there before, such as that of the machine's own disk, is used and left alone.
+ * Tracks which pod uses which iSCSI session. `PODS/UID/iscsi/VOLUME.json` is written before the login and removed after
+ * the logout, so a restarted agent knows every session that may exist. A session that already existed, such as that of
+ * the host's own disk, is used but never logged out.
  */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,13 +19,13 @@ interface Use {
 }
 
 interface UsedLogin extends Login {
-  /** The agent has logged in, and logs out. */
+  /** Whether the agent created the session, and so must log out of it. */
   readonly isOurs: boolean;
 }
 
 export interface Used {
   readonly logins: readonly Login[];
-  /** Other pods of this node have the disk, too. */
+  /** Whether other pods on this node use the disk too. */
   readonly isShared: boolean;
 }
 
@@ -38,7 +39,7 @@ export class Logins {
   /** By target. */
   readonly #turns = new KeyedSemaphore();
 
-  /** `sys`: /sys, or what stands for it. `hasMultipath`: somebody makes one disk of several ways to it. */
+  /** `sys` is /sys, or a test's substitute. `hasMultipath` returns whether multipathd is running. */
   constructor(podsRoot: string, initiator: Initiator, sys: string, hasMultipath: () => Promise<boolean>) {
     this.#podsRoot = podsRoot;
     this.#initiator = initiator;
@@ -46,7 +47,7 @@ export class Logins {
     this.#hasMultipath = hasMultipath;
   }
 
-  /** Logs in where that is needed. @throws Error that names cause and cure */
+  /** Logs in to the target unless a session exists. @throws Error that names the cause and the remedy */
   use(podUid: string, volume: string, target: Target): Promise<Used> {
     return this.#turns.run(target.name, async () => {
       const file = join(this.#podsRoot, podUid, FOLDER, `${volume}.json`);
@@ -65,7 +66,7 @@ export class Logins {
         try {
           await this.#logIn(login, session, target);
           logins.push({ ...login, isOurs });
-          // One way is enough: the same disk under two names would be two disks to file systems.
+          // Without multipath, only one path is used: file systems would treat two paths to the same disk as two disks.
           if (!isMultipath) break;
         } catch (error) {
           problems.push(error);
@@ -76,7 +77,7 @@ export class Logins {
     });
   }
 
-  /** What the pod had mounted is unmounted. @throws Error when a target does not let go; then it is tried again */
+  /** Call after the pod's volumes are unmounted. @throws Error when a logout fails; the caller then retries */
   async release(podUid: string): Promise<void> {
     const folder = join(this.#podsRoot, podUid, FOLDER);
     for (const name of await readdir(folder).catch(() => [])) {
@@ -106,7 +107,7 @@ export class Logins {
     await rm(file, { force: true });
   }
 
-  /** Of all pods, by file. */
+  /** Returns the records of all pods, by file path. */
   async #uses(): Promise<Map<string, Use>> {
     const uses = new Map<string, Use>();
     for (const podUid of await readdir(this.#podsRoot).catch(() => [])) {
@@ -124,13 +125,13 @@ function isOf({ target, lun }: Use, wanted: Target): boolean {
   return target === wanted.name && lun === wanted.lun;
 }
 
-/** First the ways by which other pods have the disk. */
+/** Orders the portals so that those that other pods use for this disk come first. */
 function inOrder(portals: readonly string[], others: readonly Use[]): string[] {
   const used = new Set(others.flatMap(({ logins }) => logins.map(({ portal }) => portal)));
   return portals.toSorted((a, b) => Number(used.has(b)) - Number(used.has(a)));
 }
 
-/** Undefined: it was cut off before anything was done. */
+/** Returns undefined for an unreadable record, whose write was interrupted before the login. */
 function readUse(file: string): Use | undefined {
   const use = readKept(file) as Use | undefined;
   return use?.version === 1 ? use : undefined;

@@ -1,25 +1,25 @@
-/** The iSCSI sessions of this machine, and the disks that they bring, as the kernel shows them in /sys. Neither udev nor a program is needed for it. */
+/** Reads the host's iSCSI sessions and their disks from /sys, without udev or any external program. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** One way to a target. */
+/** One path to a target. */
 export interface Login {
   readonly target: string;
-  /** HOST:PORT, as it was asked for. */
+  /** HOST:PORT, as given at login. */
   readonly portal: string;
-  /** Of open-iscsi. */
+  /** The open-iscsi interface name. */
   readonly interface: string;
 }
 
 export interface Session extends Login {
   readonly id: number;
-  /** False: its connection is lost, and what uses its disks waits. */
+  /** False if the connection is lost, in which case I/O on its disks blocks. */
   readonly isUp: boolean;
   /** Names of block devices, such as `sda`, by LUN. */
   readonly disks: ReadonlyMap<number, string>;
 }
 
-/** `sys`: /sys, or what stands for it. */
+/** `sys` is /sys, or a test's substitute. */
 export async function readSessions(sys: string): Promise<Session[]> {
   const folder = join(sys, 'class/iscsi_session');
   const names = await list(folder);
@@ -35,7 +35,7 @@ export function isSame(a: Login, b: Login): boolean {
   return a.target === b.target && a.portal === b.portal && a.interface === b.interface;
 }
 
-/** Undefined when it has ended meanwhile. */
+/** Returns undefined if the session has ended meanwhile. */
 async function readSession(sys: string, folder: string, name: string): Promise<Session | undefined> {
   const id = Number(name.slice('session'.length));
   const connection = join(sys, 'class/iscsi_connection', `connection${id}:0`);
@@ -64,7 +64,7 @@ async function disksOf(device: string): Promise<Map<number, string>> {
   return disks;
 }
 
-/** The device that multipathd has made of several ways to one disk; undefined: it has made none. */
+/** Returns the multipath device that holds this disk, or undefined if there is none. */
 export async function multipathOf(sys: string, disk: string): Promise<string | undefined> {
   for (const holder of await list(join(sys, 'class/block', disk, 'holders')))
     if ((await text(join(sys, 'class/block', holder, 'dm/uuid'))).startsWith('mpath-')) return holder;

@@ -1,4 +1,4 @@
-/** What a volume says of its target, in one form for pods and PersistentVolumes. Pure. */
+/** Normalizes the iSCSI target of an inline volume or a PersistentVolume. Pure. */
 import { createHash } from 'node:crypto';
 import type { ISCSIPersistentVolumeSource, ISCSIVolumeSource } from '../../../../api/generated/types/core-v1.ts';
 import type { Texts } from '../../volume-secret.ts';
@@ -6,13 +6,13 @@ import type { Texts } from '../../volume-secret.ts';
 export interface Target {
   readonly name: string;
   readonly lun: number;
-  /** HOST:PORT; any of them leads to the target. */
+  /** The HOST:PORT addresses of the target. Any of them may be used. */
   readonly portals: readonly string[];
-  /** Of open-iscsi: by which way, and under which name, the node logs in. */
+  /** The open-iscsi interface, which determines the transport and the initiator name. */
   readonly interface: string;
-  /** What the interface is made from, when it is one for this name of the initiator only. */
+  /** Set if the volume has its own initiator name. The interface is then created as a copy of `like`. */
   readonly initiator?: { readonly name: string; readonly like: string };
-  /** Settings of open-iscsi with which it logs in. */
+  /** The open-iscsi authentication settings for the login. */
   readonly credentials: Texts;
 }
 
@@ -21,15 +21,15 @@ const DEFAULT_INTERFACE = 'default';
 const OWN_INTERFACE = 'trimast-';
 const USER = 'node.session.auth.username';
 const PASSWORD = 'node.session.auth.password';
-/** With which the target proves itself to the node. */
+/** The keys for mutual CHAP, with which the target authenticates to the node. */
 const MUTUAL = ['node.session.auth.username_in', 'node.session.auth.password_in'];
 
-/** open-iscsi keeps files under these names, as root: none of them may lead elsewhere, whoever has written the volume. */
+/** open-iscsi creates files with these names as root, so they must not allow path traversal. */
 const NODE_NAME = /^(iqn|eui|naa)\.[\w.:-]+$/i;
 const INTERFACE = /^\w[\w.:-]*$/;
 const PORTAL = /^(\[[\da-f:.]+(%\w+)?\]|\w[\w.-]*):\d+$/i;
 
-/** @throws Error when the volume says what cannot be, or the secret lacks what is needed */
+/** @throws Error when the volume has an invalid value, or the Secret lacks a required key */
 export function targetOf(iscsi: ISCSIVolumeSource | ISCSIPersistentVolumeSource, secret: Texts): Target {
   const { iqn, lun, targetPortal, portals = [], initiatorName } = iscsi;
   const iscsiInterface = iscsi.iscsiInterface || DEFAULT_INTERFACE;
@@ -45,12 +45,12 @@ export function targetOf(iscsi: ISCSIVolumeSource | ISCSIPersistentVolumeSource,
   return { ...common, interface: `${OWN_INTERFACE}${id}`, initiator };
 }
 
-/** Made by {@link targetOf}, and to be removed after its last use. */
+/** Whether {@link targetOf} generated this interface name. Such an interface is removed after its last use. */
 export function isOwnInterface(name: string): boolean {
   return name.startsWith(OWN_INTERFACE);
 }
 
-/** With its port, and an address of IPv6 in brackets. */
+/** Returns the portal with its port, and with brackets around an IPv6 address. */
 export function portalOf(text: string): string {
   const isBareIpv6 = text.split(':').length > 2 && !text.startsWith('[');
   if (isBareIpv6) return `[${text}]:${DEFAULT_PORT}`;
@@ -64,7 +64,7 @@ function check(field: string, value: string, rule: RegExp): void {
 function credentialsIn(secret: Texts): Texts {
   const found: Record<string, string> = { 'node.session.auth.authmethod': 'CHAP' };
   for (const key of [USER, PASSWORD, ...MUTUAL]) {
-    // Many secrets are made from files, and end with a line feed that nobody means.
+    // Secrets created from files often end with an unintended line feed.
     const value = secret[key]?.replace(/\r?\n$/, '');
     if (!value && !MUTUAL.includes(key))
       throw new Error(`chapAuthSession needs a secret (secretRef) with the key "${key}"`);

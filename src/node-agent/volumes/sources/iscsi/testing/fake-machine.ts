@@ -1,4 +1,4 @@
-/** A machine with open-iscsi and targets, as far as `iscsiadm`, /sys and /dev show them. Disks are files. */
+/** A fake host with open-iscsi and targets, as seen through `iscsiadm`, /sys and /dev. Disks are regular files. */
 import { mkdir, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Machine } from '../index.ts';
@@ -10,17 +10,17 @@ export class FakeMachine implements Machine {
   readonly sys: string;
   readonly dev: string;
   isMultipath = false;
-  /** All that `iscsiadm` was asked, a line each. */
+  /** The arguments of every `iscsiadm` call, one line each. */
   readonly asked: string[] = [];
-  /** Of open-iscsi's database, with their settings: one for each portal of a target. */
+  /** The records in open-iscsi's database, with their settings: one for each portal of a target. */
   readonly records = new Map<string, Record<string, string>>();
   readonly interfaces = new Set(['default']);
-  /** Portals with the exit code of a login there. */
+  /** The exit code with which a login fails, by portal. */
   readonly refusals = new Map<string, number>();
-  /** So many commands are still carried out; then the agent that asks is dead, and never hears an answer. */
+  /** The number of commands that still run. Later calls never return, which simulates the agent's death. */
   commandsLeft = Number.POSITIVE_INFINITY;
   #onDeath = () => {};
-  /** Of every disk. */
+  /** The LUN of every disk. */
   lun = 0;
   #sessions = 0;
 
@@ -89,7 +89,7 @@ export class FakeMachine implements Machine {
     await truncate(join(this.dev, disk), DISK_BYTES);
   }
 
-  /** As multipathd makes one disk of several. */
+  /** Combines disks into one multipath device, as multipathd does. */
   async joinDisks(name: string, disks: readonly string[]): Promise<void> {
     await mkdir(join(this.sys, 'class/block', name, 'dm'), { recursive: true });
     await writeFile(join(this.sys, 'class/block', name, 'dm/uuid'), 'mpath-1\n');
