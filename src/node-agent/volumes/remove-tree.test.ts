@@ -46,7 +46,7 @@ async function show(source: string, place: string): Promise<void> {
   await mounter.bind(source, place);
 }
 
-it('removes folders, files and links, but not what links lead to', async () => {
+it("removes directories, files and symlinks, but not the symlinks' targets", async () => {
   await fill(join(pod, 'volumes/own'));
   await symlink(data, join(pod, 'volumes/linked'));
   await removeTree(pod);
@@ -55,16 +55,19 @@ it('removes folders, files and links, but not what links lead to', async () => {
   await removeTree(pod);
 });
 
-it.skipIf(!canMount)('refuses to go into a mount, also one of the same disk or of a single file', async () => {
-  await show(data, join(pod, 'volumes/whole'));
-  await expect(removeTree(pod)).rejects.toThrow(`"${pod}/volumes/whole" is still mounted`);
-  await expect(removeTree(join(pod, 'volumes/whole'))).rejects.toThrow('is still mounted');
-  await mounter.unmount(join(pod, 'volumes/whole'));
-  await writeFile(join(pod, 'volumes/one'), '');
-  await mounter.bind(join(data, 'a'), join(pod, 'volumes/one'));
-  await expect(removeTree(pod)).rejects.toThrow(`"${pod}/volumes/one" is still mounted`);
-  expect((await filesIn(data)).toSorted()).toEqual(files);
-});
+it.skipIf(!canMount)(
+  'refuses to enter a mount, including a bind mount of the same disk or of a single file',
+  async () => {
+    await show(data, join(pod, 'volumes/whole'));
+    await expect(removeTree(pod)).rejects.toThrow(`"${pod}/volumes/whole" is still mounted`);
+    await expect(removeTree(join(pod, 'volumes/whole'))).rejects.toThrow('is still mounted');
+    await mounter.unmount(join(pod, 'volumes/whole'));
+    await writeFile(join(pod, 'volumes/one'), '');
+    await mounter.bind(join(data, 'a'), join(pod, 'volumes/one'));
+    await expect(removeTree(pod)).rejects.toThrow(`"${pod}/volumes/one" is still mounted`);
+    expect((await filesIn(data)).toSorted()).toEqual(files);
+  },
+);
 
 it.skipIf(!canMount)('an agent that is killed at any step of a removal leaves the data of volumes alone', async () => {
   const other = join(folder, 'other-disk');
@@ -96,7 +99,7 @@ it.skipIf(!canMount)('an agent that is killed at any step of a removal leaves th
   expect(await mounter.below(folder)).toEqual([other]);
 });
 
-it('names that are not UTF-8 are counted, given to a group and removed', async () => {
+it('names that are not UTF-8 are counted, get the fsGroup and are removed', async () => {
   await mkdir(pod, { recursive: true });
   const file = Buffer.from(`${pod}/café/Müller`, 'latin1');
   await mkdir(Buffer.from(`${pod}/café`, 'latin1'));

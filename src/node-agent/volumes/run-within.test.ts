@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { runWithin, TimeoutError } from './run-within.ts';
 
-it('gives what a command prints, and fails in its words', async () => {
+it('returns the output of a command, and fails with its error output', async () => {
   expect(await runWithin(60_000, 'echo', ['text'])).toBe('text\n');
   await expect(runWithin(60_000, 'sh', ['-c', 'printf "no\\n  way\\n" >&2; exit 3'])).rejects.toThrow(/^no way$/);
   await expect(runWithin(60_000, 'sh', ['-c', 'exit 3'])).rejects.toThrow('"sh" ended with 3');
   await expect(runWithin(60_000, 'no-such-command', [])).rejects.toThrow('ENOENT');
 });
 
-it('ends with its time, and so does all that the command has started', async () => {
+it('kills the command and its children at the timeout', async () => {
   // Imitates `mount` waiting for mount.nfs, which keeps running if only `mount` is killed.
   const script = 'trap "" TERM; sleep 1000 & echo $! >"$0"; wait; sleep 1000';
   const file = `/tmp/run-within-${process.pid}`;

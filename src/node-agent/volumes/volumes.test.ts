@@ -56,7 +56,7 @@ function payload(volume: Omit<Volume, 'name'>): Record<string, string> {
 }
 
 describe('volumePayload', () => {
-  it('gives a file per key, or those named by items', () => {
+  it('returns one file per key, or only those listed in items', () => {
     expect(payload({ configMap: { name: 'config' } })).toEqual({ a: '644 1', b: '644 2' });
     const items = [{ key: 'a', path: 'x/y', mode: 0o400 }];
     expect(payload({ configMap: { name: 'config', items, defaultMode: 0o600 } })).toEqual({ 'x/y': '400 1' });
@@ -92,7 +92,7 @@ describe('writeAtomically', () => {
   const files = (entries: Record<string, string>) =>
     new Map(Object.entries(entries).map(([path, data]) => [path, { data: Buffer.from(data), mode: 0o640 }]));
 
-  it('shows files through links, and changes them by replacing one link', async () => {
+  it('exposes files through symlinks, and updates them by replacing one link', async () => {
     expect(await writeAtomically(folder, files({ a: '1', 'd/e': '2' }))).toBe(true);
     const first = await readlink(join(folder, '..data'));
     expect(await readFile(join(folder, 'd/e'), 'utf8')).toBe('2');
@@ -121,7 +121,7 @@ describe('openInside', () => {
     }
   }
 
-  it('opens what is there and makes what is missing, with the mode of the volume', async () => {
+  it('opens existing paths, and creates missing directories with the mode of the volume', async () => {
     await chmod(folder, 0o2777);
     expect(await opened('a/b', true)).toBe(join(folder, 'a/b'));
     expect((await stat(join(folder, 'a/b'))).mode & 0o7777).toBe(0o2777);
@@ -138,7 +138,7 @@ describe('openInside', () => {
     await expect(opened('../x', true)).rejects.toThrow('without ".."');
   });
 
-  it('is never led out by a pod that swaps a folder for a link all the time', async () => {
+  it('never escapes the volume while a pod keeps swapping a directory for a symlink', async () => {
     await mkdir(join(folder, 'volume/real'), { recursive: true });
     const volume = join(folder, 'volume');
     await writeFile(join(folder, 'secret'), 'of the host');
@@ -168,7 +168,7 @@ describe('openInside', () => {
 });
 
 describe('mountPointsBelow', () => {
-  it('names the innermost first, with odd characters', () => {
+  it('lists the innermost first, and decodes escaped characters', () => {
     const info =
       '1 0 0:1 / / rw - ext4 a rw\n2 1 0:2 / /p/a\\040b rw - tmpfs t rw\n3 2 0:2 / /p/a\\040b/c rw - tmpfs t rw\n4 1 0:2 / /pp rw';
     expect(mountPointsBelow(info, '/p')).toEqual(['/p/a b/c', '/p/a b']);
@@ -223,7 +223,7 @@ describe('DiskStorage', () => {
     expect([...mounter.mounted.keys()]).toEqual([join(folder, 'secrets')]);
   });
 
-  it('a volume in memory is as large as it says, and never larger than the memory of the pod', async () => {
+  it('a memory-backed volume has its sizeLimit, capped by the memory limit of the pod', async () => {
     const mounter = new FakeMounter();
     const scratch = (name: string, sizeLimit?: string) => ({ name, emptyDir: { medium: 'Memory', sizeLimit } });
     const limited = testContainer('app', { resources: { limits: { memory: '50Mi' } } });
@@ -301,7 +301,7 @@ describe('DiskStorage', () => {
     ]);
   });
 
-  it('fills the memory again after a reboot', async () => {
+  it('rewrites in-memory volumes after a reboot', async () => {
     const token = {
       name: 'info',
       downwardAPI: { items: [{ path: 'name', fieldRef: { fieldPath: 'metadata.name' } }] },
@@ -315,7 +315,7 @@ describe('DiskStorage', () => {
     expect(await disk.written('uid-1', 'info', 'name')).toBe('web');
   });
 
-  it('leaves a volume where an earlier version has put it: its containers see that folder', async () => {
+  it('keeps a volume where an earlier version put it, because containers have that directory mounted', async () => {
     const secret = { name: 'login', secret: { secretName: 'login' } };
     const own = testPod({ volumes: [secret] });
     const place = join(folder, 'pods/uid-1/volumes/login');

@@ -88,7 +88,7 @@ test('rotates to a new key at beginRefreshAt, and keeps the old pair until the n
   expect(warnings).toEqual([]);
 });
 
-test('a restarted agent uses the answer to its pending request, and later its certificate without a master', async () => {
+test('a restarted agent uses the certificate issued for its pending request, and keeps it without a master', async () => {
   await start();
   await certificate.stop();
   await start();
@@ -102,7 +102,7 @@ test('a restarted agent uses the answer to its pending request, and later its ce
   expect([requested.length, warnings]).toEqual([1, []]);
 });
 
-test('reports a denial and asks again with another key after a growing delay', async () => {
+test('reports a denial, and retries with a new key after a growing delay', async () => {
   await start();
   await answer(deniedStatus('not this pod'));
   expect(certificate.problem).toMatch(/denied PodCertificateRequest req-\w+: Policy: not this pod/);

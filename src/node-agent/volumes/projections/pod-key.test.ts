@@ -11,7 +11,7 @@ test.each([
   ['ECDSAP521', 'ec', { namedCurve: 'secp521r1' }],
   ['ED25519', 'ed25519', {}],
 ])(
-  'createPodKey makes a %s key with a request that the API accepts',
+  'createPodKey creates a %s key with a request that the API accepts',
   { timeout: 120_000 },
   async (name, type, details) => {
     const { keyPem, stub } = await createPodKey(name);
@@ -23,6 +23,6 @@ test.each([
   },
 );
 
-test('createPodKey names the key types when given another', async () => {
+test('createPodKey lists the supported key types when given an unknown one', async () => {
   await expect(createPodKey('RSA1024')).rejects.toThrow('unknown keyType "RSA1024": use one of RSA3072, ');
 });

@@ -42,7 +42,7 @@ const trusting = (optional: boolean): Volume[] => [
   { name: 'v', projected: { sources: [{ clusterTrustBundle: { name: 'roots', path: 'ca', optional } }, token] } },
 ];
 
-test('an optional bundle is written empty only once a master has said that it does not exist', async () => {
+test('an optional bundle is written empty only once a master has confirmed that it does not exist', async () => {
   await expect(prepare(trusting(true))).rejects.toThrow('no master has sent the ClusterTrustBundles');
   anchors = { bundles: 0, pem: '' };
   await expect(prepare(trusting(false))).rejects.toThrow('clustertrustbundle "roots" not found');

@@ -101,7 +101,7 @@ it.each([
   expect((await mountsOf(pod))[0]).toMatchObject({ propagation });
 });
 
-it('says in one sentence what is missing', async () => {
+it('names the missing path or claim in its errors', async () => {
   const pod = podOf('uid-1');
   const missing = { local: { path: '/no/such' } };
   await expect(prepare(pod, missing)).rejects.toThrow('path "/no/such" of volume "pv" does not exist on this node');
@@ -112,7 +112,7 @@ it('says in one sentence what is missing', async () => {
   );
 });
 
-it('shows a hostPath where it lies, and leaves it there', async () => {
+it('uses a hostPath in place, and keeps its data when the pod is removed', async () => {
   const pod = podOf('uid-1');
   const storage = storageWith(new FakeMounter() as unknown as typeof mounter);
   await prepare(pod, { hostPath: { path: data } }, storage);
@@ -132,8 +132,8 @@ it('mounts NFS with its options', async () => {
   expect(asked).toEqual([{ type: 'nfs', source: '[2001:db8::1]:/exports/a', target, options: ['nfsvers=4.2', 'ro'] }]);
 });
 
-describe.skipIf(!canMount)('a local folder', () => {
-  it('is mounted with its options, is there for the next pod, and is missed when it is not mounted', async () => {
+describe.skipIf(!canMount)('a local directory', () => {
+  it('is mounted with its options, keeps its data, and counts as missing when it is unmounted', async () => {
     const pod = podOf('uid-1');
     const local = { local: { path: data }, mountOptions: ['noexec'] };
     await prepare(pod, local);
@@ -153,7 +153,7 @@ describe.skipIf(!canMount)('a local folder', () => {
     expect((await readdir(data)).toSorted()).toEqual(['deep', 'written']);
   });
 
-  it('belongs to the group of the first pod that has one', async () => {
+  it('gets the fsGroup of the first pod that has one', async () => {
     await chown(data, 0, 0);
     const inGroup = (fsGroup: number) => ({ securityContext: { fsGroup } });
     await prepare(podOf('uid-0'), { local: { path: data } });
@@ -177,7 +177,7 @@ describe.skipIf(!hasLoopDevices)('a local device', () => {
     undo.push(() => execFileSync('losetup', ['--detach', device]));
   });
 
-  it('gets a file system once, and keeps what is on it', async () => {
+  it('is formatted once, and keeps its data', async () => {
     const pod = podOf('uid-1');
     await prepare(pod, { local: { path: device } });
     const [mount] = await mountsOf(pod);
@@ -190,7 +190,7 @@ describe.skipIf(!hasLoopDevices)('a local device', () => {
     expect((await stat(again!.hostPath)).gid).toBe(4000);
   });
 
-  it('is given to a container as it is', async () => {
+  it('is passed to a container as a raw block device', async () => {
     const container = testContainer('app', { volumeDevices: [{ name: 'data', devicePath: '/dev/xvda' }] });
     const pod = podOf('uid-1', { containers: [container] });
     await prepare(pod, { local: { path: device }, volumeMode: 'Block' });

@@ -72,7 +72,7 @@ const leftovers = async () => ({
 });
 const nothing = { sessions: [], records: [], interfaces: ['default'] };
 
-it('logs in once for all pods of a node, and out after the last of them, whichever agent runs then', async () => {
+it('logs in once for all pods of a node, and out after the last, also across agent restarts', async () => {
   expect(await show('uid-1', {}, { mountOptions: ['noatime'] })).toBe(`ext4 ${join(machine.dev, 'sda')} noatime`);
   expect(await show('uid-2', { fsType: 'ext4' })).toBe(`ext4 ${join(machine.dev, 'sda')}`);
   expect(machine.asked.filter((line) => line.includes('--login'))).toHaveLength(1);
@@ -82,7 +82,7 @@ it('logs in once for all pods of a node, and out after the last of them, whichev
   expect(await leftovers()).toEqual(nothing);
 });
 
-it('formats a disk with nothing on it for one node, and no other', async () => {
+it('formats an empty disk once, with multi-mount protection', async () => {
   await show('uid-1');
   const features = () => execFileSync('dumpe2fs', ['-h', join(machine.dev, 'sda')], { stdio: 'pipe' }).toString();
   expect(features()).toMatch(/features:.* mmp/);
@@ -91,7 +91,7 @@ it('formats a disk with nothing on it for one node, and no other', async () => {
   expect(features()).toContain(before);
 });
 
-it('says when another node has the disk', async () => {
+it('reports that another node has the disk mounted', async () => {
   mounter.mount = async () => {
     throw new Error('mount: /place: /dev/sda already mounted or mount point busy.');
   };
@@ -100,7 +100,7 @@ it('says when another node has the disk', async () => {
   );
 });
 
-it('leaves nothing behind wherever the agent is killed', async () => {
+it('leaves nothing behind, at whichever step the agent is killed', async () => {
   const initiatorName = 'iqn.2026-01.com.example:node';
   for (let step = 0; ; step++) {
     machine.commandsLeft = step;
@@ -116,14 +116,14 @@ it('leaves nothing behind wherever the agent is killed', async () => {
   expect(machine.asked.length).toBeGreaterThan(5);
 });
 
-it('uses a target under several names of the initiator at once, and ends them all', async () => {
+it('uses a target with several initiator names at once, and logs out of all', async () => {
   for (const uid of ['uid-1', 'uid-2']) await show(uid, { initiatorName: `iqn.2026-01.com.example:${uid}` });
   expect(await machine.sessions()).toHaveLength(2);
   for (const uid of ['uid-1', 'uid-2']) await remove(uid);
   expect(await leftovers()).toEqual(nothing);
 });
 
-it('leaves a session alone that was there before', async () => {
+it('does not log out of a session that existed before', async () => {
   await machine.logIn({ target: iscsi.iqn, portal, interface: 'default' });
   await show('uid-1');
   await remove('uid-1');
@@ -142,7 +142,7 @@ it('reads the record of earlier versions', async () => {
   expect(await readdir(join(folder, 'pods/uid-1/iscsi'))).toEqual([]);
 });
 
-it('takes another portal when the first does not answer, and stays with it', async () => {
+it('uses another portal when the first does not respond, and stays with it', async () => {
   machine.refusals.set(portal, 4);
   const portals = ['192.0.2.2'];
   await show('uid-1', { portals });
@@ -151,7 +151,7 @@ it('takes another portal when the first does not answer, and stays with it', asy
   expect(await machine.sessions()).toHaveLength(1);
 });
 
-it('uses all portals at once where multipathd makes one disk of them', async () => {
+it('logs in to all portals when multipathd combines them', async () => {
   machine.isMultipath = true;
   await machine.joinDisks('dm-7', ['sda', 'sdb']);
   expect(await show('uid-1', { portals: ['192.0.2.2'] })).toBe(`ext4 ${join(machine.dev, 'dm-7')}`);
@@ -160,11 +160,11 @@ it('uses all portals at once where multipathd makes one disk of them', async () 
   expect(await leftovers()).toEqual(nothing);
 });
 
-it('gives a device as it is, by a mount that ends with the machine', async () => {
+it('provides a raw block device through a bind mount', async () => {
   expect(await show('uid-1', {}, { volumeMode: 'Block' })).toBe(`bind ${join(machine.dev, 'sda')}`);
 });
 
-it('proves who it is with the secret', async () => {
+it('authenticates with the CHAP credentials in the Secret', async () => {
   await show('uid-1', { chapAuthSession: true, secretRef: { name: 'chap' } });
   expect([...machine.records.values()]).toEqual([
     expect.objectContaining({ ...credentials, 'node.session.auth.authmethod': 'CHAP', 'node.startup': 'manual' }),
@@ -179,7 +179,7 @@ it.each([
   [4, `at ${portal}: it does not answer`],
   [20, 'iscsid does not run on this node. Start it: systemctl'],
   [24, "it refuses this node's name or password"],
-])('says what is wrong and what to do: %s', async (code, message) => {
+])('explains exit code %s without revealing the password', async (code, message) => {
   machine.refusals.set(portal, code as number);
   const error: Error = await show('uid-1', { chapAuthSession: true, secretRef: { name: 'chap' } }).then(
     () => expect.unreachable(),
@@ -198,19 +198,19 @@ it.each<Partial<ISCSIPersistentVolumeSource>>([
   { portals: ['a/b'] },
   { iscsiInterface: '../x' },
   { initiatorName: 'iqn.2026-01.com.example:a\nnode.startup = automatic' },
-])('refuses names that could lead elsewhere: %j', async (more) => {
+])("refuses names that could escape open-iscsi's directories: %j", async (more) => {
   await expect(show('uid-1', more)).rejects.toThrow('of the volume cannot be');
   expect(machine.asked).toEqual([]);
 });
 
-it('takes a secret that was made from files, and no more than a line of each', () => {
+it('strips a trailing line feed from Secret values, and rejects multi-line ones', () => {
   const chap = { ...iscsi, chapAuthSession: true };
   const password = (text: string) => targetOf(chap, { ...credentials, 'node.session.auth.password': text }).credentials;
   expect(password('a-password\n')).toMatchObject(credentials);
   expect(() => password('a\nb')).toThrow('has more than one line');
 });
 
-it('knows portals in every form', () => {
+it('normalizes every form of portal address', () => {
   expect(['192.0.2.1', 'san:860', '2001:db8::1', '[2001:db8::1]', '[2001:db8::1]:860'].map(portalOf)).toEqual([
     '192.0.2.1:3260',
     'san:860',
