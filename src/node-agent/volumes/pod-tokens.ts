@@ -125,7 +125,7 @@ export class PodTokens {
       if (!held || held.expiresAtMs <= askedMs) throw error;
       logger.warn(
         { err: error, pod: `${metadata.namespace}/${metadata.name}` },
-        'token not renewed; the old one is still good',
+        'cannot renew the token; the old one is still valid',
       );
       tokens.set(keyOf(source), { ...held, requestedMs, refreshAtMs: askedMs + retryMs });
     }
