@@ -8,6 +8,7 @@ import { addClusterCommands } from './declarations/cluster.ts';
 import { addMemberCommands } from './declarations/component.ts';
 import { addLongRunningCommands } from './declarations/long-running.ts';
 import { addMigrateCommand } from './declarations/migrate.ts';
+import { addNodeCommands } from './declarations/node.ts';
 import { addPkiCommands } from './declarations/pki.ts';
 import { addProjectCommands } from './declarations/project.ts';
 import { kubeconfigHelp } from './declarations/shared.ts';
@@ -46,6 +47,7 @@ export function createProgram(): Command {
   addLongRunningCommands(program);
   addLoopCommands(program);
   addPkiCommands(program);
+  addNodeCommands(program);
   addHelpCommands(program);
   restrictOutputFormats(program);
   program.hook('preAction', (_, command) =>

@@ -5,6 +5,7 @@ import { type FieldsOf, largest, type Value } from '../lib/config/fields.ts';
 import { tlsPolicyField } from '../lib/tls/server-policy.ts';
 import type { AgentConfig, AgentSettings, ImageSettings, LogReceiverSettings, RegistrySettings } from './config.ts';
 import type { HousekeepingSettings } from './housekeeping/housekeeping.ts';
+import { defaultImageGcThresholds } from './housekeeping/image-gc-thresholds.ts';
 
 const text: Value = { type: 'text' };
 const texts: Value = { type: 'list', of: text };
@@ -52,12 +53,12 @@ const housekeeping = {
   },
   imageGcHighThresholdPercent: {
     ...percent,
-    default: '85',
+    default: String(defaultImageGcThresholds.highPercent),
     meaning: 'When so much of the disk is used, unused images are removed.',
   },
   imageGcLowThresholdPercent: {
     ...percent,
-    default: '80',
+    default: String(defaultImageGcThresholds.lowPercent),
     meaning: 'Image garbage collection stops at this disk usage.',
   },
   imageMaximumGcAgeSeconds: {

@@ -1,13 +1,10 @@
-/** `trimast user add|list|revoke` and `trimast node remove`: identities that can be taken back. */
+/** `trimast user add|list|revoke`. */
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { HttpsTransport } from '../../client/https-transport.ts';
-import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import { renderKubeconfigWith } from '../../pki/kubeconfig.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import {
-  nodesPath,
   type UserAnswer,
   type UserDescription,
   type UserRequest,
@@ -17,10 +14,12 @@ import {
 import { CliError } from '../cli-error.ts';
 import { meetingPlace } from '../install/token-client.ts';
 import { parseLife } from '../install/token-life.ts';
+import { callIdentityApi, type ForceOptions, revokeIdentity } from '../reach/identity-api.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
 import { renderTable } from '../render-table.ts';
 
-type ForceOptions = ClusterOptions & { readonly force?: boolean | undefined };
+// `nodeRemove` was released at this path.
+export { nodeRemove } from './node.ts';
 
 export interface UserAddOptions extends ForceOptions {
   readonly role: string;
@@ -44,7 +43,7 @@ export async function userAdd(name: string, options: UserAddOptions): Promise<vo
   const key = createKey();
   const proof = Buffer.from(proveKey(key, userKeyPurpose(name))).toString('base64');
   const request: UserRequest = { name, role, namespaces, groups, lifeMs, force, publicKey: key.publicKeyPem, proof };
-  const { certificate, authorities, expiresMs } = await call<UserAnswer>(access, 'POST', usersPath, request);
+  const { certificate, authorities, expiresMs } = await callIdentityApi<UserAnswer>(access, 'POST', usersPath, request);
   const server = chosenServer ?? meetingPlace(cluster, access).server;
   const pems = { ca: authorities, cert: certificate, key: key.keyPem };
   writeAtomically(file, renderKubeconfigWith({ server, clusterName: 'trimast', userName: name }, pems), 0o600);
@@ -55,7 +54,7 @@ export async function userAdd(name: string, options: UserAddOptions): Promise<vo
 export async function userList(options: ClusterOptions & { readonly output?: string | undefined }): Promise<void> {
   if (options.output !== undefined && options.output !== 'json')
     throw new CliError(`--output ${options.output}: expected json`, { exitCode: 2 });
-  const { users } = await call<{ users: UserDescription[] }>(await reachCluster(options).api(), 'GET', usersPath);
+  const { users } = await callIdentityApi<{ users: UserDescription[] }>(await reachCluster(options).api(), 'GET', usersPath);
   const rows = users.map(({ name, status, role, namespaces, groups, expiresMs }) => [
     name,
     status,
@@ -70,23 +69,8 @@ export async function userList(options: ClusterOptions & { readonly output?: str
 }
 
 export async function userRevoke(name: string, options: ForceOptions): Promise<void> {
-  await remove(usersPath, name, options);
+  await revokeIdentity(usersPath, name, options);
   process.stdout.write(`Revoked every certificate of ${name}, with its dashboard sessions and registry tokens.\n`);
-}
-
-export async function nodeRemove(name: string, options: ForceOptions): Promise<void> {
-  await remove(nodesPath, name, options);
-  process.stdout.write(
-    `Removed node ${name}, and revoked its certificate and the tokens of its pods.\n` +
-      'If its disk is not in trusted hands, replace the Secrets that its pods used.\n',
-  );
-  const { removedNodeAdvice } = await import('../volumes/removed-node.ts');
-  for (const line of await removedNodeAdvice(name, options)) process.stdout.write(`${line}\n`);
-}
-
-async function remove(path: string, name: string, options: ForceOptions): Promise<void> {
-  const target = `${path}/${encodeURIComponent(name)}?force=${options.force === true}`;
-  await call(await reachCluster(options).api(), 'DELETE', target);
 }
 
 function requireWritable(file: string, force: boolean): void {
@@ -102,16 +86,6 @@ function serverUrl(text: string): string {
   const url = URL.parse(text.includes('://') ? text : `https://${text}`);
   if (url?.protocol === 'https:') return url.origin;
   throw new CliError(`--server ${text}: expected an address such as cluster.example:6443`, { exitCode: 2 });
-}
-
-async function call<T>(access: ClusterAccess, method: string, path: string, body?: object): Promise<T> {
-  const transport = new HttpsTransport(access);
-  try {
-    const answer = await transport.send({ method, path, ...(body && { body: JSON.stringify(body) }) });
-    return JSON.parse(answer.toString('utf8')) as T;
-  } finally {
-    transport.close();
-  }
 }
 
 const iso = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');

@@ -20,9 +20,4 @@ export function addUserCommands(program: Command): void {
   anywhereCommand(user, 'revoke <name>', "end a user's access at once, open streams included")
     .option('--force', 'also a name that "user add" did not create, such as one from "pki issue-user"')
     .action(async (name: string, _, command: Command) => (await load()).userRevoke(name, command.optsWithGlobals()));
-
-  const node = program.command('node').description('remove a worker that cannot leave by itself');
-  anywhereCommand(node, 'remove <name>', "delete a dead or stolen worker's Node and revoke its certificate")
-    .option('--force', 'also if it is Ready, or its Node object is gone')
-    .action(async (name: string, _, command: Command) => (await load()).nodeRemove(name, command.optsWithGlobals()));
 }

@@ -1,14 +1,15 @@
 /** The backup options that `init` and `up` share. */
 import type { Command } from 'commander';
+import { defaultBackupSchedule } from '../../backup/default-schedule.ts';
 import { wholeNumber } from '../declarations/shared.ts';
 
 export function addBackupOptions(command: Command, defaultPlace: string): Command {
   return command
     .option('--backup-to <place>', `directory or s3://bucket/prefix for state backups (default: ${defaultPlace})`)
-    .option('--backup-schedule <when>', 'backup interval, or a cron schedule in UTC (default 12h; new clusters)')
+    .option('--backup-schedule <when>', `backup interval, or a cron schedule in UTC (default ${defaultBackupSchedule}; new clusters)`)
     .option('--backup-keep <n>', 'number of scheduled backups to keep (default 7)', wholeNumber)
     .option('--no-backup', 'schedule no backups (new and restored clusters)')
     .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
-    .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
+    .option('--s3-region <name>', 'S3 region (default: $AWS_REGION, else us-east-1)')
     .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)');
 }

@@ -1,10 +1,10 @@
 /** The backup schedule of a new cluster, from the options of `init` or `up`. Pure. */
 import { resolve } from 'node:path';
+import { defaultBackupSchedule } from '../../backup/default-schedule.ts';
 import { parseSchedule, type S3Options } from '../../backup/index.ts';
 import type { BackupConfig } from '../../server/config.ts';
 import { CliError } from '../cli-error.ts';
 
-const defaultSchedule = '12h';
 const minFreeBytes = 2 ** 30;
 /** A cluster that is made for a moment leaves no backup behind, and the first backup is not of an empty cluster. */
 const firstDelayMs = 3_600_000;
@@ -28,7 +28,7 @@ export function asksForSchedule({ backupSchedule, backupTo, backupKeep }: Schedu
 
 export function defaultBackup(directory: string, options: ScheduleOptions, nowMs: number): BackupConfig {
   const notBefore = asksForSchedule(options) ? undefined : new Date(nowMs + firstDelayMs).toISOString();
-  return { schedule: defaultSchedule, to: directory, keepManual: true, minFreeBytes, ...(notBefore && { notBefore }) };
+  return { schedule: defaultBackupSchedule, to: directory, keepManual: true, minFreeBytes, ...(notBefore && { notBefore }) };
 }
 
 /** `base` with what the options change. @throws CliError for options that are invalid or contradict each other */

@@ -16,6 +16,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { StatsCollector } from '../stats/collector.ts';
 import type { PodStorage } from '../volumes/pod-storage.ts';
 import { ImageCollector } from './image-collector.ts';
+import { defaultImageGcThresholds } from './image-gc-thresholds.ts';
 import { LogKeeper } from './log-keeper.ts';
 import type { ContainerLog, LogLinks } from './log-links.ts';
 import { DEFAULT_ROTATION } from './log-rotation.ts';
@@ -89,8 +90,8 @@ export class Housekeeping {
     this.#images = new ImageCollector({
       runtime,
       used: () => usedImages(workers.values()),
-      highPercent: settings.imageGcHighThresholdPercent ?? 85,
-      lowPercent: settings.imageGcLowThresholdPercent ?? 80,
+      highPercent: settings.imageGcHighThresholdPercent ?? defaultImageGcThresholds.highPercent,
+      lowPercent: settings.imageGcLowThresholdPercent ?? defaultImageGcThresholds.lowPercent,
       maxAgeSeconds: settings.imageMaximumGcAgeSeconds,
       onList: options.onImages,
       wasPulled: options.wasPulled,

@@ -2,6 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import type { KubernetesObject } from '../../api/types.ts';
+import { handleMetrics, type MetricsKind } from './handle-metrics.ts';
 import { isTrue } from './log-options.ts';
 import type { NodePage } from './routes.ts';
 
@@ -13,10 +14,8 @@ export interface NodePages {
   configuration(): object;
   summary(onlyCpuAndMemory: boolean): Promise<object>;
   /** In the text form of Prometheus. */
-  metrics(kind: 'process' | 'resource' | 'cadvisor' | 'probes' | 'slis'): Promise<string>;
+  metrics(kind: MetricsKind): Promise<string>;
 }
-
-const PROMETHEUS = 'text/plain; version=0.0.4; charset=utf-8';
 
 /** @throws ApiError */
 export async function handleNodePage(
@@ -41,15 +40,7 @@ export async function handleNodePage(
       return json({ kubeletconfig: pages.configuration() });
     case 'stats/summary':
       return json(await pages.summary(isTrue(query.get('only_cpu_and_memory'))));
-    case 'metrics':
-      return text(await pages.metrics('process'), PROMETHEUS);
-    case 'metrics/resource':
-      return text(await pages.metrics('resource'), PROMETHEUS);
-    case 'metrics/cadvisor':
-      return text(await pages.metrics('cadvisor'), PROMETHEUS);
-    case 'metrics/slis':
-      return text(await pages.metrics('slis'), PROMETHEUS);
-    case 'metrics/probes':
-      return text(await pages.metrics('probes'), PROMETHEUS);
+    default:
+      return handleMetrics(pages, page, response);
   }
 }

@@ -1,0 +1,32 @@
+/** Reads the host's capacity and sets up the cgroups that limit pods. */
+
+import { readMachine } from '../node/machine.ts';
+import { reservedOf } from '../node/reserved.ts';
+import { startResourceControl } from '../node/resource-control.ts';
+import type { NodeAgentOptions } from '../node-agent.ts';
+import type { StartContext } from './context.ts';
+
+/** Per pod: enough for any normal workload, and small compared with the kernel's limit. */
+const DEFAULT_POD_PIDS = 4096;
+
+export interface NodeResources extends Awaited<ReturnType<typeof startResourceControl>> {
+  readonly machine: NodeAgentOptions['identity']['machine'];
+  readonly podPidsLimit: number;
+}
+
+export async function startResources({ config, runtime, paths, logger }: StartContext): Promise<NodeResources> {
+  const { dataDir, podPidsLimit = DEFAULT_POD_PIDS } = config;
+  const { cgroupParent } = runtime;
+  const found = await readMachine(dataDir);
+  const reserved = reservedOf(found, config, config.housekeeping?.evictionHard);
+  const machine = { ...found, reserved, maxPods: config.maxPods };
+  const { cgroups, policy } = await startResourceControl({
+    settings: config,
+    machine,
+    cgroupParent,
+    podPidsLimit,
+    cpusFile: paths.cpus,
+    logger,
+  });
+  return { machine, cgroups, policy, podPidsLimit };
+}
