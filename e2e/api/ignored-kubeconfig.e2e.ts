@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { sharedCluster } from '../support/shared-cluster.ts';
 
 const cluster = sharedCluster();
@@ -55,4 +55,16 @@ test('another user of the same cluster gets the warning', async () => {
 test("the cluster's own kubeconfig and an explicit --dir get no warning", () => {
   expect(inScript(cluster.kubeconfig, 'get namespaces')).toMatchObject({ status: 0, stderr: '' });
   expect(inScript(staging, `get namespaces --dir ${cluster.dir}`)).toMatchObject({ status: 0, stderr: '' });
+});
+
+test("node list shows the local cluster's nodes, and on a terminal it only warns", async () => {
+  const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'listed' }, spec: { unschedulable: true } };
+  await cluster.kubectl('create -f -', JSON.stringify(node));
+  onTestFinished(async () => void (await cluster.kubectl('delete node listed')));
+  const { status, stdout } = onTerminal('node list', '');
+  expect(status).toBe(0);
+  expect(stdout).toMatch(/^NAME +STATUS /m);
+  expect(stdout).toMatch(/^listed +\S*SchedulingDisabled /m);
+  expect(stdout).toContain('warning: KUBECONFIG');
+  expect(stdout).not.toContain('yes/no');
 });

@@ -17,28 +17,28 @@ const texts: Value = { type: 'list', of: text };
 const count = { type: 'number', min: 0, max: largest } as const;
 
 const endpoint = {
-  url: { type: 'text', required: true, meaning: '`https://…`.' },
+  url: { type: 'text', required: true, meaning: 'HTTPS URL of the server.' },
   caFile: {
     type: 'path',
     exists: true,
-    default: 'the CAs of the system',
+    default: "the system's CAs",
     meaning: 'CA that verifies the server, PEM.',
   },
-  certFile: { type: 'path', exists: true, meaning: 'A client certificate to show, PEM.' },
+  certFile: { type: 'path', exists: true, meaning: 'Client certificate to present, PEM.' },
   keyFile: { type: 'path', exists: true, meaning: 'Private key of the certificate, PEM.' },
-  tokenFile: { type: 'path', exists: true, meaning: 'Its content is sent as a bearer token.' },
+  tokenFile: { type: 'path', exists: true, meaning: 'File with a bearer token to send.' },
 } satisfies FieldsOf<EndpointConfig>;
 
 const audit = {
   policyFile: { type: 'path', exists: true, required: true, meaning: 'YAML of kind Policy, `audit.k8s.io/v1`.' },
   log: {
     type: 'object',
-    meaning: 'Events as lines of JSON in a file.',
+    meaning: 'Writes events to a file as JSON lines.',
     fields: {
-      path: { type: 'path', besides: /^-$/, required: true, meaning: 'The file; `-`: standard output.' },
+      path: { type: 'path', besides: /^-$/, required: true, meaning: 'Log file, or `-` for standard output.' },
       maxSizeMb: { ...count, default: '100', meaning: 'The file is rotated at this size.' },
-      maxBackups: { ...count, default: '10', meaning: 'Files kept beside the current one.' },
-      maxAgeDays: { ...count, default: 'for ever', meaning: 'How long they are kept.' },
+      maxBackups: { ...count, default: '10', meaning: 'Number of rotated files to keep.' },
+      maxAgeDays: { ...count, default: 'no limit', meaning: 'Maximum age of rotated files.' },
     } satisfies FieldsOf<LogFileConfig>,
   },
   webhook: {
@@ -46,19 +46,19 @@ const audit = {
     meaning: 'Sends events to a webhook in batches.',
     fields: {
       ...endpoint,
-      maxBatchSize: { ...count, default: '400', meaning: 'Events in one request.' },
+      maxBatchSize: { ...count, default: '400', meaning: 'Maximum number of events per request.' },
       maxWaitMs: { ...count, default: '30000', meaning: 'An incomplete batch is sent after this time.' },
     } satisfies FieldsOf<AuditWebhookConfig>,
   },
 } satisfies FieldsOf<AuditConfig>;
 
 const oidc = {
-  issuer: { type: 'text', required: true, meaning: "As in the tokens' `iss`; an https URL." },
-  audiences: { ...texts, required: true, meaning: 'Client ids; a token must be for one of them.' },
+  issuer: { type: 'text', required: true, meaning: "HTTPS URL of the issuer, as in the tokens' `iss` claim." },
+  audiences: { ...texts, required: true, meaning: 'Client IDs. A token must be issued for one of them.' },
   caFile: {
     type: 'path',
     exists: true,
-    default: 'the CAs of the system',
+    default: "the system's CAs",
     meaning: 'CA that verifies the server, PEM.',
   },
   usernameClaim: { type: 'text', default: '`sub`', meaning: "The claim that is the user's name." },
@@ -70,17 +70,21 @@ const oidc = {
   groupsClaim: { type: 'text', meaning: "The claim with the user's groups." },
   groupsPrefix: { type: 'text', meaning: 'Prefix for group names.' },
   requiredClaims: { type: 'map', of: text, meaning: 'Claims that must have these values.' },
-  signingAlgorithms: { ...texts, default: '`["RS256"]`', meaning: 'Others are refused.' },
+  signingAlgorithms: { ...texts, default: '`["RS256"]`', meaning: 'Accepted signature algorithms.' },
   dashboard: {
     type: 'object',
-    meaning: 'Users sign in to the dashboard at this issuer. Absent: they need a token.',
+    meaning: 'Lets users sign in to the dashboard through this issuer. If unset, they need a token.',
     fields: {
       addresses: {
         ...{ type: 'list', of: text, notEmpty: true, required: true },
         meaning: 'Dashboard origins, `https://HOST:PORT`. The redirect URI is `/ui/signed-in` at each.',
       },
       clientId: { type: 'text', default: 'the first of `audiences`', meaning: 'One of `audiences`.' },
-      clientSecretFile: { type: 'path', exists: true, meaning: 'Absent: the client is a public one.' },
+      clientSecretFile: {
+        type: 'path',
+        exists: true,
+        meaning: 'File with the client secret. If unset, the dashboard is a public client.',
+      },
     } satisfies FieldsOf<OidcDashboardConfig>,
   },
 } satisfies FieldsOf<OidcConfig>;
@@ -117,13 +121,12 @@ export const apiServerFields = {
   extendServiceAccountTokens: {
     type: 'boolean',
     default: 'true',
-    meaning:
-      "A pod's default token stays valid for a year, for clients that never read it again. Otherwise for an hour.",
+    meaning: "Keeps a pod's default token valid for a year instead of an hour, for clients that never reload it.",
   },
-  audit: { type: 'object', fields: audit, meaning: 'Absent: nothing is audited.' },
+  audit: { type: 'object', fields: audit, meaning: 'Audit logging. Off if unset.' },
   tracing: {
     type: 'object',
-    meaning: 'Spans of requests, as OTLP over HTTP. Absent: nothing is traced.',
+    meaning: 'Exports request spans as OTLP over HTTP. Off if unset.',
     fields: {
       ...endpoint,
       samplingRatePerMillion: {
@@ -142,12 +145,12 @@ export const apiServerFields = {
         values: ['rbac', 'health'],
         default: '`rbac`',
         meaning:
-          'What callers without credentials get: what roles grant them, or only health checks and `trimast join`.',
+          'Access without credentials: `rbac` allows what roles grant, and `health` only health checks and `trimast join`.',
       },
       oidc: { type: 'list', of: { type: 'object', fields: oidc }, meaning: 'Issuers of ID tokens.' },
       webhook: {
         type: 'object',
-        meaning: 'Gets a TokenReview.',
+        meaning: 'Webhook that authenticates tokens with a TokenReview.',
         fields: {
           ...endpoint,
           timeoutMs: { ...count, default: '10000', meaning: 'Request timeout.' },
@@ -162,7 +165,7 @@ export const apiServerFields = {
     fields: {
       webhooks: {
         type: 'list',
-        meaning: 'Each gets a SubjectAccessReview.',
+        meaning: 'Webhooks that authorize requests with a SubjectAccessReview.',
         of: {
           type: 'object',
           fields: {

@@ -12,8 +12,10 @@ import { addNodeCommands } from './declarations/node.ts';
 import { addPkiCommands } from './declarations/pki.ts';
 import { addProjectCommands } from './declarations/project.ts';
 import { kubeconfigHelp } from './declarations/shared.ts';
+import { addAliases, describeWithAliases, termWithoutAlias, usageWithoutAlias } from './help/aliases.ts';
 import { addHelpCommands } from './help/commands.ts';
 import { groupCommands } from './help/groups.ts';
+import { showOverviewFirst } from './help/overview.ts';
 import { addMachineCommands } from './install/commands.ts';
 import { addLoopCommands } from './loops/commands.ts';
 import { KubectlStyleCommand } from './options/flag-syntax.ts';
@@ -30,12 +32,18 @@ export function createProgram(): Command {
       'local cluster directory (default: $TRIMAST_DIR, else .trimast in the repository or your home)',
     )
     .option('--kubeconfig <file>', kubeconfigHelp)
-    .version(ownVersion(), '--version', 'version of trimast')
-    // Every command made below it does the same.
+    .version(ownVersion(), '--version', 'print the version of trimast')
+    // Subcommands inherit these settings.
     .exitOverride()
     .enablePositionalOptions()
-    .showHelpAfterError('See "trimast help" for the commands.')
-    .configureHelp({ showGlobalOptions: true });
+    .showHelpAfterError('See "trimast help --all" for the commands.')
+    .configureHelp({
+      showGlobalOptions: true,
+      commandUsage: usageWithoutAlias,
+      subcommandTerm: termWithoutAlias,
+      commandDescription: describeWithAliases,
+      subcommandDescription: describeWithAliases,
+    });
   addClusterCommands(program);
   addMachineCommands(program);
   addBackupCommands(program);
@@ -55,5 +63,11 @@ export function createProgram(): Command {
   );
   program.hook('preAction', (_, command) => checkIgnoredKubeconfig(command));
   groupCommands(program);
+  addAliases(program);
+  showOverviewFirst(program);
+  // Only the top level gets this hint, because the commands have already copied the one above.
+  program.showHelpAfterError(
+    'See "trimast help --all" for the commands. Run any kubectl command as "trimast kubectl ...".',
+  );
   return program;
 }

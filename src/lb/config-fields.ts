@@ -6,7 +6,7 @@ import type { LoadBalancerConfig } from './config.ts';
 type Backend = LoadBalancerConfig['backends'][number];
 
 export const loadBalancerFields = {
-  listen: { type: 'address', required: true, meaning: 'Where clients connect.' },
+  listen: { type: 'address', required: true, meaning: 'Address that clients connect to.' },
   backends: {
     type: 'list',
     notEmpty: true,
@@ -15,7 +15,7 @@ export const loadBalancerFields = {
     of: {
       type: 'object',
       fields: {
-        name: { type: 'text', required: true, meaning: 'For the log.' },
+        name: { type: 'text', required: true, meaning: 'Name shown in logs.' },
         address: { type: 'address', required: true, meaning: "The master's `apiAddress`." },
       } satisfies FieldsOf<Backend>,
     },
@@ -29,7 +29,7 @@ export const loadBalancerFields = {
   mastersFile: {
     type: 'path',
     default: '`NAME.masters.json` beside `NAME.json`',
-    meaning: 'Where the list of masters is kept for the next start. Only its owner can read it.',
+    meaning: 'File that stores the list of masters across restarts. Only its owner can read it.',
   },
   checkIntervalMs: {
     type: 'number',
@@ -43,13 +43,13 @@ export const loadBalancerFields = {
     min: 1,
     max: largest,
     default: '500',
-    meaning: 'A master that has not answered by then gets no new connections while others do.',
+    meaning: 'Health check timeout. A master that exceeds it gets no new connections while other masters respond.',
   },
   unresponsiveMs: {
     type: 'number',
     min: 0,
     max: largest,
     default: '5000',
-    meaning: 'After this long without a sign of life its connections are cut, if another master is ready.',
+    meaning: "Closes a master's connections after this long without a response, if another master is ready.",
   },
 } satisfies FieldsOf<LoadBalancerConfig>;

@@ -5,12 +5,12 @@ import { Slices } from '../lib/async/time-slices.ts';
 import { systemClock } from '../lib/clock.ts';
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
 import { checkMasterIdentity, type TlsFiles } from '../lib/grpc/service.ts';
-import { type Logger } from '../lib/logger.ts';
+import type { Logger } from '../lib/logger.ts';
 import { missingAddressProblem } from '../lib/net/own-address.ts';
 import { ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 import { reloadingClientCredentials } from '../lib/tls/reloading-credentials.ts';
 import { keepCertificates } from '../pki/renewal/keeper.ts';
-import { type AgentConfig } from './config.ts';
+import type { AgentConfig } from './config.ts';
 import { startRegistryBlobs } from './images/registry-blobs.ts';
 import { hollowMachine } from './node/machine.ts';
 import { parseTaints } from './node/registration.ts';
@@ -19,10 +19,10 @@ import { Delays } from './runtime/hollow/delays.ts';
 import { createHollowRuntime } from './runtime/hollow/hollow-runtime.ts';
 import { MasterList } from './session/master-list.ts';
 import { RevocationList } from './session/revocation-list.ts';
-import { type StreamingServer, startStreamingServer } from './streaming/index.ts';
-import { createNoStorage } from './volumes/no-storage.ts';
 import { reloading } from './startup/context.ts';
 import { startReal } from './startup/start-real.ts';
+import { type StreamingServer, startStreamingServer } from './streaming/index.ts';
+import { createNoStorage } from './volumes/no-storage.ts';
 
 export interface Agent {
   /** Stops the agent. Pods keep running, and the next agent process adopts them. */

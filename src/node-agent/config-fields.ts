@@ -21,7 +21,7 @@ const housekeeping = {
     default:
       '`memory.available` 100Mi, `nodefs.available` 10%, `nodefs.inodesFree` 5%, `imagefs.available` 15%, `pid.available` 10%',
     meaning:
-      "Below one of these amounts pods are evicted, as by kubelet's setting of this name. It replaces the whole default.",
+      'Pods are evicted when a resource falls below its threshold, as in kubelet. Setting this replaces all default thresholds.',
   },
   evictionSoft: {
     ...amounts,
@@ -49,12 +49,12 @@ const housekeeping = {
     min: 0,
     max: largest,
     default: '300',
-    meaning: 'How long a pressure condition stays after its cause is over.',
+    meaning: 'How long a pressure condition remains after the pressure has ended.',
   },
   imageGcHighThresholdPercent: {
     ...percent,
     default: String(defaultImageGcThresholds.highPercent),
-    meaning: 'When so much of the disk is used, unused images are removed.',
+    meaning: 'Image garbage collection starts at this disk usage.',
   },
   imageGcLowThresholdPercent: {
     ...percent,
@@ -70,7 +70,11 @@ const housekeeping = {
       'Pulled images that stay unused for this long are removed, whatever the disk usage. A restart of the agent resets the count.',
   },
   containerLogMaxBytes: { ...count, default: '10485760', meaning: "A container's log is rotated at this size." },
-  containerLogMaxFiles: { ...count, default: '5', meaning: 'Files of a log, the current one included; at least 2.' },
+  containerLogMaxFiles: {
+    ...count,
+    default: '5',
+    meaning: 'Maximum number of log files per container, including the current one; at least 2.',
+  },
   unsentLogMaxBytes: {
     ...count,
     default: '2147483648',
@@ -82,7 +86,7 @@ const housekeeping = {
     min: 0,
     max: largest,
     default: '3600',
-    meaning: 'How long logs of pods that are gone can be read.',
+    meaning: 'How long the logs of deleted pods stay readable.',
   },
 } satisfies FieldsOf<HousekeepingSettings>;
 
@@ -90,7 +94,7 @@ const images = {
   imageCredentialProviderConfig: {
     type: 'path',
     exists: true,
-    meaning: 'A file of kind `CredentialProviderConfig`. Absent: the node has no credentials of its own.',
+    meaning: 'A `CredentialProviderConfig` file. If unset, the node has no registry credentials of its own.',
   },
   imageCredentialProviderBinDir: {
     type: 'path',
@@ -101,10 +105,10 @@ const images = {
     type: 'text',
     values: ['NeverVerify', 'NeverVerifyPreloadedImages', 'NeverVerifyAllowlistedImages', 'AlwaysVerify'],
     default: 'NeverVerifyPreloadedImages',
-    meaning: 'Whether a pod must show its own credentials for an image that is on the node already.',
+    meaning: 'Whether a pod needs its own pull credentials to use an image that is already on the node.',
   },
   preloadedImagesVerificationAllowlist: { ...texts, meaning: 'Images for `NeverVerifyAllowlistedImages`.' },
-  maxParallelImagePulls: { ...count, default: '5', meaning: 'Images that are pulled at a time.' },
+  maxParallelImagePulls: { ...count, default: '5', meaning: 'Maximum number of concurrent image pulls.' },
 } satisfies FieldsOf<ImageSettings>;
 
 const registry = {
@@ -123,7 +127,7 @@ const registry = {
 } satisfies FieldsOf<RegistrySettings>;
 
 const logReceiver = {
-  listen: { type: 'address', required: true, meaning: 'Where it listens; the usual port is 24224.' },
+  listen: { type: 'address', required: true, meaning: 'Address to listen on. The usual port is 24224.' },
   sharedKeyFile: {
     type: 'path',
     exists: true,
@@ -136,7 +140,7 @@ const logReceiver = {
       keyFile: { type: 'path', exists: true, required: true, meaning: 'Private key of the certificate, PEM.' },
       caFile: { type: 'path', exists: true, meaning: 'Require client certificates from this CA, PEM.' },
     },
-    meaning: 'With TLS. Absent: in plain text.',
+    meaning: 'TLS settings. If unset, connections are not encrypted.',
   },
 } satisfies FieldsOf<LogReceiverSettings>;
 
@@ -149,7 +153,7 @@ export const agentSettingFields = {
   },
   systemReserved: {
     ...amounts,
-    meaning: 'Kept for the system: `{"cpu": "200m", "memory": "500Mi"}`. Allocatable is so much less than capacity.',
+    meaning: 'Resources reserved for the system and subtracted from allocatable: `{"cpu": "200m", "memory": "500Mi"}`.',
   },
   kubeReserved: { ...amounts, meaning: 'Resources reserved for cluster components.' },
   reservedSystemCPUs: {
@@ -197,14 +201,14 @@ export const agentSettingFields = {
   maxPods: { ...count, default: '110', meaning: 'Maximum number of pods on this node.' },
   allowedUnsafeSysctls: {
     ...texts,
-    meaning: 'Sysctls that pods may set beyond the safe ones; `kernel.msg*` stands for all that begin so.',
+    meaning: 'Sysctls that pods may set in addition to the safe ones. A trailing `*` matches a prefix: `kernel.msg*`.',
   },
   podPidsLimit: {
     type: 'number',
     min: 0,
     max: largest,
     default: '4096',
-    meaning: 'Processes and threads of one pod; 0: no limit.',
+    meaning: 'Maximum number of processes and threads per pod, or 0 for no limit.',
   },
   tlsPolicy: tlsPolicyField,
   enableSystemLogHandler: {
@@ -215,7 +219,7 @@ export const agentSettingFields = {
   enableSystemLogQuery: {
     type: 'boolean',
     default: 'false',
-    meaning: "Also answer `/logs/?query=SERVICE` from the host's journal.",
+    meaning: "Also serve `/logs/?query=SERVICE` from the host's journal.",
   },
   systemLogDir: { type: 'path', default: '`/var/log`', meaning: 'The directory that `/logs/` serves.' },
   streamIdleTimeoutMs: {
@@ -225,11 +229,15 @@ export const agentSettingFields = {
     default: 'never',
     meaning: 'Exec, attach and port-forward connections end after one to two times this long without traffic.',
   },
-  housekeeping: { type: 'object', fields: housekeeping, meaning: 'Evictions, logs, images.' },
+  housekeeping: {
+    type: 'object',
+    fields: housekeeping,
+    meaning: 'Eviction, log retention and image garbage collection.',
+  },
   registry: {
     type: 'object',
     fields: registry,
-    meaning: "What this node keeps for the cluster's image registry ([registry.md](../use/registry.md)).",
+    meaning: "This node's storage for the [built-in registry](../use/registry.md).",
   },
   logReceiver: {
     type: 'object',
@@ -282,7 +290,7 @@ const runtime = {
     values: ['containerd', 'hollow'],
     required: true,
     meaning:
-      '`hollow` nodes only report; they run nothing. Containers whose command is `sleep SECONDS`, `true` or `false` end as those would.',
+      '`hollow` nodes report statuses but run no containers. They simulate the exit of the commands `sleep SECONDS`, `true` and `false`.',
   },
   socket: { type: 'path', required: true, only: containerd, meaning: "containerd's socket." },
   cniConfDir: {
@@ -295,32 +303,32 @@ const runtime = {
     type: 'path',
     only: containerd,
     default: '/opt/cni/bin',
-    meaning: "containerd's `bin_dir`. With `podNetwork: false`, a `hostPath` of `/opt/cni/bin` leads there.",
+    meaning: "containerd's `bin_dir`. With `podNetwork: false`, a `hostPath` of `/opt/cni/bin` is redirected to it.",
   },
   podLogsDir: {
     type: 'path',
     required: true,
     only: containerd,
-    meaning: "Root of the pods' logs; elsewhere `/var/log/pods`.",
+    meaning: 'Directory for pod logs. kubelet uses `/var/log/pods`.',
   },
   containerLogsDir: {
     type: 'path',
     only: containerd,
     default: '`containers` beside `podLogsDir`',
-    meaning: "Gets a link to each container's log, for log collectors.",
+    meaning: "Directory with a symbolic link to each container's log, for log collectors.",
   },
   cgroupParent: {
     type: 'text',
     required: true,
     only: containerd,
-    meaning: 'The cgroup above those of all pods, such as `/trimast`.',
+    meaning: 'Parent cgroup of all pods, such as `/trimast`.',
   },
   registriesDir: {
     type: 'path',
     only: containerd,
-    default: 'other nodes are not asked for images',
+    default: 'images are not pulled from other nodes',
     meaning:
-      'How registries are reached: `HOST/hosts.toml`. The agent adds the other nodes and writes that to `registries` in `dataDir`, which is to be the `config_path` of containerd ([images.md](../use/images.md)).',
+      "Directory of [registry settings](../use/images.md), as `HOST/hosts.toml`. The agent adds the other nodes as mirrors and writes the result to `registries` in `dataDir`, which must be containerd's `config_path`.",
   },
   nodes: { ...count, required: true, only: hollow, meaning: 'Number of nodes to simulate.' },
   certDir: {
@@ -331,7 +339,7 @@ const runtime = {
 } satisfies FieldsOf<AgentConfig['runtime']>;
 
 export const agentFields = {
-  nodeName: { type: 'text', required: true, meaning: "The node's name in the cluster, as its certificate has it." },
+  nodeName: { type: 'text', required: true, meaning: "The node's name. It must match the name in its certificate." },
   dataDir: { type: 'path', required: true, meaning: 'Holds pod volumes and the state that survives a restart.' },
   masters: {
     type: 'list',
@@ -343,7 +351,7 @@ export const agentFields = {
   tls: {
     type: 'object',
     required: true,
-    meaning: "The agent's identity, to masters as a client and on its own port.",
+    meaning: "The agent's identity, as a client of the masters and on its own port.",
     fields: clientTlsFields,
   },
   address: {
@@ -351,7 +359,7 @@ export const agentFields = {
     required: true,
     meaning: "The node's own IP address (`InternalIP`). The agent listens there.",
   },
-  moreAddresses: { ...texts, meaning: 'Addresses of the other family.' },
+  moreAddresses: { ...texts, meaning: "The node's addresses in the other IP family, for dual stack." },
   port: { type: 'number', min: 0, max: 65_535, default: '10250', meaning: "Port of the agent's HTTPS server." },
   runtime: { type: 'object', fields: runtime, required: true, meaning: 'The container runtime.' },
   staticPodPath: {

@@ -16,17 +16,21 @@ const positive = { type: 'number', min: 1, max: largest } as const;
 
 const member = {
   id: { ...positive, required: true, meaning: 'Raft member ID. Never reused.' },
-  name: { type: 'text', required: true, meaning: 'Its name in the log, in `trimast status` and in member lists.' },
+  name: { type: 'text', required: true, meaning: 'Name shown in logs, `trimast status` and member lists.' },
   apiAddress: { type: 'address', required: true, meaning: 'Kubernetes API, for kubectl, load balancers and pods.' },
-  grpcAddress: { type: 'address', required: true, meaning: 'For agents, the other masters and gRPC clients.' },
-  raftAddress: { type: 'address', required: true, meaning: 'For the other masters: consensus.' },
-  etcdAddress: { type: 'address', meaning: "For etcd's clients. Absent: this master has no etcd interface." },
+  grpcAddress: {
+    type: 'address',
+    required: true,
+    meaning: 'gRPC address, for agents, the other masters and gRPC clients.',
+  },
+  raftAddress: { type: 'address', required: true, meaning: 'Raft address, for the other masters.' },
+  etcdAddress: { type: 'address', meaning: 'Address for etcd clients. If unset, this master serves no etcd API.' },
 } satisfies FieldsOf<MasterMember>;
 
 const bgpPeer = {
   address: { type: 'text', required: true, meaning: 'IP address of a router that the nodes reach.' },
-  asn: { ...positive, required: true, meaning: "The router's autonomous system." },
-  port: { type: 'number', min: 1, max: 65_535, default: '179', meaning: 'Where it listens.' },
+  asn: { ...positive, required: true, meaning: "The router's autonomous system number." },
+  port: { type: 'number', min: 1, max: 65_535, default: '179', meaning: "The router's BGP port." },
   holdSeconds: {
     type: 'number',
     min: 3,
@@ -37,17 +41,17 @@ const bgpPeer = {
   zone: {
     type: 'text',
     default: 'all nodes',
-    meaning: 'Only nodes of this zone speak to it (`topology.kubernetes.io/zone`).',
+    meaning: 'Only nodes in this zone (`topology.kubernetes.io/zone`) peer with the router.',
   },
 } satisfies FieldsOf<BgpPeer>;
 
 const bgp = {
-  asn: { ...positive, required: true, meaning: 'Autonomous system of the nodes.' },
+  asn: { ...positive, required: true, meaning: "The nodes' autonomous system number." },
   peers: { type: 'list', of: { type: 'object', fields: bgpPeer }, required: true, meaning: 'The routers.' },
 } satisfies FieldsOf<BgpConfig>;
 
 const network = {
-  podCidr: { type: 'text', required: true, meaning: 'Addresses of pods; for dual stack `IPV4,IPV6`.' },
+  podCidr: { type: 'text', required: true, meaning: 'Pod address range; for dual stack, `IPV4,IPV6`.' },
   additionalPodCidrs: {
     ...texts,
     meaning: '[Further pod ranges](../use/network.md#add-a-pod-range), used in order once `podCidr` is full.',
@@ -59,7 +63,7 @@ const network = {
     required: true,
     meaning: "Prefix length of each node's pod CIDR: 24 gives a node 254 pod addresses.",
   },
-  serviceCidr: { type: 'text', required: true, meaning: 'Addresses of Services; for dual stack `IPV4,IPV6`.' },
+  serviceCidr: { type: 'text', required: true, meaning: 'Service address range; for dual stack, `IPV4,IPV6`.' },
   clusterDomain: {
     type: 'text',
     required: true,
@@ -79,7 +83,7 @@ const network = {
     type: 'object',
     fields: bgp,
     meaning:
-      "The pools are not on the nodes' link: nodes announce them to routers ([services.md](../use/services.md#routers-bgp)).",
+      "[Announces pool addresses to routers](../use/services.md#routers-bgp), for pools outside the nodes' subnet.",
   },
   encryption: {
     type: 'text',
@@ -94,13 +98,13 @@ const network = {
 } satisfies FieldsOf<MasterConfig['network']>;
 
 const s3 = {
-  endpoint: { type: 'text', default: '`AWS_ENDPOINT_URL`, else Amazon', meaning: 'Any S3-compatible storage.' },
-  region: { type: 'text', default: '`AWS_REGION`, else us-east-1', meaning: 'Its region.' },
+  endpoint: { type: 'text', default: '`AWS_ENDPOINT_URL`, else Amazon', meaning: 'URL of S3-compatible storage.' },
+  region: { type: 'text', default: '`AWS_REGION`, else us-east-1', meaning: 'S3 region.' },
   credentialsFile: {
     type: 'path',
     exists: true,
     default: 'the environment (`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`)',
-    meaning: 'Lines `NAME=value`, or a file like `~/.aws/credentials`.',
+    meaning: 'File with `NAME=value` lines, or in the format of `~/.aws/credentials`.',
   },
   caFile: {
     type: 'path',
@@ -122,7 +126,7 @@ const backup = {
     required: true,
     meaning: 'A directory (shared, or local to each master) or `s3://BUCKET/PREFIX`.',
   },
-  keep: { ...positive, default: '7', meaning: 'Backups that are kept.' },
+  keep: { ...positive, default: '7', meaning: 'Number of backups to keep.' },
   keepManual: {
     type: 'boolean',
     default: '`false`; `init` and `up` set it',
@@ -152,7 +156,7 @@ export const cloudFields = {
   address: {
     type: 'text',
     required: true,
-    meaning: 'Where it listens: `unix:PATH` on each master, or `HOST:PORT` with mutual TLS.',
+    meaning: "The provider's address: `unix:PATH` on each master, or `HOST:PORT` with mutual TLS.",
   },
   caFile: {
     type: 'path',
@@ -171,12 +175,16 @@ export const cloudFields = {
 
 export const masterFields = {
   name: { type: 'text', required: true, meaning: "This master's name." },
-  clusterId: { type: 'text', required: true, meaning: 'The same on all masters; data of another cluster is refused.' },
+  clusterId: {
+    type: 'text',
+    required: true,
+    meaning: 'Cluster ID, the same on all masters. The master refuses data of another cluster.',
+  },
   epoch: { ...positive, default: '1', meaning: 'Incremented when the cluster is recovered or restored.' },
-  memberId: { ...positive, required: true, meaning: 'Which of `members` this master is.' },
+  memberId: { ...positive, required: true, meaning: "This master's `id` in `members`." },
   found: {
     type: 'boolean',
-    default: 'as `true`, for files of earlier versions',
+    default: 'treated as `true`',
     meaning: 'Bootstrap a new cluster, once every master in `members` is reachable and has no data.',
   },
   join: {
@@ -198,8 +206,8 @@ export const masterFields = {
   dataDir: { type: 'path', required: true, meaning: 'Holds the Raft log, snapshots and the last known membership.' },
   listen: {
     type: 'text',
-    default: 'the own address, and 127.0.0.1; `::` where that is a host name',
-    meaning: 'Where the ports of this master listen: an IP address of this machine, or `::` for every one.',
+    default: "this master's address and 127.0.0.1; `::` if its address is a host name",
+    meaning: 'Address that this master listens on: an IP address of this host, or `::` for all of them.',
   },
   members: {
     type: 'list',
@@ -218,7 +226,7 @@ export const masterFields = {
   user: {
     type: 'text',
     values: ['trimast', 'root'],
-    default: 'whoever starts it; `init` and `join` set `trimast`',
+    default: 'the user who starts it; `init` and `join` set `trimast`',
     meaning: 'The [account](../security/master-user.md) of this master. Change it with `trimast master-user`.',
   },
   hardened: {
@@ -232,7 +240,12 @@ export const masterFields = {
     required: true,
     meaning: 'Signs the tokens of service accounts. The same on all masters.',
   },
-  network: { type: 'object', fields: network, required: true, meaning: 'The same on all masters.' },
+  network: {
+    type: 'object',
+    fields: network,
+    required: true,
+    meaning: 'Network settings. Use the same values on all masters.',
+  },
   cloud: {
     type: 'object',
     fields: cloudFields,
@@ -240,13 +253,13 @@ export const masterFields = {
   },
   nodeLifecycle: {
     type: 'object',
-    meaning: 'What happens to nodes that fall silent.',
+    meaning: 'Timeouts for nodes that stop sending heartbeats.',
     fields: {
       graceMs: {
         ...positive,
         default: '10000',
         meaning:
-          'A node is not ready this long after its last heartbeat. Above 200 nodes, heartbeats are rarer, and it can take up to twice as long.',
+          'A node becomes NotReady this long after its last heartbeat. Above 200 nodes, heartbeats are less frequent, and it can take up to twice as long.',
       },
       evictionMs: {
         type: 'number',
@@ -261,7 +274,7 @@ export const masterFields = {
     type: 'number',
     min: 0,
     max: 65_535,
-    default: 'any that is free',
+    default: 'any free port',
     meaning: 'Lets peers detect the exit of this process immediately. Set it if there is a firewall between masters.',
   },
   electionTimeoutMs: {
@@ -303,13 +316,13 @@ export const masterFields = {
     meaning:
       'The cluster CA, for renewals, joining hosts and CertificateSigningRequests. If unset, this master signs nothing.',
     fields: {
-      certFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
-      keyFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
+      certFile: { type: 'path', exists: true, required: true, meaning: 'Certificate, PEM.' },
+      keyFile: { type: 'path', exists: true, required: true, meaning: 'Private key, PEM.' },
     } satisfies FieldsOf<NonNullable<MasterConfig['signing']>>,
   },
   certificates: {
     type: 'object',
-    meaning: 'Certificates of members that this master signs.',
+    meaning: 'Settings for the component certificates that this master signs.',
     fields: {
       lifeMinutes: {
         type: 'number',
@@ -325,8 +338,8 @@ export const masterFields = {
     meaning: 'Client identity towards aggregated API servers. If unset, aggregation is off.',
     fields: {
       caFile: { type: 'path', exists: true, required: true, meaning: 'Front-proxy CA, PEM.' },
-      certFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
-      keyFile: { type: 'path', exists: true, required: true, meaning: 'PEM.' },
+      certFile: { type: 'path', exists: true, required: true, meaning: 'Certificate, PEM.' },
+      keyFile: { type: 'path', exists: true, required: true, meaning: 'Private key, PEM.' },
     } satisfies FieldsOf<NonNullable<MasterConfig['frontProxy']>>,
   },
 } satisfies FieldsOf<MasterConfig>;

@@ -16,4 +16,3 @@ export async function nodeRemove(name: string, options: ForceOptions): Promise<v
   const { removedNodeAdvice } = await import('../volumes/removed-node.ts');
   for (const line of await removedNodeAdvice(name, options)) process.stdout.write(`${line}\n`);
 }
-

@@ -54,7 +54,11 @@ export async function userAdd(name: string, options: UserAddOptions): Promise<vo
 export async function userList(options: ClusterOptions & { readonly output?: string | undefined }): Promise<void> {
   if (options.output !== undefined && options.output !== 'json')
     throw new CliError(`--output ${options.output}: expected json`, { exitCode: 2 });
-  const { users } = await callIdentityApi<{ users: UserDescription[] }>(await reachCluster(options).api(), 'GET', usersPath);
+  const { users } = await callIdentityApi<{ users: UserDescription[] }>(
+    await reachCluster(options).api(),
+    'GET',
+    usersPath,
+  );
   const rows = users.map(({ name, status, role, namespaces, groups, expiresMs }) => [
     name,
     status,

@@ -20,6 +20,8 @@ test.each([
   ['apply -f ', []],
   ['completion ', ['bash', 'zsh', 'fish']],
   ['help sca', ['scale']],
+  ['downg', ['downgrade-log']],
+  ['nodes ls --show', ['--show-labels']],
 ])('trimast %s', (line, expected) => {
   const words = ['trimast', ...line.split(' ')];
   const setup = `COMP_WORDS=(${words.map(quote).join(' ')}) COMP_CWORD=${words.length - 1}`;

@@ -1,6 +1,6 @@
 /** What can follow each command, independent of the shell. Pure. */
 import { type Command, Help, type Option } from 'commander';
-import { allCommands, fullName } from '../options/command-tree.ts';
+import { allCommands } from '../options/command-tree.ts';
 
 export interface Candidate {
   readonly word: string;
@@ -20,11 +20,11 @@ export interface CommandCompletion {
 const help = new Help();
 
 export function completionsOf(program: Command): CommandCompletion[] {
-  return allCommands(program).map((command) => {
+  return allCommands(program).flatMap((command) => {
     const options = help.visibleOptions(command);
     const subcommands = help.visibleCommands(command.name() === 'help' ? program : command);
-    return {
-      path: fullName(command),
+    return pathsOf(command).map((path) => ({
+      path,
       words: [
         ...subcommands.map((one) => ({ word: one.name(), description: one.description() })),
         ...(command.registeredArguments[0]?.argChoices ?? []).map((word) => ({ word, description: '' })),
@@ -33,8 +33,14 @@ export function completionsOf(program: Command): CommandCompletion[] {
       values: options
         .filter(({ required }) => required)
         .flatMap((option) => flagsOf(option).map((flag) => ({ flag, choices: option.argChoices ?? [] }))),
-    };
+    }));
   });
+}
+
+/** Returns each way to type the command. Aliases are not offered as candidates, but completion continues after them. */
+function pathsOf(command: Command): string[] {
+  const names = [command.name(), ...command.aliases()];
+  return command.parent ? pathsOf(command.parent).flatMap((path) => names.map((name) => `${path} ${name}`)) : names;
 }
 
 function flagsOf({ short, long }: Option): string[] {

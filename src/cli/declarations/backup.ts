@@ -9,12 +9,21 @@ export function addBackupCommands(program: Command): void {
     'recover from permanent loss of quorum; in a multi-host cluster, run it on the surviving master',
   )
     .option('--dry-run', 'show the surviving data and the plan')
-    .option('--from <directory>', 'start from this data, current or set aside (default: the most advanced)')
+    .option(
+      '--from <directory>',
+      'recover from this data directory, current or set aside (default: the most up to date)',
+    )
     .option('--yes', 'skip the confirmation')
     .action(async (_, command: Command) => (await import('../commands/recover.ts')).recover(command.optsWithGlobals()));
   program
+    .command('restore [ignored...]')
+    .usage('[options]')
+    .description('explain which restore command to use; changes nothing')
+    .allowUnknownOption()
+    .action(async (args: string[]) => (await import('../commands/restore.ts')).restore(args));
+  program
     .command('downgrade-log <data-directory>')
-    .description("make a stopped master's log readable for the earlier version, to go back from an unfinished upgrade")
+    .description("convert a stopped master's Raft log to the previous format, to roll back an unfinished upgrade")
     .action(async (dataDir: string) => (await import('../commands/downgrade-log.ts')).downgradeLogCommand(dataDir));
   const member = program.command('member').description('masters: list, add, remove, replace, promote');
   const load = () => import('../commands/member.ts');
@@ -34,8 +43,8 @@ export function addBackupCommands(program: Command): void {
   anywhereCommand(member, 'replace <name>', 'replace a failed master in one membership change')
     .option('--by <name>', 'name of the new master')
     .action(async (name: string, _, command: Command) => (await load()).memberReplace(name, command.optsWithGlobals()));
-  anywhereCommand(member, 'promote <name>', 'promote a learner').action(async (name: string, _, command: Command) =>
-    (await load()).memberPromote(name, command.optsWithGlobals()),
+  anywhereCommand(member, 'promote <name>', 'promote a learner to a voting master').action(
+    async (name: string, _, command: Command) => (await load()).memberPromote(name, command.optsWithGlobals()),
   );
   const encryption = program.command('encryption').description('encryption at rest: status, rotate');
   anywhereCommand(encryption, 'status', 'show encrypted kinds, their keys and re-encryption progress')
@@ -53,14 +62,14 @@ export function addBackupCommands(program: Command): void {
   const placed = (nameAndArgs: string, description: string, command = anywhereCommand) =>
     command(backup, nameAndArgs, description)
       .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
-      .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
+      .option('--s3-region <name>', 'S3 region (default: $AWS_REGION, else us-east-1)')
       .option(
         '--s3-credentials <file>',
         'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)',
       );
   const to = [
     '--to <place>',
-    "directory or s3://bucket/prefix (default: as scheduled, else the cluster's backups; with a kubeconfig, here)",
+    "directory or s3://bucket/prefix (default: the scheduled destination, else the cluster's backup directory; with a kubeconfig, the current directory)",
   ] as const;
   placed('create', 'take a consistent backup of a running cluster')
     .option(...to)
@@ -88,12 +97,18 @@ export function addBackupCommands(program: Command): void {
     'restore a backup, or the newest in a directory or bucket, into a new or stopped cluster (on new hosts, use "init --from-backup")',
     diskCommand,
   )
-    .option('--masters <n>', 'masters of a new cluster (default 3)', wholeNumber)
-    .option('--workers <n>', 'workers of a new cluster (default 2)', wholeNumber)
-    .option('--hollow <n>', 'hollow nodes of a new cluster (default 0)', wholeNumber)
-    .option('--keys <file>', 'for a new local cluster: the file from "trimast backup keys"')
-    .option('--replace', 'move existing data aside')
-    .option('--key <file>', "service-account.key of the backup's cluster, for its Secrets (default: looked for)")
+    .option('--masters <n>', 'number of masters (default 3; new clusters)', wholeNumber)
+    .option('--workers <n>', 'number of workers (default 2; new clusters)', wholeNumber)
+    .option('--hollow <n>', 'number of simulated nodes (default 0; new clusters)', wholeNumber)
+    .option(
+      '--keys <file>',
+      'the keys file from "trimast backup keys", with the CA, all other keys and the settings (new local clusters)',
+    )
+    .option('--replace', 'replace the existing cluster state; the old data is moved aside')
+    .option(
+      '--key <file>',
+      "only the service-account.key of the backup's cluster, which decrypts its Secrets; not needed with --keys (default: found automatically)",
+    )
     .action(async (file: string, _, command: Command) =>
       (await import('../commands/backup-restore.ts')).backupRestore(file, command.optsWithGlobals()),
     );

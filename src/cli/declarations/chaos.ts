@@ -5,11 +5,11 @@ import { anywhereCommand, wholeNumber } from './shared.ts';
 export function addChaosCommands(program: Command): void {
   const chaos = program.command('chaos').description('inject faults into a running cluster and check consistency');
   anywhereCommand(chaos, 'run', 'run clients under seeded faults, then check their history')
-    .option('--duration <time>', 'such as 90s, 10m, 1h', '60s')
-    .option('--faults <kinds>', 'comma-separated kinds, all or none; an unknown kind lists them')
+    .option('--duration <time>', 'length of the run, such as 90s, 10m or 1h', '60s')
+    .option('--faults <kinds>', 'fault kinds (comma-separated), all or none; an unknown kind prints the valid ones')
     .option('--every <time>', 'mean time from one fault to the next', '5s')
     .option('--max-gap <time>', 'fail if no write is acknowledged for longer than this (default: 15s)')
-    .option('--rate <n>', 'operations a second, of all clients together', wholeNumber, 150)
+    .option('--rate <n>', 'total operations per second across all clients', wholeNumber, 150)
     .option('--clients <n>', 'concurrent clients', wholeNumber, 12)
     .option('--api <names>', 'kubernetes, etcd or both, comma-separated (default: all that are served)')
     .option('--seed <n>', 'seed of the fault schedule (default: random, and printed)', wholeNumber)

@@ -8,19 +8,22 @@ import { anywhereCommand, clusterCommand, commaSeparated, disableHelp, wholeNumb
 export function addClusterCommands(program: Command): void {
   const up = clusterCommand(program, 'up', 'create a local cluster, or start its stopped components')
     .option('--masters <n>', 'number of masters (default 3); resizes an existing cluster', wholeNumber)
-    .option('--workers <n>', 'workers of a new cluster (default 2)', wholeNumber)
+    .option('--workers <n>', 'number of workers (default 2; new clusters)', wholeNumber)
     .option('--hollow <n>', 'simulated nodes that run no containers (default 0)', wholeNumber)
     .option('--node-grace-seconds <n>', 'mark a silent node NotReady after this long (new clusters)', wholeNumber)
     .option('--eviction-seconds <n>', 'evict pods from a node NotReady this long (new clusters)', wholeNumber)
     .option('--scrub-seconds <n>', 'interval between checksum scrubs (default 600; new clusters)', wholeNumber)
     .option(recoverAfterFlag, `${recoverAfterHelp} (new clusters)`, parseRecoverAfter)
     .option('--certificate-minutes <n>', 'certificate lifetime (default 525600, a year; new clusters)', wholeNumber)
-    .option('--apiserver-config <file>', 'auditing, OIDC, webhooks: "apiServer" of the masters, as JSON (new clusters)')
-    .option('--agent-config <file>', 'evictions, logs, images, registries of the workers, as JSON (new clusters)')
     .option(
-      '--cloud-provider <address>',
-      'unix:PATH or HOST:PORT of a provider (docs/integrate/clouds.md; new clusters)',
+      '--apiserver-config <file>',
+      'JSON file with the "apiServer" section of master.json: auditing, OIDC, webhooks (new clusters)',
     )
+    .option(
+      '--agent-config <file>',
+      'JSON file with settings of agent.json: evictions, logs, images, registry (new clusters)',
+    )
+    .option('--cloud-provider <address>', 'address of a cloud provider: unix:PATH or HOST:PORT (new clusters)')
     .option(
       '--virtual-address <address>',
       'virtual IP held by the leader and used in the kubeconfig, or auto (new clusters)',
@@ -33,7 +36,7 @@ export function addClusterCommands(program: Command): void {
     (await import('../commands/up.ts')).up(command.optsWithGlobals()),
   );
   clusterCommand(program, 'down', 'stop the local cluster')
-    .option('--purge', 'remove its data too')
+    .option('--purge', 'also delete its data')
     .option(
       '--grace-period <seconds>',
       "longest wait for pods to exit (default: each pod's own; 0 with --purge)",

@@ -18,13 +18,16 @@ export function addMemberCommands(program: Command): void {
   ).action(async (member: string, _, command: Command) =>
     (await import('../commands/restart.ts')).restart(member, command.optsWithGlobals()),
   );
-  clusterCommand(program, 'kill <member>', 'send SIGKILL').action(async (member: string, _, command: Command) =>
-    (await import('../commands/kill.ts')).kill(member, command.optsWithGlobals()),
+  clusterCommand(program, 'kill <member>', 'kill a component with SIGKILL').action(
+    async (member: string, _, command: Command) =>
+      (await import('../commands/kill.ts')).kill(member, command.optsWithGlobals()),
   );
-  clusterCommand(program, 'pause <member>', 'send SIGSTOP').action(async (member: string, _, command: Command) =>
-    (await import('../commands/pause.ts')).pause(member, command.optsWithGlobals()),
+  clusterCommand(program, 'pause <member>', 'pause a component with SIGSTOP').action(
+    async (member: string, _, command: Command) =>
+      (await import('../commands/pause.ts')).pause(member, command.optsWithGlobals()),
   );
-  clusterCommand(program, 'resume <member>', 'send SIGCONT').action(async (member: string, _, command: Command) =>
-    (await import('../commands/pause.ts')).resume(member, command.optsWithGlobals()),
+  clusterCommand(program, 'resume <member>', 'resume a paused component with SIGCONT').action(
+    async (member: string, _, command: Command) =>
+      (await import('../commands/pause.ts')).resume(member, command.optsWithGlobals()),
   );
 }

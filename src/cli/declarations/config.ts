@@ -13,10 +13,11 @@ export function addConfigCommands(program: Command): void {
   const changing = (usage: string, description: string) =>
     anywhereCommand(config, usage, description)
       .option('--dry-run', 'check the change on every master, and store nothing')
-      .option('--force', 'also if Services or clients lose an address');
-  changing('set <key=value...>', 'check and store settings; lists have commas, and @FILE reads a file').action(
-    async (pairs: string[], _, command: Command) => (await load()).configSet(pairs, command.optsWithGlobals()),
-  );
+      .option('--force', 'apply the change even if Services or clients lose an address');
+  changing(
+    'set <key=value...>',
+    'validate and store settings; separate list items with commas, or read a value with @FILE',
+  ).action(async (pairs: string[], _, command: Command) => (await load()).configSet(pairs, command.optsWithGlobals()));
   changing('unset <key...>', "remove stored settings, so that each master's file applies again").action(
     async (keys: string[], _, command: Command) => (await load()).configUnset(keys, command.optsWithGlobals()),
   );

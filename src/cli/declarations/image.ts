@@ -13,14 +13,14 @@ export function addImageCommands(program: Command): void {
     .option('-o, --output <format>', 'json')
     .action(async (name: string, _, command: Command) => (await load()).imageWhere(name, command.optsWithGlobals()));
   imageCommand('prefetch <image>', 'pull an image onto nodes before a pod needs it')
-    .option('--nodes <names>', 'only these (default: all)', commaSeparated)
-    .option('--secret <name>', 'pull secret of the namespace')
+    .option('--nodes <names>', 'pull only onto these nodes (comma-separated; default: all)', commaSeparated)
+    .option('--secret <name>', 'image pull Secret in the namespace')
     .option('--service-account <name>', 'use the pull secrets of this service account')
     .option('-n, --namespace <name>', 'namespace')
     .action(async (name: string, _, command: Command) => (await load()).imagePrefetch(name, command.optsWithGlobals()));
   imageCommand('push <source> [name]', "push an archive or an OCI layout directory to the cluster's registry")
-    .option('--node <name>', 'SOURCE is an image that this node has, on this machine')
-    .option('-n, --namespace <name>', 'namespace, for a name that has none')
+    .option('--node <name>', 'read SOURCE from the images of this node, which must run on this host')
+    .option('-n, --namespace <name>', 'namespace to use if the image name has none')
     .action(async (source: string, name: string | undefined, _, command: Command) =>
       (await import('../commands/image-push.ts')).imagePush(source, name, command.optsWithGlobals()),
     );
@@ -28,9 +28,14 @@ export function addImageCommands(program: Command): void {
   imageCommand('check', "compare the registry's records with the nodes' disks")
     .option('-o, --output <format>', 'json')
     .action(async (_, command: Command) => (await maintenance()).imageCheck(command.optsWithGlobals()));
-  imageCommand('adopt [repository]', 'bring back images that are on the disks but have no record, as after a restore')
+  imageCommand(
+    'adopt [repository]',
+    'register images that are on the disks but have no record, for example after a restore',
+  )
     .option('-n, --namespace <name>', 'only this namespace (default: all)')
-    .addOption(new Option('--tags <action>', 'for a tag that names another image now').choices(['move', 'keep']))
+    .addOption(
+      new Option('--tags <action>', 'what to do with a tag that now points to another image').choices(['move', 'keep']),
+    )
     .option('--layers <name:tag>', 'instead, adopt the layers that have no image, as one artifact of this name')
     .option('--dry-run', 'only list what would be adopted')
     .action(async (repository: string | undefined, _, command: Command) =>
@@ -38,8 +43,8 @@ export function addImageCommands(program: Command): void {
     );
   imageCommand('prune [repository]', 'delete untagged manifests that no pod or workload uses')
     .option('-n, --namespace <name>', 'namespace')
-    .option('-A, --all-namespaces', 'in all namespaces')
-    .option('--older-than <duration>', 'keep what was pushed within this time (default: 1h)')
+    .option('-A, --all-namespaces', 'prune in all namespaces')
+    .option('--older-than <duration>', 'keep manifests pushed within this time (default: 1h)')
     .option('--unrecorded', 'instead, delete the images and layers without a record that "image check" lists')
     .option('--dry-run', 'only list what would be deleted')
     .action(async (repository: string | undefined, _, command: Command) =>
@@ -48,9 +53,9 @@ export function addImageCommands(program: Command): void {
   clusterCommand(
     image,
     'load <file>',
-    "import an archive into this machine's node, or into every worker of a local cluster",
+    "import an image archive into this host's node, or into every worker of a local cluster",
   )
-    .option('--nodes <names>', 'only into these', commaSeparated)
+    .option('--nodes <names>', 'import only into these nodes (comma-separated)', commaSeparated)
     .option('--name <reference>', 'name for the image, when the archive has only one')
     .action(async (file: string, _, command: Command) =>
       (await import('../commands/image-load.ts')).imageLoad(file, command.optsWithGlobals()),

@@ -4,7 +4,7 @@ import { commaSeparated, disableHelp } from './shared.ts';
 
 export function addLongRunningCommands(program: Command): void {
   const longRunning = (name: string, description: string) =>
-    program.command(name).description(description).requiredOption('--config <file>', 'its configuration, as JSON');
+    program.command(name).description(description).requiredOption('--config <file>', 'JSON configuration file');
   longRunning('master', 'run one replica of the control plane')
     .option('--disable <parts>', disableHelp, commaSeparated)
     .action(async (options: { config: string; disable?: string[] }) => {

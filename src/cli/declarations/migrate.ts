@@ -19,7 +19,7 @@ export function addMigrateCommand(program: Command): void {
     .option('--include <pattern>', 'also copy these objects of system namespaces (repeatable)', collect)
     .option('--storage-class <old=new>', "put a class's claims into another class (repeatable)", pair)
     .option('--node <old=new>', "replace a node's name in selectors and affinities (repeatable)", pair)
-    .option('--drop-traefik-config', "confirm that the values of Traefik's HelmChartConfig do not move")
+    .option('--drop-traefik-config', "confirm that the values of Traefik's HelmChartConfig are not migrated")
     .option('--copy-live', 'copy volumes even while pods write to them')
     .option('--check-volumes', 'only create the claims and examine their volumes, while the source keeps running')
     .option(
@@ -32,6 +32,6 @@ export function addMigrateCommand(program: Command): void {
       'image with bash and GNU tar, findutils and coreutils',
       'docker.io/library/debian:13-slim',
     )
-    .option('--yes', 'do not ask, not even before starting helper pods in the source')
+    .option('--yes', 'skip all confirmations, including the one before helper pods start in the source')
     .action(async (_, command: Command) => (await import('../commands/migrate.ts')).migrate(command.optsWithGlobals()));
 }

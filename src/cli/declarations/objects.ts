@@ -68,7 +68,7 @@ export function addObjectCommands(program: Command): void {
     );
   objectCommand(
     'logs [name] [container]',
-    'print the log of a pod, TYPE/NAME or local component; without a name, of many pods',
+    'print the log of a pod, TYPE/NAME or local component; without a name, merge the logs of many pods',
   )
     .option('-f, --follow', 'stream new lines')
     .option('--tail <n>', 'only the last lines; -1 for all', (text) => (text === '-1' ? -1 : wholeNumber(text)))
@@ -80,7 +80,7 @@ export function addObjectCommands(program: Command): void {
     .option('-p, --previous', 'one pod: the container before its last restart')
     .option('--limit-bytes <n>', 'one pod: at most this many bytes', wholeNumber)
     .addOption(new Option(selector[0], 'many pods: label selector').argParser(once))
-    .option(allNamespaces[0], 'many pods: of all namespaces')
+    .option(allNamespaces[0], 'many pods: select from all namespaces')
     .option('--pretty', 'components: text instead of JSON')
     .option('--input <file>', 'logs test -f PIPELINE.yaml --input LINES.log: preview what a LogPipeline sends')
     .action(async (name: string | undefined, second: string | undefined, _, command: Command) =>

@@ -22,8 +22,8 @@ export function addProjectCommands(program: Command): void {
     .addOption(
       new Option('--arch <name>', 'target CPU architecture (default: that of this host)').choices(['x64', 'arm64']),
     )
-    .option('--version <text>', 'default: of package.json')
+    .option('--version <text>', 'package version (default: from package.json)')
     .option('--quick', 'compress less, to build faster')
     .action(async (options) => (await import('../commands/package.ts')).makePackages(options));
-  program.command('version').description('versions of trimast and Node.js').action(version);
+  program.command('version').description('print the versions of trimast and Node.js').action(version);
 }

@@ -10,29 +10,32 @@ export function addVolumeBackupCommands(volume: Command): void {
   const load = () => import('../commands/volume-backup.ts');
   const inNamespace = (parent: Command, nameAndArgs: string, description: string) =>
     anywhereCommand(parent, nameAndArgs, description).option('-n, --namespace <name>', 'namespace');
-  const everywhere = ['-A, --all-namespaces', 'of every namespace'] as const;
+  const everywhere = ['-A, --all-namespaces', 'select claims in all namespaces'] as const;
   const reading = (nameAndArgs: string, description: string) =>
     inNamespace(backup, nameAndArgs, description)
-      .option('--from <place>', 'only read the repository below this bucket or directory, as "enable --to" names it')
-      .option('--password-file <file>', "with --from: its password (default: that of this cluster's repository)")
+      .option('--from <place>', 'use the repository at this location, read-only; the same value as for "enable --to"')
+      .option(
+        '--password-file <file>',
+        "with --from: file with the repository's password (default: this cluster's password)",
+      )
       .option('--s3-endpoint <url>', 'with --from: S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
-      .option('--s3-region <name>', 'with --from (default: $AWS_REGION, else us-east-1)')
-      .option('--s3-credentials <file>', 'with --from: as for "enable" (default: environment)');
+      .option('--s3-region <name>', 'with --from: S3 region (default: $AWS_REGION, else us-east-1)')
+      .option('--s3-credentials <file>', 'with --from: S3 credentials file (default: environment)');
   anywhereCommand(backup, 'enable', 'back up all local volumes on a schedule, or change the settings')
     .option(
       '--to <place>',
       "s3://bucket/prefix, or a directory that all nodes share (default: the state backups' bucket)",
     )
     .option('--schedule <when>', 'an interval such as 6h, or a cron schedule in UTC (default: 24h)')
-    .option('--keep <n>', 'newest backups to keep of each claim (default: 7)', wholeNumber)
-    .option('--keep-daily <n>', 'also keep the newest of each of n days', wholeNumber)
-    .option('--keep-weekly <n>', 'also keep the newest of each of n weeks', wholeNumber)
-    .option('--keep-monthly <n>', 'also keep the newest of each of n months', wholeNumber)
+    .option('--keep <n>', 'number of recent backups to keep per claim (default: 7)', wholeNumber)
+    .option('--keep-daily <n>', 'also keep one backup per day for n days', wholeNumber)
+    .option('--keep-weekly <n>', 'also keep one backup per week for n weeks', wholeNumber)
+    .option('--keep-monthly <n>', 'also keep one backup per month for n months', wholeNumber)
     .option('--limit-pause', 'fail a backup that would pause writes for more than 5 s (default for a new policy)')
     .option('--password-file <file>', 'password of an existing repository (default: generated once)')
-    .option('--take-over', 'if another cluster owns the repository, replace it: that cluster stops its backups')
+    .option('--take-over', 'take ownership of the repository from another cluster, which then stops its backups')
     .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
-    .option('--s3-region <name>', 'default: $AWS_REGION, else us-east-1')
+    .option('--s3-region <name>', 'S3 region (default: $AWS_REGION, else us-east-1)')
     .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)')
     .action(async (_, command: Command) => (await setUp()).volumeBackupEnable(command.optsWithGlobals()));
   anywhereCommand(backup, 'disable', 'stop volume backups; the repository and its password stay').action(
@@ -41,7 +44,7 @@ export function addVolumeBackupCommands(volume: Command): void {
   anywhereCommand(backup, 'env', "print the repository's address, password and credentials for restic").action(
     async (_, command: Command) => (await setUp()).volumeBackupEnv(command.optsWithGlobals()),
   );
-  inNamespace(backup, 'create [claims...]', 'back up claims now (default: all of the namespace)')
+  inNamespace(backup, 'create [claims...]', 'back up claims now (default: all in the namespace)')
     .option(...everywhere)
     .action(async (claims: string[], _, command: Command) =>
       (await load()).volumeBackupCreate(claims, command.optsWithGlobals()),
@@ -58,24 +61,24 @@ export function addVolumeBackupCommands(volume: Command): void {
       (await load()).volumeBackupVerify(claims, command.optsWithGlobals()),
     );
   anywhereCommand(backup, 'take-over', 'make this cluster the only one that writes to the repository')
-    .option('--yes', 'confirm that the former owner is to stop its backups')
+    .option('--yes', 'confirm that the previous owner will stop its backups')
     .action(async (_, command: Command) => (await load()).volumeBackupTakeOver(command.optsWithGlobals()));
   reading('restore [claims...]', 'restore claims that are deleted or have lost their data')
-    .option('--all', 'all claims of the namespace, including deleted ones')
-    .option('-A, --all-namespaces', 'all claims that exist in the cluster')
-    .option('--snapshot <id>', 'of one claim: this backup (default: the newest)')
-    .option('--as <[namespace/]name>', 'of one claim: restore into this claim')
-    .option('--size <quantity>', 'of one claim: a larger capacity')
-    .option('--node <name>', 'default: the old node, else the one with the fewest volumes')
+    .option('--all', 'restore all claims of the namespace, including deleted ones')
+    .option('-A, --all-namespaces', 'restore existing claims in all namespaces')
+    .option('--snapshot <id>', 'backup to restore (default: the newest; single claim only)')
+    .option('--as <[namespace/]name>', 'restore into this claim (single claim only)')
+    .option('--size <quantity>', 'larger capacity for the restored volume (single claim only)')
+    .option('--node <name>', 'node to restore onto (default: the original node, else the one with the fewest volumes)')
     .option('--allow-damaged', 'keep the volume even if some files of the backup cannot be read')
     .option('--dry-run', 'only print the plan')
-    .option('--yes', 'confirm that nodes that do not answer are gone for good')
+    .option('--yes', 'confirm that unreachable nodes are permanently lost')
     .action(async (claims: string[], _, command: Command) =>
       (await import('../commands/volume-backup-restore.ts')).volumeBackupRestore(claims, command.optsWithGlobals()),
     );
   inNamespace(volume, 'move [claims...]', 'move local volumes to another node; their pods are evicted')
-    .option('--from <node>', 'all claims of this node, in every namespace')
-    .option('--to <node>', 'default: the node with the fewest volumes on which the pods fit')
+    .option('--from <node>', 'move all claims on this node, in every namespace')
+    .option('--to <node>', 'target node (default: the one with the fewest volumes on which the pods fit)')
     .option('--force', 'move even if the scheduler could not place the pods there')
     .action(async (claims: string[], _, command: Command) =>
       (await import('../commands/volume-move.ts')).volumeMove(claims, command.optsWithGlobals()),

@@ -12,7 +12,7 @@ export function addVolumeCommands(program: Command): void {
   const volumeCommand = (nameAndArgs: string, description: string) =>
     anywhereCommand(volume, nameAndArgs, description).option('-n, --namespace <name>', 'namespace');
   volumeCommand('list', 'list claims with their usage, node, pods and newest snapshot')
-    .option('-A, --all-namespaces', 'of every namespace')
+    .option('-A, --all-namespaces', 'list claims in all namespaces')
     .option('-o, --output <format>', 'json')
     .action(async (_, command: Command) => (await load()).volumeList(command.optsWithGlobals()));
   volumeCommand(
@@ -23,7 +23,7 @@ export function addVolumeCommands(program: Command): void {
     .action(async (name: string, _, command: Command) => (await load()).volumeExplain(name, command.optsWithGlobals()));
   volumeCommand('snapshot <claim>', 'take a snapshot of a claim')
     .option('--name <name>', 'snapshot name (default: claim name and time)')
-    .option('--class <name>', "VolumeSnapshotClass (default: the default one of the volume's driver)")
+    .option('--class <name>', "VolumeSnapshotClass (default: the default class of the volume's driver)")
     .action(async (claim: string, _, command: Command) =>
       (await load()).volumeSnapshot(claim, command.optsWithGlobals()),
     );

@@ -1,6 +1,7 @@
 /** Commands about the command line itself. */
 import { Argument, type Command } from 'commander';
 import { fullName } from '../options/command-tree.ts';
+import { showAllCommands } from './overview.ts';
 
 export function addHelpCommands(program: Command): void {
   program
@@ -14,12 +15,16 @@ export function addHelpCommands(program: Command): void {
   program
     .command('help [command...]')
     .description('show the help of a command')
-    .action((words: string[]) => words.reduce(subcommand, program).help());
+    .option('-a, --all', 'list all commands, not only the common ones')
+    .action((words: string[], options: { all?: boolean }) => {
+      if (options.all) showAllCommands(program);
+      words.reduce(subcommand, program).help();
+    });
 }
 
 function subcommand(parent: Command, name: string): Command {
   return (
-    parent.commands.find((command) => command.name() === name) ??
+    parent.commands.find((command) => [command.name(), ...command.aliases()].includes(name)) ??
     parent.error(`error: unknown command '${fullName(parent)} ${name}'`)
   );
 }

@@ -1,4 +1,4 @@
-/** The sections of `trimast help` and of the CLI reference, by task. */
+/** The sections of `trimast help --all` and of the CLI reference, by task. */
 import type { Command } from 'commander';
 
 export const commandGroups: Readonly<Record<string, readonly string[]>> = {
@@ -18,7 +18,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   ],
   'Inspect and troubleshoot': ['status', 'doctor', 'ui', 'logs', 'explain', 'net', 'chaos', 'version'],
   'Run applications': ['kubectl', 'apply', 'get', 'delete', 'scale', 'image', 'volume', 'addon'],
-  'Back up and recover': ['backup', 'migrate', 'recover', 'downgrade-log'],
+  'Back up and recover': ['backup', 'restore', 'migrate', 'recover', 'downgrade-log'],
   'Manage certificates and keys': ['user', 'certs', 'pki', 'encryption'],
   'Run single components': ['master', 'prepare-master', 'agent', 'lb', 'run', 'controllers', 'scheduler'],
   'Set up your shell': ['completion'],

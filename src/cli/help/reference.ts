@@ -1,14 +1,15 @@
 /** Renders the command definitions as docs/reference/cli.md. Pure. */
 import { type Command, Help } from 'commander';
 import { fullName } from '../options/command-tree.ts';
+import { describeWithAliases, usageWithoutAlias } from './aliases.ts';
 
 const help = new Help();
 const introduction = `# CLI reference
 
 <!-- Generated from the command definitions. Regenerate with: npm run docs -->
 
-\`trimast COMMAND --help\` prints the same information. [Environment](environment.md) explains how a command selects its
-cluster.`;
+\`trimast help --all\` lists these commands, and \`trimast COMMAND --help\` describes one. [Environment](environment.md)
+explains how a command selects its cluster.`;
 
 export function renderReference(program: Command): string {
   const groups = Map.groupBy(program.commands, (command) => command.helpGroup().replace(/:$/, '') || 'Other commands');
@@ -19,7 +20,7 @@ export function renderReference(program: Command): string {
 function commandSection(command: Command): string[] {
   return [
     `### ${fullName(command)}`,
-    `\`${help.commandUsage(command)}\`: ${escapeMarkdown(command.description())}.`,
+    `\`${usageWithoutAlias(command)}\`: ${escapeMarkdown(describeWithAliases(command))}.`,
     ...optionTable(command),
     ...command.commands.flatMap(commandSection),
   ];

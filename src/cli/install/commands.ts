@@ -9,12 +9,12 @@ const nameHelp = ['--name <name>', 'name in the cluster (default: the host name)
 const addressHelp = ['--address <ip>', 'address that other hosts use to reach this one (default: detected)'] as const;
 const agentConfigHelp = [
   '--agent-config <file>',
-  'evictions, logs, images, cloud of the worker, as JSON (docs/reference/configuration.md)',
+  'JSON file with settings of agent.json: evictions, logs, images, cloud provider',
 ] as const;
-const nodeLabelHelp = ['--node-label <key=value>', 'a label of the node; once for each', collect] as const;
+const nodeLabelHelp = ['--node-label <key=value>', 'label for the node (repeatable)', collect] as const;
 const nodeTaintHelp = [
   '--node-taint <key[=value]:effect>',
-  'a taint that the node is created with; once for each',
+  'taint to register the node with (repeatable)',
   collect,
 ] as const;
 const foregroundHelp = [
@@ -28,21 +28,18 @@ export function addMachineCommands(program: Command): void {
     .description('create a cluster with this host as its first master, and print the join commands')
     .option(...nameHelp)
     .option(...addressHelp)
-    .option('--worker', 'run pods here, too')
-    .option(
-      '--hardened',
-      'apply the settings of the CIS Kubernetes Benchmark, also to hosts that join (docs/security/cis.md)',
-    )
+    .option('--worker', 'also run pods on this host')
+    .option('--hardened', 'apply the settings of the CIS Kubernetes Benchmark to this host and to hosts that join')
     .option(...agentConfigHelp)
     .option(...nodeLabelHelp)
     .option(...nodeTaintHelp)
-    .option('--cloud-config <file>', 'cloud provider settings, as JSON (docs/integrate/clouds.md)')
-    .option('--pod-cidr <range>', 'addresses of pods (default 10.128.0.0/16, or a free range)')
-    .option('--service-cidr <range>', 'addresses of Services (default 10.96.0.0/16, or a free range)')
+    .option('--cloud-config <file>', 'JSON file with the cloud provider settings')
+    .option('--pod-cidr <range>', 'pod address range (default 10.128.0.0/16, or a free range)')
+    .option('--service-cidr <range>', 'Service address range (default 10.96.0.0/16, or a free range)')
     .option('--cluster-domain <domain>', 'DNS domain of the cluster (default cluster.local)')
     .option('--virtual-address <ip>', "virtual IP held by the leader: a free address in the masters' subnet")
     .option('--encrypt-pod-traffic', 'encrypt pod traffic between nodes with WireGuard')
-    .option('--san <name>', 'another name or address of the API, for its certificates; once for each', collect)
+    .option('--san <name>', "additional name or address for the API's certificates (repeatable)", collect)
     .addOption(
       new Option(
         '--addons <names>',
@@ -56,8 +53,14 @@ export function addMachineCommands(program: Command): void {
       '--from-backup <place>',
       'restore a backup file, or the newest intact one in a directory or s3://bucket/prefix',
     )
-    .option('--keys <file>', 'the file from "trimast backup keys" (default: looked for beside the backup)')
-    .option('--key <file>', "service-account.key of the backup's cluster, for its Secrets (default: looked for)")
+    .option(
+      '--keys <file>',
+      'the keys file from "trimast backup keys", with the CA, all other keys and the settings (default: found next to the backup)',
+    )
+    .option(
+      '--key <file>',
+      "only the service-account.key of the backup's cluster, which decrypts its Secrets; not needed with --keys (default: found automatically)",
+    )
     .option(...foregroundHelp);
   addBackupOptions(init, '/var/lib/trimast/backups on the leader').action(async (options) =>
     (await import('../commands/init.ts')).init(options),
@@ -67,13 +70,13 @@ export function addMachineCommands(program: Command): void {
     .description('join this host to a cluster as a worker or master, depending on the token')
     // From the environment where command lines are seen by others, or kept.
     .addOption(
-      new Option('--token <token>', 'printed by "trimast init" and "trimast token create"')
+      new Option('--token <token>', 'join token from "trimast init" or "trimast token create"')
         .env('TRIMAST_TOKEN')
         .makeOptionMandatory(),
     )
     .option(...nameHelp)
     .option(...addressHelp)
-    .option('--worker', 'a master that runs pods, too')
+    .option('--worker', 'when joining as a master, also run pods on this host')
     .option(...agentConfigHelp)
     .option(...nodeLabelHelp)
     .option(...nodeTaintHelp)
@@ -83,31 +86,39 @@ export function addMachineCommands(program: Command): void {
     .command('leave')
     .description('drain this host and remove it from its cluster; refused if quorum would be lost')
     .option('--force', 'also delete pods without a controller, and override disruption budgets')
-    .option('--yes', 'do not ask at a terminal whether volumes should stay behind')
+    .option('--yes', 'skip the confirmation that volumes stay on this host')
     .option('--timeout <time>', 'time limit for the drain', '5m')
     .action(async (options) => (await import('../commands/leave.ts')).leave(options));
   program
     .command('reset')
-    .description('remove all that "init" and "join" made on this machine, except backups, volumes and registry layers')
-    .option('--force', 'also on a master that has not left')
+    .description(
+      'remove everything that "init" and "join" created on this host, except backups, volumes and registry layers',
+    )
+    .option('--force', 'reset even a master that has not left its cluster')
     .option('--master-only', 'remove only the master and set its data aside; pods and volumes are not touched')
-    .option('--delete-data', "also delete this machine's volumes, snapshots and registry layers")
+    .option('--delete-data', "also delete this host's volumes, snapshots and registry layers")
     .action(async (options) => (await import('../commands/reset.ts')).reset(options));
   program
     .command('set-address [ip]')
-    .description("after this machine's IP address has changed: update its configuration and certificates, and restart")
+    .description("update this host's configuration and certificates after its IP address has changed, and restart")
     .addOption(
-      new Option('--token <token>', 'on a worker that is no master: from "trimast token create"').env('TRIMAST_TOKEN'),
+      new Option(
+        '--token <token>',
+        'join token from "trimast token create"; needed on a host that is only a worker',
+      ).env('TRIMAST_TOKEN'),
     )
-    .option('--master <address>', 'on a worker: where a master is now, if all that it knows have moved')
+    .option(
+      '--master <address>',
+      'on a worker: the current address of a master, if all masters have changed their addresses',
+    )
     .action(async (ip: string | undefined, options) =>
       (await import('../commands/set-address.ts')).setAddress(ip, options),
     );
   program
     .command('master-user')
     .description("show the account that this host's master runs as, or change it and restart the master")
-    .addArgument(new Argument('[user]', 'its own system user, or root').choices(['trimast', 'root']))
-    .option('--force', 'restart although another master is down')
+    .addArgument(new Argument('[user]', 'the dedicated system user, or root').choices(['trimast', 'root']))
+    .option('--force', 'restart even if another master is down')
     .action(async (user, options) => (await import('../commands/master-user.ts')).masterUser(user, options));
   program
     .command('prepare-master')
@@ -127,16 +138,16 @@ function addTokenCommands(program: Command): void {
     token
       .command(nameAndArgs)
       .description(description)
-      .option('--kubeconfig <file>', "an administrator's (default: that of this master, else $KUBECONFIG)");
+      .option('--kubeconfig <file>', "administrator kubeconfig (default: this master's, else $KUBECONFIG)");
   command('create', 'create a token and print the join command')
-    .option('--worker', 'for a worker (default)')
-    .option('--master', 'for a master; this token grants full control of the cluster')
+    .option('--worker', 'create a token for a worker (default)')
+    .option('--master', 'create a token for a master; it grants full control of the cluster')
     .option('--ttl <time>', 'lifetime: 90m, 24h, 7d (default 24h, for a master 2h)')
     .action(async (_, own: Command) => (await load()).tokenCreate(own.optsWithGlobals()));
   command('list', 'list valid tokens')
     .option('-o, --output <format>', 'json')
     .action(async (_, own: Command) => (await load()).tokenList(own.optsWithGlobals()));
-  command('revoke <token>', 'revoke by ID or whole token').action(async (id: string, _, own: Command) =>
-    (await load()).tokenRevoke(id, own.optsWithGlobals()),
+  command('revoke <token>', 'revoke a token, given its ID or the whole token').action(
+    async (id: string, _, own: Command) => (await load()).tokenRevoke(id, own.optsWithGlobals()),
   );
 }

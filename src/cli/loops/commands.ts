@@ -13,21 +13,27 @@ export function addLoopCommands(program: Command): void {
     .description('replace kube-controller-manager in any Kubernetes cluster');
   addLoopOptions(controllers, 'kube-controller-manager', 10_257)
     .addOption(
-      new Option('--controllers <list>', "which: * for all, NAME, -NAME; Kubernetes' names are known, too")
+      new Option(
+        '--controllers <list>',
+        "controllers to run: * for all, NAME to add one, -NAME to exclude one; Kubernetes' names work too",
+      )
         .argParser(commaSeparated)
         .default(['*'], '*'),
     )
-    .addOption(flag('--use-service-account-credentials', 'each writes as a ServiceAccount of its own', true))
+    .addOption(flag('--use-service-account-credentials', 'run each controller with its own ServiceAccount', true))
     .option('--root-ca-file <file>', 'API server CA to publish in every namespace, PEM (default: from the kubeconfig)')
-    .option('--service-account-private-key-file <file>', 'signs tokens in Secrets; without it these stay empty')
+    .option(
+      '--service-account-private-key-file <file>',
+      'key that signs the tokens of ServiceAccount Secrets; without it they stay empty',
+    )
     .option('--cluster-signing-cert-file <file>', 'CA for CertificateSigningRequests; without it none are signed')
-    .option('--cluster-signing-key-file <file>', 'its key')
+    .option('--cluster-signing-key-file <file>', 'private key of that CA')
     .addOption(flag('--allocate-node-cidrs', 'give each node a range of addresses for its pods', false))
     .option('--cluster-cidr <range>', 'pod CIDR; two, comma-separated, for dual stack')
     .addOption(new Option('--node-cidr-mask-size-ipv4 <n>').argParser(wholeNumber).default(24))
     .addOption(new Option('--node-cidr-mask-size-ipv6 <n>').argParser(wholeNumber).default(64))
     .addOption(
-      new Option('--node-monitor-grace-period <time>', 'a node that is silent for longer is not ready')
+      new Option('--node-monitor-grace-period <time>', 'mark a node NotReady after this long without a heartbeat')
         .argParser(duration)
         .default(graceSeconds * 1_000, `${graceSeconds}s`),
     );
@@ -40,7 +46,7 @@ export function addLoopCommands(program: Command): void {
   );
   const scheduler = program.command('scheduler').description('replace kube-scheduler in any Kubernetes cluster');
   addLoopOptions(scheduler, 'kube-scheduler', 10_259)
-    .option('--config <file>', 'its rules, as KubeSchedulerConfiguration (default: those of kube-scheduler)')
+    .option('--config <file>', "KubeSchedulerConfiguration file (default: kube-scheduler's defaults)")
     // In every manifest of a kube-scheduler. Who may read /metrics is asked with the kubeconfig.
     .addOption(new Option('--authentication-kubeconfig <file>').hideHelp())
     .addOption(new Option('--authorization-kubeconfig <file>').hideHelp())

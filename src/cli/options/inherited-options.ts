@@ -11,7 +11,7 @@ const undeclared: Readonly<Record<string, string>> = { token: '--dir', kubectl: 
 
 /** These select no cluster, so a needless global option cannot send them to the wrong one. They only warn. */
 const withoutCluster =
-  /^trimast (version|help|completion|test|bench|sim|package|master|agent|lb|downgrade-log|pki (init|issue-.*))$/;
+  /^trimast (version|help|restore|completion|test|bench|sim|package|master|agent|lb|downgrade-log|pki (init|issue-.*))$/;
 
 /** @throws CliError for an option that `command` would ignore, or that is given twice with different values */
 export function checkInheritedOptions(command: Command, warn: (text: string) => void): void {

@@ -10,7 +10,12 @@ export async function revokeIdentity(path: string, name: string, options: ForceO
   await callIdentityApi(await reachCluster(options).api(), 'DELETE', target);
 }
 
-export async function callIdentityApi<T>(access: ClusterAccess, method: string, path: string, body?: object): Promise<T> {
+export async function callIdentityApi<T>(
+  access: ClusterAccess,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<T> {
   const transport = new HttpsTransport(access);
   try {
     const response = await transport.send({ method, path, ...(body && { body: JSON.stringify(body) }) });
@@ -19,4 +24,3 @@ export async function callIdentityApi<T>(access: ClusterAccess, method: string, 
     transport.close();
   }
 }
-

@@ -6,7 +6,10 @@ import { wholeNumber } from '../declarations/shared.ts';
 export function addBackupOptions(command: Command, defaultPlace: string): Command {
   return command
     .option('--backup-to <place>', `directory or s3://bucket/prefix for state backups (default: ${defaultPlace})`)
-    .option('--backup-schedule <when>', `backup interval, or a cron schedule in UTC (default ${defaultBackupSchedule}; new clusters)`)
+    .option(
+      '--backup-schedule <when>',
+      `backup interval, or a cron schedule in UTC (default ${defaultBackupSchedule}; new clusters)`,
+    )
     .option('--backup-keep <n>', 'number of scheduled backups to keep (default 7)', wholeNumber)
     .option('--no-backup', 'schedule no backups (new and restored clusters)')
     .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')

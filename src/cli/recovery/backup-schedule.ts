@@ -28,7 +28,13 @@ export function asksForSchedule({ backupSchedule, backupTo, backupKeep }: Schedu
 
 export function defaultBackup(directory: string, options: ScheduleOptions, nowMs: number): BackupConfig {
   const notBefore = asksForSchedule(options) ? undefined : new Date(nowMs + firstDelayMs).toISOString();
-  return { schedule: defaultBackupSchedule, to: directory, keepManual: true, minFreeBytes, ...(notBefore && { notBefore }) };
+  return {
+    schedule: defaultBackupSchedule,
+    to: directory,
+    keepManual: true,
+    minFreeBytes,
+    ...(notBefore && { notBefore }),
+  };
 }
 
 /** `base` with what the options change. @throws CliError for options that are invalid or contradict each other */
