@@ -16,6 +16,8 @@ const inheritedNote =
 const removedNote =
   'the data of these backups of deleted or skipped claims is gone. If you removed it, run "restic forget" with the ' +
   'IDs of their records';
+const outdatedLeaderNote =
+  'until the masters are upgraded, the repository is not checked, and upgraded agents expire no backups';
 
 export interface BackupObjects {
   readonly policy: VolumeBackupPolicy | undefined;
@@ -57,6 +59,7 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
   const here = backups.filter((backup) => isInRepository(backup, policy));
   const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
   const notes = [
+    ...(hasOutdatedLeader(policy) ? [outdatedLeaderNote] : []),
     ...(isOwner(policy) && policy.status?.isInherited ? [inheritedNote] : []),
     ...(policy.status?.removed ? [`${removedNote}: ${policy.status.removed}`] : []),
     ...(policy.spec.limitPause ? [] : [longPauseNote]),
@@ -67,6 +70,10 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
     ...(notes.length > 0 && { notes }),
   };
 }
+
+/** A leader that knows records writes its cluster's identity before a maintenance ends. */
+const hasOutdatedLeader = ({ status }: VolumeBackupPolicy) =>
+  status?.observedGeneration !== undefined && status.cluster === undefined;
 
 const isOwner = (policy: VolumeBackupPolicy) =>
   policy.status?.cluster !== undefined && mayWrite(policy, policy.status.cluster);
