@@ -90,11 +90,12 @@ test('S3-compatible storage takes and gives backups', async () => {
 });
 
 test('the leader makes them on its own, keeps as many as it is told, also after it was killed', async () => {
-  const scheduled = async (): Promise<string[]> => {
+  // The restore in place has raised the revision.
+  const scheduled = async (isSinceRestore = true): Promise<string[]> => {
     const { backups } = JSON.parse(await cluster.must('backup', 'list', '-o', 'json')) as {
-      backups: { name: string }[];
+      backups: { name: string; revision: number }[];
     };
-    return backups.map(({ name }) => name);
+    return backups.filter(({ revision }) => revision > 1e9 === isSinceRestore).map(({ name }) => name);
   };
   const first = await waitFor('a first backup', async () => (await scheduled())[0], 60_000);
   await cluster.must('kill', 'leader');
@@ -110,6 +111,7 @@ test('the leader makes them on its own, keeps as many as it is told, also after 
   await cluster.must('stop', 'all-masters');
   const left = await scheduled();
   expect(left.length).toBeGreaterThan(1);
+  expect(await scheduled(false), 'the backups from before the restore stay').not.toEqual([]);
   for (const name of left) await cluster.must('backup', 'verify', join(cluster.dir, 'backups', name));
   await cluster.up();
 });

@@ -8,6 +8,8 @@ export interface ScheduleState {
   /** Stays in the past until that backup succeeds. */
   readonly nextAt?: string | undefined;
   readonly problem?: string | undefined;
+  /** About other backups in the place. */
+  readonly warning?: string | undefined;
 }
 
 export function isOverdue({ nextAt }: ScheduleState, nowMs: number): boolean {
@@ -17,5 +19,6 @@ export function isOverdue({ nextAt }: ScheduleState, nowMs: number): boolean {
 export function backupWarning(state: ScheduleState, nowMs: number): string | undefined {
   const last = state.lastAt === undefined ? 'No earlier one is known' : `The last one is from ${state.lastAt}`;
   if (state.problem !== undefined) return `the state backup failed: ${state.problem}. ${last}`;
-  return isOverdue(state, nowMs) ? `the state backup that was due at ${state.nextAt} is overdue. ${last}` : undefined;
+  if (isOverdue(state, nowMs)) return `the state backup that was due at ${state.nextAt} is overdue. ${last}`;
+  return state.warning;
 }

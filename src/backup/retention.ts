@@ -1,8 +1,12 @@
-import { parseBackupName } from './format.ts';
+import { type NamedBackup, parseBackupName } from './format.ts';
 import type { StoredBackup } from './target.ts';
 
 /** Names of the backups of this cluster that are more than `keep`, the oldest first. Others' files are left alone. Pure. */
-export function surplusBackups(stored: readonly StoredBackup[], clusterId: string, keep: number): string[] {
+export function surplusBackups(
+  stored: readonly (StoredBackup | NamedBackup)[],
+  clusterId: string,
+  keep: number,
+): string[] {
   const own = stored
     .map(({ name }) => parseBackupName(name))
     .filter((backup) => backup !== undefined && backup.clusterId === clusterId)

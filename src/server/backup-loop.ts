@@ -1,6 +1,6 @@
 /**
- * Backups on a schedule, by the leader. What was done is read from the place where backups are, so a new leader goes on where the old one
- * ended and a place that was emptied is filled at once.
+ * Scheduled backups, taken by the leader. The loop reads its history from the destination, so a new leader continues
+ * the schedule and an emptied destination is filled at once. Only the backups of the cluster's own epoch count.
  */
 import {
   type BackupTarget,
@@ -16,6 +16,7 @@ import type { LeaderContext } from '../client/types.ts';
 import { type Clock, isFromFuture } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
+import { isOwnBackup, type LineBackup, placeWarning, readEpochs } from './backup-lines.ts';
 import { addBackupMetrics } from './backup-metrics.ts';
 import { type SnapshotSource, takeSnapshot } from './cluster/snapshot-source.ts';
 import { writeBackup } from './cluster/write-backup.ts';
@@ -42,6 +43,8 @@ export interface BackupLoopStatus {
   nextAt?: string;
   /** Of the last try, when it failed. */
   problem?: string;
+  /** About other backups in the place. */
+  warning?: string;
 }
 
 export function startBackupLoop(
@@ -52,16 +55,14 @@ export function startBackupLoop(
   const { source, clock, logger, keep = defaultKeep, compression = 'zstd' } = options;
   const schedule = parseSchedule(options.schedule);
   const status: BackupLoopStatus = {};
-  const { clusterId } = source.identity;
+  const { clusterId, epoch = 1 } = source.identity;
+  const epochs = new Map<string, number>();
   let cancel = () => {};
   let hasWarned = false;
 
   /** Backups dated in the future count for neither schedule nor retention. They stay, as this clock may be the wrong one. */
-  const listPast = async () => {
-    const stored = await target.list();
-    const future = stored.filter(({ name }) =>
-      isFromFuture(Date.parse(parseBackupName(name)?.takenAt ?? ''), clock.nowMs()),
-    );
+  const withoutFuture = (stored: readonly LineBackup[]) => {
+    const future = stored.filter(({ takenAt }) => isFromFuture(Date.parse(takenAt), clock.nowMs()));
     if (future.length > 0 && !hasWarned)
       logger.warn(
         { backup: future[0]!.name, count: future.length },
@@ -70,27 +71,35 @@ export function startBackupLoop(
     hasWarned = future.length > 0;
     return stored.filter((backup) => !future.includes(backup));
   };
-  const lastTakenMs = async (): Promise<number | undefined> => {
-    const own = (await listPast())
-      .map(({ name }) => parseBackupName(name))
-      .filter((backup) => backup?.clusterId === clusterId);
-    const times = own.map((backup) => Date.parse(backup!.takenAt));
-    return times.length === 0 ? undefined : Math.max(...times);
+  /** `own` are the backups that count for the schedule and for retention. */
+  const survey = async () => {
+    const named = (await options.target.list()).flatMap(({ name }) => parseBackupName(name) ?? []);
+    const ofCluster = named.filter((backup) => backup.clusterId === clusterId);
+    const all = await readEpochs(target, ofCluster, epochs);
+    const warning = placeWarning(all, epoch, target.description);
+    if (warning === undefined) delete status.warning;
+    else status.warning = warning;
+    const { revision } = source.store.stateHash();
+    const past = withoutFuture(all.filter(({ scheduled }) => scheduled || !options.keepManual));
+    return { past, own: past.filter((backup) => isOwnBackup(backup, { epoch, revision })) };
   };
   const makeOne = async (): Promise<void> => {
     const { name: plainName, manifest, trailer } = await writeBackup(target, await takeSnapshot(source), compression);
     const name = target.storedName(plainName);
+    epochs.set(name, epoch);
     status.lastName = name;
     status.lastAt = manifest.takenAt;
     logger.info({ backup: name, target: target.description, bytes: trailer.storedBytes }, 'backup made');
-    for (const surplus of surplusBackups(await listPast(), clusterId, keep)) await target.remove(surplus);
+    for (const surplus of surplusBackups((await survey()).own, clusterId, keep)) await target.remove(surplus);
   };
   /** Returns when the next backup is due, which is in the past while it is late. */
   const plan = async (): Promise<number> => {
-    const lastMs = await lastTakenMs();
+    const { past, own } = await survey();
+    const lastMs = own.length === 0 ? undefined : Math.max(...own.map(({ takenAt }) => Date.parse(takenAt)));
+    // A restored cluster may have the `notBefore` of the original.
+    const notBefore = past.length === 0 ? options.notBefore : undefined;
     if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
-    const nextMs =
-      lastMs === undefined ? firstDueMs(options.notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
+    const nextMs = lastMs === undefined ? firstDueMs(notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
     if (!Number.isFinite(nextMs)) throw new Error(`the schedule "${options.schedule}" names no day that exists`);
     status.nextAt = new Date(nextMs).toISOString();
     return nextMs;

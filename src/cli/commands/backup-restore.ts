@@ -41,8 +41,9 @@ export async function backupRestore(source: string, options: RestoreOptions): Pr
   }
   const { paths } = place;
   await withLock(paths.lockFile, async () => {
-    const ownId = clusterExists(paths) ? loadCluster(paths).id : undefined;
-    const { file, manifest, state, keys } = await findBackupAndKeys(source, options, progress, ownId);
+    const own = clusterExists(paths) ? loadCluster(paths) : undefined;
+    const [ownId, ownEpoch] = own ? [own.id, own.epoch ?? 1] : [];
+    const { file, manifest, state, keys } = await findBackupAndKeys(source, options, progress, ownId, ownEpoch);
     if (ownId !== undefined && options.keys !== undefined && manifest.clusterId !== ownId)
       throw new CliError(`the cluster in ${paths.dir} has keys of its own: restore into a new one with --dir`);
 

@@ -8,18 +8,29 @@ import {
   openBackup,
   openBackupSource,
   openTarget,
+  parseBackupName,
   type S3Access,
 } from '../../backup/index.ts';
+import { readEpochs } from '../../server/backup-lines.ts';
 import { markRestored } from '../../server/offline/restore-id.ts';
 import { type OfflineState, stateOfBackup } from '../../server/offline/state-folder.ts';
 import type { Progress } from '../progress.ts';
 import { isBucket } from './backup-schedule.ts';
+import { checkLine } from './choose-line.ts';
 
 export interface FoundBackup {
   /** A path or `s3://bucket/prefix/NAME`. */
   readonly file: string;
   readonly manifest: Manifest;
   readonly state: OfflineState;
+}
+
+interface BackupSearch {
+  readonly s3: S3Access;
+  /** Selects among the backups of a directory or bucket. */
+  readonly clusterId?: string | undefined;
+  /** Of the masters whose state the restore replaces. */
+  readonly epoch?: number | undefined;
 }
 
 export const afterRestoreAdvice =
@@ -40,13 +51,12 @@ export async function readBackupFile(file: string, s3: S3Access): Promise<FoundB
 
 /**
  * Only a damaged backup is passed over. One that cannot be fetched may be intact, and an older one would lose writes.
- * `clusterId` selects among the backups of a directory or bucket.
  *
  * @throws BackupError
  */
 export async function findBackup(
   place: string,
-  { s3, clusterId }: { readonly s3: S3Access; readonly clusterId?: string | undefined },
+  { s3, clusterId, epoch }: BackupSearch,
   progress: Pick<Progress, 'done' | 'line'>,
 ): Promise<FoundBackup> {
   const found = await read();
@@ -60,11 +70,24 @@ export async function findBackup(
       ? !place.endsWith('.backup')
       : statSync(place, { throwIfNoEntry: false })?.isDirectory();
     if (!mayHoldMany) return readBackupFile(place, s3);
-    const names = newestFirst(await openTarget(place, s3).list(), place, clusterId);
+    const target = openTarget(place, s3);
+    const names = newestFirst(await target.list(), place, clusterId);
     if (names.length === 0) return readRenamed(place, s3);
-    for (const name of names) {
+    const backups = await readEpochs(
+      target,
+      names.flatMap((name) => parseBackupName(name) ?? []),
+    );
+    for (const [index, candidate] of backups.entries()) {
       try {
-        return await readBackupFile(`${place.replace(/\/+$/, '')}/${name}`, s3);
+        const found = await readBackupFile(`${place.replace(/\/+$/, '')}/${candidate.name}`, s3);
+        const warning = checkLine(
+          { ...candidate, epoch: found.manifest.epoch },
+          backups.slice(index + 1),
+          place,
+          epoch,
+        );
+        if (warning !== undefined) progress.line(`  Warning: ${warning}.`);
+        return found;
       } catch (error) {
         if (!(error instanceof BackupError && error.code === 'damaged')) throw error;
         progress.line(`  Warning: skipping a damaged backup: ${error.message}`);

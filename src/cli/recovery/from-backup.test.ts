@@ -1,12 +1,14 @@
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type BackupTarget, backupName, encodeBackup, type Manifest, openTarget } from '../../backup/index.ts';
 import { TestS3Server } from '../../backup/testing/s3-server.ts';
+import { laterEpoch } from '../../server/offline/later-than-all.ts';
 import { emptySnapshot } from '../../server/offline/testing/empty-snapshot.ts';
 import { backupRestore } from '../commands/backup-restore.ts';
 import { Progress } from '../progress.ts';
+import { findBackup } from './find-backup.ts';
 import { findBackupAndKeys, readFromBackup } from './from-backup.ts';
 import { s3Access } from './s3-access.ts';
 
@@ -27,9 +29,15 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-async function write(target: BackupTarget, clusterId: string, revision: number, year: number): Promise<string> {
+async function write(
+  target: BackupTarget,
+  clusterId: string,
+  revision: number,
+  year: number,
+  epoch = 1,
+): Promise<string> {
   const takenAt = `${year}-01-01T00:00:00.000Z`;
-  const position = { clusterId, epoch: 1, revision, appliedIndex: 1 };
+  const position = { clusterId, epoch, revision, appliedIndex: 1 };
   const manifest: Manifest = { format: 1, ...position, takenAt, version: '1', compression: 'none' };
   await target.write(
     backupName(manifest),
@@ -69,6 +77,35 @@ test('the highest revision is restored, whatever the clocks said, and a damaged 
   await expect(revisionIn(dir)).rejects.toThrow('none of the 3 backups');
 });
 
+test('a restore does not choose between a cluster and a copy that wrote at the same time', async () => {
+  const target = openTarget(dir);
+  const original = await write(target, 'a', 10, 2026);
+  const copy = await write(target, 'a', 2e9, 2029, laterEpoch(Date.UTC(2027, 0)));
+  // So far, a rehearsal looks like a real restore, except to the original's masters.
+  expect(await revisionIn(dir)).toBe(2e9);
+  expect(lines).toContainEqual(expect.stringContaining(`If that was a rehearsal, restore ${original}`));
+  await expect(findBackup(dir, { s3: {}, epoch: 1 }, progress)).rejects.toThrow('this cluster has epoch 1');
+
+  const later = await write(target, 'a', 11, 2028);
+  await expect(revisionIn(dir)).rejects.toThrow(new RegExp(`at the same time.*${copy}.*${later}`, 's'));
+  expect(await revisionIn(join(dir, later))).toBe(11);
+
+  const successor = await write(target, 'a', 3e9, 2031, laterEpoch(Date.UTC(2030, 0)));
+  expect(await revisionIn(dir)).toBe(3e9);
+  truncateSync(join(dir, successor), readFileSync(join(dir, successor)).length - 5);
+  await expect(revisionIn(dir)).rejects.toThrow('at the same time');
+});
+
+test('epochs that were counted up overlap only by the dates of their backups', async () => {
+  const target = openTarget(dir);
+  const epoch = laterEpoch(Date.UTC(2026, 0));
+  await write(target, 'a', 10, 2027, epoch);
+  await write(target, 'a', 2e9, 2028, epoch + 1);
+  expect(await revisionIn(dir)).toBe(2e9);
+  await write(target, 'a', 11, 2029, epoch);
+  await expect(revisionIn(dir)).rejects.toThrow('at the same time');
+});
+
 test('the keys choose the cluster, and those of another one are refused', async () => {
   await expect(revisionIn(dir)).rejects.toThrow('there is no backup in');
   const name = await write(openTarget(dir), 'a', 1, 2020);
@@ -95,6 +132,21 @@ test('the keys file alone opens the bucket; the environment overrides it', async
   vi.stubEnv('AWS_ACCESS_KEY_ID', s3.environment.AWS_ACCESS_KEY_ID);
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'wrong');
   await expect(revisionIn('s3://bucket/p', keys)).rejects.toThrow('SignatureDoesNotMatch');
+});
+
+test("the keys that another setup left are refused, and those of the same restore's earlier run are not", async () => {
+  const file = join(dir, await write(openTarget(dir), 'a', 5, 2020));
+  const [keys, etc] = [join(dir, 'keys'), join(dir, 'etc')];
+  const files = ['pki/ca.crt', 'pki/ca.key'].map((path) => ({ path, content: btoa(path) }));
+  writeFileSync(keys, JSON.stringify({ format: 1, clusterId: 'a', config: {}, files }));
+  const backup = await readFromBackup(file, undefined, progress, { keys });
+  mkdirSync(join(etc, 'pki'), { recursive: true });
+  writeFileSync(join(etc, 'pki/ca.key'), 'of another cluster');
+  expect(() => backup.placeKeys(etc)).toThrow(`${etc}/pki/ca.key`);
+  expect(readdirSync(join(etc, 'pki'))).toEqual(['ca.key']);
+  writeFileSync(join(etc, 'pki/ca.key'), 'pki/ca.key');
+  backup.placeKeys(etc);
+  expect(readFileSync(join(etc, 'pki/ca.crt'), 'utf8')).toBe('pki/ca.crt');
 });
 
 test('a restore into a local cluster names the step that resumes volume backups', async () => {

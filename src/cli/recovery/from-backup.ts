@@ -16,7 +16,7 @@ import type { Progress } from '../progress.ts';
 import { adoptKeys, requireKeys } from './adopt-keys.ts';
 import { isBucket, type ScheduleOptions } from './backup-schedule.ts';
 import { type FoundBackup, findBackup } from './find-backup.ts';
-import { contentIn, type KeysFile, placeKeys, readKeys, readKeysFile } from './keys-file.ts';
+import { contentIn, type KeysFile, placeKeys, readKeys, readKeysFile, refuseOtherKeys } from './keys-file.ts';
 import { planRestoredSettings, sharedBucketWarning } from './restored-settings.ts';
 import { adaptVolumeBackups } from './restored-volume-backups.ts';
 import { s3Access } from './s3-access.ts';
@@ -29,7 +29,7 @@ export interface FromBackup {
   readonly serviceCidr: string | undefined;
   /** What the old masters had in common, with paths relative to the configuration; empty without their keys. */
   readonly config: Partial<MasterConfig>;
-  /** Puts the old keys where new ones would be made. */
+  /** Puts the old keys where new ones would be made. @throws CliError if other keys are there */
   placeKeys(folder: string): void;
   /** The configuration is written, nothing runs. Returns the epoch that it has from now on. */
   begin(paths: MachinePaths, progress: Progress): Promise<number>;
@@ -43,8 +43,8 @@ export interface SourceOptions extends PlaceOptions {
 }
 
 /**
- * The backup that `place` names or holds, and the keys that are given or lie beside it. `clusterId`: of an existing
- * cluster, which has its keys.
+ * The backup that `place` names or holds, and the keys that are given or lie beside it. `clusterId` and `epoch` are
+ * those of an existing cluster, which has its keys.
  *
  * @throws CliError, BackupError
  */
@@ -53,10 +53,11 @@ export async function findBackupAndKeys(
   options: SourceOptions,
   progress: Progress,
   clusterId?: string,
+  epoch?: number,
 ): Promise<FoundBackup & { readonly keys: KeysFile | undefined }> {
   const given = options.keys === undefined ? undefined : await readKeysFile(options.keys, s3Options(options));
   const s3 = isBucket(place) ? s3Access(s3Options(options), given) : {};
-  const found = await findBackup(place, { s3, clusterId: given?.clusterId ?? clusterId }, progress);
+  const found = await findBackup(place, { s3, clusterId: given?.clusterId ?? clusterId, epoch }, progress);
   if (given && given.clusterId !== found.manifest.clusterId)
     throw new CliError(
       `${options.keys} has the keys of cluster ${given.clusterId}, but the backup is of cluster ${found.manifest.clusterId}`,
@@ -90,7 +91,11 @@ export async function readFromBackup(
     clusterId: keys?.clusterId,
     serviceCidr: serviceCidrOf(state),
     config: settings.config,
-    placeKeys: (folder) => keys && placeKeys(folder, keys),
+    placeKeys(folder) {
+      if (!keys) return;
+      refuseOtherKeys(folder, keys);
+      placeKeys(folder, keys);
+    },
     async begin(paths, steps) {
       const config = loadMasterConfig(paths.masterConfig);
       const epoch = config.clusterId === manifest.clusterId ? laterEpoch(Date.now(), manifest.epoch) : 1;

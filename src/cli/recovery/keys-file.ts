@@ -2,7 +2,7 @@
  * What a cluster needs beside its state to be the same one again: the configuration that its masters share, and the files that it names, which are the CA, the
  * key of service-account tokens and all others. It is JSON. `backup keys` exports it, and `backup create --with-keys` writes it beside the backup as `NAME.keys`.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import {
   BackupError,
@@ -111,6 +111,19 @@ export async function readKeysFile(place: string, options: S3Access): Promise<Ke
     // Told below.
   }
   throw unreadable;
+}
+
+/** A mix of two clusters' keys would reject the restored cluster's own certificates and tokens. @throws CliError */
+export function refuseOtherKeys(folder: string, keys: KeysFile): void {
+  const others = keys.files
+    .filter(({ path }) => path.startsWith('pki/') || path.endsWith('.key'))
+    .map(({ path }) => ({ file: resolve(folder, path), wanted: contentIn(keys, path) }))
+    .filter(({ file, wanted }) => existsSync(file) && readFileSync(file, 'utf8') !== wanted);
+  if (others.length === 0) return;
+  throw new CliError(
+    `this host has keys that differ from those of cluster ${keys.clusterId} in the keys file, perhaps from an ` +
+      `interrupted setup: ${others.map(({ file }) => file).join(', ')}. Move them away, and run the command again`,
+  );
 }
 
 /** Below `folder`; what is there stays. */

@@ -26,7 +26,8 @@ export async function restoreOnMachine(
     throw new CliError('this master has its keys already: --keys is for "trimast init --from-backup"', { exitCode: 2 });
   await withLock(paths.lockFile, async () => {
     const s3 = s3OptionsFor(place, options, reached.backup);
-    const { file, manifest, state } = await findBackup(place, { s3, clusterId: config.clusterId }, progress);
+    const search = { s3, clusterId: config.clusterId, epoch: config.epoch ?? 1 };
+    const { file, manifest, state } = await findBackup(place, search, progress);
     await refuseRunning(reached);
     if (holdsData(config.dataDir) && !options.replace)
       throw new CliError(`there is data in ${config.dataDir} already. With --replace it is moved aside (not deleted)`);

@@ -40,7 +40,7 @@ export function planRestoredSettings(
   };
 }
 
-/** State backups have no owner, so a restored cluster that keeps the original's bucket writes there. */
+/** A restored cluster that keeps the original's bucket writes there, beside the original's backups. */
 export function sharedBucketWarning(
   stored: SettingValues,
   old: Partial<MasterConfig> | undefined,
@@ -51,8 +51,8 @@ export function sharedBucketWarning(
   if (isOff || original === undefined || !isBucket(original)) return undefined;
   if ((options.backupTo ?? original).replace(/\/+$/, '') !== original.replace(/\/+$/, '')) return undefined;
   return (
-    `  Warning: this cluster will write state backups to ${original}, as the original does. They can expire the ` +
-    "original's, and be chosen by its next restore. In a rehearsal, run " +
+    `  Warning: this cluster will write state backups to ${original}, as the original does. A later restore ` +
+    "could take them for the original's. In a rehearsal, run " +
     '"trimast config set backup.schedule=" as soon as this cluster is up, and delete those that it has written.'
   );
 }

@@ -1,0 +1,39 @@
+/** Keeps a restore from taking the backup of a rehearsal, whose revision is higher than the original's. Pure. */
+import { BackupError } from '../../backup/index.ts';
+import { describeLine, type LineBackup, newestOfLines, rivalLines } from '../../server/backup-lines.ts';
+
+/**
+ * `others` have lower revisions. `ownEpoch` is that of the masters whose state is replaced. Returns a warning if
+ * the candidate may be of a rehearsal: one that the original has not outwritten looks like a real restore.
+ *
+ * @throws BackupError invalid if the user must choose
+ */
+export function checkLine(
+  candidate: LineBackup & { readonly epoch: number },
+  others: readonly LineBackup[],
+  place: string,
+  ownEpoch?: number,
+): string | undefined {
+  const backups = [candidate, ...others];
+  const unread = backups.find(
+    ({ epoch, takenAt }) => (epoch === 'denied' || epoch === 'unavailable') && takenAt > candidate.takenAt,
+  );
+  const { epoch } = candidate;
+  const lines = newestOfLines(backups);
+  const choose = (why: string) =>
+    new BackupError(
+      'invalid',
+      `${why}. Name the backup to restore. The newest of each epoch (a copy has a higher one than its original):\n` +
+        lines.map((one) => `  ${place.replace(/\/+$/, '')}/${describeLine(one)}`).join('\n'),
+    );
+  if (rivalLines(backups, epoch).length > 0)
+    throw choose(`copies of the cluster wrote to ${place} at the same time, as in a rehearsal`);
+  if (ownEpoch !== undefined && epoch > ownEpoch)
+    throw choose(`this cluster has epoch ${ownEpoch}, and a restored or recovered copy of it wrote to ${place}`);
+  if (unread) throw choose(`${unread.name} has a later date than ${candidate.name}, and cannot be read`);
+  if (lines.length === 1 || epoch === ownEpoch) return undefined;
+  return (
+    `${describeLine(candidate)} was written after a restore or recovery. If that was a rehearsal, restore ` +
+    `${describeLine(lines[1]!)} instead`
+  );
+}

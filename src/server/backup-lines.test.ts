@@ -1,0 +1,129 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { backupWarning } from '../backup/health.ts';
+import { BackupError, type BackupTarget } from '../backup/index.ts';
+import type { Clock } from '../lib/clock.ts';
+import { silentLogger } from '../lib/logger.ts';
+import { startBackupLoop } from './backup-loop.ts';
+import { laterEpoch, laterRevision } from './offline/later-than-all.ts';
+
+const hourMs = 3_600_000;
+const keep = 3;
+
+/** Clusters with one ID that run the real loop, every 6 hours, on one place in memory. */
+function createWorld() {
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.UTC(2027, 0, 1) });
+  const files = new Map<string, { readonly writer: Cluster; readonly content: Uint8Array[] }>();
+  const removed: { readonly by: Cluster; readonly writer: Cluster | undefined }[] = [];
+  onTestFinished(() => void vi.useRealTimers());
+
+  class Cluster {
+    revision: number;
+    written = 0;
+    readError: Error | undefined;
+    readonly epoch: number;
+
+    constructor(isRestored: boolean) {
+      this.epoch = isRestored ? laterEpoch(Date.now()) : 1;
+      this.revision = isRestored ? laterRevision(Date.now()) : 1;
+    }
+
+    get names(): string[] {
+      return [...files].flatMap(([name, { writer }]) => (writer === this ? name : []));
+    }
+
+    /** One round of a new leader, which knows only what the place holds. */
+    async lead() {
+      const target: BackupTarget = {
+        description: 'the place',
+        list: async () => [...files.keys()].sort().map((name) => ({ name, bytes: 1 })),
+        write: async (name, content) => {
+          files.set(name, { writer: this, content: await Array.fromAsync(content) });
+          this.written++;
+        },
+        read: async (name) => {
+          if (this.readError) throw this.readError;
+          return ReadableStream.from(files.get(name)!.content);
+        },
+        remove: async (name) => {
+          removed.push({ by: this, writer: files.get(name)?.writer });
+          files.delete(name);
+        },
+      };
+      const { promise: hasEnded, resolve } = Promise.withResolvers<void>();
+      const setTimer = () => {
+        resolve();
+        return () => undefined;
+      };
+      const clock = { nowMs: () => Date.now(), setTimer } as unknown as Clock;
+      const store = { linearizable: async () => 0, stateHash: () => ({ revision: this.revision, appliedIndex: 1 }) };
+      const identity = { clusterId: 'c1', epoch: this.epoch };
+      const source = { store: store as never, takeSnapshot: () => [Buffer.from('state')], identity };
+      const stop = new AbortController();
+      const options = { schedule: '6h', keep, keepManual: true, compression: 'none' as const };
+      const status = startBackupLoop(stop, { ...options, target, source, clock, logger: silentLogger });
+      await hasEnded;
+      stop.abort();
+      return status;
+    }
+  }
+  const pass = (hours: number) => vi.setSystemTime(Date.now() + hours * hourMs);
+  return { Cluster, removed, pass };
+}
+
+test.each([1, 2, 3, 4, 5, 6])('seed %i: copies neither delay nor expire the backups of each other', async (seed) => {
+  const { Cluster, removed, pass } = createWorld();
+  let state = seed;
+  const random = (below: number) => {
+    state = (state * 48_271) % 2_147_483_647;
+    return state % below;
+  };
+  const all = [new Cluster(false)];
+  let running = [...all];
+  for (let step = 0; step < 120; step++) {
+    pass(1 + random(4));
+    if (random(12) === 0) {
+      all.push(new Cluster(true));
+      running.push(all.at(-1)!);
+    }
+    if (running.length > 1 && random(15) === 0) running = running.toSpliced(random(running.length), 1);
+    for (const cluster of running) {
+      cluster.revision += random(1000);
+      const { problem, lastAt } = await cluster.lead();
+      expect(problem).toBeUndefined();
+      expect(cluster.names.at(-1)).toContain(lastAt!.replace(/[-:]|\.\d+/g, ''));
+      expect(Date.now() - Date.parse(lastAt!)).toBeLessThan(6 * hourMs);
+    }
+    for (const { names, written } of all) expect(names).toHaveLength(Math.min(keep, written));
+  }
+  expect([all.length > 2, removed.length > 20]).toEqual([true, true]);
+  expect(removed.filter(({ by, writer }) => by !== writer)).toEqual([]);
+});
+
+test('status warns of a copy that writes to the place, but not of the cluster that a restore replaced', async () => {
+  const { Cluster, pass } = createWorld();
+  const warningOf = async (cluster: InstanceType<typeof Cluster>) => backupWarning(await cluster.lead(), Date.now());
+  const original = new Cluster(false);
+  expect(await warningOf(original)).toBeUndefined();
+  pass(1);
+  const copy = new Cluster(true);
+  expect([await warningOf(copy), copy.written]).toEqual([undefined, 1]);
+  pass(5);
+  expect(await warningOf(original)).toContain(copy.names[0]);
+  expect(await warningOf(copy)).toContain(original.names[1]);
+});
+
+test('a cluster that may not read still expires its own backups, and one whose reads fail expires none', async () => {
+  const { Cluster, pass } = createWorld();
+  const both = [new Cluster(false), new Cluster(true)];
+  const rounds = async (readError: Error) => {
+    for (let round = 0; round < 5; round++)
+      for (const cluster of both) {
+        pass(3);
+        await Object.assign(cluster, { readError }).lead();
+      }
+    return both.map(({ names }) => names.length);
+  };
+  expect(await rounds(Object.assign(new Error('permission denied'), { code: 'EACCES' }))).toEqual([keep, keep]);
+  expect(await rounds(new BackupError('unavailable', 'no response'))).toEqual([keep + 5, keep + 5]);
+  expect(backupWarning(await both[0]!.lead(), Date.now())).toContain('cannot be read');
+});

@@ -1,0 +1,94 @@
+/**
+ * Tells a cluster's state backups from those of its copies, which have the same cluster ID. Every restore and recovery
+ * starts a new epoch, and the manifest of every backup has its epoch. The backups of one epoch are a line.
+ */
+import { BackupError, type BackupTarget, type NamedBackup, openBackup } from '../backup/index.ts';
+import { isDenied } from '../backup/s3/s3-client.ts';
+import { laterEpoch } from './offline/later-than-all.ts';
+import { revisionBump } from './offline/state-folder.ts';
+
+const concurrentReads = 8;
+/** An epoch that is this far above all lower ones was taken from the clock. Others were counted up. */
+const clockEpochGap = 1_000;
+
+export interface LineBackup extends NamedBackup {
+  /** A string says why the manifest could not be read. */
+  readonly epoch: number | 'damaged' | 'denied' | 'unavailable';
+}
+
+/** Reads only the manifests. `known` caches the epochs by name, and keeps only those of `backups`. */
+export async function readEpochs(
+  target: Pick<BackupTarget, 'read'>,
+  backups: readonly NamedBackup[],
+  known = new Map<string, number>(),
+): Promise<LineBackup[]> {
+  const read = async (backup: NamedBackup): Promise<LineBackup> => ({
+    ...backup,
+    epoch: known.get(backup.name) ?? (await readEpoch(target, backup.name)),
+  });
+  const all: LineBackup[] = [];
+  for (let from = 0; from < backups.length; from += concurrentReads)
+    all.push(...(await Promise.all(backups.slice(from, from + concurrentReads).map(read))));
+  known.clear();
+  for (const { name, epoch } of all) if (typeof epoch === 'number') known.set(name, epoch);
+  return all;
+}
+
+async function readEpoch(target: Pick<BackupTarget, 'read'>, name: string): Promise<LineBackup['epoch']> {
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    yield* await target.read(name);
+  }
+  const source = pieces();
+  try {
+    return (await openBackup(name, source).finally(() => source.return(undefined))).manifest.epoch;
+  } catch (error) {
+    if (error instanceof BackupError && error.code === 'damaged') return 'damaged';
+    return isDenied(error) || (error as NodeJS.ErrnoException).code === 'EACCES' ? 'denied' : 'unavailable';
+  }
+}
+
+/** Whether the cluster at `own` schedules by this backup, and may expire it. Pure. */
+export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; readonly revision: number }): boolean {
+  // Nobody can restore it.
+  if (backup.epoch === 'damaged') return true;
+  // Keys that may not read must still expire backups. A restore raises the revision by at least `revisionBump`.
+  if (backup.epoch === 'denied')
+    return backup.revision <= own.revision && (own.epoch === 1 || own.revision - backup.revision < revisionBump);
+  return backup.epoch === own.epoch;
+}
+
+/** The newest backup of each line, the highest revision first. Pure. */
+export function newestOfLines(backups: readonly LineBackup[]): LineBackup[] {
+  const sorted = backups
+    .filter(({ epoch }) => typeof epoch === 'number')
+    .sort((a, b) => b.revision - a.revision || b.takenAt.localeCompare(a.takenAt));
+  return [...Map.groupBy(sorted, ({ epoch }) => epoch).values()].map(([newest]) => newest!);
+}
+
+/** The newest backup of each line that `epoch` did not replace: a later one, or one that went on beside it. Pure. */
+export function rivalLines(backups: readonly LineBackup[], epoch: number): LineBackup[] {
+  const lower = backups.flatMap((one) => (typeof one.epoch === 'number' && one.epoch < epoch ? one.epoch : []));
+  const isFromClock = lower.every((one) => epoch - one > clockEpochGap);
+  const [firstAt] = backups.flatMap((one) => (one.epoch === epoch ? one.takenAt : [])).sort();
+  // The line's first backups may have expired, so an epoch from the clock says better when it began.
+  const isAfterStart = ({ takenAt }: LineBackup) =>
+    (firstAt !== undefined && takenAt > firstAt) || (isFromClock && laterEpoch(Date.parse(takenAt)) > epoch);
+  const isRival = (one: LineBackup) =>
+    typeof one.epoch === 'number' && (one.epoch > epoch || (one.epoch < epoch && isAfterStart(one)));
+  return newestOfLines(backups.filter(isRival));
+}
+
+export const describeLine = ({ name, epoch }: LineBackup): string => `${name} (epoch ${epoch})`;
+
+/** What `trimast status` says about the backups in `place` that are not the cluster's own. Pure. */
+export function placeWarning(backups: readonly LineBackup[], epoch: number, place: string): string | undefined {
+  const rivals = rivalLines(backups, epoch);
+  if (rivals.length > 0)
+    return (
+      `another copy of this cluster has written state backups to ${place}, the newest being ` +
+      `${rivals.map(describeLine).join(' and ')}. This cluster has epoch ${epoch}. Stop the copy's backups and ` +
+      'remove them; until then, restore a backup by its name'
+    );
+  const unread = backups.find((one) => one.epoch === 'unavailable');
+  return unread && `the state backup ${unread.name} in ${place} cannot be read, so it does not expire`;
+}
