@@ -50,6 +50,8 @@ export interface CompletionRecord {
 
 export interface StoredVolume extends ClaimFacts {
   readonly id: string;
+  /** Its first ID, if `restic tag` or `restic copy` has given it another. */
+  readonly originalId?: string | undefined;
   readonly takenMs: number;
   /** Absent: the backup is unverified, and may be incomplete. */
   readonly record?: CompletionRecord | undefined;
@@ -106,6 +108,7 @@ export function attemptArguments(claim: ClaimFacts, attempt: string): string[] {
 export interface ResticSnapshot {
   readonly id: string;
   readonly time: string;
+  readonly original?: string;
   readonly tree?: string;
   readonly hostname?: string;
   readonly tags?: readonly string[];
@@ -118,13 +121,13 @@ function tagOf({ tags = [] }: ResticSnapshot, key: string): string {
 const numberOf = (snapshot: ResticSnapshot, key: string) => Number(tagOf(snapshot, key)) || 0;
 
 function dataOf(snapshot: ResticSnapshot): StoredVolume | undefined {
-  const { id, time, hostname = '', tags = [] } = snapshot;
+  const { id, original, time, hostname = '', tags = [] } = snapshot;
   const tag = (key: string) => tagOf(snapshot, key);
   const [namespace, name] = hostname.split('/');
   const [uid, bytes, takenMs] = [tag('uid'), Number(tag('bytes')), Date.parse(time)];
   if (!tags.includes(ownTag) || !namespace || !name || !uid || !(bytes > 0) || Number.isNaN(takenMs)) return undefined;
   const claim = { namespace, name, uid, storageClass: tag('class'), accessMode: tag('access'), node: tag('node') };
-  return { id, takenMs, ...claim, bytes, isBlock: tag('mode') === 'Block' };
+  return { id, ...(original && { originalId: original }), takenMs, ...claim, bytes, isBlock: tag('mode') === 'Block' };
 }
 
 function recordOf(snapshot: ResticSnapshot): CompletionRecord {

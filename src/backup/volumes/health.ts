@@ -4,6 +4,7 @@ import { isStale, type VolumeBackup, type VolumeBackupPolicy } from '../../api/v
 import { keyOf } from '../../client/object-cache.ts';
 import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
 import { longPauseNote } from './consistency.ts';
+import { followProblemAnnotation } from './follow-problem.ts';
 import { isHeld } from './hold.ts';
 import { isInRepository, mayWrite, ownershipProblem } from './ownership.ts';
 import { hourMs } from './times.ts';
@@ -80,11 +81,15 @@ const isOwner = (policy: VolumeBackupPolicy) =>
 
 function repositoryProblems(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[], nowMs: number): string[] {
   const { problem, damage, outdatedNode, prunedAt = '' } = policy.status ?? {};
+  const notFollowed = policy.metadata?.annotations?.[followProblemAnnotation];
   const expectsChecks = isOwner(policy) && backups.length > 0 && !problem && !damage && !outdatedNode;
   const isOverdue = expectsChecks && nowMs - Date.parse(prunedAt) > checkOverdueMs;
   return [
     problem,
     ownershipProblem(policy),
+    notFollowed &&
+      `volume backups keep their previous S3 settings, because the new ones of the state backups failed: ${notFollowed}. ` +
+        'Correct those, or run "trimast volume backup enable" with --s3-credentials or --s3-endpoint',
     damage && `its data is damaged, so nothing expires. See "Repair" in the manual's page on volume backups: ${damage}`,
     outdatedNode && `nothing is checked or expired until the agent of node "${outdatedNode}" is upgraded`,
     isOverdue &&

@@ -70,10 +70,15 @@ async function change(request: ChangeRequest, options: ChangeOptions): Promise<v
   if (unchecked.length > 0) print(`Not checked on ${unchecked.join(', ')}: no answer.`);
   if (dryRun) return print(`The change to ${changed.join(', ')} is valid. Nothing was stored.`);
   print(`${request.unset ? 'Removed' : 'Stored'} ${changed.join(', ')}.`);
-  const { masters } = await waitForMasters(options, revision);
+  const { masters, settings } = await waitForMasters(options, revision);
   process.stdout.write(renderMasters(masters, revision));
-  if (changed.some((key) => key === 'backup.to' || key.startsWith('backup.s3.')))
+  if (changed.some((key) => key === 'backup.to' || key.startsWith('backup.s3.'))) {
     print('Export the keys again with "trimast backup keys FILE": a restore finds the backups by that file.');
+    const to = settings.find(({ key }) => key === 'backup.to');
+    const { readDestinationNotes } = await import('../volume-backups/destination-note.ts');
+    for (const note of await readDestinationNotes(options, changed, to ? resolveSetting(to, masters).value : ''))
+      print(note);
+  }
   if (masters.some((master) => master.state && statusOf(master, revision) !== 'applied'))
     throw new CliError('the change is stored, but not every master has applied it: see "trimast config get"');
 }

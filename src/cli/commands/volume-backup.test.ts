@@ -245,6 +245,15 @@ test('the backup of a recovered copy of this cluster is no default', async () =>
   expect(world.err).toMatch(new RegExp(`another cluster.*${copy}`));
 });
 
+test('a backup of an earlier epoch, which may be a recovered copy, causes a warning if another one wrote too', async () => {
+  const original = backUp(5, { cluster: 'prod#0' });
+  await volumeBackupRestore(['a'], { yes: true });
+  expect(world.err).toBe('');
+  backUp(1, { cluster: 'prod#1' });
+  await volumeBackupRestore(['a'], { yes: true });
+  expect(world.err).toMatch(new RegExp(`epoch 1.*${original}.*epoch 0`));
+});
+
 test('a cluster without a backup of its own warns when several clusters wrote the backups', async () => {
   const original = backUp(5, { cluster: 'old#1' });
   await volumeBackupRestore(['a'], { yes: true });

@@ -67,7 +67,8 @@ function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], opti
   const other = signed.find(({ record }) => record!.cluster !== backup.record?.cluster);
   if (own && isForeign(backup, cluster))
     add(`is of ${writerOf(backup)}. This cluster's newest is ${describe(own)}`, true);
-  if (!own && other && signed.includes(backup))
+  // An earlier epoch may be a recovered copy that ran beside this cluster.
+  else if (other && signed.includes(backup) && backup.record!.cluster !== cluster)
     add(`is of ${writerOf(backup)}, but ${describe(other)} is of ${writerOf(other)}`, false);
   const fuller = fullerBackup(backup, series);
   if (fuller) add(`has far less data than ${describe(fuller)}`, wasJustEmptied(backup, series));

@@ -117,7 +117,8 @@ function findLosses(catalog: Catalog, { keep, claims, expected = [] }: Maintenan
   // A full list may lack claims.
   const isProtected = ({ uid }: Orphan) => uids.has(uid) || claims.length >= maxClaimsInOrder;
   const gone = lostBackups(catalog, keep);
-  const known = new Set([...catalog.backups.map(({ id }) => id), ...gone.map(({ dataId }) => dataId)].map(shortId));
+  const listed = catalog.backups.flatMap(({ id, originalId = id }) => [id, originalId]);
+  const known = new Set([...listed, ...gone.map(({ dataId }) => dataId)].map(shortId));
   return {
     lost: gone.filter(isProtected),
     missing: expected.filter((id) => !known.has(shortId(id))),

@@ -197,6 +197,15 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect(repaired).toMatchObject({ damage: '', isPruned: true });
     });
 
+    test('a backup that got a tag, and so a new ID, has not vanished', async () => {
+      await repo.create().maintain();
+      const { snapshot } = await repo.backUp();
+      for (const tag of ['one', 'two']) repo.restic('tag', '--add', tag, '--host', 'shop/a');
+      expect((await repo.catalog()).backups[0]!.id).not.toContain(snapshot);
+      const report = await repo.maintain({ check: 'all', keep, prune: true, claims: ['uid-a'], expected: [snapshot] });
+      expect(report).toMatchObject({ damage: '', isPruned: true });
+    });
+
     test("a deleted claim's forgotten backup is noted, and stops no prune", async () => {
       await repo.create().maintain();
       const { snapshot } = await repo.backUp();

@@ -160,6 +160,14 @@ describe("a change of the state backups' settings", () => {
     expect([saved(), error]).toEqual([bucket('old'), expect.stringContaining('403')]);
   });
 
+  test('that volume backups could not take is reported until they can', async () => {
+    const { client, policy } = await change('old', bucket('reader'));
+    const report = () => checkVolumeBackups({ policy, backups: [] }, 0)[0]!.message;
+    expect(report()).toMatch(/keep their previous S3 settings.*403/);
+    await new StateFollower(client).pass(() => bucket('new'));
+    expect(report()).toContain('0 of 0 claims');
+  });
+
   test('does not reach volume backups in another bucket', async () => {
     expect((await change('old', bucket('new', 's3://other/prod'))).saved()).toEqual(bucket('old'));
   });

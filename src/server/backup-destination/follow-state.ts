@@ -14,6 +14,7 @@ import {
 import { resolveS3Settings } from '../../backup/s3/credentials.ts';
 import { bucketOf, isSameBucket } from '../../backup/s3/merge-settings.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
+import { followProblemAnnotation } from '../../backup/volumes/follow-problem.ts';
 import { ownershipProblem } from '../../backup/volumes/ownership.ts';
 import { delay } from '../../client/backoff.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -32,6 +33,7 @@ import {
 } from './volume-access.ts';
 
 const intervalMs = 60_000;
+const maxProblemLength = 500;
 const policyKey = { name: policyName };
 
 type Client = Pick<ApiClient, 'get' | 'patch'>;
@@ -73,9 +75,10 @@ export class StateFollower {
     const policy = await orMissing(this.#client.get<VolumeBackupPolicy>(backupResources.policies, policyKey));
     const secret = policy && (await orMissing(this.#client.get<Secret>(resources.secrets, repositorySecret)));
     const stored = volumeBucketOf(policy, secret);
-    if (!policy || !secret || !stored) return;
+    if (!policy || !secret || !stored) return policy && this.#report(policy, undefined);
     const state = readState();
     const volumes = state ? await this.#follow(policy, secret, stored, state) : stored;
+    await this.#report(policy, undefined);
     const marked = policy.metadata?.annotations?.[sharedKeysAnnotation];
     const settings = JSON.stringify([marked, ...[volumes, state].map((one) => one && one.to + describeAccess(one.s3))]);
     if (settings === this.#checked) return;
@@ -83,6 +86,12 @@ export class StateFollower {
     const change = { metadata: { annotations: { [sharedKeysAnnotation]: mark } } };
     if (mark !== marked) await this.#client.patch(backupResources.policies, policyKey, 'merge', change);
     this.#checked = settings;
+  }
+
+  async #report(policy: VolumeBackupPolicy, problem: string | undefined): Promise<void> {
+    if (policy.metadata?.annotations?.[followProblemAnnotation] === problem) return;
+    const annotations = { [followProblemAnnotation]: problem ?? null };
+    await this.#client.patch(backupResources.policies, policyKey, 'merge', { metadata: { annotations } });
   }
 
   async #follow(policy: VolumeBackupPolicy, secret: Secret, volumes: Bucket, state: Bucket): Promise<Bucket> {
@@ -93,8 +102,13 @@ export class StateFollower {
       : volumes.s3;
     const next = { ...volumes, s3 };
     if (describeAccess(s3) !== describeAccess(volumes.s3)) {
-      if (!(await hasRepository(next))) throw new Error(`${s3.endpoint} has no repository in ${next.to}/volumes`);
-      if (!policy.spec.suspend && ownershipProblem(policy) === undefined) await tryWriting(next);
+      try {
+        if (!(await hasRepository(next))) throw new Error(`${s3.endpoint} has no repository in ${next.to}/volumes`);
+        if (!policy.spec.suspend && ownershipProblem(policy) === undefined) await tryWriting(next);
+      } catch (error) {
+        await this.#report(policy, (error as Error).message.slice(0, maxProblemLength));
+        throw error;
+      }
     }
     const { endpoint, region } = s3;
     if (endpoint !== volumes.s3.endpoint || region !== volumes.s3.region)

@@ -1,0 +1,48 @@
+/** What `trimast config set` says about volume backups after it has changed where state backups go. */
+import { backupResources, policyName, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
+import { bucketOf, isSameBucket } from '../../backup/s3/merge-settings.ts';
+import { orMissing } from '../../backup/volumes/context.ts';
+import { withSession } from '../api/api-session.ts';
+import type { ClusterOptions } from '../reach/index.ts';
+
+const plain = (place: string) => place.replace(/\/+$/, '');
+
+/** `changed` has the keys of the changed settings, and `stateTo` is `backup.to` after the change. Pure. */
+export function destinationNotes(
+  policy: VolumeBackupPolicy | undefined,
+  changed: readonly string[],
+  stateTo: string,
+): string[] {
+  if (!policy || policy.spec.suspend) return [];
+  const { to } = policy.spec;
+  const notes: string[] = [];
+  // A directory of the masters may not exist on the nodes.
+  const place = bucketOf(stateTo) ? stateTo : 'PLACE';
+  if (changed.includes('backup.to') && plain(to) !== plain(stateTo))
+    notes.push(
+      `Volume backups stay in ${to}. To write new ones elsewhere, run "trimast volume backup enable --to ${place}", ` +
+        'and keep the old place while you need its backups.',
+    );
+  if (bucketOf(to) && changed.some((key) => key.startsWith('backup.s3.')))
+    notes.push(
+      isSameBucket(to, stateTo)
+        ? 'Volume backups take each changed S3 setting that they shared, once the leader has tried it. ' +
+            '"trimast status" reports if that fails, so check it before you revoke old keys.'
+        : `Volume backups keep their own S3 settings for ${to}. Change those with "trimast volume backup enable".`,
+    );
+  return notes;
+}
+
+/** The change is already stored, so a failure to read the policy is only a note. */
+export function readDestinationNotes(
+  options: ClusterOptions,
+  changed: readonly string[],
+  stateTo: string,
+): Promise<string[]> {
+  return withSession(options, ({ client }) =>
+    orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, { name: policyName })),
+  ).then(
+    (policy) => destinationNotes(policy, changed, stateTo),
+    ({ message }: Error) => [`Check with "trimast status" where volume backups go, which was not read: ${message}`],
+  );
+}
