@@ -1,11 +1,11 @@
-/** Answers a range with all of etcd's options, in etcd's order: bounds, then sort, then limit. */
+/** Evaluates a range request with all of etcd's options, in etcd's order: revision bounds, then sort, then limit. */
 import type { KeyHistory } from './key-history.ts';
 import type { KeyIndex } from './key-index.ts';
 import type { KeyRange, KeyValue, RangeAnswer, RangeOptions, RangeRequest, SortOrder } from './types.ts';
 import { noBytes } from './value-memory.ts';
 import type { Version } from './version.ts';
 
-/** `revision` undefined: what is there now. */
+/** An undefined `revision` reads the current state. */
 export function answerRange(
   index: KeyIndex<KeyHistory>,
   range: KeyRange,
@@ -15,7 +15,8 @@ export function answerRange(
   const { sort, countOnly, uncounted = false } = options;
   const limit = options.limit || Number.POSITIVE_INFINITY;
   const bounded = hasBounds(options);
-  // What is sorted or left out can only be cut afterwards. Without an order, the limit comes first.
+  // With a sort order or revision bounds, all items are collected before the limit applies. Otherwise the limit comes
+  // first.
   const collected = countOnly ? 0 : bounded || (sort && sort.order !== 'none') ? Number.POSITIVE_INFINITY : limit + 1;
   let items: Version[] = [];
   let count = 0;
@@ -50,7 +51,7 @@ function sortItems(items: Version[], { target, order }: SortOrder): void {
     if (order === 'descend') items.reverse();
     return;
   }
-  // Equal ones stay in the order of their keys, up or down.
+  // The sort is stable, so equal items stay in ascending key order in both directions.
   const compare = target === 'value' ? compareValues(items) : comparators[target];
   items.sort(order === 'descend' ? (a, b) => compare(b, a) : compare);
 }
@@ -61,7 +62,7 @@ const comparators = {
   modRevision: (a: Version, b: Version) => a.modRevision - b.modRevision,
 } as const satisfies Record<Exclude<SortOrder['target'], 'key' | 'value'>, (a: Version, b: Version) => number>;
 
-/** Each is read once, for it may lie on disk. */
+/** Reads each value only once, because it may be on disk. */
 function compareValues(items: readonly Version[]): (a: Version, b: Version) => number {
   const values = new Map(items.map((item) => [item, item.value]));
   return (a, b) => Buffer.compare(values.get(a)!, values.get(b)!);

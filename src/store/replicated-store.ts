@@ -1,6 +1,6 @@
 /**
- * The store as its users see it, over the local state and a {@link Proposer}. Writes go through the log and are decided where they
- * stand in it; reads are of this replica's memory.
+ * Implements the {@link Store} interface over the local state and a {@link Proposer}. Writes go through the log and are
+ * evaluated at their position in it. Reads use this replica's state.
  */
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Proposer } from '../raft/types.ts';
@@ -40,15 +40,15 @@ import { WriteBatcher } from './write-batcher.ts';
 export interface ReplicatedStoreOptions {
   readonly clock?: Clock | undefined;
   readonly quota: Quota;
-  /** Of commands: the newest that all members know. */
+  /** Returns the newest command format that all members support. */
   readonly knownFormat: () => number;
-  /** All members know compressed batches. Default: not. */
+  /** Returns whether all members support compressed batches. Default false. */
   readonly mayCompress?: (() => boolean) | undefined;
-  /** 64 random bits, for the ids of leases. */
+  /** Returns 64 random bits, for lease IDs. */
   readonly randomId: () => bigint;
 }
 
-/** Ids that are tried for a lease whose id is ours to choose. */
+/** The number of random IDs to try for a lease that was requested without one. */
 const maxIdAttempts = 8;
 
 export class ReplicatedStore implements Store {
@@ -80,7 +80,7 @@ export class ReplicatedStore implements Store {
     this.#batcher = new WriteBatcher(proposer, this.#mayCompress);
   }
 
-  // --- reads of this replica's memory ---
+  // --- local reads ---
 
   get revision(): number {
     return this.#machine.state.revision;
@@ -131,7 +131,7 @@ export class ReplicatedStore implements Store {
     return usageOf(this.#machine.state, this.#quota);
   }
 
-  // --- long readings of it ---
+  // --- long-running scans ---
 
   async hashKv(revision?: number): Promise<RevisionHash> {
     const { state } = this.#machine;
@@ -247,7 +247,8 @@ export class ReplicatedStore implements Store {
   async keepAlive(ids: readonly bigint[], options: WriteOptions = {}): Promise<(number | undefined)[]> {
     const { state, leaseClock } = this.#machine;
     const leads = this.#attached().leadership().isLeader;
-    // On the leader the revocation of what is over is under way: it would most likely win, and who is told so now can act.
+    // On the leader, an expired lease is already being revoked, and a renewal would most likely lose that race. Report
+    // it as gone now, so that its holder can react.
     const living = ids.filter((id) => {
       const lease = state.leases.get(id);
       return !leads || (lease !== undefined && leaseClock.remainingMs(lease) > 0);
@@ -263,7 +264,7 @@ export class ReplicatedStore implements Store {
     return mark;
   }
 
-  /** Ends leases and records what is left of them, while this replica leads. */
+  /** Expires leases and checkpoints their remaining time while this replica leads. */
   startLeaseKeeper(options: LeaseKeeperOptions): void {
     const propose = (command: Command): Promise<ApplyResult> => this.#proposeCommand(command, {});
     runLeaseKeeper(this.#clock, this.#machine.leaseClock, propose, options);
@@ -271,7 +272,7 @@ export class ReplicatedStore implements Store {
 
   #encode(command: Command): Uint8Array {
     const bytes = encodeCommand(command);
-    // Compaction goes by what is known, so it can only be this.
+    // Compaction uses only a supported format, so only a long key can need a newer one.
     if (bytes[0]! > 2 && bytes[0]! > this.#knownFormat())
       throw new StoreError(
         'too-large',
@@ -324,7 +325,7 @@ function notConfirmed(error: unknown): StoreError {
   return new StoreError(outcomeOf(error), `the write was not confirmed: ${messageOf(error)}`, { cause: error });
 }
 
-/** By code rather than by class: only the type of Raft's error is known here. */
+/** Matches by code, not by class, because the store imports only Raft's types. */
 function outcomeOf(error: unknown): 'unavailable' | 'unknown-outcome' {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'refused' || code === 'overloaded' || code === 'no-leader' ? 'unavailable' : 'unknown-outcome';

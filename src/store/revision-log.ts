@@ -1,15 +1,15 @@
 /**
- * Every version that can still be watched, in the order in which they were written: one reference each. A place in it is a number that stays the
- * same however much is forgotten in front.
+ * References to all versions that can still be watched, in write order. A position in the log stays valid when older
+ * versions are dropped.
  */
 import type { State } from './state.ts';
 import type { Version } from './version.ts';
 
 export class RevisionLog {
   #versions: Version[] = [];
-  /** Forgotten ones that are still in the array. */
+  /** The number of dropped versions that are still in the array. */
   #head = 0;
-  /** Place of the array's first. */
+  /** The position of the array's first element. */
   #base = 0;
 
   get end(): number {
@@ -20,13 +20,13 @@ export class RevisionLog {
     this.#versions.push(version);
   }
 
-  /** Undefined at the end, and for what was forgotten. */
+  /** Returns undefined at the end of the log, and for dropped versions. */
   at(place: number): Version | undefined {
     const position = place - this.#base;
     return position < this.#head ? undefined : this.#versions[position];
   }
 
-  /** Place of the first version of `revision` or later. */
+  /** Returns the position of the first version at or after `revision`. */
   placeOf(revision: number): number {
     let low = this.#head;
     let high = this.#versions.length;
@@ -47,7 +47,7 @@ export class RevisionLog {
     this.#head = 0;
   }
 
-  /** Begins anew with what a restored state has. */
+  /** Rebuilds the log from a restored state. */
   rebuild(state: State): void {
     const versions: Version[] = [];
     const first = state.keepsDeletions ? state.compactedRevision : state.compactedRevision + 1;

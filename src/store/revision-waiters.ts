@@ -10,7 +10,7 @@ interface Waiter {
 export class RevisionWaiters {
   readonly #waiters = new Set<Waiter>();
 
-  /** @throws StoreError future-revision when the time is over, unavailable when aborted or when too many wait */
+  /** @throws StoreError future-revision on timeout; unavailable if aborted or if too many callers wait */
   wait(revision: number, signal?: AbortSignal, timeoutMs = defaultRevisionWaitMs): Promise<void> {
     if (this.#waiters.size >= maxRevisionWaiters)
       return Promise.reject(new StoreError('unavailable', `${maxRevisionWaiters} callers wait for a revision already`));

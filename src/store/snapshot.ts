@@ -1,19 +1,21 @@
 /**
- * The whole state as bytes, the same on every replica at the same applied index.
+ * The encoding of the whole state, identical on every replica at the same applied index.
  *
- *   snapshot = block* ; the payloads of the blocks, one after the other, are the content; a record may go on in the next block
- *   block    = u32 payload length | u32 CRC-32 of the payload | payload            (big-endian; at most 1 MiB with its head)
+ *   snapshot = block* ; the concatenated payloads are the content, so a record may span blocks
+ *   block    = u32 payload length | u32 CRC-32 of the payload | payload    (big-endian; at most 1 MiB with its head)
  *   content  = header lease* record* trailer
  *   header   = "TRIMAST\x02" | u48 revision | u48 compactedRevision | u48 number of records | u48 number of leases
  *   lease    = i64 id | u48 TTL in seconds | u48 renewals | u48 milliseconds left at the last renewal or checkpoint
- *   record   = u32 key length | u32 value length | u48 createRevision | u48 modRevision | u48 version | i64 lease or 0 | key | value
+ *   record   = u32 key length | u32 value length | u48 createRevision | u48 modRevision | u48 version
+ *              | i64 lease or 0 | key | value
  *   trailer  = u32 length | state hash (ASCII)
  *
- * Format 3, "TRIMAST\x03", says that the last compaction kept the deletions of its revision; in format 2 they are gone. Nothing else is different.
- * Format 1 has "TRIMAST\x01" and knows no leases: its header ends after the number of records, and its records have none. It is still read.
+ * Format 3, "TRIMAST\x03", differs only in that the last compaction kept the tombstones of its revision. Format 1,
+ * "TRIMAST\x01", is still read. It has no leases: its header ends after the number of records, and its records have no
+ * lease field.
  *
- * Leases are in the order of their grants; records in order of key, then modRevision; a tombstone is a record with version 0. A reader takes the
- * bytes in chunks of any size and accepts the state only if its hash is the trailer's.
+ * Leases are in grant order. Records are ordered by key, then modRevision, and a tombstone has version 0. The reader
+ * accepts chunks of any size, and rejects a state whose hash differs from the trailer's.
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../lib/assert.ts';
@@ -31,13 +33,13 @@ const magicBytes = magicStart.length + 1;
 const leaseBytes = 8 + 3 * 6;
 const blockHeadBytes = 8;
 const maxPayloadBytes = maxSnapshotChunkBytes - blockHeadBytes;
-/** What is written at a time, so that the writes in between wait less than a millisecond. */
+/** The size of a written block, small enough that it delays concurrent writes by less than a millisecond. */
 const writtenBlockBytes = 256 * 1024;
 const maxSliceVersions = 1_024;
 
 /**
- * One block per chunk. What is written is the state at the time of the call, however long the reading takes; the state is walked as the chunks are
- * taken, so that writes between them do not wait. `reusesMemory`: a chunk is good only until the next one is taken.
+ * Yields one block per chunk. The snapshot holds the state at the time of the call, but scans it lazily, so writes can
+ * run between chunks. With `reusesMemory`, each chunk is valid only until the next one is requested.
  */
 export function writeSnapshot(state: State, reusesMemory = false): Iterable<Uint8Array> {
   const header = Buffer.alloc(magicBytes + 4 * 6);
@@ -47,7 +49,7 @@ export function writeSnapshot(state: State, reusesMemory = false): Iterable<Uint
   header.writeUIntBE(state.compactedRevision, magicBytes + 6, 6);
   header.writeUIntBE(state.versions, magicBytes + 12, 6);
   header.writeUIntBE(state.leases.size, magicBytes + 18, 6);
-  // Leases change in place, so they are written down at once; they are small.
+  // Leases are mutated in place, so they are copied now. They are small.
   const leases = Buffer.allocUnsafe(state.leases.size * leaseBytes);
   let at = 0;
   for (const lease of state.leases.values()) at = writeLease(leases, at, lease);
@@ -55,7 +57,7 @@ export function writeSnapshot(state: State, reusesMemory = false): Iterable<Uint
   const trailer = Buffer.alloc(4 + hash.length);
   trailer.writeUInt32BE(hash.length, 0);
   trailer.set(hash, 4);
-  // A version counts for more than its record takes, so a small state is one block that is hardly larger.
+  // A version's accounted size exceeds its record's size, so a small state fits in one block of about this size.
   const enoughBytes = header.length + leases.length + state.liveBytes + state.historyBytes + trailer.length;
   const blockBytes = Math.min(writtenBlockBytes, blockHeadBytes + enoughBytes);
   return blocks(content([header, leases], state.scan(), state.versions, trailer), blockBytes, reusesMemory);
@@ -116,7 +118,7 @@ function* blocks(parts: Iterable<Uint8Array>, blockBytes: number, reusesMemory: 
       length += size;
       part = part.subarray(size);
       if (length < maxWritten) continue;
-      // Until this goes on, the part's memory may be used for something else.
+      // Copy the rest, because the part's memory may be reused while this generator is suspended.
       part = Buffer.from(part);
       yield seal();
       if (!reusesMemory) block = Buffer.allocUnsafeSlow(blockBytes);
@@ -126,7 +128,7 @@ function* blocks(parts: Iterable<Uint8Array>, blockBytes: number, reusesMemory: 
   if (length > 0) yield seal();
 }
 
-/** @throws StoreError invalid: damaged, cut short, or of a format that this program does not know. */
+/** @throws StoreError invalid if the snapshot is damaged, truncated or of an unknown format */
 export async function readSnapshot(chunks: AsyncIterable<Uint8Array>, values?: ValueSpace): Promise<State> {
   const state = new State(values);
   const input = new BlockReader(chunks);
@@ -182,7 +184,7 @@ function damaged(why: string): never {
   throw new DamagedSnapshotError(why);
 }
 
-/** Puts blocks together from chunks, checks them, and hands out their content in pieces of any size. */
+/** Reassembles blocks from chunks, verifies them, and serves their content in reads of any size. */
 class BlockReader {
   readonly #chunks: AsyncIterator<Uint8Array>;
   #raw: Buffer = Buffer.alloc(0);
@@ -192,7 +194,7 @@ class BlockReader {
     this.#chunks = chunks[Symbol.asyncIterator]();
   }
 
-  /** Without waiting, if the bytes are here already: a promise per record would make a large snapshot slow. */
+  /** Reads synchronously if the bytes are buffered, because a promise per record would slow down a large snapshot. */
   tryRead(size: number): Buffer | undefined {
     if (this.#content.length < size) return undefined;
     const result = this.#content.subarray(0, size);

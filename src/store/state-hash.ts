@@ -1,9 +1,10 @@
 /**
- * A hash over a set of versions and leases that is kept up to date as they come and go, so that replicas can be compared at any time without
- * reading their state. Each item is hashed into 64 bits (two lanes of MurmurHash3 x86_32 with different seeds, over all its fields); the hash
- * of the set is the lane-wise sum, which does not depend on the order. Finds divergence, not forgery.
+ * An incrementally maintained hash over the set of versions and leases, so that replicas can be compared at any time
+ * without reading their state. Each item is hashed to 64 bits (two lanes of MurmurHash3 x86_32 with different seeds,
+ * over all its fields). The set's hash is the lane-wise sum, which is independent of order. It detects divergence, not
+ * forgery.
  *
- * Replicas of different releases compare these: an item that existed before must hash as before.
+ * Replicas of different releases compare these hashes, so the hash of an existing kind of item must never change.
  */
 import { endianness } from 'node:os';
 import { assert } from '../lib/assert.ts';
@@ -20,14 +21,14 @@ export class StateHash {
   #a = 0;
   #b = 0;
 
-  /** Hashes what the version holds now. */
+  /** Adds the hash of the version's current bytes. */
   add(version: Version): void {
     hashVersion(version);
     this.#a = (this.#a + laneA) | 0;
     this.#b = (this.#b + laneB) | 0;
   }
 
-  /** The same for a new version, which remembers it, so that its value need not be read again when it goes. */
+  /** Like `add`, but caches the hash in the new version, so that `remove` need not read its value again. */
   addNew(version: Version): void {
     this.add(version);
     version.hashA = laneA;
@@ -69,7 +70,7 @@ function hex(word: number): string {
   return digits(24) + digits(16) + digits(8) + digits(0);
 }
 
-/** The lanes of the hash under way: two numbers that need no object. */
+/** The lanes of the hash being computed, kept in module variables to avoid allocating an object. */
 let laneA = 0;
 let laneB = 0;
 
@@ -91,7 +92,7 @@ function hashVersion(version: Version): void {
   finish();
 }
 
-/** In words as they lie in memory, with local lanes: this loop is most of the work. */
+/** Reads whole words from memory and keeps the lanes in locals, because this loop dominates the cost. */
 function mixBytes({ bytes, words }: SlabMemory, offset: number, length: number): void {
   let a = laneA;
   let b = laneB;

@@ -1,6 +1,7 @@
 /**
- * Reads every version that the state had at one moment, in slices and in order of key, while the state moves on: what is written later is left out
- * by its revision, and what compaction takes away ahead of the reader is kept here until it was read.
+ * Reads the versions that the state had at one moment, in slices and in key order, while writes continue. Later writes
+ * are excluded by their revision. Versions that compaction removes ahead of the cursor are retained here until they are
+ * read.
  */
 import type { KeyHistory } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
@@ -11,11 +12,14 @@ import type { Version } from './version.ts';
 export class StateScan {
   readonly #state: State;
   readonly #revision: number;
-  /** What was there of a key before compaction touched it. */
+  /** The versions of unread keys, saved before compaction changed them. */
   readonly #kept = new KeyIndex<readonly Version[]>();
-  /** Everything before it was read. */
+  /** All keys before the cursor have been read. Undefined when the scan is complete. */
   #cursor: string | undefined = '';
-  /** Of what was read, and of what came and went behind the reader since: at the end this must be the state's own. */
+  /**
+   * The hash of the versions read so far, updated for changes behind the cursor. At the end it must equal the state's
+   * hash.
+   */
   readonly #hash: StateHash | undefined;
 
   constructor(state: State, revision: number, rehash: boolean) {
@@ -28,12 +32,15 @@ export class StateScan {
     return this.#cursor === undefined;
   }
 
-  /** Of a rehashing scan, in the turn in which it is done: the hash of the state's versions, from their bytes as this scan read them. */
+  /**
+   * For a rehashing scan, returns the hash recomputed from the stored bytes. Valid only in the event loop turn in which
+   * the scan completes.
+   */
   recomputedHash(): string | undefined {
     return this.#hash?.digest();
   }
 
-  /** The next versions, about `maxVersions` or `maxBytes` of them and always all of a key; empty at the end. */
+  /** Returns the next versions, up to about `maxVersions` or `maxBytes`, without splitting a key. Empty at the end. */
   read(maxVersions: number, maxBytes: number): readonly Version[] {
     const from = this.#cursor;
     if (from === undefined) return [];
@@ -57,7 +64,7 @@ export class StateScan {
     return versions;
   }
 
-  /** Called before compaction takes versions from `history`. */
+  /** Called before compaction removes versions from `history`. */
   keep(history: KeyHistory): void {
     if (this.#hash || this.#cursor === undefined || history.key < this.#cursor || this.#kept.get(history.key)) return;
     this.#kept.set(history.key, this.#seen(history));
@@ -71,7 +78,7 @@ export class StateScan {
     if (this.#isBehind(version)) this.#hash?.remove(version);
   }
 
-  /** What there was of a key at the moment of this scan. */
+  /** Returns the key's versions as of the start of this scan. */
   #seen(history: KeyHistory): Version[] {
     const versions: Version[] = [];
     history.forEach((version) => {
@@ -90,7 +97,7 @@ export class StateScan {
     return this.#cursor !== undefined && version.key < this.#cursor;
   }
 
-  /** With the kept versions of keys that are not in the index any more. */
+  /** Adds the retained versions of keys that are no longer in the index. */
   #withGone(versions: readonly Version[], from: string, next: string | undefined): Version[] {
     const keys = new Set(versions.map((version) => version.key));
     const all = [...versions];
@@ -103,7 +110,7 @@ export class StateScan {
       return true;
     });
     for (const key of past) this.#kept.delete(key);
-    // Stable: the versions of a key stay in their order.
+    // The sort is stable, so each key's versions stay in order.
     return all.length === versions.length ? all : all.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
   }
 }

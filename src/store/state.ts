@@ -1,7 +1,8 @@
 /**
- * The replicated state: every key with its versions, the leases, the revision, and the revision up to which history was forgotten.
- * Changed only by `apply.ts` (and filled by a snapshot); reads are synchronous and see whole transactions.
- * No time, no randomness: replicas that apply the same log hold the same. The only I/O is that of value-memory.ts, which changes nothing of what is held.
+ * The replicated state: every key with its versions, the leases, the current revision and the compacted revision. Only
+ * `apply.ts` and snapshot loading change it. Reads are synchronous and see whole transactions. It uses no time or
+ * randomness, so replicas that apply the same log are identical. The only I/O is in value-memory.ts, and does not
+ * affect the content.
  */
 import { assert } from '../lib/assert.ts';
 import { KeyHistory } from './key-history.ts';
@@ -17,11 +18,14 @@ import { isTombstone, Version } from './version.ts';
 
 export const firstRevision = 1;
 
-/** What a version and a key take beside their bytes, about. Part of the state: the same everywhere. */
+/**
+ * The approximate overhead of a version and of a key. They affect the replicated usage, so all replicas must use the
+ * same values.
+ */
 const versionOverheadBytes = 130;
 const keyOverheadBytes = 120;
 
-/** Work that one compaction command may do, by number of versions and by bytes that are hashed once more as they go. */
+/** One unit of compaction work is one version, this many value bytes, or `keysPerUnit` visited keys. */
 const compactionBytesPerUnit = 2_048;
 const keysPerUnit = 8;
 
@@ -37,7 +41,7 @@ export class State {
   readonly #leaseHash = new StateHash();
   readonly #memory: ValueMemory;
   readonly leases = new LeaseTable(this.#leaseHash);
-  /** Readers of a state that moves on. Weak: one that nobody reads any more is no reason to keep things. */
+  /** The scans in progress. The references are weak, so an abandoned scan retains no versions. */
   readonly #scans = new Set<WeakRef<StateScan>>();
 
   constructor(values?: ValueSpace) {
@@ -52,7 +56,7 @@ export class State {
     return this.#compactedRevision;
   }
 
-  /** All that the compacted revision wrote is here, not only what can still be read. */
+  /** Whether the tombstones written at the compacted revision are retained. */
   get keepsDeletions(): boolean {
     return this.#keepsDeletions;
   }
@@ -83,13 +87,13 @@ export class State {
     return this.#memory.allocatedBytes;
   }
 
-  /** Over every version that is kept, every lease and both revisions. */
+  /** Returns the hash over all retained versions, all leases and both revisions. */
   hash(): string {
     const leases = this.leases.size === 0 ? '' : `-${this.#leaseHash.digest()}`;
     return `${this.#hash.digest()}-${this.#revision.toString(16)}-${this.#compactedRevision.toString(16)}${leases}`;
   }
 
-  /** Of the versions alone. */
+  /** Returns the hash over the versions only. */
   versionsHash(): string {
     return this.#hash.digest();
   }
@@ -115,19 +119,19 @@ export class State {
     return { ...answer, revision: request.revision || this.#revision };
   }
 
-  /** Like {@link range}; without a revision it sees what the transaction under way has written. */
+  /** Like {@link range}. Without a revision, it sees the writes of the transaction in progress. */
   answer(range: KeyRange, options: RangeOptions): RangeAnswer {
     const revision = options.revision || undefined;
     if (revision !== undefined) this.checkReadable(revision);
     return answerRange(this.#keys, range, revision, options);
   }
 
-  /** The version of the same key before this one, a tombstone perhaps. */
+  /** Returns the key's previous version, which may be a tombstone. */
   before(version: Version): Version | undefined {
     return this.#keys.get(version.key)?.before(version);
   }
 
-  /** What is there now, in order, until `visit` returns false. */
+  /** Visits the current versions in key order, until `visit` returns false. */
   scanCurrent(range: KeyRange, visit: (item: Version) => boolean): void {
     this.#keys.scan(range.key, range.end, (history) => {
       const { current } = history;
@@ -135,7 +139,7 @@ export class State {
     });
   }
 
-  /** Every version of the range's keys, tombstones included, in order of key, then revision. */
+  /** Visits every version in the range, including tombstones, by key and then by revision. */
   forEachVersion(range: KeyRange, visit: (version: Version, previous: Version | undefined) => void): void {
     this.#keys.scan(range.key, range.end, (history) => {
       history.forEach(visit);
@@ -143,13 +147,14 @@ export class State {
     });
   }
 
-  /** The keys' histories from `key` on, until `visit` returns false. */
+  /** Visits the histories from `key` on, until `visit` returns false. */
   scanHistories(key: string, visit: (history: KeyHistory) => boolean): void {
     this.#keys.scan(key, '', visit);
   }
 
   /**
-   * Writes at `revision`, which the caller then makes current with {@link advance}. A `value` or `leaseId` of 'keep' is that of the key as it is.
+   * Writes at `revision`, which the caller then makes current with {@link advance}. 'keep' retains the key's current
+   * value or lease.
    */
   put(
     key: string,
@@ -161,7 +166,7 @@ export class State {
     const previous = history?.current;
     const lease = leaseId === 'keep' ? previous?.leaseId : leaseId;
     const current = new Version(
-      // The key's one string is shared by its versions, and the lease's one number by its keys.
+      // Versions share their key's string, and keys share their lease's bigint.
       history?.key ?? key,
       previous?.createRevision ?? revision,
       revision,
@@ -187,8 +192,8 @@ export class State {
   }
 
   /**
-   * For a state that was restored: revisions go on behind all that clients may have seen of the one that was lost, and whoever
-   * watches from before must list again.
+   * Skips revisions after a restore from backup, past any that clients may have seen in the lost state. Watchers of
+   * earlier revisions must list again.
    */
   skipTo(revision: number): void {
     assert(revision > this.#revision, 'revisions go up', { from: this.#revision, to: revision });
@@ -197,7 +202,7 @@ export class State {
     this.#keepsDeletions = false;
   }
 
-  /** From now on nothing older than `revision` can be read. */
+  /** Makes revisions older than `revision` unreadable. */
   setCompactedRevision(revision: number, keepsDeletions = false): void {
     assert(revision <= this.#revision, 'compaction of the future', { revision, current: this.#revision });
     if (revision <= this.#compactedRevision) return;
@@ -205,17 +210,23 @@ export class State {
     this.#keepsDeletions = keepsDeletions;
   }
 
-  /** Forgets unreadable versions of up to `maxKeys` keys from `key` on. Returns the key to go on with, or undefined at the end. */
+  /**
+   * Frees the unreadable versions of up to `maxKeys` keys from `key` on. Returns the key to continue at, or undefined
+   * at the end.
+   */
   compactKeys(key: string, maxKeys: number): string | undefined {
     return this.#compact(key, (visited) => visited < maxKeys, Number.POSITIVE_INFINITY);
   }
 
-  /** The same for so many units of work: a unit is some keys, or a version, or some bytes. One key may need several calls. */
+  /**
+   * Like {@link compactKeys}, but limited by units of work (see `compactionBytesPerUnit`). One key may need several
+   * calls.
+   */
   compactUnits(key: string, maxUnits: number): string | undefined {
     return this.#compact(key, (visited, units) => units + visited / keysPerUnit < maxUnits, maxUnits);
   }
 
-  /** For a snapshot's reader: versions come in order of key, then revision; leases before them. */
+  /** Adds a version from a snapshot. Versions must come after the leases, ordered by key and then by revision. */
   load(version: Version, value: Uint8Array): void {
     assert(version.modRevision <= this.#revision, 'version from the future', {
       key: version.key,
@@ -227,7 +238,7 @@ export class State {
     this.#add(history, version, value);
   }
 
-  /** For a snapshot's reader. */
+  /** Sets the revisions from a snapshot's header. */
   loadRevisions(revision: number, compactedRevision: number, keepsDeletions: boolean): void {
     assert(this.#keys.size === 0, 'a snapshot is loaded into an empty state');
     this.#revision = revision;
@@ -235,7 +246,7 @@ export class State {
     this.#keepsDeletions = keepsDeletions;
   }
 
-  /** The versions of this moment, to be read bit by bit while the state moves on. */
+  /** Starts a scan of the current versions, which can be read in slices while writes continue. */
   scan(options: { readonly rehash?: boolean } = {}): StateScan {
     const scan = new StateScan(this, this.#revision, options.rehash ?? false);
     this.#scans.add(new WeakRef(scan));

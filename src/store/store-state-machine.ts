@@ -1,4 +1,4 @@
-/** The store as consensus sees it: applies the log, and wakes watchers and waiters at the end of each batch. */
+/** The store's Raft state machine. It applies the log, and wakes watchers and waiters after each batch. */
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { CommittedEntry, StateMachine } from '../raft/types.ts';
 import { type ApplyResult, applyCommand, type Observer } from './apply.ts';

@@ -27,7 +27,7 @@ const put = (store: Store, key: string, value: string) =>
 const remove = (store: Store, key: string) => store.transact({ compare: [], success: [{ type: 'delete', key }] });
 const prefix = (key: string) => ({ key, end: prefixEnd(key) });
 
-/** Collects what a watch sees, and waits until it has seen `count` events or its end. */
+/** Collects a watch's events, and can wait for `count` events or for the watch to close. */
 function recorder() {
   const events: WatchEvent[] = [];
   const calls: { count: number; revision: number }[] = [];
@@ -278,11 +278,12 @@ describe('watch', () => {
         copy.store.watch({ key: '', end: '', startRevision }, later.handlers);
       const resumeRevision = format > 2 ? 4 : 5;
       expect(watchFrom(resumeRevision - 1)).toThrow(expect.objectContaining({ code: 'compacted', resumeRevision }));
-      // In format 2 snapshots have no deletions of that revision: a copy refuses rather than leave them out.
+      // Format 2 snapshots lack that revision's tombstones, so a restored replica refuses the watch rather than omit
+      // them.
       watchFrom(resumeRevision)();
       await later.until(format > 2 ? 3 : 1);
       expect(later.summary()).toEqual([...(format > 2 ? ['delete a@4 ', 'put b@4 3'] : []), 'put a@5 4']);
-      // The next compaction takes them.
+      // The next compaction removes the tombstones.
       await store.compact(5);
       expect(store.usage().versions).toBe(2);
     },
@@ -389,7 +390,7 @@ describe('a watch', () => {
     watch.pause();
     await put(store, 'k', '1');
     await put(store, 'k', '2');
-    // Paused only now: it has missed nothing, although it has never been told anything.
+    // This watch is paused only now. It has missed nothing, although it never received an event.
     other.pause();
     await store.compact(3);
     expect(slow.closed).toMatchObject({ code: 'slow', resumeRevision: 3 });
@@ -552,7 +553,7 @@ describe('what the store refuses', () => {
     expect(await store.keepAlive([1n])).toEqual([60]);
     await store.transact({ compare: [], success: [gone('k', 'l')] });
     await store.compact(store.revision);
-    // What the last revision deleted can be watched until the next compaction.
+    // The tombstones of the compacted revision stay watchable until the next compaction.
     expect(store.usage()).toMatchObject({ alarm: undefined, liveBytes: 0 });
     await large('again');
     await store.compact(store.revision);

@@ -1,6 +1,6 @@
 /**
- * Runs a transaction. First everything is decided, on the state as it was: which branches run, nested ones too, and whether each of their operations
- * can be carried out. Only then is written, so that a refusal leaves nothing behind.
+ * Applies a transaction in two phases. The first uses the unchanged state to choose all branches, including nested
+ * ones, and to check that their operations can succeed. Only the second writes, so a refusal changes nothing.
  */
 import { holds } from './compare.ts';
 import type { State } from './state.ts';
@@ -8,7 +8,7 @@ import type { Operation, OperationResult, PutOperation, Transaction, Transaction
 import { StoreError } from './types.ts';
 import type { Version } from './version.ts';
 
-/** An event as the state makes it. */
+/** A watch event whose `current` is the state's own Version. */
 export interface AppliedEvent extends WatchEvent {
   readonly current: Version;
 }
@@ -16,11 +16,11 @@ export interface AppliedEvent extends WatchEvent {
 interface Decided {
   readonly succeeded: boolean;
   readonly operations: readonly Operation[];
-  /** Of the nested transactions among the operations, in order. */
+  /** The decisions of the nested transactions in `operations`, in order. */
   readonly nested: readonly Decided[];
 }
 
-/** @throws StoreError key-not-found, lease-not-found, compacted, future-revision; the state is as it was then */
+/** @throws StoreError key-not-found, lease-not-found, compacted, future-revision; the state is then unchanged */
 export function applyTransaction(
   state: State,
   transaction: Transaction,
@@ -71,7 +71,7 @@ function checkPut(state: State, put: PutOperation): void {
 
 interface Run {
   readonly state: State;
-  /** Of what is written. */
+  /** The revision of this transaction's writes. */
   readonly revision: number;
   wrote: boolean;
   emit(event: AppliedEvent): void;

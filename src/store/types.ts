@@ -1,27 +1,27 @@
 /**
  * The store: a multi-version key-value map over one revision sequence, replicated through a `Proposer`.
  *
- * Keys are *byte strings*: JavaScript strings whose code units are bytes (0 to 255, "latin1"), so that any binary key fits and
- * string order is byte order. Values are opaque bytes; whoever gets one must not change it. Revisions start at 1 (empty store) and move by one
- * per transaction that writes, as in etcd. All reads are of this replica's memory and synchronous.
+ * Keys are *byte strings*: JavaScript strings whose code units are bytes (0 to 255, "latin1"), so that any binary key
+ * fits and string order is byte order. Values are opaque bytes that callers must not modify. As in etcd, revisions
+ * start at 1 (the empty store) and advance by one per writing transaction. All reads are local and synchronous.
  */
 
-/** `value` may be a getter: take it from the object, do not spread or clone the object. */
+/** `value` may be a getter, so do not spread or clone the object. */
 export interface KeyValue {
   readonly key: string;
-  /** The same array at every access, so that it can be the key of a cache. */
+  /** Every access returns the same array, so it can be used as a cache key. */
   readonly value: Uint8Array;
-  /** Of the value, known without reading it; absent: see there. */
+  /** The value's length, available without reading the value. If absent, use `value.length`. */
   readonly length?: number | undefined;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** 1 when created, one more per put. */
+  /** 1 on creation, incremented by each put. */
   readonly version: number;
-  /** The lease that the key ends with; undefined for none. */
+  /** The lease whose expiry deletes the key, if any. */
   readonly leaseId?: bigint | undefined;
 }
 
-/** A range is [key, end). `end` undefined: only `key`. `end` '' : everything from `key` on. */
+/** The range [key, end). An undefined `end` selects only `key`, and an empty `end` everything from `key` on. */
 export interface KeyRange {
   readonly key: string;
   readonly end?: string | undefined;
@@ -29,7 +29,7 @@ export interface KeyRange {
 
 export type CompareOperator = '=' | '!=' | '<' | '>';
 
-/** Holds for every key of the range. A missing key has version, createRevision, modRevision and lease 0 and no value. */
+/** Must hold for every key in the range. A missing key has no value, and 0 as its version, revisions and lease. */
 export type Compare = KeyRange &
   (
     | {
@@ -45,39 +45,39 @@ export interface PutOperation {
   readonly type: 'put';
   readonly key: string;
   readonly value: Uint8Array;
-  /** Return what the key was before. */
+  /** Whether to return the key's previous version. */
   readonly previous?: boolean | undefined;
-  /** Attach the key to this lease; undefined or 0: to none. Error `lease-not-found`. */
+  /** The lease to attach the key to; undefined or 0 for none. Fails with `lease-not-found`. */
   readonly leaseId?: bigint | undefined;
-  /** Keep the value that is there (`value` must be empty). Error `key-not-found`. */
+  /** Keeps the current value; `value` must be empty. Fails with `key-not-found`. */
   readonly ignoreValue?: boolean | undefined;
-  /** Keep the lease that is there (`leaseId` must be absent). Error `key-not-found`. */
+  /** Keeps the current lease; `leaseId` must be absent. Fails with `key-not-found`. */
   readonly ignoreLease?: boolean | undefined;
 }
 
 export interface DeleteOperation extends KeyRange {
   readonly type: 'delete';
-  /** Return what was deleted. */
+  /** Whether to return the deleted keys. */
   readonly previous?: boolean | undefined;
 }
 
 export interface SortOrder {
   readonly target: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value';
-  /** 'none': in the order of keys; with another target ascending, but after the limit was taken (etcd's way). */
+  /** 'none' means key order. With another target it means ascending, but applied after the limit, as in etcd. */
   readonly order: 'none' | 'ascend' | 'descend';
 }
 
 export interface RangeOptions {
-  /** Default: the current revision (in a transaction: with what it wrote so far). */
+  /** Default: the current revision, including the earlier writes of the same transaction. */
   readonly revision?: number | undefined;
   /** 0 or undefined: no limit. */
   readonly limit?: number | undefined;
   readonly sort?: SortOrder | undefined;
-  /** Values come back empty. */
+  /** Returns empty values. */
   readonly keysOnly?: boolean | undefined;
-  /** Only `count` is told. */
+  /** Returns only `count`. */
   readonly countOnly?: boolean | undefined;
-  /** Bounds, themselves included; 0 or undefined: none. `count` does not regard them. */
+  /** Inclusive bounds; 0 or undefined for none. They do not affect `count`. */
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
   readonly minCreateRevision?: number | undefined;
@@ -95,8 +95,8 @@ export type Operation =
   | { readonly type: 'transaction'; readonly transaction: Transaction };
 
 /**
- * Decided where it stands in the log: if every compare holds, `success` runs, else `failure`. Compares of nested transactions are decided
- * before anything is written. A key may be put once (error `duplicate-key`); ranges see what was written before them.
+ * Evaluated at its position in the log: `success` runs if every compare holds, otherwise `failure`. Nested compares are
+ * evaluated before any write. A key may be put only once (error `duplicate-key`). Ranges see the earlier writes.
  */
 export interface Transaction {
   readonly compare: readonly Compare[];
@@ -106,9 +106,9 @@ export interface Transaction {
 
 export interface RangeAnswer {
   readonly items: readonly KeyValue[];
-  /** More keys of the range follow the limit. */
+  /** Whether the limit cut off further keys. */
   readonly more: boolean;
-  /** Keys of the range in all; limit and bounds ignored. */
+  /** The total number of keys in the range, ignoring the limit and the revision bounds. */
   readonly count: number;
 }
 
@@ -126,7 +126,9 @@ export interface TransactionResult {
 }
 
 export interface RangeRequest extends KeyRange, RangeOptions {
-  /** `count` goes no further than is needed to tell `more`: a page of many keys costs no more than a page of few. */
+  /**
+   * Counts only far enough to determine `more`, so that the cost of a page does not depend on the size of the range.
+   */
   readonly uncounted?: boolean | undefined;
 }
 
@@ -137,7 +139,7 @@ export interface RangeResult extends RangeAnswer {
 
 export interface WatchEvent {
   readonly type: 'put' | 'delete';
-  /** Of a delete: key and the deletion's revision as `modRevision`, with an empty value. */
+  /** For a delete, this holds the key, the deletion's revision as `modRevision`, and an empty value. */
   readonly current: KeyValue;
   /** Undefined for a key that was created. */
   readonly previous: KeyValue | undefined;
@@ -149,36 +151,36 @@ export interface WatchFilters {
 }
 
 export interface WatchRequest extends KeyRange {
-  /** First revision to see. Default: the next one. */
+  /** The first revision to deliver. Default: the next one. */
   readonly startRevision?: number | undefined;
   readonly filters?: WatchFilters | undefined;
-  /** Call `onProgress` by itself after {@link progressIntervalMs} without an event. */
+  /** Whether to call `onProgress` after every {@link progressIntervalMs} without an event. */
   readonly progressNotify?: boolean | undefined;
 }
 
-/** One call's worth of events, the same object for every watch of the same range and filters. */
+/** The events of one delivery. All watches with the same range and filters get the same object. */
 export interface WatchBatch {
   readonly events: readonly WatchEvent[];
-  /** Everything of the watch's range up to here has been told. */
+  /** All events in the watch's range up to this revision have been delivered. */
   readonly revision: number;
   /**
-   * A place where users of the store keep what they made of the batch, so that it is encoded once for all watches: by a number
-   * that each user takes with `allocateEncodingSlot`.
+   * A cache for encodings of the batch, so that each is computed once for all watches. It is indexed by the slots from
+   * `allocateEncodingSlot`.
    */
   readonly encodings: unknown[];
 }
 
 export interface WatchHandlers {
   /**
-   * Events of one or more whole revisions, in order. Called from the applying turn of the event loop: must not throw, must be quick, and must
-   * not queue without bound: who cannot take more calls `watch.pause()`.
+   * Receives the events of one or more whole revisions, in order. It runs in the event loop turn that applies them, so
+   * it must be quick and must not throw. Instead of queuing without bound, a slow consumer calls `watch.pause()`.
    */
   onEvents(events: readonly WatchEvent[], revision: number, batch: WatchBatch): void;
-  /** Everything up to `revision` has been told. Only when the watch is in step with the store. */
+  /** Reports that all events up to `revision` have been delivered. Called only when the watch has caught up. */
   onProgress?(revision: number): void;
   /**
-   * The watch has ended and nothing follows: history was compacted under it (`compacted`; `slow` if it was paused), or the state was replaced by a
-   * snapshot without its history. `error.resumeRevision` is the first revision that can be watched.
+   * The watch has ended, because the history that it needs was compacted (`compacted`, or `slow` if it was paused) or
+   * is missing from a restored snapshot. `error.resumeRevision` is the first revision that can be watched.
    */
   onClose(error: StoreError): void;
 }
@@ -186,12 +188,14 @@ export interface WatchHandlers {
 export interface Watch {
   /** Ends the watch. `onClose` is not called. */
   cancel(): void;
-  /** No events until `resume`, which then goes on from history where the watch stopped. Costs no memory meanwhile. */
+  /**
+   * Stops events until `resume`, which continues from history where the watch stopped. Nothing is buffered meanwhile.
+   */
   pause(): void;
   resume(): void;
-  /** Asks for one `onProgress`, which comes as soon as the watch is in step; at once if it is. */
+  /** Requests one `onProgress` call, which comes as soon as the watch has caught up. */
   requestProgress(): void;
-  /** The first revision that was not told yet. */
+  /** Returns the first revision that has not been delivered. */
   nextRevision(): number;
 }
 
@@ -201,39 +205,39 @@ export interface CallOptions {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** The Raft term under which the writer's loop began: refused at apply under any other (error `fenced`). */
+  /** The Raft term in which the writer started. In any other term, apply refuses the write with `fenced`. */
   readonly fenceTerm?: number | undefined;
 }
 
 export type StoreErrorCode =
-  /** The revision asked for was compacted. */
+  /** The requested revision was compacted. */
   | 'compacted'
   | 'future-revision'
   | 'fenced'
   /** A watcher that did not keep up. */
   | 'slow'
-  /** Certainly not written. */
+  /** The write was certainly not applied. */
   | 'unavailable'
-  /** May or may not be written. */
+  /** The write may or may not have been applied. */
   | 'unknown-outcome'
-  /** A key, value or command. */
+  /** A key, value or command exceeds its size limit. */
   | 'too-large'
   | 'too-many-operations'
-  /** A key is put twice in a transaction, or put where the transaction deletes. */
+  /** A transaction puts a key twice, or puts a key in a range that it deletes. */
   | 'duplicate-key'
-  /** Of a put that keeps the value or lease of a key that is not there. */
+  /** A put with `ignoreValue` or `ignoreLease` names a key that does not exist. */
   | 'key-not-found'
   | 'lease-not-found'
   | 'lease-exists'
   | 'lease-ttl-too-large'
-  /** The quota is used up; what frees space still goes on, and it ends by itself. */
+  /** The quota is exhausted. Writes that free space still work, and the condition clears automatically. */
   | 'no-space'
   | 'invalid';
 
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly code: StoreErrorCode;
-  /** Of `compacted` and `slow`: the first revision that can be watched. */
+  /** For `compacted` and `slow`: the first revision that can be watched. */
   readonly resumeRevision: number | undefined;
 
   constructor(code: StoreErrorCode, message: string, options?: ErrorOptions & { resumeRevision?: number }) {
@@ -254,25 +258,30 @@ export interface LeaseGrant extends Lease {
 }
 
 export interface LeaseTimes extends Lease {
-  /** What is left by this replica's clock, in whole seconds, rounded down; -1 once it is over and the revocation is under way. */
+  /**
+   * The remaining time by this replica's clock, rounded down to seconds; -1 once the lease has expired and awaits
+   * revocation.
+   */
   readonly remainingSeconds: number;
-  /** The keys attached, in order, if asked for. */
+  /** The attached keys in order, if requested. */
   readonly keys?: readonly string[] | undefined;
 }
 
 export interface StoreUsage {
-  /** What keys, values, history and leases take, with overhead: the same on every replica at the same revision. */
+  /**
+   * The size of keys, values, history and leases, including overhead. Equal on all replicas at the same applied index.
+   */
   readonly bytes: number;
   readonly quotaBytes: number;
   readonly alarm: 'no-space' | undefined;
   readonly keys: number;
   readonly versions: number;
   readonly leases: number;
-  /** Of keys and values as they are now. */
+  /** The size of the current keys and values. */
   readonly liveBytes: number;
-  /** Of older versions and deletions. */
+  /** The size of older versions and tombstones. */
   readonly historyBytes: number;
-  /** Of what holds values, in memory and on disk, with what is unused in it. */
+  /** The space allocated for values in memory and on disk, including unused parts. */
   readonly allocatedBytes: number;
 }
 
@@ -292,7 +301,7 @@ export interface RevisionHash {
 export interface Verification {
   readonly ok: boolean;
   readonly versions: number;
-  /** What the incremental hash says, and what the stored bytes say. */
+  /** The incremental hash, and the hash recomputed from the stored bytes. */
   readonly expected: string;
   readonly found: string;
 }
@@ -305,7 +314,7 @@ export interface Store {
   get(key: string, revision?: number): KeyValue | undefined;
   /** @throws StoreError compacted, future-revision */
   range(request: RangeRequest): RangeResult;
-  /** Lets this replica catch up with everything acknowledged so far, anywhere. Resolves to its revision then. */
+  /** Waits until this replica has applied every write acknowledged so far by any replica. Resolves to its revision. */
   linearizable(options?: CallOptions): Promise<number>;
   /** Resolves once `this.revision >= revision`. */
   waitForRevision(revision: number, options?: CallOptions): Promise<void>;
@@ -315,47 +324,71 @@ export interface Store {
    */
   transact(transaction: Transaction, options?: WriteOptions): Promise<TransactionResult>;
   /**
-   * The same without a promise, for callers with very many writes: those of one turn of the event loop share an entry of the log. `done` is called
-   * once, not before this returns.
+   * Like `transact`, with a callback instead of a promise, for callers with many writes. The writes of one event loop
+   * turn share a log entry. `done` is called once, never synchronously.
    */
   submit(transaction: Transaction, done: (error: unknown, result: TransactionResult | undefined) => void): void;
-  /** Events from `startRevision` on: first what history holds, then live, without a gap. @throws StoreError compacted, unavailable */
+  /**
+   * Delivers the events from `startRevision` on: first from history, then live, without a gap.
+   *
+   * @throws StoreError compacted, unavailable
+   */
   watch(request: WatchRequest, handlers: WatchHandlers): Watch;
-  /** Forgets versions older than `revision` that are not current at it; replicated through the log. @throws StoreError compacted, future-revision */
+  /**
+   * Drops the versions that were superseded at or before `revision`. It is replicated through the log.
+   *
+   * @throws StoreError compacted, future-revision
+   */
   compact(revision: number, options?: WriteOptions): Promise<void>;
 
-  /** Without an id (or 0) one is chosen. A TTL below the least one is raised to it. @throws StoreError lease-exists, lease-ttl-too-large, no-space */
+  /**
+   * Chooses an ID if it is absent or 0. A TTL below the minimum is raised to the minimum.
+   *
+   * @throws StoreError lease-exists, lease-ttl-too-large, no-space
+   */
   grantLease(
     request: { readonly id?: bigint | undefined; readonly ttlSeconds: number },
     options?: WriteOptions,
   ): Promise<LeaseGrant>;
-  /** Deletes the attached keys in one revision. Resolves to the store's revision then. @throws StoreError lease-not-found */
+  /**
+   * Deletes the lease and its keys in one revision. Resolves to the store's revision afterwards.
+   *
+   * @throws StoreError lease-not-found
+   */
   revokeLease(id: bigint, options?: WriteOptions): Promise<number>;
-  /** The TTL that each has again, in seconds; undefined for one that is unknown or over. Calls of one turn travel together. */
+  /**
+   * Renews the leases. Resolves to each TTL in seconds, or undefined for an unknown or expired lease. The calls of one
+   * event loop turn are batched.
+   */
   keepAlive(ids: readonly bigint[], options?: WriteOptions): Promise<(number | undefined)[]>;
-  /** From this replica's memory; undefined for an unknown lease. */
+  /** Reads this replica's state. Returns undefined for an unknown lease. */
   timeToLive(id: bigint, withKeys?: boolean): LeaseTimes | undefined;
   leases(): readonly Lease[];
 
   /** Hash over the whole state at the current applied index; equal on replicas that applied the same log. */
   stateHash(): { readonly appliedIndex: number; readonly revision: number; readonly hash: string };
-  /** Puts a mark into the log, at which every replica notes its hash in {@link hashMarks}. */
+  /** Appends a mark to the log, at which every replica records its hash in {@link hashMarks}. */
   markHash(options?: WriteOptions): Promise<HashMark>;
   /** The last few marks, oldest first. */
   hashMarks(): readonly HashMark[];
-  /** Over all that is readable up to `revision` (default: now), equal on replicas with the same `compactRevision`. In slices. @throws StoreError compacted, future-revision */
+  /**
+   * Hashes, in slices, all readable versions up to `revision` (default: the current one). The result is equal on
+   * replicas with the same `compactRevision`.
+   *
+   * @throws StoreError compacted, future-revision
+   */
   hashKv(revision?: number): Promise<RevisionHash>;
-  /** Computes the hash again from every stored byte, in slices between which writes go on. */
+  /** Recomputes the hash from every stored byte, in slices between which writes continue. */
   verifyHash(options?: {
     readonly signal?: AbortSignal | undefined;
     readonly pauseMs?: number | undefined;
   }): Promise<Verification>;
-  /** The state of this very moment, in checksummed chunks of at most 1 MiB, while writes go on. */
+  /** Streams the current state in checksummed chunks of at most 1 MiB, while writes continue. */
   snapshotStream(): AsyncIterable<Uint8Array>;
   usage(): StoreUsage;
 }
 
-/** Keys and values only: for who has no business with leases, hashes and snapshots. */
+/** The subset for callers that need only keys and values, without leases, hashes or snapshots. */
 export type ObjectStore = Pick<
   Store,
   | 'revision'
@@ -371,7 +404,7 @@ export type ObjectStore = Pick<
 
 let encodingSlots = 0;
 
-/** A place of its own in every {@link WatchBatch.encodings}. Called once per kind of encoding, when a module loads. */
+/** Reserves an index in {@link WatchBatch.encodings}. Call it once per kind of encoding, at module load. */
 export function allocateEncodingSlot(): number {
   return encodingSlots++;
 }

@@ -1,6 +1,6 @@
 /**
- * Consensus of one member, in memory, for tests: commits everything proposed in one turn of the event loop as one batch in the next.
- * Leads term 1 from the start; `setTerm` plays an election.
+ * An in-memory, single-member consensus for tests. The proposals of one event loop turn commit as one batch in the
+ * next. It starts as leader of term 1, and `setTerm` simulates an election.
  */
 import {
   type CallOptions,
@@ -50,13 +50,13 @@ export class MemoryProposer<Result> implements Proposer<Result> {
     return () => this.#listeners.delete(listener);
   }
 
-  /** From now on entries carry `term`. */
+  /** Commits later entries in `term`. */
   setTerm(term: number): void {
     this.#leadership = { ...this.#leadership, term };
     for (const listener of this.#listeners) listener(this.#leadership);
   }
 
-  /** Makes every call fail with `code`, or work again. */
+  /** Makes every call fail with `code`. Undefined restores normal operation. */
   setFailure(code: ProposalErrorCode | undefined): void {
     this.#failure = code;
   }
@@ -84,7 +84,7 @@ export class MemoryProposer<Result> implements Proposer<Result> {
   }
 }
 
-/** A working store of one replica. */
+/** Creates a working single-replica store. */
 export function createMemoryStore(
   options?: StoreOptions,
 ): Omit<CreatedStore, 'attach'> & { proposer: MemoryProposer<ApplyResult> } {

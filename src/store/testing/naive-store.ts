@@ -1,16 +1,16 @@
-/** What the store must do, in the most obvious way: every revision is a whole copy of the map. */
+/** The reference model of the store, kept as simple as possible: every revision is a full copy of the map. */
 import type { Compare, KeyRange, KeyValue, Operation, RangeOptions, Transaction, WatchEvent } from '../types.ts';
 
 type Contents = ReadonlyMap<string, KeyValue>;
 
-/** Of one operation: the keys that it found or replaced, or what came of a nested transaction. */
+/** The result of one operation: the keys that it read or replaced, or the result of a nested transaction. */
 export type Found =
   | readonly KeyValue[]
   | { readonly items: readonly KeyValue[]; readonly count: number; readonly more: boolean }
   | { readonly succeeded: boolean; readonly found: readonly Found[] };
 
 export class NaiveStore {
-  /** Index is the revision; 0 is unused. */
+  /** Indexed by revision; 0 is unused. */
   readonly #revisions: Contents[] = [new Map(), new Map()];
   readonly #leases = new Map<bigint, number>();
   readonly events: WatchEvent[] = [];
@@ -19,7 +19,7 @@ export class NaiveStore {
     return this.#revisions.length - 1;
   }
 
-  /** Ids and times to live. */
+  /** The TTL of each lease, by ID. */
   get leases(): ReadonlyMap<bigint, number> {
     return this.#leases;
   }
@@ -28,7 +28,7 @@ export class NaiveStore {
     return rangeOf(this.#revisions[revision]!, range);
   }
 
-  /** Returns what was found, or the code of the refusal. Deletes that meet puts are for the caller to leave out. */
+  /** Returns the results, or the error code. The caller must avoid deletes that overlap puts. */
   transact(transaction: Transaction, compactedRevision: number): { succeeded: boolean; found: Found[] } | string {
     const before = this.#revisions[this.revision]!;
     const refusal = this.#refusal(before, transaction, compactedRevision);
@@ -146,7 +146,7 @@ function rangeOf(contents: Contents, range: KeyRange & RangeOptions) {
   const count = all.length;
   if (range.countOnly) return { items: [], count, more: false };
   const bounded = minModRevision || maxModRevision || minCreateRevision || maxCreateRevision;
-  // Without an order, one more than the limit is read and only that is sorted.
+  // Without a sort order, only limit + 1 items are read and sorted.
   const early = limit > 0 && !bounded && (!sort || sort.order === 'none');
   let items = (early ? all.slice(0, limit + 1) : all).filter(
     (item) =>
