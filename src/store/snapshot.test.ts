@@ -34,7 +34,7 @@ describe('a snapshot', () => {
     expect(Buffer.from(store.get('c')!.value).equals(value)).toBe(true);
   });
 
-  it('is the same for who reads it in turn, and then takes the memory of one chunk', async () => {
+  it("has the same bytes with inTurn, which reuses one chunk's memory", async () => {
     const { store, stateMachine } = createMemoryStore();
     for (const key of ['a', 'b', 'c'])
       await store.transact({ compare: [], success: [{ type: 'put', key, value: Buffer.alloc(400_000, key) }] });
@@ -50,7 +50,7 @@ describe('a snapshot', () => {
     expect(memories.size).toBe(1);
   });
 
-  it('has every value right that lies on disk, although others are read while it is written', async () => {
+  it('contains the correct on-disk values, even if other values are read while it is written', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'snapshot-'));
     const fail = (error: Error) => expect.unreachable(String(error));
     const values = { dir, maxBytes: 0, onDamaged: fail, onRefused: fail };
@@ -71,7 +71,7 @@ describe('a snapshot', () => {
     rmSync(dir, { recursive: true });
   });
 
-  it('is refused if any byte of it is changed, missing or too many', async () => {
+  it('is rejected if any byte is changed, missing or appended', async () => {
     const whole = Buffer.concat(await snapshotOf({ key: Buffer.from('value'), other: Buffer.from('') }));
     for (let i = 0; i < whole.length; i++) {
       const changed = Buffer.from(whole);
@@ -83,7 +83,7 @@ describe('a snapshot', () => {
     await expect(restore([whole])).resolves.toBeDefined();
   });
 
-  it('lets watches go on where they were, or closes them if their history is gone', async () => {
+  it('lets watches continue after a restore, or closes them if their history is gone', async () => {
     const { store, stateMachine, proposer } = createMemoryStore();
     const behind = createMemoryStore();
     const put = (value: string) =>

@@ -58,7 +58,7 @@ function recorder() {
 }
 
 describe('transactions', () => {
-  it('move the revision by one if they write and not at all if they do not', async () => {
+  it('advance the revision by one if they write, and otherwise not at all', async () => {
     const { store } = createMemoryStore();
     expect(store.revision).toBe(1);
     const both = await store.transact({
@@ -74,7 +74,7 @@ describe('transactions', () => {
     expect(store.get('b')).toMatchObject({ createRevision: 2, modRevision: 2, version: 1 });
   });
 
-  it('are decided where they stand in the log, so that one of two rivals wins', async () => {
+  it('are evaluated at their log position, so only one of two competing creates wins', async () => {
     const { store } = createMemoryStore();
     const create = (value: string) =>
       store.transact({
@@ -89,7 +89,7 @@ describe('transactions', () => {
     expect(answer.type === 'range' && answer.items.map(text)).toEqual(['first']);
   });
 
-  it('start a new life for a key that was deleted', async () => {
+  it('reset the version and create revision of a key that is recreated', async () => {
     const { store } = createMemoryStore();
     await put(store, 'k', 'a');
     await put(store, 'k', 'b');
@@ -102,7 +102,7 @@ describe('transactions', () => {
     expect(store.get('k', 4)).toBeUndefined();
   });
 
-  it('are refused under any other term than the one they are fenced to', async () => {
+  it('are refused if the current term differs from their fence term', async () => {
     const { store, proposer } = createMemoryStore();
     const write = (fenceTerm: number) =>
       store.transact({ compare: [], success: [{ type: 'put', key: 'k', value: bytes('x') }] }, { fenceTerm });
@@ -147,14 +147,14 @@ describe('transactions', () => {
     ['no-leader', 'unavailable'],
     ['unknown', 'unknown-outcome'],
     ['stopped', 'unknown-outcome'],
-  ] as const)('fail with a code that says whether they may be written: %s is %s', async (raft, code) => {
+  ] as const)('fail with a code that says whether they may have been written: %s maps to %s', async (raft, code) => {
     const { store, proposer } = createMemoryStore();
     proposer.setFailure(raft);
     await expect(put(store, 'k', 'v')).rejects.toMatchObject({ name: 'StoreError', code });
     await expect(store.linearizable()).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('keep values apart from the memory that carried them', async () => {
+  it('copy values, so that the caller may reuse its buffer', async () => {
     const { store } = createMemoryStore();
     const value = bytes('before');
     await store.transact({ compare: [], success: [{ type: 'put', key: 'k', value }] });
@@ -164,7 +164,7 @@ describe('transactions', () => {
 });
 
 describe('range', () => {
-  it('pages in byte order, says whether more follows and how many there are', async () => {
+  it('pages in byte order, and reports more and count', async () => {
     const { store } = createMemoryStore();
     for (const key of ['b/2', 'a', 'b/\u00ff', 'b/1', 'c']) await put(store, key, key);
     await remove(store, 'c');
@@ -179,7 +179,7 @@ describe('range', () => {
     expect(store.range({ key: 'b', end: '' }).items.map((item) => item.key)).toEqual(['b/1', 'b/2', 'b/\u00ff']);
   });
 
-  it('refuses the future and what was compacted', async () => {
+  it('rejects future and compacted revisions', async () => {
     const { store } = createMemoryStore();
     for (const value of ['1', '2', '3']) await put(store, 'k', value);
     expect(() => store.range({ key: 'k', revision: 5 })).toThrow(expect.objectContaining({ code: 'future-revision' }));
@@ -191,7 +191,7 @@ describe('range', () => {
 });
 
 describe('watch', () => {
-  it('sees history first and then what follows, without a gap', async () => {
+  it('replays history and then follows live events without a gap', async () => {
     const { store } = createMemoryStore();
     await put(store, 'p/a', '1');
     await put(store, 'q', 'elsewhere');
@@ -206,7 +206,7 @@ describe('watch', () => {
     expect(seen.calls.at(-1)!.revision).toBe(8);
   });
 
-  it('gets a batch in one call, whose events all watches of the range share', async () => {
+  it('delivers a batch in one call, with event objects shared by all watches of the range', async () => {
     const { store } = createMemoryStore();
     const [one, two, other] = [recorder(), recorder(), recorder()];
     store.watch(prefix('p/'), one.handlers);
@@ -228,7 +228,7 @@ describe('watch', () => {
     expect(seen.summary()).toEqual(['put k@3 wanted']);
   });
 
-  it('is refused when its start was compacted, and closed when history goes away under it', async () => {
+  it('is refused if its start is compacted, and closed if compaction overtakes it', async () => {
     const { store } = createMemoryStore();
     for (const value of ['1', '2', '3', '4']) await put(store, 'k', value);
     const live = recorder();
@@ -250,7 +250,7 @@ describe('watch', () => {
   });
 
   it.each([3, 2])(
-    'goes on from the compacted revision itself with all that it wrote, deletions too (format %i)',
+    'resumes at the compacted revision with all its events if the format keeps tombstones (format %i)',
     async (format) => {
       const { store, stateMachine } = createMemoryStore({ knownFormat: () => format });
       await put(store, 'a', '1');
@@ -289,7 +289,7 @@ describe('watch', () => {
     },
   );
 
-  it('tells nothing more once it is cancelled', async () => {
+  it('delivers no events after it is cancelled', async () => {
     const { store } = createMemoryStore();
     const seen = recorder();
     const watch = store.watch({ key: 'k' }, seen.handlers);
@@ -300,7 +300,7 @@ describe('watch', () => {
     expect(seen.closed).toBeUndefined();
   });
 
-  it('catches up with more history than fits one call without cutting a revision in two', async () => {
+  it('replays a long history in several calls without splitting a revision', async () => {
     const { store } = createMemoryStore();
     for (let i = 0; i < 3; i++) {
       await store.transact({
@@ -321,7 +321,7 @@ describe('watch', () => {
 describe('a watch', () => {
   const event = (seen: readonly WatchEvent[]) => seen.map(({ type, current }) => `${type} ${current.key}`);
 
-  it('leaves out what its filters say, in history and live', async () => {
+  it('applies its filters to both historical and live events', async () => {
     const { store } = createMemoryStore();
     await put(store, 'k', '1');
     await remove(store, 'k');
@@ -335,7 +335,7 @@ describe('a watch', () => {
     expect(event(noDelete.events)).toEqual(['put k', 'put k']);
   });
 
-  it('shares one place for encodings with every watch of the same range and filters', async () => {
+  it('shares one batch object with every watch of the same range and filters', async () => {
     const { store } = createMemoryStore();
     const seen: WatchBatch[] = [];
     const handlers = {
@@ -357,7 +357,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('that is paused goes on where it stopped, without a gap', async () => {
+  it('resumes without a gap after a pause', async () => {
     const { store } = createMemoryStore();
     const seen = recorder();
     const watch = store.watch(prefix('k'), {
@@ -382,7 +382,7 @@ describe('a watch', () => {
     expect(seen.events.length).toBe(3);
   });
 
-  it('that stays paused until compaction has overtaken it is closed and told where it can resume', async () => {
+  it('is closed with its resume revision if compaction overtakes it while paused', async () => {
     const { store } = createMemoryStore();
     const [slow, idle] = [recorder(), recorder()];
     const watch = store.watch({ key: 'k' }, slow.handlers);
@@ -401,7 +401,7 @@ describe('a watch', () => {
     expect(idle.summary()).toEqual(['put nothing@4 3']);
   });
 
-  it('tells its progress when asked, as soon as it is in step', async () => {
+  it('reports progress on request, once it has caught up', async () => {
     const { store } = createMemoryStore();
     for (let i = 0; i < 3; i++) await put(store, 'k', `${i}`);
     const told: string[] = [];
@@ -427,7 +427,7 @@ describe('a watch', () => {
     expect(told.slice(3)).toEqual(['1 to 8', 'progress 8']);
   });
 
-  it('tells its progress by itself after a while without events', async () => {
+  it('reports progress periodically while it has no events', async () => {
     const clock = new ManualClock();
     const { store } = createMemoryStore({ clock });
     const told: number[] = [];
@@ -451,7 +451,7 @@ describe('a watch', () => {
   });
 });
 
-describe('what the store refuses', () => {
+describe('write validation', () => {
   const value = bytes('v');
   const one = (key: string, more = {}): Operation => ({ type: 'put', key, value, ...more });
   const gone = (key: string, end?: string): Operation => ({ type: 'delete', key, end });
@@ -474,7 +474,7 @@ describe('what the store refuses', () => {
     ['puts of both branches of one', [nested([one('a')], [one('a')])], true],
     ['a delete in a later nested one', [nested([one('a')]), nested([gone('a')])], true],
     ['deletes of the same', [gone('a'), gone('a', 'b')], true],
-  ])('a key written twice, as etcd sees it: %s', async (_name, success, allowed) => {
+  ])('detects duplicate keys as etcd does: %s', async (_name, success, allowed) => {
     const { store, proposer } = createMemoryStore();
     const code = await store.transact({ compare: [], success }).then(
       () => 'done',
@@ -484,7 +484,7 @@ describe('what the store refuses', () => {
     expect(proposer.log.length).toBe(allowed ? 1 : 0);
   });
 
-  it('a put and then a delete of a key in one transaction leave the key gone, and both can be watched', async () => {
+  it('a put followed by a delete in one transaction removes the key, and watchers see both', async () => {
     const { store } = createMemoryStore();
     const seen = recorder();
     store.watch({ key: 'a' }, seen.handlers);
@@ -498,7 +498,7 @@ describe('what the store refuses', () => {
     expect(late.events.map((event) => text(event.previous))).toEqual([undefined, 'v']);
   });
 
-  it('too many operations, too deep ones and contradictions', async () => {
+  it('rejects too many operations, too deep nesting and contradictory options', async () => {
     const { store, proposer } = createMemoryStore();
     const refusal = (success: Operation[]) =>
       store.transact({ compare: [], success }).catch((error: StoreError) => error.code);
@@ -514,7 +514,7 @@ describe('what the store refuses', () => {
     expect(proposer.log).toEqual([]);
   });
 
-  it('what cannot be carried out at its place in the log, and then nothing of the transaction is', async () => {
+  it('rejects the whole transaction if one operation fails at apply time', async () => {
     const { store } = createMemoryStore();
     for (const key of ['a', 'b', 'c']) await put(store, key, key);
     await store.compact(3);
@@ -533,7 +533,7 @@ describe('what the store refuses', () => {
     await expect(store.compact(99)).rejects.toMatchObject({ code: 'future-revision' });
   });
 
-  it('puts and leases while its space is used up; deletes free it again', async () => {
+  it('rejects puts and lease grants over the quota, until deletes and compaction free space', async () => {
     const { store } = createMemoryStore({ quota: { bytes: 20_000, heapBytes: 1e9 } });
     const large = (key: string) => put(store, key, 'x'.repeat(1_000));
     await store.grantLease({ id: 1n, ttlSeconds: 60 });
@@ -561,8 +561,8 @@ describe('what the store refuses', () => {
   });
 });
 
-describe('waiting', () => {
-  it('for a revision ends when this replica reaches it', async () => {
+describe('waitForRevision', () => {
+  it('resolves when this replica reaches the revision', async () => {
     const { store } = createMemoryStore();
     const waiting = store.waitForRevision(3);
     await put(store, 'k', '1');
@@ -572,7 +572,7 @@ describe('waiting', () => {
     expect(await store.linearizable()).toBe(3);
   });
 
-  it('for a revision ends by time or signal', async () => {
+  it('rejects on timeout or abort', async () => {
     const { store } = createMemoryStore();
     await expect(store.waitForRevision(9, { timeoutMs: 1 })).rejects.toMatchObject({ code: 'future-revision' });
     const controller = new AbortController();
