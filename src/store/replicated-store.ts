@@ -200,7 +200,11 @@ export class ReplicatedStore implements Store {
     this.#batcher.add(this.#encode({ type: 'transaction', fenceTerm, transaction }), (error, applied) => {
       if (applied?.type === 'transaction') done(undefined, applied.result);
       else if (applied?.type === 'error') done(applied.error, undefined);
-      else if (applied) done(new StoreError('unknown-outcome', `the log answered with "${applied.type}"`), undefined);
+      else if (applied)
+        done(
+          new StoreError('unknown-outcome', `the write returned an unexpected result of type "${applied.type}"`),
+          undefined,
+        );
       else done(notConfirmed(error), undefined);
     });
   }
@@ -276,7 +280,7 @@ export class ReplicatedStore implements Store {
     if (bytes[0]! > 2 && bytes[0]! > this.#knownFormat())
       throw new StoreError(
         'too-large',
-        `a key of more than ${maxKeyBytesOfFormat2} bytes, and not every master knows such keys yet`,
+        `a key of more than ${maxKeyBytesOfFormat2} bytes cannot be written until all masters are upgraded`,
       );
     return bytes;
   }
@@ -294,7 +298,8 @@ export class ReplicatedStore implements Store {
   ): Promise<Extract<ApplyResult, { type: T }>> {
     const command = { ...body, type, fenceTerm: options.fenceTerm } as unknown as Command;
     const applied = await this.#proposeCommand(command, options);
-    if (applied.type !== type) throw new StoreError('unknown-outcome', `the log answered with "${applied.type}"`);
+    if (applied.type !== type)
+      throw new StoreError('unknown-outcome', `the write returned an unexpected result of type "${applied.type}"`);
     return applied as Extract<ApplyResult, { type: T }>;
   }
 

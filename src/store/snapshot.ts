@@ -80,7 +80,7 @@ function* content(head: readonly Buffer[], scan: StateScan, count: number, trail
       if (version.length > 0) yield bytesOf(version);
     }
   }
-  assert(written === count, 'a snapshot has every version', { written, count });
+  assert(written === count, 'the snapshot does not contain the expected number of versions', { written, count });
   yield trailer;
 }
 

@@ -12,7 +12,7 @@ import type { LeaseRecord } from './lease-table.ts';
 import { type SlabMemory, wordsOf } from './value-memory.ts';
 import type { Version } from './version.ts';
 
-assert(endianness() === 'LE', 'values are hashed in words as a little-endian processor reads them');
+assert(endianness() === 'LE', 'the state hash requires a little-endian processor');
 
 const seedA = 0x9747b28c;
 const seedB = 0x3c6ef372;

@@ -180,14 +180,14 @@ export class State {
   /** Returns the tombstone. */
   delete(key: string, revision: number): Version {
     const history = this.#keys.get(key);
-    assert(history?.current, 'delete of a key that is not there', { key });
+    assert(history?.current, 'cannot delete a key that does not exist', { key });
     const version = new Version(history.key, 0, revision, 0);
     this.#add(history, version, noBytes);
     return version;
   }
 
   advance(revision: number): void {
-    assert(revision === this.#revision + 1, 'revisions move by one', { from: this.#revision, to: revision });
+    assert(revision === this.#revision + 1, 'the revision must advance by one', { from: this.#revision, to: revision });
     this.#revision = revision;
   }
 
@@ -196,7 +196,7 @@ export class State {
    * earlier revisions must list again.
    */
   skipTo(revision: number): void {
-    assert(revision > this.#revision, 'revisions go up', { from: this.#revision, to: revision });
+    assert(revision > this.#revision, 'the revision must increase', { from: this.#revision, to: revision });
     this.#revision = revision;
     this.#compactedRevision = revision;
     this.#keepsDeletions = false;
@@ -204,7 +204,7 @@ export class State {
 
   /** Makes revisions older than `revision` unreadable. */
   setCompactedRevision(revision: number, keepsDeletions = false): void {
-    assert(revision <= this.#revision, 'compaction of the future', { revision, current: this.#revision });
+    assert(revision <= this.#revision, 'cannot compact a future revision', { revision, current: this.#revision });
     if (revision <= this.#compactedRevision) return;
     this.#compactedRevision = revision;
     this.#keepsDeletions = keepsDeletions;
