@@ -1,32 +1,38 @@
 /**
- * Where values lie for which there is no room in memory: a file without a name, which ends with the process. It holds nothing that the log and the
- * snapshots do not hold too, so nobody waits for a sync, and a start begins with an empty one.
+ * The spill file for values that do not fit in memory. It is unlinked, so it disappears with the process. The log and
+ * the snapshots hold all of its data, so no write waits for a sync, and every start uses an empty file.
  *
- *   file  = place* ; all of one size, each with what one slab of value-memory.ts held: values, each with its CRC-32 before it
+ *   file = place* ; all of one size, each holding one slab of value-memory.ts: values, each preceded by its CRC-32
  */
 import { fdatasync, openSync, readSync, statfsSync, unlinkSync, writev } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 
-/** In front of a value. */
+/** The size of the checksum that precedes each value. */
 export const valueHeadBytes = 4;
 
-/** What is left to the system goes to disk in one piece some time, and the log's syncs wait behind it. */
+/** Sync in small steps. Otherwise the kernel writes everything back at once, and the log's syncs wait behind it. */
 const syncStepBytes = 2 << 20;
 
-/** A part of the file. It is free for others once nobody refers to this object any more. */
+/** A slot in the file. It is reused once this object has been garbage-collected. */
 export interface Place {
   readonly start: number;
 }
 
 export interface ValueFileOptions {
-  /** A folder that exists when the first value is written. */
+  /** A directory that must exist when the first value is written. */
   readonly dir: string;
-  /** The file does not grow while less is free: what is left of the disk belongs to the log. Default: 0. */
+  /** The file does not grow while less disk space than this is free, which reserves the rest for the log. Default 0. */
   readonly keptFreeBytes?: number;
-  /** A value did not reach the disk, cannot be read or is not what was written. The replica must not go on with the state that it has. */
+  /**
+   * Called if a value did not reach the disk, cannot be read or is corrupt. The replica must not continue with its
+   * current state.
+   */
   onDamaged(error: Error): void;
-  /** No room, most likely. What was to be written stays in memory; called once until a write succeeds again. */
+  /**
+   * Called if a write fails, most likely for lack of space. The values stay in memory. Not called again until a write
+   * has succeeded.
+   */
   onRefused(error: Error): void;
 }
 
@@ -34,7 +40,7 @@ export class ValueFile {
   readonly #options: ValueFileOptions;
   readonly #placeBytes: number;
   #descriptor: number | undefined;
-  /** Of the places that were ever taken, and of those that were ever written. */
+  /** The end offset of the slots allocated so far, and of those written so far. */
   #end = 0;
   #size = 0;
   readonly #free: number[] = [];
@@ -48,7 +54,7 @@ export class ValueFile {
     this.#placeBytes = placeBytes;
   }
 
-  /** Free places that follow each other, for {@link write}: that many, or fewer. */
+  /** Allocates up to `most` contiguous free slots for {@link write}, and returns their offsets. */
   take(most: number): readonly number[] {
     const free = this.#free.sort((a, b) => b - a);
     const starts: number[] = [];
@@ -62,7 +68,10 @@ export class ValueFile {
     return starts;
   }
 
-  /** With one call of the system. `parts`: one for each place, of its size; they must not change before the end. Undefined: refused. */
+  /**
+   * Writes with one system call. `parts` holds one slot-sized buffer per slot, and must not change until the promise
+   * settles. Resolves to undefined if the write fails.
+   */
   async write(starts: readonly number[], parts: readonly Uint8Array[]): Promise<Place[] | undefined> {
     const end = starts.at(-1)! + this.#placeBytes;
     try {
@@ -86,14 +95,16 @@ export class ValueFile {
     });
   }
 
-  /** One at a time, and unlike with a snapshot no write waits: its slabs would pile up in memory. */
+  /**
+   * Runs one sync at a time. Unlike for a snapshot, writes do not wait for it, or their slabs would pile up in memory.
+   */
   #syncSoon(): void {
     if (this.#isSyncing || this.#unsyncedBytes < syncStepBytes) return;
     this.#isSyncing = true;
     this.#unsyncedBytes = 0;
     fdatasync(this.#descriptor!, (error) => {
       this.#isSyncing = false;
-      // No checksum would tell: the disk may hold the earlier values of a place, each with its own.
+      // Checksums would not catch this: the disk may still hold a slot's earlier values, with their valid checksums.
       if (error) this.#report(`values did not reach the disk: ${error.message}`, error);
       else this.#syncSoon();
     });
@@ -107,7 +118,11 @@ export class ValueFile {
       throw new Error(`less than ${keptFreeBytes / 2 ** 20} MiB are free in "${dir}"`);
   }
 
-  /** Reads into `target` what is at `offset` of the place. @throws Error of the file system, after {@link ValueFileOptions.onDamaged} */
+  /**
+   * Reads from `offset` within the slot into `target`.
+   *
+   * @throws Error on an I/O failure, after calling {@link ValueFileOptions.onDamaged}
+   */
   read({ start }: Place, offset: number, target: Uint8Array): void {
     try {
       for (let at = 0; at < target.length; ) {
@@ -120,7 +135,9 @@ export class ValueFile {
     }
   }
 
-  /** Throws, after {@link ValueFileOptions.onDamaged}, unless `bytes` is a head and its value. */
+  /**
+   * Verifies a value against its leading checksum. On a mismatch, calls {@link ValueFileOptions.onDamaged} and throws.
+   */
   check(bytes: Buffer): void {
     if (bytes.readUInt32LE(0) !== crc32(bytes.subarray(valueHeadBytes)))
       this.#fail('a value on disk is not what was written there: its checksum is wrong');
@@ -147,7 +164,7 @@ async function writeAll(descriptor: number, parts: readonly Uint8Array[], positi
   const written = await new Promise<number>((resolve, reject) => {
     writev(descriptor, parts, position, (error, count) => (error ? reject(error) : resolve(count)));
   });
-  // A disk that fills up takes a part, and says why with the next write.
+  // A disk that fills up accepts a short write, and reports the error on the next one.
   const isWhole = written === parts.reduce((sum, { length }) => sum + length, 0);
   if (!isWhole) await writeAll(descriptor, [Buffer.concat(parts).subarray(written)], position + written);
 }

@@ -44,7 +44,7 @@ it.each([
             one.held = false;
           }
           if (pick % 7 === 0) memory.emptySparse();
-          // So that slabs get to the file while others are filled, read and emptied.
+          // Yield, so that slabs are written to the file while others are filled, read and emptied.
           if (options && pick % 16 === 0) await new Promise((resolve) => setImmediate(resolve));
         }
         if (options && held.length > 200)
@@ -66,7 +66,7 @@ it('what is held takes little more than its bytes, whatever was released around 
   const count = 20_000;
   for (let i = 0; i < count; i++) {
     versions.push(versionOf(memory, Buffer.alloc(500, i)));
-    // Nine of ten go again, in no order: 1 in 10 stays among the gaps.
+    // Release nine of ten values in scattered order, so the rest are left among gaps.
     if (i >= 1_000 && i % 10 !== 0) {
       const gone = versions.splice((i * 7919) % versions.length, 1)[0]!;
       memory.release(gone);
@@ -79,7 +79,9 @@ it('what is held takes little more than its bytes, whatever was released around 
 });
 
 describe('a compaction that takes from all slabs in turn', () => {
-  /** Every tenth value stays. Returns how many of the others were moved, and what was taken before the end. */
+  /**
+   * Keeps every tenth value. Returns how many of the others were moved, and the bytes allocated before the final step.
+   */
   const compact = (count: number) => {
     const memory = new ValueMemory(onDisk({ maxBytes: 2 ** 30 }));
     const versions = Array.from({ length: count }, (_, number) => versionOf(memory, Buffer.alloc(200, number)));
@@ -112,7 +114,7 @@ describe('with a file', () => {
     await vi.waitFor(() => expect(versions.filter(isOnDisk).length).toBeGreaterThan(count / 3));
     return versions;
   };
-  /** The file has no name: what is open says where it is. */
+  /** The file is unlinked, so it is found through the open file descriptors. */
   const openFile = (folder: string) => {
     const fds = '/proc/self/fd';
     const found = readdirSync(fds).find(
@@ -133,7 +135,7 @@ describe('with a file', () => {
     const memory = new ValueMemory(space);
     const versions = Array.from({ length: 2_000 }, (_, number) => versionOf(memory, Buffer.alloc(200, number)));
     await vi.waitFor(() => expect(versions.slice(0, -20).every(isOnDisk)).toBe(true), { timeout: 30_000 });
-    // A hundred slabs, and each write takes a turn.
+    // About a hundred slabs must be batched, because each write takes an event loop turn.
     expect(writing.mock.calls.length).toBeLessThan(10);
     expect(versions.every(({ value }, number) => Buffer.alloc(200, number).equals(value))).toBe(true);
   });

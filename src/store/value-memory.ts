@@ -1,13 +1,14 @@
 /**
- * Where values live: slabs outside the JavaScript heap, filled one after the other. A value of its own buffer would cost some 350 bytes
- * beside its bytes, and a part of a received message would keep the whole message alive. With a {@link ValueFile}, the slabs that were filled last are
- * in memory and the others are there.
+ * Stores values in slabs outside the JavaScript heap, filled one after another. A separate buffer per value would cost
+ * about 350 extra bytes, and a view into a received message would retain the whole message. With a {@link ValueFile},
+ * the newest slabs stay in memory and older ones are spilled to the file.
  *
- *   slab = value* ; each with its CRC-32 before it (made when it goes to the file), beginning and ending at a whole word
+ *   slab = value* ; each word-aligned and preceded by its CRC-32, which is computed when the slab is spilled
  *
- * A version's bytes may move: where too little of a full slab is used after a compaction, what still is moves to the newest slab. A version that was
- * released keeps its old slab readable for whoever still holds the version; the garbage collector frees slabs that nobody refers to. Invariant:
- * `live` of a slab is the sum of the places of its held versions: their lengths with head, rounded up to whole words.
+ * A version's bytes may move: when compaction leaves a full slab sparse, its live values move to the newest slab. A
+ * released version keeps its old slab readable for any remaining reader, and the garbage collector frees unreferenced
+ * slabs. Invariant: a slab's `live` is the sum of its held versions' lengths, each with its checksum and rounded up to
+ * a word.
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../lib/assert.ts';
@@ -15,32 +16,32 @@ import { type Place, ValueFile, type ValueFileOptions, valueHeadBytes } from './
 import type { Version } from './version.ts';
 
 const defaultSlabBytes = 128 * 1024;
-/** As a part of a slab. Larger values get memory of their own, of just their size, and stay there. */
+/** A value larger than this fraction of a slab gets its own exactly sized buffer, which is never moved or spilled. */
 const maxSharedPart = 1 / 8;
-/** So that moving what is left of a slab is short work; of values so small that this counts, at most 32 bytes each are wasted. */
+/** Bounds the work of emptying a slab. It affects only tiny values, and wastes at most 32 bytes for each. */
 const maxSlabVersions = 4_096;
-/** Below this a slab is emptied: with 0.7 a byte is moved about twice in its life and at most 3 in 10 are wasted. */
+/** A slab is emptied below this live fraction. At 0.7, each byte is moved about twice and at most 30 % is wasted. */
 const minLivePart = 0.7;
-/** The same for one in the file, where room is cheap and moving is not. */
+/** The threshold for a slab in the file, where space is cheap and moving is expensive. */
 const minLivePartOnDisk = 0.4;
-/** Sparse ones that wait for the end of a compaction: that bounds the work of its last step. */
+/** The maximum number of sparse slabs that wait for the end of a compaction, which bounds the work of its last step. */
 const maxSparseSlabs = 384;
-/** Of values that were read from the file and are kept for who asks again. */
+/** The size of the cache of values read from the file. */
 const maxViewBytes = 512 * 1024;
-/** About what a small one takes beside its bytes. */
+/** The approximate overhead of one cached value. */
 const viewOverheadBytes = 300;
-/** Memory that is kept for the next slabs, so that it need not be freed and allocated all the time. */
+/** The number of buffers kept for reuse, to avoid constant freeing and allocating. */
 const maxSpareSlabs = 16;
 const maxSlabsInWrite = 64;
 
-/** Values begin at whole words, so that they can be hashed in words. */
+/** Values are word-aligned, so that they can be hashed word by word. */
 export interface SlabMemory {
   readonly bytes: Buffer;
   readonly words: Int32Array;
 }
 
 export interface Slab {
-  /** Undefined: it is in the file. */
+  /** Undefined once the slab is in the file. */
   memory: SlabMemory | undefined;
   place: Place | undefined;
   readonly file: ValueFile | undefined;
@@ -48,7 +49,7 @@ export interface Slab {
   readonly size: number;
   used: number;
   live: number;
-  /** Somebody got a part of its memory and may keep it. */
+  /** Whether a caller received a view into the memory, which must then never be reused. */
   shown: boolean;
 }
 
@@ -56,13 +57,13 @@ export const emptySlab: Slab = newSlab(newMemory(0), false, undefined);
 export const noBytes: Uint8Array = emptySlab.memory!.bytes;
 
 export interface ValueMemoryOptions extends ValueFileOptions {
-  /** Full slabs beyond it go to the file, the oldest first. */
+  /** Full slabs beyond this size are spilled to the file, oldest first. */
   readonly maxBytes: number;
   /** At most the default, 128 KiB. */
   readonly slabBytes?: number;
 }
 
-/** What goes on when a state is replaced by another. */
+/** The resources that are kept when a snapshot replaces the state. */
 export interface ValueSpace {
   readonly file: ValueFile;
   readonly maxFullSlabs: number;
@@ -79,26 +80,26 @@ export class ValueMemory {
   readonly #slabBytes: number;
   #newest: Slab | undefined;
   #allocatedBytes = 0;
-  /** Full ones in memory, oldest first, and perhaps some that were emptied since. */
+  /** The full slabs in memory, oldest first. Some may have been emptied since. */
   readonly #full: Slab[] = [];
   #isWriting = false;
-  /** To be emptied, in the order in which they have become sparse. */
+  /** The slabs to empty, in the order in which they became sparse. */
   readonly #sparse = new Set<Slab>();
-  /** Of slabs that went to the file. */
+  /** The reusable buffers of spilled slabs. */
   readonly #spare: SlabMemory[] = [];
 
-  /** Without a space all values stay in memory. */
+  /** Without a `space`, all values stay in memory. */
   constructor(space?: ValueSpace) {
     this.#space = space;
     this.#slabBytes = space?.slabBytes ?? defaultSlabBytes;
   }
 
-  /** Of all slabs with something live in them, wherever they are. */
+  /** The size of all slabs with live values, in memory or on disk. */
   get allocatedBytes(): number {
     return this.#allocatedBytes;
   }
 
-  /** Copies the value into memory of ours and holds it for `version`. */
+  /** Copies the value into a slab and holds it for `version`. */
   hold(version: Version, value: Uint8Array): void {
     if (value.length > 0) this.#put(version, value);
     version.held = true;
@@ -121,8 +122,8 @@ export class ValueMemory {
   }
 
   /**
-   * For the end of a compaction. It goes by key, so it takes from all slabs in turn: most of what is left in one that has just become sparse is released
-   * a moment later, and would be moved for nothing.
+   * Empties the sparse slabs at the end of a compaction. Compaction runs in key order and so touches all slabs in turn.
+   * Emptying a slab as soon as it is sparse would move values that are released a moment later.
    */
   emptySparse(keptCount = 0): void {
     for (const slab of this.#sparse) {
@@ -157,7 +158,7 @@ export class ValueMemory {
     this.#newest = slab;
     this.#allocatedBytes += this.#slabBytes;
     if (!newest) return slab;
-    // What was released while the slab was the newest one was not acted upon.
+    // `release` skips the newest slab, so its releases are handled now.
     if (newest.live === 0) this.#allocatedBytes -= this.#slabBytes;
     else if (isSparse(newest)) this.#empty(newest);
     else if (this.#space) {
@@ -193,8 +194,8 @@ export class ValueMemory {
   }
 
   /**
-   * One write at a time: a disk that hangs must not take all threads that Node.js has for files. It has many slabs, for a busy thread fills many
-   * before it hears of its end. After a refusal the next full slab tries again.
+   * Runs one write at a time, so that a hung disk cannot occupy Node's whole thread pool. Each write covers many slabs,
+   * because a busy thread fills many before it sees the completion. After a failure, the next full slab retries.
    */
   async #toFile({ file, maxFullSlabs }: ValueSpace): Promise<void> {
     if (this.#isWriting) return;
@@ -218,7 +219,7 @@ export class ValueMemory {
       return false;
     }
     for (const [index, slab] of slabs.entries()) {
-      // Emptied meanwhile: who still reads from it does so in memory.
+      // The slab was emptied during the write. Any remaining reader uses its memory.
       if (slab.live === 0) continue;
       if (slab.shown) for (const version of slab.versions!) version.view = undefined;
       else this.#reuse(slab.memory!);
@@ -229,7 +230,7 @@ export class ValueMemory {
   }
 }
 
-/** All of its memory as the file gets it: with checksums, and with nothing of what the memory held before. */
+/** Returns the slab's bytes for the file, with the checksums filled in and the unused tail zeroed. */
 function sealed(slab: Slab): Buffer {
   const { bytes } = slab.memory!;
   for (const { slab: at, offset, length } of slab.versions!)
@@ -240,14 +241,14 @@ function sealed(slab: Slab): Buffer {
 const scratch = newMemory(defaultSlabBytes * maxSharedPart + valueHeadBytes);
 const located = { memory: scratch, offset: 0 };
 
-/** Its value in memory that may be used for something else after the next call, and after the present turn. */
+/** Returns the version's value in borrowed memory, valid only until the next call or the end of the event loop turn. */
 export function bytesOf(version: Version): Buffer {
   const { slab, offset, length } = version;
   if (slab.memory) return slab.memory.bytes.subarray(offset, offset + length);
   return readFromFile(version, scratch.bytes.subarray(0, length + valueHeadBytes));
 }
 
-/** The same as whole words and where it begins in them, without an object of its own. */
+/** Like {@link bytesOf}, but returns the word-addressable memory and the value's offset, in a reused object. */
 export function wordsOf(version: Version): { memory: SlabMemory; offset: number } {
   located.memory = version.slab.memory ?? scratch;
   located.offset = version.offset;
@@ -257,7 +258,7 @@ export function wordsOf(version: Version): { memory: SlabMemory; offset: number 
   return located;
 }
 
-/** Its value for whoever wants to keep it. */
+/** Returns the version's value in memory that the caller may retain. */
 export function keepableBytesOf(version: Version): Buffer {
   const { slab, offset, length } = version;
   if (!slab.memory) return readFromFile(version, Buffer.allocUnsafeSlow(length + valueHeadBytes));
@@ -267,13 +268,13 @@ export function keepableBytesOf(version: Version): Buffer {
 }
 
 /**
- * Of what was read from the file lately. Some keys are asked for with every write, as a pod's namespace and its node are: who gets the same bytes
- * again need not decode them again either.
+ * The values recently read from the file. Some keys are read on every write, such as a pod's namespace and node.
+ * Returning the same array also lets callers reuse their decoded object.
  */
 let views: { readonly version: Version; readonly value: Uint8Array }[] = [];
 let viewBytes = 0;
 
-/** The version has `value` for its view: it loses it when enough others have come. */
+/** Registers `value` as the version's cached view. All views are dropped when the cache is full. */
 export function keepView(version: Version, value: Uint8Array): void {
   if (viewBytes > maxViewBytes) {
     for (const { version, value } of views) if (version.view === value) version.view = undefined;
@@ -284,12 +285,15 @@ export function keepView(version: Version, value: Uint8Array): void {
   viewBytes += value.length + viewOverheadBytes;
 }
 
-/** Whoever wants its value gets other bytes from now on. */
+/** Drops the cached view, so that the next read returns a new array. */
 export function forgetView(version: Version): void {
   version.view = undefined;
 }
 
-/** The slab that was read from last, and its content once a second value of it was wanted: what was written together is often read together. */
+/**
+ * The slab that was read last. The second read from it caches its whole content, because values written together are
+ * often read together.
+ */
 let recent: Slab = emptySlab;
 let isRecentWhole = false;
 const recentBytes = Buffer.allocUnsafeSlow(defaultSlabBytes);
@@ -314,7 +318,10 @@ function isSparse({ live, used, memory, versions }: Slab): boolean {
   return versions !== undefined && live < used * (memory ? minLivePart : minLivePartOnDisk);
 }
 
-/** Counted so on both sides, or a full slab of tiny values would look half empty and be moved for ever. */
+/**
+ * Returns the padded size. Both `used` and `live` count it, or a full slab of tiny values would look sparse and be
+ * moved forever.
+ */
 function placeOf(length: number): number {
   return (valueHeadBytes + length + 3) & ~3;
 }

@@ -1,6 +1,6 @@
 /**
- * What a key was from one revision on. A deletion is a version too: a tombstone, with `version` 0 and no bytes. Many of these exist, so a
- * field more is 8 bytes times the number of versions.
+ * The state of a key from one revision on. A deletion is a tombstone: a version with `version` 0 and no bytes. Versions
+ * are numerous, and each additional field costs 8 bytes in every one.
  */
 import type { KeyValue } from './types.ts';
 import { emptySlab, keepableBytesOf, keepView, noBytes, type Slab } from './value-memory.ts';
@@ -15,11 +15,14 @@ export class Version implements KeyValue {
   slab: Slab = emptySlab;
   offset = 0;
   length = 0;
-  /** Its bytes are counted in their slab. */
+  /** Whether the value counts towards its slab's `live` bytes. */
   held = false;
-  /** What `value` returned last, while that is in memory, and for a while after it was read from the file. */
+  /**
+   * The array that `value` last returned. It is cached while the value is in memory, and briefly after a read from the
+   * file.
+   */
   view: Uint8Array | undefined = undefined;
-  // --- changed by state-hash.ts only: what it counts for in the state's hash ---
+  // --- changed by state-hash.ts only: this version's contribution to the state hash ---
   hashA = 0;
   hashB = 0;
 

@@ -1,8 +1,10 @@
 /**
- * Who watches what. A watch first catches up with history in slices, one per turn of the event loop, and then joins the live ones,
- * which get each applied batch as one call with events that all watches of the same range share. A watch that is paused, because its consumer
- * cannot take more, leaves the live ones and catches up later: it costs no memory meanwhile, and ends if compaction overtakes it. Invariant:
- * a watch sees every event of its range from its start on, once and in order, until it is cancelled or closed.
+ * Delivers events to watches. A watch first catches up from history, one slice per event loop turn, and then goes live.
+ * A live watch gets each applied batch in one call, and watches of the same range share the events. A slow consumer
+ * pauses its watch, which then buffers nothing and catches up later, unless compaction overtakes and closes it.
+ *
+ * Invariant: a watch sees every event in its range from its start revision on, once and in order, until it is cancelled
+ * or closed.
  */
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { covers } from './command.ts';
@@ -18,13 +20,13 @@ import { type WatcherGroup, WatcherIndex } from './watcher-index.ts';
 interface Watcher {
   readonly request: WatchRequest;
   readonly handlers: WatchHandlers;
-  /** The first revision that it has not seen. */
+  /** The first revision that the watcher has not seen. */
   nextRevision: number;
   phase: 'catching-up' | 'live' | 'paused' | 'ended';
-  /** Its next slice of history has its turn already. */
+  /** Whether its next slice of history is already scheduled. */
   scheduled: boolean;
   progressWanted: boolean;
-  /** When it was last told anything. */
+  /** When the watcher last received events or progress. */
   toldAtMs: number;
   cancelTimer: (() => void) | undefined;
 }
@@ -38,9 +40,9 @@ export class WatchHub {
   #batch: WatchEvent[] = [];
   #flushing = false;
   #compactedRevision = firstRevision;
-  /** Of this revision on the log has every event that was not compacted. */
+  /** From this revision on, the log has every event that is not compacted. */
   #logBegins = firstRevision;
-  /** Every live watch has been told everything up to here. */
+  /** Every live watch has received all of its events up to this revision. */
   #toldRevision: number;
   readonly #progress = new Set<Watcher>();
 
@@ -54,13 +56,13 @@ export class WatchHub {
     return this.#watchers.size;
   }
 
-  /** An event was applied; watchers hear of it at the end of the batch. */
+  /** Records an applied event. Watchers receive it at the end of the batch. */
   record(event: AppliedEvent): void {
     this.#batch.push(event);
     this.#log.push(event.current);
   }
 
-  /** Ends a batch: every live watch gets its part of it. */
+  /** Ends a batch, and delivers its events to the live watches. */
   flush(): void {
     this.#noticeCompaction();
     if (this.#batch.length > 0) {
@@ -100,7 +102,7 @@ export class WatchHub {
     };
   }
 
-  /** The state was replaced by a later one of the same log; its history tells watches what they missed. */
+  /** Called when a snapshot replaces the state with a later one. Watches catch up from its history. */
   restored(state: State): void {
     this.flush();
     const seenRevision = this.#state.revision;
@@ -109,7 +111,7 @@ export class WatchHub {
     const hasAll = state.keepsDeletions || state.compactedRevision === firstRevision;
     this.#logBegins = hasAll ? state.compactedRevision : state.compactedRevision + 1;
     for (const watcher of [...this.#watchers]) {
-      // The others see for themselves, when it is their turn.
+      // Watches that are not live check the new state when they next catch up.
       if (watcher.phase !== 'live') continue;
       watcher.nextRevision = Math.max(watcher.nextRevision, seenRevision + 1);
       if (watcher.nextRevision > state.revision) continue;
@@ -136,12 +138,12 @@ export class WatchHub {
     const revision = batch.at(-1)!.current.modRevision;
     for (const [group, events] of parts) {
       const shared: WatchBatch = { events, revision, encodings: [] };
-      // A handler may cancel or pause any watch, or begin one.
+      // Iterate over a copy, because a handler may cancel, pause or start any watch.
       for (const watcher of [...group.watchers]) if (watcher.phase === 'live') this.#deliver(watcher, shared);
     }
   }
 
-  /** Calls the watcher with those of the events that it has not seen. */
+  /** Delivers the events that the watcher has not seen yet. */
   #deliver(watcher: Watcher, batch: WatchBatch): void {
     const { nextRevision } = watcher;
     if (batch.revision < nextRevision) return;
@@ -165,7 +167,7 @@ export class WatchHub {
     });
   }
 
-  /** One slice of history. */
+  /** Delivers one slice of history. */
   #catchUp(watcher: Watcher): void {
     if (watcher.phase !== 'catching-up') return;
     if (this.#closeIfCompacted(watcher, 'compacted')) return;
@@ -173,7 +175,7 @@ export class WatchHub {
     const { events, nextRevision } =
       watcher.request.end === undefined && isInState ? this.#historyOfKey(watcher) : this.#historyOfRange(watcher);
     if (events.length > 0) this.#deliver(watcher, { events, revision: nextRevision - 1, encodings: [] });
-    // The handler may have paused or ended it.
+    // The handler may have paused or cancelled the watch.
     watcher.nextRevision = Math.max(watcher.nextRevision, nextRevision);
     if ((watcher as Watcher).phase !== 'catching-up') return;
     if (watcher.nextRevision > this.#state.revision) this.#goLive(watcher);
@@ -189,7 +191,7 @@ export class WatchHub {
       const version = this.#log.at(place);
       if (!version) return { events, nextRevision: this.#state.revision + 1 };
       const isFull = events.length >= maxCatchUpEvents || place >= lastPlace;
-      // A revision is never cut in two.
+      // A revision is never split across calls.
       if (isFull && version.modRevision !== revision) return { events, nextRevision: version.modRevision };
       revision = version.modRevision;
       if (!covers(request, version.key)) continue;
@@ -198,7 +200,7 @@ export class WatchHub {
     }
   }
 
-  /** All that is left of one key's history; there is not more of it than compaction leaves. */
+  /** Reads a single-key watch's events from that key's own history, which compaction keeps short. */
   #historyOfKey({ request, nextRevision: from }: Watcher): { events: WatchEvent[]; nextRevision: number } {
     const events: WatchEvent[] = [];
     let nextRevision = this.#state.revision + 1;
@@ -221,7 +223,7 @@ export class WatchHub {
     if (watcher.progressWanted) this.#requestProgress(watcher);
   }
 
-  /** What a live watch was not told since its last event was not of its range. */
+  /** A live watch has missed nothing, because the revisions since its last event did not touch its range. */
   #nextOfLive(watcher: Watcher): number {
     return Math.max(watcher.nextRevision, this.#toldRevision + 1);
   }
@@ -260,13 +262,13 @@ export class WatchHub {
     if (!this.#flushing && this.#batch.length === 0) this.#tellProgress();
   }
 
-  /** To be called when nothing is left of a batch: then the live watches have been told everything. */
+  /** Must be called only between batches, when the live watches have received every event. */
   #tellProgress(): void {
     if (this.#progress.size === 0 || this.#flushing) return;
     const wanting = [...this.#progress];
     this.#progress.clear();
     for (const watcher of wanting) {
-      // One that was paused meanwhile is told when it is live again.
+      // A watch that was paused meanwhile gets its progress when it is live again.
       if (watcher.phase !== 'live') continue;
       watcher.progressWanted = false;
       watcher.toldAtMs = this.#clock.monotonicMs();
@@ -305,8 +307,9 @@ export class WatchHub {
   }
 
   /**
-   * What the compacted revision itself wrote can be watched, as in etcd: clients go on from the revision that they listed. Where compaction did not keep
-   * its deletions, only the log has them, until it is made anew from a snapshot.
+   * As in etcd, the compacted revision's own events can be watched, because clients resume from the revision that they
+   * listed. If compaction did not keep that revision's tombstones, only the revision log has them, until it is rebuilt
+   * from a snapshot.
    */
   #checkNotCompacted(nextRevision: number, code: 'compacted' | 'slow'): void {
     const { compactedRevision } = this.#state;

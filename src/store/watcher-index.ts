@@ -1,6 +1,7 @@
 /**
- * Which watchers want a key, without asking each. Watchers of the same range and filters form a group, and a key finds its groups by looking up
- * itself (watches of one key), its prefixes of those lengths that some watch has (watches of a prefix), and the other ranges in a tree.
+ * Finds the watchers of a key without testing each one. Watchers with the same range and filters form a group.
+ * Single-key groups are found by direct lookup, prefix groups by looking up the key's prefixes of the watched lengths,
+ * and other ranges in an interval tree.
  */
 import { IntervalTree } from './interval-tree.ts';
 import { type KeyRange, prefixEnd, type WatchFilters, type WatchRequest } from './types.ts';
@@ -10,14 +11,16 @@ export interface WatcherGroup<W> {
   readonly watchers: Set<W>;
 }
 
-/** Groups of one range, by filters. */
+/** The groups of one range, by filters. */
 type Groups<W> = Map<number, WatcherGroup<W>>;
 
 export class WatcherIndex<W> {
   readonly #byKey = new Map<string, Groups<W>>();
   readonly #byPrefix = new Map<string, Groups<W>>();
   readonly #others = new IntervalTree<Groups<W>>();
-  /** By length and last character: a key is cut and looked up only where it has that character. */
+  /**
+   * The length and last character of the watched prefixes. A key's prefix is looked up only if that character matches.
+   */
   readonly #prefixEnds = new Map<string, { readonly length: number; readonly last: number; ranges: number }>();
 
   add(request: WatchRequest, watcher: W): void {

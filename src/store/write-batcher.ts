@@ -1,18 +1,19 @@
 /**
- * Gathers the commands of one turn of the event loop into as few entries as their size allows, and hands each its own result. When nothing is on
- * its way, a command does not wait for the rest of the turn: who writes alone would only lose time.
+ * Packs the commands of one event loop turn into as few entries as their size allows, and returns each command's own
+ * result. With no entry in flight, a command does not wait for the end of the turn, which would only delay a lone
+ * writer.
  */
 import type { Proposer } from '../raft/types.ts';
 import type { ApplyResult } from './apply.ts';
 import { compressBatch, encodeBatch } from './batch.ts';
 import { maxBatchBytes, maxBatchCommands } from './limits.ts';
 
-/** Less is not worth the 0.1 ms that it takes to begin. */
+/** Smaller batches are not worth compression's fixed cost of 0.1 ms. */
 const minCompressedBytes = 8 << 10;
-/** After a batch that did not shrink to half, as encrypted values do not, so many go as they are. */
+/** The number of batches sent uncompressed after one that did not shrink to half, as with encrypted values. */
 const untriedBatches = 8;
 
-/** Called once: with the result, or with the reason why there is none. */
+/** Called once, with either the result or an error. */
 export type Settle = (error: unknown, result: ApplyResult | undefined) => void;
 
 export class WriteBatcher {
@@ -22,7 +23,7 @@ export class WriteBatcher {
   #commands: Uint8Array[] = [];
   #settles: Settle[] = [];
   #bytes = 0;
-  /** Entries that are proposed and not settled. */
+  /** The number of entries that are proposed but not settled. */
   #inFlight = 0;
 
   constructor(proposer: Pick<Proposer<ApplyResult>, 'propose'>, mayCompress: () => boolean = () => false) {
