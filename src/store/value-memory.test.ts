@@ -29,7 +29,7 @@ const versionOf = (memory: ValueMemory, value: Uint8Array) => {
 it.each([
   ['in memory', undefined],
   ['on disk', onDisk()],
-])('values stay what they are, held or released, however often they are moved: %s', async (_where, options) => {
+])('held and released values keep their bytes however often they are moved: %s', async (_where, options) => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.tuple(fc.oneof(fc.nat(40), fc.nat(20_000)), fc.nat(255), fc.nat()), { minLength: 1, maxLength: 300 }),
@@ -60,7 +60,7 @@ it.each([
   );
 });
 
-it('what is held takes little more than its bytes, whatever was released around it', () => {
+it('held values take little more than their size, whichever others were released', () => {
   const memory = new ValueMemory();
   const versions: Version[] = [];
   const count = 20_000;
@@ -78,7 +78,7 @@ it('what is held takes little more than its bytes, whatever was released around 
   expect(versions.every((version) => version.value.length === 500)).toBe(true);
 });
 
-describe('a compaction that takes from all slabs in turn', () => {
+describe('a compaction that releases values from all slabs in turn', () => {
   /**
    * Keeps every tenth value. Returns how many of the others were moved, and the bytes allocated before the final step.
    */
@@ -97,7 +97,7 @@ describe('a compaction that takes from all slabs in turn', () => {
 
   it('moves nothing that it is about to release', () => expect(compact(4_000).movedInVain).toBe(0));
 
-  it('leaves little for its end, however large it is', () =>
+  it('leaves little work for its final step, however large it is', () =>
     expect(compact(80_000).beforeEnd).toBeLessThan((80_000 * 200) / 4));
 });
 
@@ -123,7 +123,7 @@ describe('with a file', () => {
     return join(fds, found!);
   };
 
-  it('only what was written last is in memory, and the folder stays empty', async () => {
+  it('keeps the latest values in memory, and leaves no file in the directory', async () => {
     const versions = await fill(new ValueMemory(onDisk({ maxBytes: 8_192 })));
     expect(versions.slice(-20).some(isOnDisk)).toBe(false);
     expect(readdirSync(dir)).toEqual([]);
@@ -140,7 +140,7 @@ describe('with a file', () => {
     expect(versions.every(({ value }, number) => Buffer.alloc(200, number).equals(value))).toBe(true);
   });
 
-  it('a value that somebody keeps stays what it is when its memory is used for others', async () => {
+  it('a value that a caller retains is unaffected when its slab is spilled', async () => {
     const memory = new ValueMemory(onDisk());
     const first = versionOf(memory, Buffer.alloc(200, 'a'));
     const kept = first.value;
@@ -150,7 +150,7 @@ describe('with a file', () => {
     expect(Buffer.compare(first.value, kept)).toBe(0);
   });
 
-  it('what was read is the same array for who asks again soon, and not for ever', async () => {
+  it('caches a value read from disk for a limited time', async () => {
     const versions = (await fill(new ValueMemory(onDisk()), 4_000)).filter(isOnDisk);
     const [first] = versions;
     const value = first!.value;
@@ -161,7 +161,7 @@ describe('with a file', () => {
     expect(versions.filter(({ view }) => view).length).toBeLessThan(1_500);
   });
 
-  it('a damaged value is not handed out', async () => {
+  it('throws instead of returning a damaged value', async () => {
     const onDamaged = vi.fn();
     const own = mkdtempSync(join(dir, 'own-'));
     const versions = await fill(new ValueMemory(onDisk({ dir: own, onDamaged })));
@@ -172,7 +172,7 @@ describe('with a file', () => {
     expect(onDamaged).toHaveBeenCalledTimes(2);
   });
 
-  it('does not take the last room of a disk', async () => {
+  it("does not use the disk's reserved free space", async () => {
     const onRefused = vi.fn();
     const memory = new ValueMemory(onDisk({ keptFreeBytes: 2 ** 60, onRefused }));
     const versions = Array.from({ length: 100 }, (_, number) => versionOf(memory, Buffer.alloc(200, number)));
@@ -180,7 +180,7 @@ describe('with a file', () => {
     expect(versions.some(isOnDisk)).toBe(false);
   });
 
-  it('what cannot be written stays in memory, and is written when it can be', async () => {
+  it('keeps values in memory when they cannot be written', async () => {
     const onRefused = vi.fn();
     const missing = join(dir, 'not-there-yet');
     const memory = new ValueMemory(onDisk({ dir: missing, onRefused }));

@@ -16,7 +16,7 @@ const request: fc.Arbitrary<WatchRequest> = fc
   )
   .map(([range, filters]) => ({ ...range, filters }));
 
-it('every key finds just the watchers whose range has it, while they come and go', async () => {
+it('finds exactly the watchers whose range contains a key, as watchers are added and removed', async () => {
   await fc.assert(
     fc.property(fc.array(fc.tuple(request, fc.nat()), { maxLength: 60 }), fc.array(key), (steps, keys) => {
       const index = new WatcherIndex<number>();

@@ -18,7 +18,7 @@ test('a batch holds its commands in order', () => {
   expect(() => splitBatch(batch.subarray(0, batch.length - 1))).toThrow('malformed');
 });
 
-test('a compressed batch holds the same, and says how much it stands for', () => {
+test('a compressed batch holds the same commands, and reports its uncompressed length', () => {
   const commands = [Buffer.from([1, 2, 3]), Buffer.alloc(200_000, 1)];
   const batch = encodeBatch(commands);
   const compressed = compressBatch(batch);
@@ -28,7 +28,7 @@ test('a compressed batch holds the same, and says how much it stands for', () =>
   expect([compressed, batch, commands[0]!].map(plainLength)).toEqual([batch.length, batch.length, 3]);
 });
 
-test('a compressed batch that is not what it says is refused', () => {
+test('a compressed batch with a wrong length, truncated data or nested compression is rejected', () => {
   const compressed = Buffer.from(compressBatch(encodeBatch([Buffer.alloc(40, 1), Buffer.alloc(40, 2)])));
   const saying = (...length: number[]) => Buffer.concat([Buffer.from([0x81, ...length]), compressed.subarray(2)]);
   expect(splitBatch(saying(83))).toHaveLength(2);
@@ -43,7 +43,7 @@ test('a compressed batch that is not what it says is refused', () => {
   for (const bytes of wrong) expect(() => splitBatch(bytes)).toThrow('malformed');
 });
 
-test('large batches are compressed once all members know that, and not tried for a while where it does not help', async () => {
+test('large batches are compressed once all members support it, with a pause after an incompressible batch', async () => {
   let isKnown = false;
   const { store, proposer } = createMemoryStore({ mayCompress: () => isKnown });
   const isCompressed = async (value: (key: string) => string) => {
@@ -88,7 +88,7 @@ test('writes of one turn share an entry, and each has its own revision and resul
   expect(proposer.log.length).toBe(1);
 });
 
-test('a write that is refused does not touch those beside it', async () => {
+test('a refused write does not affect the others in its batch', async () => {
   const { store } = createMemoryStore();
   const missing: Transaction = {
     compare: [],
@@ -108,7 +108,7 @@ test('a write that is refused does not touch those beside it', async () => {
   ]);
 });
 
-test('replicas that read the batch hold the same', async () => {
+test('a replica that applies the batch reaches the same state', async () => {
   const one = createMemoryStore();
   await Promise.all([...'abcdef'].map((key) => one.store.transact(put(key))));
   const other = createMemoryStore();
@@ -116,7 +116,7 @@ test('replicas that read the batch hold the same', async () => {
   expect(other.store.stateHash().hash).toBe(one.store.stateHash().hash);
 });
 
-test('submit calls back once, after it returned, also with what is wrong at once', async () => {
+test('submit calls back once and asynchronously, even for an invalid transaction', async () => {
   const { store, proposer } = createMemoryStore();
   const calls: string[] = [];
   const note = (name: string) => (error: unknown, result: TransactionResult | undefined) =>
