@@ -1,21 +1,24 @@
-/** What a master answers to a node that asks for its lease. `node`: as a linearizable read shows it that began after the question had come. Pure. */
+/**
+ * A master's response to a node's lease request. For safety, `node` must come from a linearizable read that started
+ * after the request arrived. Pure.
+ */
 import { recordOf } from './record.ts';
 
 export interface LeaseAsk {
-  /** By the agent's clock; comes back with the answer. */
+  /** When the request was sent, by the agent's clock. The response echoes it. */
   readonly askedMs: number;
-  /** Under which the node has volumes; empty: it has none. */
+  /** The epoch under which the node holds volumes; empty if it holds none. */
   readonly epoch: string;
 }
 
 export interface LeaseAnswer {
   readonly askedMs: number;
-  /** Of today. */
+  /** The node's current epoch. */
   readonly epoch: string;
   readonly granted: boolean;
 }
 
-/** Undefined: there is no such Node. Whoever deletes one says that it is dead. */
+/** `node` is undefined if the Node does not exist. Deleting a Node declares it dead, so it gets no lease. */
 export function answerAsk({ askedMs, epoch }: LeaseAsk, node: Parameters<typeof recordOf>[0] | undefined): LeaseAnswer {
   if (!node) return { askedMs, epoch: '', granted: false };
   const record = recordOf(node);

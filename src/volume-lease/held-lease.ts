@@ -1,4 +1,6 @@
-/** The agent's side of its lease. Times are those of a clock that never stops, also while the machine sleeps. Pure. */
+/**
+ * The agent's side of its lease. All times come from a clock that keeps running while the machine is suspended. Pure.
+ */
 import type { LeaseAnswer, LeaseAsk } from './answer.ts';
 import { leaseMs } from './terms.ts';
 
@@ -10,10 +12,10 @@ export interface HeldLeaseState {
 export class HeldLease {
   #epoch: string;
   #untilMs: number;
-  /** When the question was sent that brought the epoch. */
+  /** The send time of the request whose response established the current epoch. */
   #begunMs = Number.NEGATIVE_INFINITY;
 
-  /** `state`: of an earlier agent since the machine has started. */
+  /** `state` comes from a previous agent process since the machine's last boot. */
   constructor(state: HeldLeaseState = { epoch: '', untilMs: Number.NEGATIVE_INFINITY }) {
     this.#epoch = state.epoch;
     this.#untilMs = state.untilMs;
@@ -27,16 +29,16 @@ export class HeldLease {
     return this.#untilMs - nowMs;
   }
 
-  /** `hasVolumes`: something may be mounted that the lease is for. */
+  /** `hasVolumes` is true if any volume under the lease may be mounted. */
   ask(nowMs: number, hasVolumes: boolean): LeaseAsk {
     return { askedMs: nowMs, epoch: hasVolumes ? this.#epoch : '' };
   }
 
   take({ askedMs, epoch, granted }: LeaseAnswer, hasVolumes: boolean): void {
     if (epoch !== this.#epoch) {
-      // A master that is slower than the one that told us of the present epoch.
+      // Ignore a late response to a request that is no newer than the one that established the current epoch.
       if (askedMs <= this.#begunMs) return;
-      // The lease was revoked: whatever was mounted under it has to go before there is another one.
+      // The lease was revoked. Everything mounted under it must be released before the new epoch is adopted.
       this.#untilMs = Number.NEGATIVE_INFINITY;
       if (hasVolumes || !granted) return;
       this.#epoch = epoch;

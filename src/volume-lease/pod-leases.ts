@@ -1,24 +1,25 @@
 /**
- * Which pods of a node are held to its lease, and whether they may have their volumes now. Before anything is mounted or started for such a pod, and again
- * and again while it runs, {@link PodLeases.isUsable} is asked: a process that has slept finds out before it does harm. Pure.
+ * Tracks which pods of a node depend on its lease, and whether they may use their volumes now. The agent checks
+ * {@link PodLeases.isUsable} before it mounts or starts anything for such a pod, and repeatedly while the pod runs. A
+ * process that was suspended thus notices an expired lease before it does harm. Pure.
  */
 import type { LeaseAnswer, LeaseAsk } from './answer.ts';
 import { HeldLease, type HeldLeaseState } from './held-lease.ts';
 import { stopEarlyMs } from './terms.ts';
 
 export interface PodLeasesOptions {
-  /** Never stops, also while the machine sleeps. */
+  /** A clock that keeps running while the machine is suspended. */
   readonly nowMs: () => number;
-  /** Of an earlier agent since the machine has started. */
+  /** The lease of a previous agent process since the machine's last boot. */
   readonly lease?: HeldLeaseState | undefined;
-  /** Uids of pods that an earlier agent held to it. */
+  /** The UIDs of the pods that a previous agent process placed under the lease. */
   readonly pods?: readonly string[];
 }
 
 export class PodLeases {
   readonly #nowMs: () => number;
   readonly #lease: HeldLease;
-  /** By uid: whether something may be mounted. */
+  /** For each pod UID, whether any of its volumes may be mounted. */
   readonly #pods: Map<string, boolean>;
 
   constructor({ nowMs, lease, pods = [] }: PodLeasesOptions) {
@@ -39,22 +40,25 @@ export class PodLeases {
     return this.#pods.has(uid);
   }
 
-  /** From now on, and until {@link forget}. */
+  /** Places the pod under the lease until {@link forget}. */
   add(uid: string): void {
     if (!this.#pods.has(uid)) this.#pods.set(uid, false);
   }
 
-  /** Something is about to be mounted. Whether the pod is still wanted has to be asked after this: before, the lease may have been another one. */
+  /**
+   * Must be called before mounting. Only afterwards may the caller check that the pod is still wanted, because until
+   * this call the lease may move to a new epoch.
+   */
   begin(uid: string): void {
     this.#pods.set(uid, true);
   }
 
-  /** Nothing of it is mounted any more. */
+  /** Records that all of the pod's volumes are unmounted. */
   released(uid: string): void {
     if (this.#pods.has(uid)) this.#pods.set(uid, false);
   }
 
-  /** Nothing of the pod is left. */
+  /** Called once the pod is completely removed. */
   forget(uid: string): void {
     this.#pods.delete(uid);
   }
@@ -63,7 +67,7 @@ export class PodLeases {
     return this.#lease.leftMs(this.#nowMs());
   }
 
-  /** False: what runs has to end, and nothing may begin. */
+  /** If false, the leased pods must be stopped and none may be started. */
   get isUsable(): boolean {
     return this.leftMs > stopEarlyMs;
   }

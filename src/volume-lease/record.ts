@@ -1,18 +1,18 @@
 /**
- * What the cluster remembers of a node's lease, in an annotation of the Node. Only the leader writes it. Pure.
+ * The cluster's record of a node's lease, stored in an annotation of the Node. Only the leader writes it. Pure.
  *
- *     open ── node is silent ──► revoked ── all leases are over ──► free ── pods and attachments are gone ──► open
+ *     open ── node is silent ──► revoked ── all leases expired ──► free ── pods and attachments deleted ──► open
  */
 
 export const recordAnnotation = 'trimast.io/volume-lease';
 
 export interface LeaseRecord {
-  /** Never the same again after a revocation. */
+  /** Changes with every revocation, and is never reused. */
   readonly epoch: string;
   readonly state: 'open' | 'revoked' | 'free';
-  /** Of `revoked`, for people: when the volumes will be free. */
+  /** In `revoked`: when the volumes will be free. For display only. */
   readonly until?: string;
-  /** Of `free`: PersistentVolumes that the node surely does not have mounted. */
+  /** In `free`: the PersistentVolumes that the node certainly no longer has mounted. */
   readonly volumes?: readonly string[];
 }
 
@@ -24,15 +24,15 @@ interface NodeLike {
 
 export function recordOf({ metadata }: NodeLike): LeaseRecord {
   const text = metadata?.annotations?.[recordAnnotation];
-  // A Node that is made anew is another one.
+  // The default epoch is the UID, so a recreated Node does not continue the old one's lease.
   if (text === undefined) return { epoch: metadata?.uid ?? '', state: 'open' };
   try {
     const { epoch, state, until, volumes } = JSON.parse(text);
     if (typeof epoch === 'string' && (state === 'open' || state === 'revoked' || state === 'free'))
       return { epoch, state, ...(until && { until }), ...(Array.isArray(volumes) && { volumes }) };
   } catch {
-    // As below.
+    // Invalid JSON is handled below, like any other unreadable record.
   }
-  // Somebody has written something else: nobody gets a lease until the leader has been through it all.
+  // An unreadable record counts as revoked: no lease is granted until the leader has completed a full takeover.
   return { epoch: text, state: 'revoked' };
 }

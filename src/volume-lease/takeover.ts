@@ -1,21 +1,24 @@
-/** What the leader does about the volumes of a node that may move when it is lost, one step at a time. Pure. */
+/** Plans the leader's next step in taking movable volumes from a lost node. Pure. */
 import type { LeaseRecord } from './record.ts';
 import { leaseMs, marginMs } from './terms.ts';
 
 export interface LeasedPod {
-  /** Its containers have ended for good. */
+  /** Whether the pod's containers have terminated permanently. */
   readonly isOver: boolean;
-  /** PersistentVolumes that it uses. */
+  /** The PersistentVolumes that the pod uses. */
   readonly volumes: readonly string[];
 }
 
 export interface TakeoverView<P extends LeasedPod> {
   readonly record: LeaseRecord;
-  /** No master hears the node, and it is not all nodes that nobody hears. */
+  /** Whether no master hears from the node. False if all nodes are silent at once. */
   readonly isLost: boolean;
-  /** For how long this leader has known of the revocation, by its monotonic clock. What an earlier one knew does not count. */
+  /**
+   * How long this leader has known of the revocation, by its monotonic clock. Time under an earlier leader does not
+   * count.
+   */
   readonly knownForMs: number;
-  /** Those on the node that bear the mark of the lease. */
+  /** The node's pods that have the leased condition. */
   readonly pods: readonly P[];
   /** PersistentVolumes that are attached to the node, or may be. */
   readonly attached: readonly string[];
@@ -23,14 +26,14 @@ export interface TakeoverView<P extends LeasedPod> {
 
 export type TakeoverStep<P> =
   | { readonly do: 'nothing' }
-  /** Nobody gets a lease for the node any more. */
+  /** Stop granting leases to the node. */
   | { readonly do: 'revoke' }
   | { readonly do: 'wait'; readonly leftMs: number }
-  /** All leases are over: record it, and the volumes that are free. */
+  /** All leases have expired. Record that, along with the volumes that are free. */
   | { readonly do: 'free'; readonly volumes: readonly string[] }
-  /** Delete these pods by force, then these attachments. */
+  /** Force-delete these pods, then delete these volumes' attachments. */
   | { readonly do: 'take'; readonly pods: readonly P[]; readonly volumes: readonly string[] }
-  /** The node may have leases again. */
+  /** Grant leases to the node again. */
   | { readonly do: 'open' };
 
 export function planTakeover<P extends LeasedPod>(view: TakeoverView<P>): TakeoverStep<P> {
@@ -46,7 +49,7 @@ export function planTakeover<P extends LeasedPod>(view: TakeoverView<P>): Takeov
     return leftMs > 0 ? { do: 'wait', leftMs } : { do: 'free', volumes: [...used] };
   }
   const free = record.volumes ?? [];
-  // Before their pods are deleted: afterwards nobody would know whose volumes they were.
+  // Record the volumes before their pods are deleted, because only the pods identify them.
   if ([...used].some((volume) => !free.includes(volume)))
     return { do: 'free', volumes: [...new Set([...free, ...used])] };
   const volumes = free.filter((volume) => attached.includes(volume));

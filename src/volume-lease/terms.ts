@@ -1,32 +1,40 @@
 /**
- * Volumes that leave a lost node by themselves, and are never mounted in two places.
+ * The lease protocol that moves volumes off a lost node automatically, without ever mounting one in two places.
  *
- *     agent ── heartbeat: "I ask for the lease, sent at S" ──► any master
- *           ◄── granted: until S + leaseMs ────────────────── after a linearizable read that shows no revocation
+ *     agent ── heartbeat: lease request, sent at S ──► any master
+ *           ◄── granted until S + leaseMs ──────────── after a linearizable read that shows no revocation
  *
- *     leader, node silent:  revoke ──► wait leaseMs + marginMs ──► free: delete pods, detach ──► open, under a new epoch
+ *     leader, node silent:  revoke ──► wait leaseMs + marginMs ──► free: delete pods, detach ──► open, in a new epoch
  *
- * - A grant is decided on a state that is at least as new as the heartbeat. So whatever is granted in spite of a revocation was asked for before that was
- *   committed, and is over when the leader has waited. The agent counts from the moment of sending, the leader from when it sees the revocation committed.
- * - Each revocation begins a new epoch. An agent names the epoch under which it has volumes, and gets no lease under another one: first it lets go.
- * - Only pods that bear {@link leasedCondition} are taken over. Agents that know of leases give it to a pod and hold themselves to it for the pod's life;
- *   of all others nobody knows that they let go, and their volumes stay.
- * - Everything that the leader writes is fenced by its term.
+ * - A master grants on a state at least as new as the heartbeat. So every granted request was sent before the
+ *   revocation committed. The agent counts from the send time, and the leader from when it sees the commit, so every
+ *   such lease has expired when the leader's wait ends.
+ * - Each revocation starts a new epoch. An agent reports the epoch under which it holds volumes, and gets no lease in
+ *   another epoch until it has released them.
+ * - Only pods with {@link leasedCondition} are taken over. An agent that supports leases sets it, and then enforces the
+ *   lease for the pod's lifetime. Other pods are not known to release their volumes, so those volumes stay.
+ * - All of the leader's writes are fenced by its term.
  */
 
-/** For so long a node may use its volumes after it has sent the heartbeat that is answered. Masters and agents of all versions go by it. */
+/**
+ * How long a node may use its volumes after sending a heartbeat whose lease request is granted. Masters and agents of
+ * all versions rely on this value.
+ */
 export const leaseMs = 20_000;
-/** What the leader waits beyond that: for clocks that run differently, and for the kernel to end and unmount what the lease was for. */
+/**
+ * The leader's additional wait, which allows for clock drift and for the kernel to kill the pods and unmount their
+ * volumes.
+ */
 export const marginMs = 8_000;
-/** So long before its lease is over an agent begins to stop pods: they have time to end by themselves. */
+/** An agent starts stopping pods this long before its lease expires, so that they can exit gracefully. */
 export const stopEarlyMs = 5_000;
-/** And so long before that the watchdog ends what is left, whatever the agent does. */
+/** The watchdog kills the remaining pods this long before the lease expires, whatever the agent does. */
 export const killEarlyMs = 1_000;
 
-/** Of a StorageClass, and of the volumes made for it: `move` or `stay`. */
+/** An annotation of a StorageClass and of the volumes provisioned from it: `move` or `stay`. */
 export const nodeLossAnnotation = 'trimast.io/when-node-is-lost';
 
-/** In the status of pods: their node ends them when its lease is over. */
+/** A pod condition meaning that the node stops the pod before its lease expires. */
 export const leasedCondition = 'trimast.io/VolumesLeased';
 
 interface Annotated {
@@ -37,7 +45,11 @@ export function leavesLostNode({ metadata }: Annotated): boolean {
   return metadata?.annotations?.[nodeLossAnnotation] === 'move';
 }
 
-/** What a volume gets from its class. @throws Error for a word that is not known */
+/**
+ * Returns the annotations that a volume inherits from its class.
+ *
+ * @throws Error if the value is unknown
+ */
 export function nodeLossOf(storageClass: Annotated): Readonly<Record<string, string>> {
   const word = storageClass.metadata?.annotations?.[nodeLossAnnotation];
   if (word === undefined) return {};

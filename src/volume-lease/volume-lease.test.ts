@@ -41,14 +41,14 @@ it('a lease counts from when it was asked for, and a pod that has volumes loses 
   nowMs++;
   leases.take({ askedMs: nowMs, epoch: 'e2', granted: false });
   expect(leases.isUsable).toBe(false);
-  // Not before it has let go.
+  // A grant in the new epoch is ignored while volumes are mounted.
   leases.take({ askedMs: nowMs + 1, epoch: 'e2', granted: true });
   expect(leases.isUsable).toBe(false);
   leases.released('pod');
   expect(leases.ask().epoch).toBe('');
   leases.take({ askedMs: nowMs + 2, epoch: 'e2', granted: true });
   expect(leases.isUsable).toBe(true);
-  // A slow master that has not heard of it.
+  // A late response from the old epoch is ignored.
   leases.take({ askedMs: nowMs + 1, epoch: 'e1', granted: true });
   expect(leases.ask().epoch).toBe('');
   expect(leases.isUsable).toBe(true);
@@ -69,7 +69,7 @@ it('the leader takes volumes step by step', () => {
   expect(planTakeover(view)).toEqual({ do: 'revoke' });
   const revoked = { ...view, record: { epoch: 'f', state: 'revoked' } as const };
   expect(planTakeover({ ...revoked, knownForMs: 1_000 })).toEqual({ do: 'wait', leftMs: leaseMs + marginMs - 1_000 });
-  // A node that is back changes nothing of it.
+  // The takeover continues even if the node comes back.
   expect(planTakeover({ ...revoked, isLost: false, knownForMs: leaseMs + marginMs })).toEqual({
     do: 'free',
     volumes: ['pv'],
