@@ -9,7 +9,7 @@ const nodeWith = (record?: LeaseRecord) => ({
   metadata: { uid: 'u', ...(record && { annotations: { [recordAnnotation]: JSON.stringify(record) } }) },
 });
 
-it('a node gets its lease unless it is revoked, or it has volumes from before a revocation', () => {
+it('a lease is granted unless it is revoked or the node holds volumes from an earlier epoch', () => {
   const ask = { askedMs: 5, epoch: '' };
   expect(answerAsk(ask, nodeWith())).toEqual({ askedMs: 5, epoch: 'u', granted: true });
   expect(answerAsk({ ...ask, epoch: 'u' }, nodeWith()).granted).toBe(true);
@@ -19,12 +19,12 @@ it('a node gets its lease unless it is revoked, or it has volumes from before a 
   expect(answerAsk({ ...ask, epoch: 'u' }, undefined).granted).toBe(false);
 });
 
-it('a record that nobody can read counts as revoked', () => {
+it('an unreadable record counts as revoked', () => {
   expect(recordOf({ metadata: { annotations: { [recordAnnotation]: 'yes' } } }).state).toBe('revoked');
   expect(recordOf({ metadata: { annotations: { [recordAnnotation]: '{"epoch":1}' } } }).state).toBe('revoked');
 });
 
-it('a lease counts from when it was asked for, and a pod that has volumes loses it with the epoch', () => {
+it("a lease runs from the request's send time, and a new epoch ends it until the volumes are released", () => {
   let nowMs = 1_000;
   const leases = new PodLeases({ nowMs: () => nowMs });
   leases.add('pod');
@@ -54,13 +54,13 @@ it('a lease counts from when it was asked for, and a pod that has volumes loses 
   expect(leases.isUsable).toBe(true);
 });
 
-it('a new agent goes on with what the one before had, and takes its pods for mounted', () => {
+it("a restarted agent keeps the previous lease, and assumes that its pods' volumes are mounted", () => {
   const leases = new PodLeases({ nowMs: () => 0, lease: { epoch: 'e', untilMs: 9_000 }, pods: ['pod'] });
   expect(leases.isUsable).toBe(true);
   expect(leases.ask().epoch).toBe('e');
 });
 
-it('the leader takes volumes step by step', () => {
+it('the leader revokes the lease and waits for it to expire before it takes the volumes', () => {
   const pod = { isOver: false, volumes: ['pv'] };
   const open: LeaseRecord = { epoch: 'e', state: 'open' };
   const view = { record: open, isLost: true, knownForMs: 0, pods: [pod], attached: ['pv', 'other'] };
@@ -82,7 +82,7 @@ it('the leader takes volumes step by step', () => {
   expect(planTakeover({ ...free, pods: [late] })).toEqual({ do: 'free', volumes: ['pv', 'late'] });
 });
 
-it('a class that says something else is refused', () => {
+it('an unknown annotation value on a StorageClass is rejected', () => {
   const of = (word: string) => ({ metadata: { annotations: { [nodeLossAnnotation]: word } } });
   expect(nodeLossOf(of('move'))).toEqual({ [nodeLossAnnotation]: 'move' });
   expect(nodeLossOf({})).toEqual({});
