@@ -42,7 +42,7 @@ export function judgeCaller(known: PeerSet, caller: Caller, since = known.config
   const isNewer = theirs === 0 ? ours <= since : theirs > ours;
   // Older versions do not report their disk.
   if (peer.disk !== undefined && caller.disk && peer.disk !== caller.disk) return isNewer ? 'heard' : 'replaced';
-  if (peer.address === caller.address || isThere(peer.address, caller)) return 'heard';
+  if (peer.address === caller.address || isSameEndpoint(peer.address, caller)) return 'heard';
   return isNewer && !caller.displaced ? 'heard' : 'elsewhere';
 }
 
@@ -50,12 +50,12 @@ export function judgeCaller(known: PeerSet, caller: Caller, since = known.config
  * Whether the caller connects from the known IP address and reports the known port. It may report a host name in place
  * of that IP address.
  */
-function isThere(known: string, { address, from }: Caller): boolean {
-  const [host, port] = splitPlace(known);
-  return from !== undefined && host === from && port === splitPlace(address)[1];
+function isSameEndpoint(known: string, { address, from }: Caller): boolean {
+  const [host, port] = splitAddress(known);
+  return from !== undefined && host === from && port === splitAddress(address)[1];
 }
 
-function splitPlace(address: string): readonly [host: string, port: string] {
+function splitAddress(address: string): readonly [host: string, port: string] {
   const colon = address.lastIndexOf(':');
   return [address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), address.slice(colon + 1)];
 }

@@ -25,8 +25,8 @@ export class CommittedOutbox {
   readonly #options: CommittedOutboxOptions;
   #waiting: (readonly Entry[])[] = [];
   #bytes = 0;
-  #toldMs = Number.NEGATIVE_INFINITY;
-  #planned = false;
+  #deliveredMs = Number.NEGATIVE_INFINITY;
+  #flushScheduled = false;
 
   constructor(options: CommittedOutboxOptions) {
     this.#options = options;
@@ -37,12 +37,12 @@ export class CommittedOutbox {
     this.#waiting.push(entries);
     for (const entry of entries) this.#bytes += entryBytes(entry);
     const full = this.#waiting.length >= maxWaitingBatches || this.#bytes >= maxWaitingBytes;
-    const waitMs = full || isAwaited(entries) ? 0 : pauseMs - (nowMs() - this.#toldMs);
+    const waitMs = full || isAwaited(entries) ? 0 : pauseMs - (nowMs() - this.#deliveredMs);
     if (waitMs <= 0) this.flush();
-    else if (!this.#planned) {
-      this.#planned = true;
+    else if (!this.#flushScheduled) {
+      this.#flushScheduled = true;
       later(() => {
-        this.#planned = false;
+        this.#flushScheduled = false;
         this.flush();
       }, waitMs);
     }
@@ -54,7 +54,7 @@ export class CommittedOutbox {
     const entries = this.#waiting.length === 1 ? this.#waiting[0]! : this.#waiting.flat();
     this.#waiting = [];
     this.#bytes = 0;
-    this.#toldMs = this.#options.nowMs();
+    this.#deliveredMs = this.#options.nowMs();
     this.#options.tell(entries);
   }
 }

@@ -37,7 +37,7 @@ const maxUnappliedBatches = 256;
  * it, or if the previous commit is older than this: at such a low write rate, waiting would only delay the followers'
  * watchers.
  */
-const commitNewsMs = 2;
+const commitUpdateDelayMs = 2;
 /** By this age a master has compiled most of its hot code; see {@link RaftLimits.warmAfterTicks}. */
 const warmAfterMs = 30_000;
 const expireEveryTicks = 5;
@@ -163,12 +163,12 @@ export class NodeLoop {
   #stopped = false;
   #ticks = 0;
   #attempt = 0;
-  #told = { term: -1, leaderId: -1 };
+  #reported = { term: -1, leaderId: -1 };
   #transfers = 0;
   #compaction: SnapshotMeta | undefined;
   #forgetting: { readonly index: number; readonly done: (ok: boolean) => void } | undefined;
   #writing = false;
-  #newsWaits = false;
+  #commitTimerPending = false;
   /** The highest commit index seen, and when it was reached. */
   #commit = { index: 0, atMs: Number.NEGATIVE_INFINITY };
   readonly #peers: PeerBook;
@@ -196,7 +196,7 @@ export class NodeLoop {
     });
     this.#appliedIndex = storage.snapshot().index;
     this.#peers = new PeerBook(memberId);
-    this.#tellPeers();
+    this.#updatePeers();
     this.#proposals = new ProposalTracker(options.origin, (failures) => options.application.proposalsFailed(failures));
     this.#reads = new ReadTracker(options.prng.uint32() * 2 ** 16);
     this.#schedule();
@@ -415,43 +415,43 @@ export class NodeLoop {
   #run(): void {
     if (this.#stopped) return;
     this.#running = true;
-    this.#tellLeadership();
+    this.#reportLeadership();
     this.#dispatch();
     const repeatAfterMs = this.#options.electionTimeoutMs[0];
     this.#reads.begin(this.#options.nowMs(), repeatAfterMs, (context) => this.core.readIndex(context));
     while (!this.#stopped && this.core.hasReady()) this.#handle(this.core.ready());
-    this.#tellLeadership();
-    this.#tellPeers();
+    this.#reportLeadership();
+    this.#updatePeers();
     this.#running = false;
-    this.#tellCommitLater();
+    this.#scheduleCommitUpdate();
   }
 
-  #tellCommitLater(): void {
+  #scheduleCommitUpdate(): void {
     const { later } = this.#options;
     const index = this.core.log.committed;
     const before = this.#commit;
     if (index > before.index) this.#commit = { index, atMs: this.#options.nowMs() };
-    if (!later || this.#newsWaits || !this.core.isCommitUntold(index)) return;
-    if (this.#commit.atMs - before.atMs > commitNewsMs) {
+    if (!later || this.#commitTimerPending || !this.core.isCommitUntold(index)) return;
+    if (this.#commit.atMs - before.atMs > commitUpdateDelayMs) {
       this.core.tellCommit(index);
       this.#schedule();
       return;
     }
-    this.#newsWaits = true;
+    this.#commitTimerPending = true;
     later(() => {
-      this.#newsWaits = false;
+      this.#commitTimerPending = false;
       if (this.#stopped) return;
       // Usually an append sent meanwhile has already carried the commit index.
       if (this.core.isCommitUntold(index)) {
         this.core.tellCommit(index);
         this.#schedule();
-      } else this.#tellCommitLater();
-    }, commitNewsMs);
+      } else this.#scheduleCommitUpdate();
+    }, commitUpdateDelayMs);
   }
 
   #handle({ messages, committed, reads, write }: Ready): void {
     // The transport must know a new member before a message is sent to it.
-    this.#tellPeers();
+    this.#updatePeers();
     for (const { context, index } of reads) {
       const safe = this.#reads.answered(context);
       if (safe.length > 0) this.#options.application.readsReady(safe, index);
@@ -639,7 +639,7 @@ export class NodeLoop {
     if (resumes) this.#schedule();
   }
 
-  #tellPeers(): void {
+  #updatePeers(): void {
     const { configurations, committed } = this.core.log;
     const peerSet = this.#peers.update(configurations, committed, this.#ticks);
     if (!peerSet) return;
@@ -647,10 +647,10 @@ export class NodeLoop {
     this.#options.transport.setPeers({ ...peerSet, ownAddress });
   }
 
-  #tellLeadership(): void {
+  #reportLeadership(): void {
     const { term, leaderId } = this.core;
-    if (term === this.#told.term && leaderId === this.#told.leaderId) return;
-    this.#told = { term, leaderId };
+    if (term === this.#reported.term && leaderId === this.#reported.leaderId) return;
+    this.#reported = { term, leaderId };
     this.#reads.leaderChanged();
     this.#options.application.leadership(term, leaderId);
   }

@@ -9,7 +9,7 @@ import type { Configuration } from './core/types.ts';
 import type { PeerSet } from './node.ts';
 import type { RaftPeer } from './types.ts';
 
-const farewellTicks = 100;
+const removalGraceTicks = 100;
 
 export class PeerBook {
   readonly #selfId: number;
@@ -39,7 +39,7 @@ export class PeerBook {
     this.#configurationIndex = configurationIndex;
     this.#staying = configuration.members.filter(({ id }) => id !== this.#selfId).map(peerOf);
     const stays = (peer: RaftPeer) => this.#staying.some(({ id }) => id === peer.id);
-    const left = before.map((peer) => ({ peer, untilTick: nowTick + farewellTicks }));
+    const left = before.map((peer) => ({ peer, untilTick: nowTick + removalGraceTicks }));
     this.#departing = [...this.#departing, ...left].filter(
       ({ peer, untilTick }) => !stays(peer) && untilTick > nowTick,
     );

@@ -40,8 +40,8 @@ const maxWaitingReads = 65_536;
  * and twice as many batches even at the outbox's maximum batching (committed-outbox.ts), so it never stalls on a
  * missing report.
  */
-const toldEveryBatches = 16;
-const toldEveryBytes = 1 << 20;
+const reportEveryBatches = 16;
+const reportEveryBytes = 1 << 20;
 /**
  * The bytes of commands applied per event loop turn. Deliveries are usually smaller, unless the commands are
  * compressed.
@@ -88,7 +88,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   readonly #reads = new Map<number, ReadBatch>();
   #readCount = 0;
   #openRead: { requestId: number; timeoutMs: number } | undefined;
-  readonly #answers = new Map<number, (message: FromWorker) => void>();
+  readonly #responseHandlers = new Map<number, (message: FromWorker) => void>();
 
   readonly #memberListeners = new Set<(members: readonly RaftMember[]) => void>();
   /** The last applied configuration. */
@@ -98,11 +98,11 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   #appliedIndex = 0;
   #appliedTerm = 0;
   /** Messages from the Raft thread that are held back until the remaining portions of a delivery are applied. */
-  #behindPortions: FromWorker[] | undefined;
+  #deferredMessages: FromWorker[] | undefined;
   /** The batches and bytes applied since the last progress report. */
-  #untoldBatches = 0;
-  #untoldBytes = 0;
-  #told = { term: 0, leaderId: 0 };
+  #unreportedBatches = 0;
+  #unreportedBytes = 0;
+  #reported = { term: 0, leaderId: 0 };
   #leadership: Leadership = { term: 0, leaderId: undefined, isLeader: false };
   #leaderChangedMs = Number.NEGATIVE_INFINITY;
   readonly #snapshotSchedule: SnapshotSchedule;
@@ -219,7 +219,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   // --- RaftNode ---
 
   async status(): Promise<RaftStatus> {
-    const answer = await this.#ask((requestId) => ({ type: 'status', requestId }));
+    const answer = await this.#request((requestId) => ({ type: 'status', requestId }));
     if (answer.type !== 'status') throw new ProposalError('stopped', 'this member has stopped');
     // The state machine runs in this thread, so the applied index here is the current one.
     return { ...answer.status, appliedIndex: this.#appliedIndex, isLeader: this.#leadership.isLeader };
@@ -247,7 +247,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     let begun = false;
     // Retry until the transfer completes: the target may lag briefly, or the leader may change.
     const ask = async () => {
-      const answer = await this.#ask((requestId) => ({ type: 'transfer', requestId, target: memberId ?? 0 }));
+      const answer = await this.#request((requestId) => ({ type: 'transfer', requestId, target: memberId ?? 0 }));
       if (answer.type !== 'transfer-begun') reject(new ProposalError('stopped', 'this member has stopped'));
       else begun ||= answer.begun;
     };
@@ -328,7 +328,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
 
   async #forget(index: number): Promise<void> {
     for (let tries = 0; ; tries++) {
-      const answer = await this.#ask((requestId) => ({ type: 'forget', requestId, index }));
+      const answer = await this.#request((requestId) => ({ type: 'forget', requestId, index }));
       if (answer.type !== 'forgotten') throw new ProposalError('stopped', 'this member has stopped');
       if (answer.ok) return;
       // The first refusal only means that no snapshot covers the index yet. Later ones mean a high write rate, so wait.
@@ -341,10 +341,10 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   #adoptConfiguration(configuration: Configuration): void {
     this.#configuration = configuration;
     this.#removed = false;
-    this.#tellMembers();
+    this.#notifyMembers();
   }
 
-  #tellMembers(): void {
+  #notifyMembers(): void {
     const members = this.members();
     for (const listener of this.#memberListeners) listener(members);
   }
@@ -375,8 +375,8 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   }
 
   #receive(message: FromWorker): void {
-    if (this.#behindPortions && message.type !== 'ping') {
-      this.#behindPortions.push(message);
+    if (this.#deferredMessages && message.type !== 'ping') {
+      this.#deferredMessages.push(message);
       return;
     }
     switch (message.type) {
@@ -411,18 +411,18 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
           this.#rejectReads(requestId, new ProposalError('no-leader', message.message));
         break;
       case 'leadership':
-        this.#told = { term: message.term, leaderId: message.leaderId };
+        this.#reported = { term: message.term, leaderId: message.leaderId };
         this.#updateLeadership();
         break;
       case 'removed':
         this.#removed = true;
-        this.#tellMembers();
+        this.#notifyMembers();
         break;
       case 'transfer-begun':
       case 'forgotten':
       case 'status':
-        this.#answers.get(message.requestId)?.(message);
-        this.#answers.delete(message.requestId);
+        this.#responseHandlers.get(message.requestId)?.(message);
+        this.#responseHandlers.delete(message.requestId);
         break;
       case 'log':
         this.#logger[message.level](message.fields, message.message);
@@ -460,7 +460,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     this.#stateMachine.applied(this.#appliedIndex);
     for (const { sequence, result } of settled) this.#settle(sequence)?.resolve(result);
     if (configuration !== this.#configuration) this.#adoptConfiguration(configuration);
-    this.#tellApplied(bytes);
+    this.#reportApplied(bytes);
     this.#resolveReads();
     this.#updateLeadership();
     this.#checkStarted();
@@ -469,20 +469,20 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
 
   #applyNextTurn(entries: readonly Entry[]): void {
     const behind: FromWorker[] = [];
-    this.#behindPortions = behind;
+    this.#deferredMessages = behind;
     setImmediate(() => {
-      this.#behindPortions = undefined;
+      this.#deferredMessages = undefined;
       this.#orFatal(() => this.#apply(entries));
       for (const message of behind) this.#orFatal(() => this.#receive(message));
     });
   }
 
   /** Each message wakes the Raft thread, so progress is reported in batches. */
-  #tellApplied(bytes: number): void {
-    this.#untoldBytes += bytes;
-    if (++this.#untoldBatches < toldEveryBatches && this.#untoldBytes < toldEveryBytes) return;
-    this.#untoldBatches = 0;
-    this.#untoldBytes = 0;
+  #reportApplied(bytes: number): void {
+    this.#unreportedBytes += bytes;
+    if (++this.#unreportedBatches < reportEveryBatches && this.#unreportedBytes < reportEveryBytes) return;
+    this.#unreportedBatches = 0;
+    this.#unreportedBytes = 0;
     this.#post({ type: 'applied', index: this.#appliedIndex });
   }
 
@@ -512,11 +512,11 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     this.#worker.postMessage(message, transfer);
   }
 
-  #ask(build: (requestId: number) => ToWorker): Promise<FromWorker> {
+  #request(build: (requestId: number) => ToWorker): Promise<FromWorker> {
     if (this.#stopped) return Promise.reject(new ProposalError('stopped', 'this member has stopped'));
     const requestId = ++this.#requestId;
     return new Promise((resolve) => {
-      this.#answers.set(requestId, resolve);
+      this.#responseHandlers.set(requestId, resolve);
       this.#post(build(requestId));
     });
   }
@@ -584,7 +584,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   }
 
   #updateLeadership(): void {
-    const { term, leaderId } = this.#told;
+    const { term, leaderId } = this.#reported;
     const isLeader = leaderId === this.#options.memberId && this.#appliedTerm === term;
     const next: Leadership = { term, leaderId: leaderId === 0 ? undefined : leaderId, isLeader };
     const { term: oldTerm, leaderId: oldLeaderId, isLeader: wasLeader } = this.#leadership;
@@ -679,11 +679,11 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     clearInterval(this.#sweeper);
     for (const sequence of [...this.#proposals.keys()]) this.#settle(sequence)?.reject(error);
     for (const requestId of [...this.#reads.keys()]) this.#rejectReads(requestId, error);
-    for (const answer of this.#answers.values()) answer({ type: 'ping' });
-    this.#answers.clear();
-    this.#told = { ...this.#told, leaderId: 0 };
+    for (const answer of this.#responseHandlers.values()) answer({ type: 'ping' });
+    this.#responseHandlers.clear();
+    this.#reported = { ...this.#reported, leaderId: 0 };
     this.#updateLeadership();
-    this.#tellMembers();
+    this.#notifyMembers();
   }
 
   #fatal(error: Error): void {

@@ -19,7 +19,7 @@ export class ElectionClock {
   readonly #configured: readonly [number, number];
   #elapsed = 0;
   /** An earlier deadline set by `hurry`, in elapsed ticks. */
-  #hurriedTo = Number.POSITIVE_INFINITY;
+  #earlyDeadline = Number.POSITIVE_INFINITY;
   /** The position of this term's timeout within `range`, from 0 to 1. */
   #fraction = 0;
   /** Ticks added to the timeout. */
@@ -66,29 +66,29 @@ export class ElectionClock {
   restart(): void {
     this.#elapsed = 0;
     this.#postponed = 0;
-    this.#hurriedTo = Number.POSITIVE_INFINITY;
+    this.#earlyDeadline = Number.POSITIVE_INFINITY;
   }
 
   /** Makes the timer expire within `ticks`, unless it is restarted first. */
   hurry(ticks: number): void {
-    this.#hurriedTo = Math.min(this.#hurriedTo, this.#elapsed + ticks);
+    this.#earlyDeadline = Math.min(this.#earlyDeadline, this.#elapsed + ticks);
   }
 
   /** Expires one timeout plus `ticks` from now. Unlike a restart, this does not make a silent leader {@link fresh}. */
   postpone(ticks: number): void {
     this.#postponed = this.#elapsed + ticks;
-    this.#hurriedTo = Number.POSITIVE_INFINITY;
+    this.#earlyDeadline = Number.POSITIVE_INFINITY;
   }
 
   /** Cancels `hurry` by restarting the timer. Does nothing otherwise. */
   relax(): void {
-    if (this.#hurriedTo !== Number.POSITIVE_INFINITY) this.restart();
+    if (this.#earlyDeadline !== Number.POSITIVE_INFINITY) this.restart();
   }
 
   get expired(): boolean {
     const [low, high] = this.range;
     const timeout = low + Math.floor(this.#fraction * (high - low + 1));
-    return this.#elapsed >= Math.min(this.#hurriedTo, this.#postponed + timeout);
+    return this.#elapsed >= Math.min(this.#earlyDeadline, this.#postponed + timeout);
   }
 
   /**

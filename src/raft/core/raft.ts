@@ -131,9 +131,9 @@ export class Raft {
   /** The newest term that this member knows to have had a leader. */
   #leaderTerm = 0;
   /** The last leader, if its process appears to have exited and no successor is known; otherwise 0. */
-  #gone = 0;
+  #exitedLeader = 0;
   /** The members whose process was seen to exit. Their current processes are younger than this one. */
-  readonly #younger = new Set<number>();
+  readonly #restartedPeers = new Set<number>();
   /** Whether a peer has reported that this member was removed. */
   #removed = false;
   /** The last append that was accepted. */
@@ -249,13 +249,13 @@ export class Raft {
    */
   reportGone(id: number): void {
     this.#introduction.meet(id);
-    this.#younger.add(id);
+    this.#restartedPeers.add(id);
     if (this.leaderId !== id || this.role !== 'follower') return;
     this.leaderId = 0;
-    this.#gone = id;
+    this.#exitedLeader = id;
     const isWarm = this.#ticks >= this.#limits.warmAfterTicks;
     if (!isWarm && this.#isOldest()) this.#clock.hurry(0);
-    else this.#standInTurn(!isWarm);
+    else this.#campaignInTurn(!isWarm);
   }
 
   /** The facts that this member reports to a starting peer (introduction.ts). */
@@ -277,23 +277,25 @@ export class Raft {
   }
 
   #votersLeft(): number[] {
-    return allMembers(this.configuration).filter((one) => one !== this.#gone && isVoter(this.configuration, one));
+    return allMembers(this.configuration).filter(
+      (one) => one !== this.#exitedLeader && isVoter(this.configuration, one),
+    );
   }
 
   #isOldest(): boolean {
-    return this.#votersLeft().every((one) => one === this.id || this.#younger.has(one));
+    return this.#votersLeft().every((one) => one === this.id || this.#restartedPeers.has(one));
   }
 
   /**
    * Whether this member is waiting for its turn to succeed a dead leader, and no candidate can win without its vote.
    */
   #isNeededBySuccessor(): boolean {
-    if (this.#gone === 0 || this.leaderId !== 0 || this.role !== 'follower') return false;
-    return quorumVote(this.configuration, (id) => id !== this.#gone && id !== this.id) === 'lost';
+    if (this.#exitedLeader === 0 || this.leaderId !== 0 || this.role !== 'follower') return false;
+    return quorumVote(this.configuration, (id) => id !== this.#exitedLeader && id !== this.id) === 'lost';
   }
 
   /** Schedules this member's campaign in ID order. With `last`, it goes after all others have had a turn. */
-  #standInTurn(last: boolean): void {
+  #campaignInTurn(last: boolean): void {
     const others = this.#votersLeft();
     const place = others.toSorted((a, b) => a - b).indexOf(this.id);
     const turn = last ? others.length + place : place;
@@ -313,7 +315,7 @@ export class Raft {
 
   /** Handles a peer's message. Messages may be delayed, duplicated, reordered or lost. */
   step(received: Message): void {
-    if (received.from === this.#gone) this.#gone = 0;
+    if (received.from === this.#exitedLeader) this.#exitedLeader = 0;
     if (received.term === 0) this.#stepTermless(received);
     else if (received.term > this.term) this.#stepHigherTerm(received);
     else if (received.term < this.term) this.#stepLowerTerm(received);
@@ -598,12 +600,12 @@ export class Raft {
   #tally(votes: Map<number, boolean>, from: number, granted: boolean): VoteResult {
     if (!votes.has(from)) votes.set(from, granted);
     // The dead leader counts as a rejection, so two simultaneous candidates know at once that neither has won.
-    return quorumVote(this.configuration, (id) => (id === this.#gone ? false : votes.get(id)));
+    return quorumVote(this.configuration, (id) => (id === this.#exitedLeader ? false : votes.get(id)));
   }
 
   #concede(): void {
     this.#becomeFollower(this.term, 0);
-    if (this.#gone !== 0) this.#standInTurn(true);
+    if (this.#exitedLeader !== 0) this.#campaignInTurn(true);
   }
 
   /**
@@ -721,7 +723,7 @@ export class Raft {
   #stepFromLeader(received: Message): void {
     assert(this.role !== 'leader', 'two leaders in one term', { term: this.term, other: received.from });
     if (this.role !== 'follower') this.#becomeFollower(this.term, received.from);
-    this.#gone = 0;
+    this.#exitedLeader = 0;
     if (this.leaderId === received.from) this.#clock.heard();
     else this.#clock.restart();
     this.leaderId = received.from;

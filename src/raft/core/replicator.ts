@@ -19,7 +19,7 @@ export class Replicator {
   /** Whether there may be unsent entries or commit updates. */
   wanted = false;
   /** All followers must be sent the commit index up to here without delay. */
-  #toldTo = 0;
+  #announcedCommit = 0;
 
   constructor(host: LeaderHost, term: number, configuration: Configuration) {
     this.#host = host;
@@ -185,7 +185,7 @@ export class Replicator {
   }
 
   tellCommit(index: number): void {
-    this.#toldTo = Math.max(this.#toldTo, index);
+    this.#announcedCommit = Math.max(this.#announcedCommit, index);
     this.wanted = true;
   }
 
@@ -197,8 +197,10 @@ export class Replicator {
   }
 
   /** Whether a commit-only update may wait to be piggybacked on the next entries. */
-  #newsCanWait({ state, sentCommit, expects }: Progress): boolean {
-    return this.#host.limits.lazyCommit && state === 'replicate' && Math.max(this.#toldTo, expects) <= sentCommit;
+  #canDeferCommit({ state, sentCommit, expects }: Progress): boolean {
+    return (
+      this.#host.limits.lazyCommit && state === 'replicate' && Math.max(this.#announcedCommit, expects) <= sentCommit
+    );
   }
 
   /**
@@ -221,7 +223,7 @@ export class Replicator {
     if (logTerm === undefined || entries === undefined) return this.#sendSnapshot(to, progress);
     const last = index + entries.length;
     const commit = Math.min(log.committed, last);
-    if (entries.length === 0 && !evenEmpty && (commit <= progress.sentCommit || this.#newsCanWait(progress)))
+    if (entries.length === 0 && !evenEmpty && (commit <= progress.sentCommit || this.#canDeferCommit(progress)))
       return false;
     this.#host.send({ type: 'append', to, term: this.#term, index, logTerm, entries, commit: log.committed });
     progress.sentCommit = Math.max(progress.sentCommit, commit);

@@ -18,7 +18,7 @@ import { messageToWire } from './message-codec.ts';
 /** A longer transfer is aborted. The next attempt resumes it, or starts with a newer snapshot. */
 const transferTimeoutMs = 30 * 60_000;
 /** Small enough that reading, checksumming and encrypting a chunk does not stall this thread. */
-const pieceBytes = 128 << 10;
+const chunkBytes = 128 << 10;
 /** The fraction of the rate limit that applies while entries for the same peer are queued. */
 const busyShare = 1 / 4;
 
@@ -84,13 +84,13 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<number> 
   try {
     await write({ case: 'header', value: { hello: helloTo(self, peer.id), message: messageToWire(message) } });
     const offset = await have.promise;
-    const bucket = new TokenBucket(pieceBytes * 8, performance.now());
+    const bucket = new TokenBucket(chunkBytes * 8, performance.now());
     let bytes = 0;
     let fileChecksum = 0;
     for (;;) {
-      const data = Buffer.allocUnsafeSlow(pieceBytes);
+      const data = Buffer.allocUnsafeSlow(chunkBytes);
       // The bytes that the peer already has are read too, because the checksum covers the whole file.
-      const wanted = bytes < offset ? Math.min(pieceBytes, offset - bytes) : pieceBytes;
+      const wanted = bytes < offset ? Math.min(chunkBytes, offset - bytes) : chunkBytes;
       const { bytesRead } = await file.read(data, 0, wanted, bytes);
       if (bytesRead === 0) break;
       const piece = data.subarray(0, bytesRead);
