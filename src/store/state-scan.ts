@@ -59,7 +59,7 @@ export class StateScan {
       if (this.#hash) this.#rehash(this.#hash, history);
       return true;
     });
-    if (this.#kept.size > 0) versions = this.#withGone(versions, from, next);
+    if (this.#kept.size > 0) versions = this.#withRemovedKeys(versions, from, next);
     this.#cursor = next;
     return versions;
   }
@@ -98,7 +98,7 @@ export class StateScan {
   }
 
   /** Adds the retained versions of keys that are no longer in the index. */
-  #withGone(versions: readonly Version[], from: string, next: string | undefined): Version[] {
+  #withRemovedKeys(versions: readonly Version[], from: string, next: string | undefined): Version[] {
     const keys = new Set(versions.map((version) => version.key));
     const all = [...versions];
     const past: string[] = [];

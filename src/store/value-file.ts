@@ -75,7 +75,7 @@ export class ValueFile {
   async write(starts: readonly number[], parts: readonly Uint8Array[]): Promise<Place[] | undefined> {
     const end = starts.at(-1)! + this.#placeBytes;
     try {
-      if (end > this.#size) this.#checkRoom();
+      if (end > this.#size) this.#checkFreeSpace();
       this.#descriptor ??= openUnnamed(join(this.#options.dir, 'values'));
       await writeAll(this.#descriptor, parts, starts[0]!);
       this.#size = Math.max(this.#size, end);
@@ -110,7 +110,7 @@ export class ValueFile {
     });
   }
 
-  #checkRoom(): void {
+  #checkFreeSpace(): void {
     const { dir, keptFreeBytes = 0 } = this.#options;
     if (keptFreeBytes === 0) return;
     const { bavail, bsize } = statfsSync(dir);

@@ -27,7 +27,7 @@ interface Watcher {
   scheduled: boolean;
   progressWanted: boolean;
   /** When the watcher last received events or progress. */
-  toldAtMs: number;
+  deliveredAtMs: number;
   cancelTimer: (() => void) | undefined;
 }
 
@@ -43,13 +43,13 @@ export class WatchHub {
   /** From this revision on, the log has every event that is not compacted. */
   #logBegins = firstRevision;
   /** Every live watch has received all of its events up to this revision. */
-  #toldRevision: number;
+  #deliveredRevision: number;
   readonly #progress = new Set<Watcher>();
 
   constructor(state: State, clock: Clock = systemClock) {
     this.#state = state;
     this.#clock = clock;
-    this.#toldRevision = state.revision;
+    this.#deliveredRevision = state.revision;
   }
 
   get size(): number {
@@ -67,11 +67,11 @@ export class WatchHub {
     this.#noticeCompaction();
     if (this.#batch.length > 0) {
       this.#flushing = true;
-      this.#tellLive();
+      this.#deliverLive();
       this.#flushing = false;
     }
-    this.#toldRevision = this.#state.revision;
-    this.#tellProgress();
+    this.#deliveredRevision = this.#state.revision;
+    this.#reportProgress();
   }
 
   watch(request: WatchRequest, handlers: WatchHandlers): Watch {
@@ -86,7 +86,7 @@ export class WatchHub {
       phase: 'catching-up',
       scheduled: false,
       progressWanted: false,
-      toldAtMs: this.#clock.monotonicMs(),
+      deliveredAtMs: this.#clock.monotonicMs(),
       cancelTimer: undefined,
     };
     this.#watchers.add(watcher);
@@ -119,11 +119,11 @@ export class WatchHub {
       watcher.phase = 'catching-up';
       this.#schedule(watcher);
     }
-    this.#toldRevision = state.revision;
+    this.#deliveredRevision = state.revision;
     this.#noticeCompaction();
   }
 
-  #tellLive(): void {
+  #deliverLive(): void {
     const batch = this.#batch;
     this.#batch = [];
     const parts = new Map<WatcherGroup<Watcher>, WatchEvent[]>();
@@ -154,7 +154,7 @@ export class WatchHub {
       told = { events, revision: batch.revision, encodings: [] };
     }
     if (told.events.length === 0) return;
-    watcher.toldAtMs = this.#clock.monotonicMs();
+    watcher.deliveredAtMs = this.#clock.monotonicMs();
     watcher.handlers.onEvents(told.events, told.revision, told);
   }
 
@@ -225,7 +225,7 @@ export class WatchHub {
 
   /** A live watch has missed nothing, because the revisions since its last event did not touch its range. */
   #nextOfLive(watcher: Watcher): number {
-    return Math.max(watcher.nextRevision, this.#toldRevision + 1);
+    return Math.max(watcher.nextRevision, this.#deliveredRevision + 1);
   }
 
   #pause(watcher: Watcher): void {
@@ -259,11 +259,11 @@ export class WatchHub {
     watcher.progressWanted = true;
     if (watcher.phase !== 'live') return;
     this.#progress.add(watcher);
-    if (!this.#flushing && this.#batch.length === 0) this.#tellProgress();
+    if (!this.#flushing && this.#batch.length === 0) this.#reportProgress();
   }
 
   /** Must be called only between batches, when the live watches have received every event. */
-  #tellProgress(): void {
+  #reportProgress(): void {
     if (this.#progress.size === 0 || this.#flushing) return;
     const wanting = [...this.#progress];
     this.#progress.clear();
@@ -271,14 +271,14 @@ export class WatchHub {
       // A watch that was paused meanwhile gets its progress when it is live again.
       if (watcher.phase !== 'live') continue;
       watcher.progressWanted = false;
-      watcher.toldAtMs = this.#clock.monotonicMs();
+      watcher.deliveredAtMs = this.#clock.monotonicMs();
       watcher.handlers.onProgress?.(this.#state.revision);
     }
   }
 
   #startTimer(watcher: Watcher): void {
     const sleep = (): void => {
-      const dueMs = watcher.toldAtMs + progressIntervalMs - this.#clock.monotonicMs();
+      const dueMs = watcher.deliveredAtMs + progressIntervalMs - this.#clock.monotonicMs();
       if (dueMs <= 0) this.#requestProgress(watcher);
       watcher.cancelTimer = this.#clock.setTimer(dueMs > 0 ? dueMs : progressIntervalMs, sleep);
     };
