@@ -28,7 +28,7 @@ export class Binder {
   readonly #nodes = new WeakMap<Placement, NodeInfo>();
   #inFlight = 0;
   #isClosed = false;
-  #roomAgain: (() => void) | undefined;
+  #onCapacity: (() => void) | undefined;
 
   constructor(core: Pick<SchedulingCore, 'cluster' | 'profileOf'>, handlers: BinderHandlers) {
     this.#core = core;
@@ -78,14 +78,14 @@ export class Binder {
   /** Unblocks {@link room} permanently. */
   close(): void {
     this.#isClosed = true;
-    this.#roomAgain?.();
+    this.#onCapacity?.();
   }
 
   /** Resolves when more placements may be added. */
   async room(): Promise<void> {
     while (this.#inFlight >= maxInFlight && !this.#isClosed) {
       await new Promise<void>((resolve) => {
-        this.#roomAgain = resolve;
+        this.#onCapacity = resolve;
       });
     }
   }
@@ -140,8 +140,8 @@ export class Binder {
 
   #ended(): void {
     this.#inFlight--;
-    const resolve = this.#roomAgain;
-    this.#roomAgain = undefined;
+    const resolve = this.#onCapacity;
+    this.#onCapacity = undefined;
     resolve?.();
   }
 }

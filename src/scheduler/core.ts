@@ -118,29 +118,29 @@ export class SchedulingCore {
 
   setNode(facts: NodeFacts): void {
     if (!this.cluster.setNode(facts)) return;
-    this.#happened({ type: 'node-changed', node: this.cluster.node(facts.name)! });
+    this.#handleEvent({ type: 'node-changed', node: this.cluster.node(facts.name)! });
   }
 
   removeNode(name: string): void {
     const node = this.cluster.node(name);
     this.cluster.removeNode(name);
-    this.#happened({ type: 'node-gone' });
+    this.#handleEvent({ type: 'node-gone' });
     // Pods nominated for the deleted node must be retried.
     if (node) this.queue.wakeNominated(name);
   }
 
   setNamespace(name: string, labels: Labels): void {
-    if (this.cluster.setNamespace(name, labels)) this.#happened({ type: 'namespace-changed' });
+    if (this.cluster.setNamespace(name, labels)) this.#handleEvent({ type: 'namespace-changed' });
   }
 
   /** Signals the `volume-changed` cluster event. */
   volumeChanged(claim: string | undefined): void {
-    this.#happened({ type: 'volume-changed', claim });
+    this.#handleEvent({ type: 'volume-changed', claim });
   }
 
   /** Signals the `devices-changed` cluster event. */
   devicesChanged(claim: string | undefined): void {
-    this.#happened({ type: 'devices-changed', claim });
+    this.#handleEvent({ type: 'devices-changed', claim });
   }
 
   /** Adds or updates an unbound pod. `nominatedNode` comes from its status, as set by a previous scheduler instance. */
@@ -240,17 +240,17 @@ export class SchedulingCore {
 
   /** Decides again for a pod that left the queue to wait for the extenders. */
   again(pod: PodInfo): Outcome | undefined {
-    return this.#stays(pod) ? this.#decide(this.#waiting.get(pod.key)!) : undefined;
+    return this.#isStillPending(pod) ? this.#decide(this.#waiting.get(pod.key)!) : undefined;
   }
 
   /** Resumes with the preemption candidates that the extenders accepted, best first. */
   judgedWays({ pod }: Question, diagnosis: Diagnosis, [way]: readonly Way[]): Unplaced | undefined {
-    if (!this.#stays(pod)) return undefined;
+    if (!this.#isStillPending(pod)) return undefined;
     const message = way ? undefined : 'preemption: the extenders agree to none.';
     return this.#conclude(pod, diagnosis, { nodeName: way?.node.name, victims: way?.victims, message });
   }
 
-  #stays({ key }: PodInfo): boolean {
+  #isStillPending({ key }: PodInfo): boolean {
     if (this.#waiting.has(key) && !this.cluster.isPlaced(key)) return true;
     this.queue.done(key);
     this.#advice.delete(key);
@@ -285,12 +285,12 @@ export class SchedulingCore {
     if (question) return question;
     const isNominated = this.#nominations.nodeOf(pod.key) !== undefined;
     const known = isNominated ? undefined : this.queue.hopeless(pod);
-    if (known) return this.#leaveOut(pod, known);
+    if (known) return this.#park(pod, known);
     const { decider } = this.profileOf(pod);
     const isLikeOthers = !isNominated && !this.#advice.has(pod.key);
     const recalled = isLikeOthers ? this.#refused.get(pod, decider) : undefined;
     if (recalled) {
-      const rescued = this.#findWay(pod, recalled.diagnosis);
+      const rescued = this.#runPostFilters(pod, recalled.diagnosis);
       // A cached diagnosis may be stale. A pod that stays pending must report current reasons, so it is decided again.
       if (recalled.isExact || rescued?.nodeName) return this.#rescue(pod, recalled.diagnosis, rescued);
     }
@@ -299,17 +299,17 @@ export class SchedulingCore {
     this.#advice.delete(pod.key);
     if (!node) {
       this.#refused.set(pod, diagnosis, decider);
-      return this.#rescue(pod, diagnosis, this.#findWay(pod, diagnosis));
+      return this.#rescue(pod, diagnosis, this.#runPostFilters(pod, diagnosis));
     }
     this.#nominations.delete(pod.key);
     this.cluster.assume(pod, node.name);
     this.queue.placed(pod);
-    this.#happened({ type: 'pod-placed', node, pod });
+    this.#handleEvent({ type: 'pod-placed', node, pod });
     return { pod, nodeName: node.name };
   }
 
   /** Whether other pods of this shape are nominated, and one of them can be placed without waiting for this pod. */
-  #hasForerunners({ key, shape }: PodInfo): boolean {
+  #hasNominatedPeers({ key, shape }: PodInfo): boolean {
     const others = this.#nominations.countOf(shape) - (this.#nominations.nodeOf(key) === undefined ? 0 : 1);
     return this.#followers.canMove(shape, others);
   }
@@ -319,7 +319,7 @@ export class SchedulingCore {
    */
   #followsTo(pod: PodInfo): NodeInfo | undefined {
     const node = this.cluster.node(this.#nominations.nodeOf(pod.key) ?? '');
-    if (!node || !this.#hasForerunners(pod)) return undefined;
+    if (!node || !this.#hasNominatedPeers(pod)) return undefined;
     const isRefused = () => this.profileOf(pod).decider.refusalOf(pod, node) !== undefined;
     return isRefused() && !this.cluster.expecting(pod, isRefused) ? node : undefined;
   }
@@ -351,7 +351,7 @@ export class SchedulingCore {
     const missing = gang.least - placedCount - members.length;
     if (missing > 0) {
       const message = `pod group "${gang.name}" waits for ${missing} more of its ${gang.least} pods`;
-      return this.#leaveOut(pod, { message, refusedBy: new Set([incompleteGang]), isShared: false });
+      return this.#park(pod, { message, refusedBy: new Set([incompleteGang]), isShared: false });
     }
     for (const member of members) {
       const question = this.#questionAbout(member, pod);
@@ -383,25 +383,25 @@ export class SchedulingCore {
     if (!isEnough) for (const { pod: member } of placed) this.cluster.forget(member.key);
     for (const member of members) {
       const placement = isEnough ? placed.find((one) => one.pod === member) : undefined;
-      this.#decided.push(placement ?? this.#leaveOut(member, why!));
+      this.#decided.push(placement ?? this.#park(member, why!));
       if (placement) this.#movedTo('pod-placed', placement.nodeName, member);
     }
     return this.#decided.shift()!;
   }
 
-  #leaveOut(pod: PodInfo, why: Hopeless): Unplaced {
+  #park(pod: PodInfo, why: Hopeless): Unplaced {
     this.queue.park(pod, why);
     return { pod, message: why.message, nominatedNode: '', victims: [] };
   }
 
   /** Runs the PostFilter plugins for a pod that fits on no node. */
-  #findWay(pod: PodInfo, diagnosis: Diagnosis): Rescued | undefined {
+  #runPostFilters(pod: PodInfo, diagnosis: Diagnosis): Rescued | undefined {
     const { framework, decider } = this.profileOf(pod);
     const rescue = decider.rescue(pod, diagnosis);
     let rescued: Rescued | undefined;
     for (const plugin of framework.postFilters) {
       const ask = () => plugin.postFilter(pod, rescue);
-      rescued = this.#hasForerunners(pod) ? this.cluster.expecting(pod, ask) : ask();
+      rescued = this.#hasNominatedPeers(pod) ? this.cluster.expecting(pod, ask) : ask();
       if (rescued?.nodeName) break;
     }
     return rescued;
@@ -427,10 +427,10 @@ export class SchedulingCore {
 
   #movedTo(type: 'pod-placed' | 'pod-gone', nodeName: string, pod: PodInfo): void {
     const node = this.cluster.node(nodeName);
-    if (node) this.#happened({ type, node, pod });
+    if (node) this.#handleEvent({ type, node, pod });
   }
 
-  #happened(event: ClusterEvent): void {
+  #handleEvent(event: ClusterEvent): void {
     this.#refused.happened(event);
     if (this.queue.awaits(event.type)) this.queue.clusterChanged(event);
   }

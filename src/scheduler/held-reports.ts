@@ -10,25 +10,25 @@ const lookAgainMs = 100;
 /** After this time the reports are sent, however busy the scheduler is. */
 export const longestHoldMs = 10_000;
 /** The maximum number of reports in flight. */
-const toldAtOnce = 64;
+const maxInFlight = 64;
 
 export class HeldReports {
   /** The latest report of each pod, by key. */
   readonly #held = new Map<string, () => Promise<void>>();
-  readonly #isPressed: () => boolean;
+  readonly #isBusy: () => boolean;
   readonly #lull: Debounce;
-  #isTelling = false;
+  #isSending = false;
 
   /** `isPressed` returns whether pods are waiting to be decided or bound. */
   constructor(clock: Clock, isPressed: () => boolean) {
-    this.#isPressed = isPressed;
-    const onLull = () => void this.#tellAll();
+    this.#isBusy = isPressed;
+    const onLull = () => void this.#sendAll();
     this.#lull = new Debounce({ clock, quietMs: lookAgainMs, mostMs: longestHoldMs, isBusy: isPressed, onLull });
   }
 
   /** Replaces any report held for the pod. `tell` must never reject. */
   add(key: string, tell: () => Promise<void>): void {
-    if (this.#held.size === 0 && !this.#isPressed()) {
+    if (this.#held.size === 0 && !this.#isBusy()) {
       void tell();
       return;
     }
@@ -51,17 +51,17 @@ export class HeldReports {
   }
 
   /** Sends the reports that are held now. */
-  async #tellAll(): Promise<void> {
-    if (this.#isTelling) return;
-    this.#isTelling = true;
+  async #sendAll(): Promise<void> {
+    if (this.#isSending) return;
+    this.#isSending = true;
     const keys = [...this.#held.keys()];
-    for (let first = 0; first < keys.length; first += toldAtOnce)
-      await Promise.all(keys.slice(first, first + toldAtOnce).map((key) => this.#tell(key)));
-    this.#isTelling = false;
+    for (let first = 0; first < keys.length; first += maxInFlight)
+      await Promise.all(keys.slice(first, first + maxInFlight).map((key) => this.#send(key)));
+    this.#isSending = false;
     if (this.#held.size > 0) this.#lull.await();
   }
 
-  async #tell(key: string): Promise<void> {
+  async #send(key: string): Promise<void> {
     const tell = this.#held.get(key);
     this.#held.delete(key);
     await tell?.();

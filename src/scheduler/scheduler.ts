@@ -228,12 +228,17 @@ class Scheduler {
     const leaving = victims.flatMap(({ key }) => this.#known.pods.get(key) ?? []);
     // If victims terminate slowly, write the nomination now, so that a new leader knows which pod they were preempted
     // for.
-    if (leaving.some(takesTime)) void this.#tell(pod, message, nominatedNode);
-    else this.#held.add(pod.key, () => this.#tell(pod, message, nominatedNode));
+    if (leaving.some(takesTime)) void this.#reportUnschedulable(pod, message, nominatedNode);
+    else this.#held.add(pod.key, () => this.#reportUnschedulable(pod, message, nominatedNode));
     for (const victim of leaving) this.#victims.push({ victim, preemptor: object, nodeName: nominatedNode });
   }
 
-  async #tell({ key, uid }: PodInfo, message: string, nominatedNode: string, reason?: string): Promise<void> {
+  async #reportUnschedulable(
+    { key, uid }: PodInfo,
+    message: string,
+    nominatedNode: string,
+    reason?: string,
+  ): Promise<void> {
     const object = this.#known.pods.get(key);
     if (!object || (object.metadata?.uid ?? '') !== uid || object.spec?.nodeName) return;
     await this.#reports.unschedulable(object, message, nominatedNode, reason);
@@ -279,7 +284,7 @@ class Scheduler {
     if (this.#context.signal.aborted) return;
     this.#core.queue.retry(pod);
     this.#logger.warn({ pod: pod.key, error: error.message }, 'an extender failed, will ask again');
-    this.#held.add(pod.key, () => this.#tell(pod, error.message, '', 'SchedulerError'));
+    this.#held.add(pod.key, () => this.#reportUnschedulable(pod, error.message, '', 'SchedulerError'));
   }
 
   #bindingFailed(placement: Placement, error: Error): void {

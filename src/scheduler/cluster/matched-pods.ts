@@ -34,9 +34,9 @@ export class MatchedPods {
   readonly #ids = new WeakMap<PodShape, Map<string, string>>();
   #idCount = 0;
   /** The hypothetical changes of a `whatIf`. They are applied to a count lazily, when it is requested. */
-  #supposed: (readonly [shape: PodShape, slot: number, change: number])[] = [];
+  #whatIfChanges: (readonly [shape: PodShape, slot: number, change: number])[] = [];
   /** The counts to which hypothetical changes have been applied. */
-  readonly #misled: Kept[] = [];
+  readonly #affectedByWhatIf: Kept[] = [];
 
   /** Returns the count of matching pods among `placed` and, if given, the nominated pods in `expected`. */
   of(matcher: PodMatcher, placed: PlacedPods, namespaceLabels: NamespaceLabels, expected?: Expected): PodCount {
@@ -51,7 +51,7 @@ export class MatchedPods {
     for (const slot of placed.slotsOf(matcher, namespaceLabels)) count.add(slot, 1);
     for (const slot of also?.slots.values() ?? []) count.add(slot, 1);
     const kept = { id, matcher, expects: also?.shape, count, wasAsked: true, learnt: 0 };
-    if (this.#byId.size >= maxKept) this.#makeRoom();
+    if (this.#byId.size >= maxKept) this.#evict();
     this.#byId.set(id, kept);
     this.#index.add(kept);
     return this.#upToDate(kept, namespaceLabels);
@@ -63,23 +63,23 @@ export class MatchedPods {
 
   /** Like `add`, for a hypothetical change that is not in `placed` and that a later call will reverse. */
   suppose(shape: PodShape, slot: number, change: number): void {
-    this.#supposed.push([shape, slot, change]);
+    this.#whatIfChanges.push([shape, slot, change]);
   }
 
   /** Called once all hypothetical changes have been reversed. Restores the affected counts. */
   endSupposing(namespaceLabels: NamespaceLabels): void {
-    for (let kept = this.#misled.pop(); kept; kept = this.#misled.pop()) {
+    for (let kept = this.#affectedByWhatIf.pop(); kept; kept = this.#affectedByWhatIf.pop()) {
       this.#upToDate(kept, namespaceLabels);
       kept.learnt = 0;
     }
-    this.#supposed = [];
+    this.#whatIfChanges = [];
   }
 
   #upToDate(kept: Kept, namespaceLabels: NamespaceLabels): PodCount {
-    if (this.#supposed.length === 0) return kept.count;
-    if (kept.learnt === 0) this.#misled.push(kept);
-    while (kept.learnt < this.#supposed.length) {
-      const [shape, slot, change] = this.#supposed[kept.learnt++]!;
+    if (this.#whatIfChanges.length === 0) return kept.count;
+    if (kept.learnt === 0) this.#affectedByWhatIf.push(kept);
+    while (kept.learnt < this.#whatIfChanges.length) {
+      const [shape, slot, change] = this.#whatIfChanges[kept.learnt++]!;
       if (kept.matcher.matches(shape, namespaceLabels)) kept.count.add(slot, change);
     }
     return kept.count;
@@ -104,7 +104,7 @@ export class MatchedPods {
   }
 
   /** Evicts the oldest count, but gives recently used ones a second chance. */
-  #makeRoom(): void {
+  #evict(): void {
     for (const kept of this.#byId.values()) {
       if (!kept.wasAsked) {
         this.#drop(kept);

@@ -19,7 +19,7 @@ const maxRemembered = 500;
 export class SharedAnswers {
   readonly #framework: Framework;
   readonly #cluster: Cluster;
-  readonly #byWish = new Map<string, Candidates>();
+  readonly #byRequirements = new Map<string, Candidates>();
   /** The same results by shape, which avoids building the key. */
   #byShape = new WeakMap<PodShape, Candidates>();
   #version = 0;
@@ -30,18 +30,18 @@ export class SharedAnswers {
   }
 
   candidates(pod: PodInfo): Candidates {
-    if (this.#version !== this.#cluster.version || this.#byWish.size > maxRemembered) {
-      this.#byWish.clear();
+    if (this.#version !== this.#cluster.version || this.#byRequirements.size > maxRemembered) {
+      this.#byRequirements.clear();
       this.#byShape = new WeakMap();
       this.#version = this.#cluster.version;
     }
     const known = this.#byShape.get(pod.shape);
     if (known) return known;
     const wish = this.#framework.shared.map((plugin) => plugin.sharedBy(pod)).join('\n');
-    let candidates = this.#byWish.get(wish);
+    let candidates = this.#byRequirements.get(wish);
     if (!candidates) {
       candidates = this.#sort(pod);
-      this.#byWish.set(wish, candidates);
+      this.#byRequirements.set(wish, candidates);
     }
     this.#byShape.set(pod.shape, candidates);
     return candidates;

@@ -37,7 +37,7 @@ import { DeviceUsage } from './usage.ts';
 export type DevicesChanged = (claim: string | undefined) => void;
 
 /** How long a write with an unknown outcome may still take effect. */
-const doubtMs = 60_000;
+const unknownOutcomeMs = 60_000;
 
 interface Promised {
   /** The claim as of the promise, or as of the last write. */
@@ -243,7 +243,7 @@ export class KnownDevices implements DeviceView {
       return promised.claim;
     } catch (error) {
       const isRefused = error instanceof ApiError && error.code < 500;
-      this.#clock.setTimer(isRefused ? 0 : doubtMs, done);
+      this.#clock.setTimer(isRefused ? 0 : unknownOutcomeMs, done);
       throw error;
     }
   }
