@@ -11,7 +11,7 @@ export interface LeasedPod {
 
 export interface TakeoverView<P extends LeasedPod> {
   readonly record: LeaseRecord;
-  /** Whether no master hears from the node. False if all nodes are silent at once. */
+  /** Whether no master hears from the node. Always false while no node is Ready. */
   readonly isLost: boolean;
   /**
    * How long this leader has known of the revocation, by its monotonic clock. Time under an earlier leader does not
