@@ -612,7 +612,7 @@ class RunningNode implements NodeAgent {
 
   async #checkHealth(): Promise<void> {
     const { clock } = this.#options;
-    void this.#keepHouse();
+    void this.#runHousekeeping();
     const health = await this.#health();
     if (this.#abort.signal.aborted) return;
     this.#problem = health.notReady?.message;
@@ -649,7 +649,7 @@ class RunningNode implements NodeAgent {
    * Runs housekeeping alongside the health check, and triggers another check if the pressure or the image count
    * changed.
    */
-  async #keepHouse(): Promise<void> {
+  async #runHousekeeping(): Promise<void> {
     if (!this.#housekeeping) return;
     const before = JSON.stringify([this.#housekeeping.pressure, this.#housekeeping.images.length]);
     await this.#housekeeping.look();

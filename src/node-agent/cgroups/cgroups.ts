@@ -94,9 +94,9 @@ class Cgroups implements PodCgroups {
     const { parent, nodeCpuMilli } = this.#options;
     const none = { cpuQuotaUs: 0, memoryBytes: 0, pids: 0 };
     if (this.#isV2) await this.#delegateDownTo(parent);
-    await this.#make(podsCgroup(parent), { ...none, cpuShares: cpuShares(nodeCpuMilli) });
-    await this.#make(classCgroup(parent, 'Burstable'), { ...none, cpuShares: cpuShares(0) });
-    await this.#make(classCgroup(parent, 'BestEffort'), { ...none, cpuShares: cpuShares(0) });
+    await this.#create(podsCgroup(parent), { ...none, cpuShares: cpuShares(nodeCpuMilli) });
+    await this.#create(classCgroup(parent, 'Burstable'), { ...none, cpuShares: cpuShares(0) });
+    await this.#create(classCgroup(parent, 'BestEffort'), { ...none, cpuShares: cpuShares(0) });
   }
 
   parentOf(pod: WantedPod): string {
@@ -179,7 +179,7 @@ class Cgroups implements PodCgroups {
     const before = this.#applied.get(uid);
     if (before && JSON.stringify(before.limits) === JSON.stringify(limits)) return;
     const isNew = !before && !(await exists(this.folderOf(pod)));
-    await countCgroupChange('update', this.#make(folder, limits));
+    await countCgroupChange('update', this.#create(folder, limits));
     if (!before) await this.#limitHugePages(pod, isNew);
     const burstableMilli = podQos(pod) === 'Burstable' ? (podRequests(pod.spec).get('cpu') ?? 0) : 0;
     this.#applied.set(uid, { folder, limits, burstableMilli });
@@ -211,12 +211,12 @@ class Cgroups implements PodCgroups {
     await this.#writeShares(classCgroup(this.#options.parent, 'Burstable'), shares);
   }
 
-  async #make(folder: string, limits: CgroupLimits): Promise<void> {
-    if (this.#isV2) await this.#makeV2(folder, limits);
-    else await this.#makeV1(folder, limits);
+  async #create(folder: string, limits: CgroupLimits): Promise<void> {
+    if (this.#isV2) await this.#createV2(folder, limits);
+    else await this.#createV1(folder, limits);
   }
 
-  async #makeV1(folder: string, limits: CgroupLimits): Promise<void> {
+  async #createV1(folder: string, limits: CgroupLimits): Promise<void> {
     for (const controller of LIMITED) {
       // systemd leaves an empty, read-only directory for a controller that it could not mount.
       if (!(await exists(join(this.#root, controller, 'cgroup.procs')))) continue;
@@ -231,7 +231,7 @@ class Cgroups implements PodCgroups {
     await write(join(this.#root, 'pids', folder, 'pids.max'), limits.pids === 0 ? 'max' : limits.pids);
   }
 
-  async #makeV2(folder: string, limits: CgroupLimits): Promise<void> {
+  async #createV2(folder: string, limits: CgroupLimits): Promise<void> {
     const path = join(this.#root, folder);
     const missing: string[] = [];
     for (let at = path; at.length > this.#root.length && !(await exists(at)); at = dirname(at)) missing.unshift(at);

@@ -28,7 +28,7 @@ export interface LogKeeperOptions {
 
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
-  #isLooking = false;
+  #isRunning = false;
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: LogKeeperOptions) {
@@ -37,19 +37,19 @@ export class LogKeeper {
 
   /** Runs one round, unless one is in progress. Failures are retried in the next round. */
   async look(): Promise<void> {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+    if (this.#isRunning) return;
+    this.#isRunning = true;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     const isFlooded = await this.#rotateAll();
     await this.#options.kept?.look();
-    this.#isLooking = false;
+    this.#isRunning = false;
     if (isFlooded) this.#cancelTimer = this.#options.clock.setTimer(FLOOD_INTERVAL_MS, () => void this.look());
   }
 
   stop(): void {
     this.#cancelTimer?.();
-    this.#isLooking = true;
+    this.#isRunning = true;
   }
 
   async #rotateAll(): Promise<boolean> {

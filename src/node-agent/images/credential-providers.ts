@@ -63,13 +63,13 @@ export class CredentialProviders {
     const [key] = cacheKeys(provider.name, image);
     let running = this.#running.get(key);
     if (!running) {
-      running = this.#ask(provider, image).finally(() => this.#running.delete(key));
+      running = this.#runProvider(provider, image).finally(() => this.#running.delete(key));
       this.#running.set(key, running);
     }
     return running;
   }
 
-  async #ask(provider: CredentialProvider, image: string): Promise<Auths> {
+  async #runProvider(provider: CredentialProvider, image: string): Promise<Auths> {
     const { binDir, clock, logger } = this.#options;
     try {
       const request = {

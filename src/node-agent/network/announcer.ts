@@ -176,7 +176,7 @@ export class Announcer {
       }
     }
     this.#listen();
-    this.#tellLinkDown([...links.values()].some(({ isUp }) => !isUp));
+    this.#reportLinkDown([...links.values()].some(({ isUp }) => !isUp));
     await this.#announce(taken);
     // The other addresses have been applied despite the failure.
     if (problems.length > 0) throw problems[0];
@@ -205,7 +205,7 @@ export class Announcer {
       this.#later(delayMs, () => this.#voice.announce(addresses.filter((address) => this.#held.has(address))));
   }
 
-  #tellLinkDown(isDown: boolean): void {
+  #reportLinkDown(isDown: boolean): void {
     if (isDown === this.#isLinkDown) return;
     this.#isLinkDown = isDown;
     this.#options.onLinkDown(isDown);

@@ -29,7 +29,7 @@ export async function takeDnsAddresses(addresses: readonly string[]): Promise<st
   const present = new Map(found?.addr_info?.map(({ local, dynamic = false }) => [local, dynamic]));
   const lent: string[] = [];
   for (const address of addresses) {
-    const isLent = await hasDeputy(address);
+    const isLent = await hasFallbackRoute(address);
     if (isLent) lent.push(address);
     if (!isLent && present.get(address) === false) continue;
     await ip('address', 'replace', ...ownAddress(address), ...(isLent ? lifetime : []));
@@ -50,7 +50,7 @@ export async function renewDnsAddresses(lent: readonly string[]): Promise<void> 
 export async function giveUpDnsAddresses(addresses: readonly string[]): Promise<void> {
   const lines: string[] = [];
   for (const address of addresses)
-    if (await hasDeputy(address)) lines.push(`address delete ${withLength(address)} dev ${link}`);
+    if (await hasFallbackRoute(address)) lines.push(`address delete ${withLength(address)} dev ${link}`);
   // An address with a lifetime may have expired already.
   if (lines.length > 0) await ipBatch(lines, { force: true });
 }
@@ -69,7 +69,7 @@ export async function allowEarlyListening(address: string): Promise<void> {
   if ((await readFile(file, 'utf8')).trim() !== '1') await writeFile(file, '1');
 }
 
-async function hasDeputy(address: string): Promise<boolean> {
+async function hasFallbackRoute(address: string): Promise<boolean> {
   const family = isIPv6(address) ? '-6' : '-4';
   return (await ip(family, 'route', 'show', withLength(address), 'proto', String(routeProtocol))).trim() !== '';
 }

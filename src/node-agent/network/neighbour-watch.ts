@@ -26,7 +26,7 @@ export class NeighbourWatch {
   readonly #missed = new Map<string, number>();
   readonly #unsubscribe: () => void;
   #watched: readonly Neighbour[] | undefined;
-  #told: readonly string[] = [];
+  #reported: readonly string[] = [];
   #stopped = false;
   #cancelTimer: (() => void) | undefined;
 
@@ -66,8 +66,8 @@ export class NeighbourWatch {
       else this.#missed.set(name, (this.#missed.get(name) ?? 0) + 1);
     });
     const unreachable = [...this.#missed].flatMap(([name, missed]) => (missed >= maxMissed ? [name] : [])).sort();
-    if (this.#stopped || unreachable.join() === this.#told.join()) return;
-    this.#told = unreachable;
+    if (this.#stopped || unreachable.join() === this.#reported.join()) return;
+    this.#reported = unreachable;
     onChange(unreachable);
   }
 

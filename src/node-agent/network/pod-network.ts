@@ -75,7 +75,7 @@ export class PodNetwork {
   #running: Promise<void> | undefined;
   #stopped = false;
   #cancelTimer: (() => void) | undefined;
-  #saidForeign = false;
+  #hasLoggedForeign = false;
   #hasLeft = false;
   #failures = 0;
   #configs: FSWatcher | undefined;
@@ -261,9 +261,9 @@ export class PodNetwork {
   async #isForeign(): Promise<boolean> {
     const files = await readdir(this.#options.cniConfDir).catch(() => []);
     const foreign = files.filter((file) => file !== configName && /\.(conf|conflist|json)$/.test(file));
-    if (foreign.length > 0 && !this.#saidForeign)
+    if (foreign.length > 0 && !this.#hasLoggedForeign)
       this.#options.logger.info({ foreign }, 'found a third-party CNI configuration for the pod network');
-    this.#saidForeign = foreign.length > 0;
+    this.#hasLoggedForeign = foreign.length > 0;
     return foreign.length > 0;
   }
 

@@ -116,7 +116,7 @@ export class Routers {
       routerId: nextHops.get('IPv4') ?? identifierOf(nextHops.get('IPv6')!),
       connect: () => connect({ host, port }),
       onState: (state) => {
-        this.#tell(peer, kept.state, state);
+        this.#reportState(peer, kept.state, state);
         kept.state = state;
       },
     });
@@ -124,7 +124,7 @@ export class Routers {
   }
 
   /** Logs and records an event once per state change, not per connection attempt. */
-  #tell({ address, asn }: BgpPeer, before: SessionState, { isUp, problem }: SessionState): void {
+  #reportState({ address, asn }: BgpPeer, before: SessionState, { isUp, problem }: SessionState): void {
     if (before.isUp === isUp && before.problem === problem) return;
     const { logger, onEvent } = this.#options;
     const router = `${address} (AS ${asn})`;

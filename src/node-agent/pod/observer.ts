@@ -34,7 +34,7 @@ export class PodObserver {
   readonly #storage: PodStorage;
   #containers = new Map<string, RuntimeContainer>();
   #messages = new Map<string, string>();
-  readonly #askedAgain = new Map<string, number>();
+  readonly #oomRechecks = new Map<string, number>();
   #ips: { sandboxId: string; ips: string[] } | undefined;
   /**
    * The sandbox or container that was just created or started. Its details are fetched in parallel with the next
@@ -69,7 +69,7 @@ export class PodObserver {
     const messages = new Map<string, string>();
     for (const summary of listing.containers) {
       const known = this.#containers.get(summary.id);
-      const isKnown = known?.state === summary.state && !this.#mayLearnMore(known);
+      const isKnown = known?.state === summary.state && !this.#shouldRecheckOom(known);
       const container = isKnown ? known : await this.#unlessInterrupted(pod, await this.#details(summary.id));
       if (!container) continue;
       containers.set(summary.id, container);
@@ -77,7 +77,7 @@ export class PodObserver {
       messages.set(summary.id, this.#messages.get(summary.id) ?? (await this.#terminationMessage(pod, container)));
     }
     this.#containers = containers;
-    for (const id of this.#askedAgain.keys()) if (!containers.has(id)) this.#askedAgain.delete(id);
+    for (const id of this.#oomRechecks.keys()) if (!containers.has(id)) this.#oomRechecks.delete(id);
     this.#messages = messages;
     return {
       sandboxes,
@@ -101,10 +101,10 @@ export class PodObserver {
     };
   }
 
-  #mayLearnMore({ id, state, exitCode, reason }: RuntimeContainer): boolean {
+  #shouldRecheckOom({ id, state, exitCode, reason }: RuntimeContainer): boolean {
     if (state !== 'exited' || exitCode !== KILLED || reason === 'OOMKilled') return false;
-    const times = this.#askedAgain.get(id) ?? 0;
-    this.#askedAgain.set(id, times + 1);
+    const times = this.#oomRechecks.get(id) ?? 0;
+    this.#oomRechecks.set(id, times + 1);
     return times < MAX_ASKED_AGAIN;
   }
 

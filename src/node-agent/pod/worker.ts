@@ -183,7 +183,7 @@ export class PodWorker {
       const startedMs = performance.now();
       try {
         if (this.#volumes.areOutdated && !this.#ending.current && !this.#noLease()) await this.#volumes.refresh();
-        const step = await this.#lookAndPlan();
+        const step = await this.#observeAndPlan();
         if (step.do === 'finished' || !this.admitted) this.#cpus.release();
         if (step.do === 'finished' && this.#removed) break;
         if (step.do === 'finished') this.#reportGone();
@@ -214,7 +214,7 @@ export class PodWorker {
     this.#context.probes.sync(this.#pod.uid, []);
   }
 
-  async #lookAndPlan(): Promise<Step> {
+  async #observeAndPlan(): Promise<Step> {
     const pod = this.#pod;
     if (!this.#isSeenFresh) pod.seen = await this.#observer.observe(pod.wanted);
     pod.resources.keepOnly(new Set(pod.seen.containers.map(({ id }) => id)));
@@ -340,14 +340,14 @@ export class PodWorker {
       case 'release-devices':
         return this.#releaseDevices();
       case 'remove-volumes':
-        await this.#tellFailure(storage.removeVolumes(this.#pod.uid));
+        await this.#reportFailure(storage.removeVolumes(this.#pod.uid));
         volumeLeases?.released(this.#pod.uid);
         this.#hasVolumes = false;
         this.#volumes.forget();
         return;
       case 'remove-data':
         await cgroups?.remove(this.#pod.uid);
-        await this.#tellFailure(storage.remove(this.pod.metadata));
+        await this.#reportFailure(storage.remove(this.pod.metadata));
         volumeLeases?.forget(this.#pod.uid);
         this.#hasData = false;
         return;
@@ -367,7 +367,7 @@ export class PodWorker {
   }
 
   /** Records an event if the removal fails, so that users can see why the pod stays. */
-  async #tellFailure(removal: Promise<void>): Promise<void> {
+  async #reportFailure(removal: Promise<void>): Promise<void> {
     try {
       await removal;
     } catch (error) {

@@ -149,7 +149,7 @@ export class ProbeManager {
     const nowMs = this.#options.clock.monotonicMs();
     for (const entry of this.#entries.values()) {
       if (entry.dueAtMs > nowMs) continue;
-      for (const state of dueable(entry.states, entry.inFlight)) {
+      for (const state of runnableProbes(entry.states, entry.inFlight)) {
         if (state.dueAtMs <= nowMs && this.#running < MAX_CONCURRENT_PROBES) void this.#run(entry, state);
       }
     }
@@ -188,7 +188,7 @@ export class ProbeManager {
  * Returns the probes that may run now: only the startup probe until it has succeeded, then the others. A probe in
  * flight is excluded.
  */
-function dueable(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeKind>): ProbeState[] {
+function runnableProbes(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeKind>): ProbeState[] {
   const startup = states.find(({ kind }) => kind === 'startup');
   return states.filter((state) => {
     if (inFlight.has(state.kind)) return false;
@@ -198,7 +198,7 @@ function dueable(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeKind>
 }
 
 function earliestDue(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeKind>): number {
-  return Math.min(...dueable(states, inFlight).map(({ dueAtMs }) => dueAtMs));
+  return Math.min(...runnableProbes(states, inFlight).map(({ dueAtMs }) => dueAtMs));
 }
 
 /** Due times are monotonic, so that probes go on when the wall clock is set back. */

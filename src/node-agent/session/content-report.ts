@@ -7,19 +7,19 @@
 export const MAX_TOLD_AT_ONCE = 1_000;
 
 export class ContentReport {
-  #told: ReadonlySet<string> | undefined;
+  #reported: ReadonlySet<string> | undefined;
 
   /** Returns the next part of the difference to `digests` (hexadecimal), or undefined if the master is up to date. */
   next(digests: ReadonlySet<string>) {
-    const known = this.#told ?? new Set<string>();
+    const known = this.#reported ?? new Set<string>();
     if (known === digests) return undefined;
     const added = first(digests, known, MAX_TOLD_AT_ONCE);
     const removed = first(known, digests, MAX_TOLD_AT_ONCE - added.length);
-    const isFirst = this.#told === undefined;
-    if (added.length + removed.length < MAX_TOLD_AT_ONCE) this.#told = digests;
+    const isFirst = this.#reported === undefined;
+    if (added.length + removed.length < MAX_TOLD_AT_ONCE) this.#reported = digests;
     else {
       const gone = new Set(removed);
-      this.#told = new Set([...known, ...added].filter((digest) => !gone.has(digest)));
+      this.#reported = new Set([...known, ...added].filter((digest) => !gone.has(digest)));
     }
     if (!isFirst && added.length + removed.length === 0) return undefined;
     return { first: isFirst, added: bytesOf(added), removed: bytesOf(removed) };

@@ -8,7 +8,7 @@ export const MAX_IMAGES_AT_ONCE = 100;
 
 export class ImageReport {
   /** The last reported resolution, serialized, by image name. */
-  readonly #told = new Map<string, string>();
+  readonly #reported = new Map<string, string>();
   /** The last list that was reported completely. */
   #settled: readonly RegistryAnswer[] | undefined;
 
@@ -17,9 +17,9 @@ export class ImageReport {
     const images = [];
     for (const { name, digest, atMs, access } of answers) {
       const text = JSON.stringify([digest, atMs, access]);
-      if (this.#told.get(name) === text) continue;
+      if (this.#reported.get(name) === text) continue;
       if (images.length === MAX_IMAGES_AT_ONCE) return images;
-      this.#told.set(name, text);
+      this.#reported.set(name, text);
       images.push({
         name,
         digest: Buffer.from(digest.slice('sha256:'.length), 'hex'),

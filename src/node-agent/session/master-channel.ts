@@ -110,7 +110,7 @@ export class MasterChannel {
 
   async #shakeHands(): Promise<DispatcherClient> {
     const { signal } = this.#abort;
-    if (!this.#pending || !this.#isPromising(this.#pending)) {
+    if (!this.#pending || !this.#isWorthWaitingFor(this.#pending)) {
       this.#pending?.client.close();
       this.#pending = undefined;
       await reach(this.#address, REACH_TIMEOUT_MS, this.#clock, signal);
@@ -129,7 +129,7 @@ export class MasterChannel {
    * Whether a pending handshake is worth waiting for. Restarting it would put this node at the end of a busy master's
    * queue.
    */
-  #isPromising({ client, sinceMs }: PendingClient): boolean {
+  #isWorthWaitingFor({ client, sinceMs }: PendingClient): boolean {
     const { READY, CONNECTING } = grpc.connectivityState;
     const isYoung = this.#clock.monotonicMs() - sinceMs < MAX_HANDSHAKE_MS;
     return client.state === READY || (client.state === CONNECTING && isYoung);

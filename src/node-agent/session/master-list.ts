@@ -9,7 +9,7 @@ import type { Logger } from '../../lib/logger.ts';
 
 export class MasterList {
   #configured: readonly string[];
-  #told: readonly string[] = [];
+  #learned: readonly string[] = [];
   readonly #file: string | undefined;
   readonly #logger: Logger | undefined;
   readonly #listeners = new Set<() => void>();
@@ -20,7 +20,7 @@ export class MasterList {
     this.#file = file;
     this.#logger = logger;
     const kept = file === undefined ? undefined : readKept(file);
-    if (isList(kept)) this.#told = kept;
+    if (isList(kept)) this.#learned = kept;
   }
 
   static of(masters: readonly string[] | MasterList): MasterList {
@@ -32,20 +32,20 @@ export class MasterList {
    * nodes, which spreads their sessions.
    */
   orderFor(nodeName: string): string[] {
-    const spare = this.#configured.filter((address) => !this.#told.includes(address));
-    return [...masterOrder(this.#told, nodeName), ...masterOrder(spare, nodeName)];
+    const spare = this.#configured.filter((address) => !this.#learned.includes(address));
+    return [...masterOrder(this.#learned, nodeName), ...masterOrder(spare, nodeName)];
   }
 
   /** The current masters, without configured addresses that the learned list no longer has. */
   get current(): readonly string[] {
-    return this.#told.length > 0 ? this.#told : this.#configured;
+    return this.#learned.length > 0 ? this.#learned : this.#configured;
   }
 
   /** Takes the list that a master sent. */
   learn(addresses: readonly string[]): void {
     const told = addresses.toSorted();
-    if (told.length === 0 || same(told, this.#told)) return;
-    this.#told = told;
+    if (told.length === 0 || same(told, this.#learned)) return;
+    this.#learned = told;
     this.#logger?.info({ masters: told }, 'the list of masters changed');
     try {
       if (this.#file !== undefined) writeKept(this.#file, told);
@@ -55,14 +55,14 @@ export class MasterList {
         'the list of masters could not be kept for the next start',
       );
     }
-    this.#tell();
+    this.#notify();
   }
 
   /** Replaces the configured addresses. */
   configure(addresses: readonly string[]): void {
     if (same(addresses, this.#configured)) return;
     this.#configured = addresses;
-    this.#tell();
+    this.#notify();
   }
 
   /** Returns a function that unsubscribes. */
@@ -71,7 +71,7 @@ export class MasterList {
     return () => void this.#listeners.delete(listener);
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of this.#listeners) listener();
   }
 }

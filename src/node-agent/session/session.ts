@@ -120,7 +120,7 @@ function openStream(client: DispatcherClient) {
 export class Session {
   readonly incarnation: string = randomUUID();
   /** @throws Error from the last master tried */
-  readonly api: NodeApi = createNodeApi((ask) => this.#askAny(ask));
+  readonly api: NodeApi = createNodeApi((ask) => this.#callAnyMaster(ask));
   readonly #options: SessionOptions;
   readonly #list: MasterList;
   readonly #masters: Masters;
@@ -137,7 +137,7 @@ export class Session {
    * The callbacks that wait for a master to store the node's status: `next` for the queued status, `sent` for the one
    * in flight.
    */
-  #untilKept: { next: (() => void)[]; sent: (() => void)[] } = { next: [], sent: [] };
+  #nodeStatusWaiters: { next: (() => void)[]; sent: (() => void)[] } = { next: [], sent: [] };
   #stream: SessionStream | undefined;
   /** Discards the stream's connection if it is unresponsive, so that the next stream gets a new one. */
   #distrust: (() => void) | undefined;
@@ -225,7 +225,7 @@ export class Session {
    */
   async findContent(digest: string, failed: readonly string[]): Promise<ContentSource | undefined> {
     const request = { digest: Buffer.from(digest.slice('sha256:'.length), 'hex'), failed: [...failed] };
-    const answer = await this.#askOfImages(digest, (client, options) =>
+    const answer = await this.#queryImageState(digest, (client, options) =>
       client.unary(DispatcherService.method.findContent, request, options),
     );
     return answer?.sources[0];
@@ -236,7 +236,7 @@ export class Session {
    * responds.
    */
   async findImage(name: string): Promise<RegistryAnswer | undefined> {
-    const known = await this.#askOfImages(name, async (client, options) => {
+    const known = await this.#queryImageState(name, async (client, options) => {
       const { image } = await client.unary(DispatcherService.method.findImage, { name }, options);
       return image;
     });
@@ -251,7 +251,7 @@ export class Session {
   }
 
   /** Queries the responsive masters in an order that is the same for all nodes, and returns the first result. */
-  async #askOfImages<T>(
+  async #queryImageState<T>(
     what: string,
     ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T | undefined>,
   ): Promise<T | undefined> {
@@ -280,14 +280,16 @@ export class Session {
   /** @throws Error from the last master tried */
   async issueToken(ask: TokenAsk): Promise<Token> {
     const request = { ...ask, expirationSeconds: BigInt(ask.expirationSeconds) };
-    const { token, expiresAtMs } = await this.#askAny((client, options) =>
+    const { token, expiresAtMs } = await this.#callAnyMaster((client, options) =>
       client.unary(DispatcherService.method.issueToken, request, options),
     );
     return { token, expiresAtMs: Number(expiresAtMs) };
   }
 
   /** Tries the masters in this node's order, silent ones last, until one responds. */
-  async #askAny<T>(ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T>): Promise<T> {
+  async #callAnyMaster<T>(
+    ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T>,
+  ): Promise<T> {
     let failure: unknown = new Error('no master is known');
     const isLast = (address: string) => Number(this.#heartbeats.isSilent(address));
     for (const address of this.#masters.addresses.toSorted((a, b) => isLast(a) - isLast(b))) {
@@ -328,7 +330,7 @@ export class Session {
 
   /** `onKept` is called when a master has stored this status or a later one. */
   sendNodeStatus(status: NodeStatus, onKept?: () => void): void {
-    if (onKept) this.#untilKept.next.push(onKept);
+    if (onKept) this.#nodeStatusWaiters.next.push(onKept);
     this.#report({ kind: StatusUpdate_Kind.NODE_STATUS, name: this.#options.nodeName, object: encode(status) });
   }
 
@@ -361,7 +363,7 @@ export class Session {
     if (!this.#isWelcome || !this.#stream) return;
     const batch = this.#outbox.next(this.#isRestDue);
     if (!batch) return;
-    if (hasNodeStatus(batch)) this.#untilKept = { next: [], sent: this.#untilKept.next };
+    if (hasNodeStatus(batch)) this.#nodeStatusWaiters = { next: [], sent: this.#nodeStatusWaiters.next };
     if (this.#isRestDue && batch.updates.length < MAX_BATCH_UPDATES) {
       this.#isRestDue = false;
       this.#rest.cancel();
@@ -521,9 +523,9 @@ export class Session {
       this.#options.logger[level]({ ...what, reason, refusal: message }, 'report refused');
     }
     if (hasNodeStatus(batch)) {
-      const { next, sent } = this.#untilKept;
+      const { next, sent } = this.#nodeStatusWaiters;
       const isRefused = ack.refusals.some(({ index }) => batch.updates[index]?.kind === StatusUpdate_Kind.NODE_STATUS);
-      this.#untilKept = { next: isRefused ? [...sent, ...next] : next, sent: [] };
+      this.#nodeStatusWaiters = { next: isRefused ? [...sent, ...next] : next, sent: [] };
       if (!isRefused) for (const tell of sent) tell();
     }
     this.#flush();

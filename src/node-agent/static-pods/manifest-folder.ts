@@ -39,13 +39,13 @@ interface Manifest {
 export class ManifestFolder {
   readonly #options: ManifestFolderOptions;
   #manifests = new Map<string, Manifest>();
-  #told: readonly WantedPod[] | undefined;
+  #published: readonly WantedPod[] | undefined;
   /** The problems reported by the last scan, so that a lasting problem is reported only once. */
-  #said = new Set<string>();
-  #saying = new Set<string>();
+  #lastProblems = new Set<string>();
+  #currentProblems = new Set<string>();
   #watcher: FSWatcher | undefined;
-  #cancelLook: (() => void) | undefined;
-  #looking: Promise<void> | undefined;
+  #cancelScan: (() => void) | undefined;
+  #scanning: Promise<void> | undefined;
   #stopped = false;
 
   constructor(options: ManifestFolderOptions) {
@@ -57,26 +57,26 @@ export class ManifestFolder {
     await mkdir(this.#options.folder, { recursive: true, mode: 0o700 }).catch((error: unknown) =>
       this.#options.logger.warn({ err: error }, 'cannot create the static pod directory'),
     );
-    await this.#look();
+    await this.#scan();
   }
 
   stop(): void {
     this.#stopped = true;
     this.#watcher?.close();
-    this.#cancelLook?.();
+    this.#cancelScan?.();
   }
 
-  #look(): Promise<void> {
-    this.#looking ??= this.#read().finally(() => {
-      this.#looking = undefined;
-      this.#lookIn(LOOK_INTERVAL_MS);
+  #scan(): Promise<void> {
+    this.#scanning ??= this.#read().finally(() => {
+      this.#scanning = undefined;
+      this.#scanIn(LOOK_INTERVAL_MS);
     });
-    return this.#looking;
+    return this.#scanning;
   }
 
-  #lookIn(delayMs: number): void {
-    this.#cancelLook?.();
-    if (!this.#stopped) this.#cancelLook = this.#options.clock.setTimer(delayMs, () => void this.#look());
+  #scanIn(delayMs: number): void {
+    this.#cancelScan?.();
+    if (!this.#stopped) this.#cancelScan = this.#options.clock.setTimer(delayMs, () => void this.#scan());
   }
 
   async #read(): Promise<void> {
@@ -98,7 +98,7 @@ export class ManifestFolder {
       if (isGone) this.#manifests = new Map();
       else logger.error({ err: error }, 'cannot read the static pod directory: static pods stay unchanged');
     }
-    if (!this.#stopped) this.#tell();
+    if (!this.#stopped) this.#publish();
   }
 
   #follow(): void {
@@ -112,7 +112,7 @@ export class ManifestFolder {
       // replacement.
       this.#watcher = watch(this.#options.folder, (event, name) => {
         if (event === 'rename' && (name === null || this.#options.folder.endsWith(`/${name}`))) end();
-        this.#lookIn(SETTLE_MS);
+        this.#scanIn(SETTLE_MS);
       });
       this.#watcher.on('error', end);
     } catch (error) {
@@ -155,7 +155,7 @@ export class ManifestFolder {
     }
   }
 
-  #tell(): void {
+  #publish(): void {
     const pods = new Map<string, WantedPod>();
     for (const [file, { pod }] of this.#manifests) {
       if (!pod) continue;
@@ -163,17 +163,17 @@ export class ManifestFolder {
       if (pods.has(key)) this.#problem(`"${file}" describes pod ${key}, which another file describes already`);
       else pods.set(key, pod);
     }
-    this.#said = this.#saying;
-    this.#saying = new Set();
+    this.#lastProblems = this.#currentProblems;
+    this.#currentProblems = new Set();
     const all = [...pods.values()];
-    if (this.#told?.length === all.length && all.every((pod, i) => pod === this.#told?.[i])) return;
-    this.#told = all;
+    if (this.#published?.length === all.length && all.every((pod, i) => pod === this.#published?.[i])) return;
+    this.#published = all;
     this.#options.onChange(all);
   }
 
   #problem(message: string): void {
-    this.#saying.add(message);
-    if (this.#said.has(message)) return;
+    this.#currentProblems.add(message);
+    if (this.#lastProblems.has(message)) return;
     this.#options.logger.warn(message);
     this.#options.onProblem(message);
   }

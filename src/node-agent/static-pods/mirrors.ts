@@ -25,9 +25,9 @@ export interface MirrorsOptions {
 export class Mirrors {
   readonly #options: MirrorsOptions;
   /** When each pending request was last sent. */
-  readonly #asked = new Map<string, number>();
+  readonly #requestedAtMs = new Map<string, number>();
   /** The UIDs of the mirror pods that have been sent a status. */
-  #told = new Set<string>();
+  #hasSentStatus = new Set<string>();
   #isConfirmed = false;
   #isStopped = false;
   #cancelTimer: (() => void) | undefined;
@@ -71,9 +71,9 @@ export class Mirrors {
       mirrors,
     );
     const due = new Set<string>();
-    for (const mirror of plan.create) if (this.#mayAsk(`create ${mirror.metadata.uid}`, due)) create(mirror);
-    for (const mirror of plan.remove) if (this.#mayAsk(`remove ${mirror.metadata.uid}`, due)) remove(mirror);
-    for (const key of this.#asked.keys()) if (!due.has(key)) this.#asked.delete(key);
+    for (const mirror of plan.create) if (this.#mayRequest(`create ${mirror.metadata.uid}`, due)) create(mirror);
+    for (const mirror of plan.remove) if (this.#mayRequest(`remove ${mirror.metadata.uid}`, due)) remove(mirror);
+    for (const key of this.#requestedAtMs.keys()) if (!due.has(key)) this.#requestedAtMs.delete(key);
     this.#cancelTimer?.();
     this.#cancelTimer = due.size > 0 ? this.#options.clock.setTimer(ASK_AGAIN_MS, () => this.sync()) : undefined;
     const told = new Set<string>();
@@ -81,17 +81,17 @@ export class Mirrors {
       const mirror = this.of(pod);
       if (!mirror || !status) continue;
       told.add(mirror.metadata.uid);
-      if (!this.#told.has(mirror.metadata.uid)) sendStatus(mirror, status);
+      if (!this.#hasSentStatus.has(mirror.metadata.uid)) sendStatus(mirror, status);
     }
-    this.#told = told;
+    this.#hasSentStatus = told;
   }
 
-  #mayAsk(key: string, due: Set<string>): boolean {
+  #mayRequest(key: string, due: Set<string>): boolean {
     due.add(key);
     const nowMs = this.#options.clock.monotonicMs();
-    const askedMs = this.#asked.get(key);
+    const askedMs = this.#requestedAtMs.get(key);
     if (askedMs !== undefined && nowMs - askedMs < ASK_AGAIN_MS) return false;
-    this.#asked.set(key, nowMs);
+    this.#requestedAtMs.set(key, nowMs);
     return true;
   }
 }

@@ -22,19 +22,19 @@ const ANSWER_WITHIN_MS = 2_000;
 export class ClaimVolumes {
   readonly #clock: Clock;
   readonly #ask: Ask;
-  readonly #asked = new Map<string, Promise<VolumeState | undefined>>();
+  readonly #inFlight = new Map<string, Promise<VolumeState | undefined>>();
 
-  constructor(clock: Clock, ask: Ask = askProcess) {
+  constructor(clock: Clock, ask: Ask = statInChildProcess) {
     this.#clock = clock;
     this.#ask = ask;
   }
 
   /** Returns undefined if the volume does not respond in time, or has no file system of its own. */
   async state(place: string, askDriver: AskDriver = async () => undefined): Promise<VolumeState | undefined> {
-    let answer = this.#asked.get(place);
+    let answer = this.#inFlight.get(place);
     if (!answer) {
-      answer = this.#find(place, askDriver).finally(() => this.#asked.delete(place));
-      this.#asked.set(place, answer);
+      answer = this.#find(place, askDriver).finally(() => this.#inFlight.delete(place));
+      this.#inFlight.set(place, answer);
     }
     return this.#inTime(answer);
   }
@@ -61,7 +61,7 @@ export class ClaimVolumes {
   }
 }
 
-function askProcess(place: string): Promise<VolumeUsage | undefined> {
+function statInChildProcess(place: string): Promise<VolumeUsage | undefined> {
   return new Promise((resolve) => {
     const args = ['--file-system', '--format=%S %b %f %a %c %d', place];
     execFile('stat', args, (error, text) => resolve(error ? undefined : readUsage(text)));

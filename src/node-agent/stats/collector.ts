@@ -69,7 +69,7 @@ export class StatsCollector {
   readonly #options: CollectorOptions;
   #before: Sample | undefined;
   #last: Sample | undefined;
-  #askedAtMs = 0;
+  #requestedAtMs = 0;
   #cancelTimer: (() => void) | undefined;
   #starting: Promise<void> | undefined;
   #layers: { readonly atMs: number; readonly usages: Promise<ReadonlyMap<string, DiskUsage>> } | undefined;
@@ -197,7 +197,7 @@ export class StatsCollector {
 
   /** Waits until there are two samples, and keeps the sampling running. */
   async #begin(): Promise<void> {
-    this.#askedAtMs = this.#options.clock.monotonicMs();
+    this.#requestedAtMs = this.#options.clock.monotonicMs();
     if (this.#before && this.#cancelTimer) return;
     this.#starting ??= this.#firstSamples().finally(() => {
       this.#starting = undefined;
@@ -216,7 +216,7 @@ export class StatsCollector {
     const { clock } = this.#options;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    if (this.#stopped || clock.monotonicMs() - this.#askedAtMs > IDLE_AFTER_MS) return;
+    if (this.#stopped || clock.monotonicMs() - this.#requestedAtMs > IDLE_AFTER_MS) return;
     this.#cancelTimer = clock.setTimer(SAMPLE_INTERVAL_MS, () => void this.#take().finally(() => this.#schedule()));
   }
 

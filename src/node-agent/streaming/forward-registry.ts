@@ -36,7 +36,7 @@ export class RegistryForwarder {
     const gone = new AbortController();
     response.once('close', () => gone.abort());
     try {
-      const answer = await this.#ask(await this.#find(gone.signal), incoming, gone.signal);
+      const answer = await this.#forward(await this.#find(gone.signal), incoming, gone.signal);
       response.writeHead(answer.statusCode ?? 502, passed(answer.headers));
       await pipeline(answer, response);
     } catch (error) {
@@ -62,7 +62,7 @@ export class RegistryForwarder {
     throw reason;
   }
 
-  #ask(address: string, incoming: IncomingMessage, signal: AbortSignal): Promise<IncomingMessage> {
+  #forward(address: string, incoming: IncomingMessage, signal: AbortSignal): Promise<IncomingMessage> {
     const { hostname, port } = new URL(`https://${address}`);
     return new Promise((resolve, reject) => {
       const outgoing = ask({

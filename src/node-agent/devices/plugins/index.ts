@@ -116,7 +116,7 @@ export class DevicePlugins {
       if (!find()) await this.#allocate(pod, resource);
       const assignment = find()!;
       if (assignment.needsPreStart)
-        await about(resource, () => this.#inventory.connected(resource).plugin.preStart(assignment.ids));
+        await withResourceInErrors(resource, () => this.#inventory.connected(resource).plugin.preStart(assignment.ids));
       edits.push(assignment.edits);
     }
     return edits;
@@ -188,7 +188,7 @@ export class DevicePlugins {
         throw error;
       }
     };
-    return about(resource, () => this.#turns.run(resource, work));
+    return withResourceInErrors(resource, () => this.#turns.run(resource, work));
   }
 
   async #assign(pod: WantedPod, resource: string): Promise<Assignment[]> {
@@ -222,7 +222,7 @@ export function healthyIds({ devices, isConnected }: Resource): string[] {
   return isConnected ? [...devices].flatMap(([id, { isHealthy }]) => (isHealthy ? id : [])) : [];
 }
 
-async function about(resource: string, work: () => Promise<void>): Promise<void> {
+async function withResourceInErrors(resource: string, work: () => Promise<void>): Promise<void> {
   try {
     await work();
   } catch (error) {

@@ -91,10 +91,10 @@ export class AddressGuard {
   /** The addresses whose conflicts are to be resolved next. */
   readonly #disputed = new Set<string>();
   #isSettling = false;
-  #words = 0;
-  #wordsAtYield = 0;
-  #cancelTell: (() => void) | undefined;
-  #cancelLook: (() => void) | undefined;
+  #masterUpdates = 0;
+  #masterUpdatesAtYield = 0;
+  #cancelNotify: (() => void) | undefined;
+  #cancelProbe: (() => void) | undefined;
   #stopped = false;
 
   constructor(options: AddressGuardOptions) {
@@ -110,7 +110,7 @@ export class AddressGuard {
       node.sinceMs = nowMs;
       this.#former.set(name, node);
     }
-    if (this.#former.size > 0 && !this.#cancelTell) this.#tell();
+    if (this.#former.size > 0 && !this.#cancelNotify) this.#notifyFormerHolders();
   }
 
   /** Called when another host is seen using an address of this node. */
@@ -133,13 +133,13 @@ export class AddressGuard {
    */
   doubt(): void {
     const held = this.#options.book.held();
-    if (held.length > 0 && !this.#stopped) void this.#askNodes(held);
+    if (held.length > 0 && !this.#stopped) void this.#queryNodes(held);
   }
 
   /** Called when a master has sent its state up to `revision`. */
   heardMaster(revision: number): void {
     const { book, clock } = this.#options;
-    this.#words++;
+    this.#masterUpdates++;
     this.#changed(() => book.heardMaster(revision, clock.monotonicMs()));
   }
 
@@ -151,8 +151,8 @@ export class AddressGuard {
 
   stop(): void {
     this.#stopped = true;
-    this.#cancelTell?.();
-    this.#cancelLook?.();
+    this.#cancelNotify?.();
+    this.#cancelProbe?.();
   }
 
   #take(claims: readonly Claim[]): void {
@@ -167,7 +167,7 @@ export class AddressGuard {
     if (book.held().join() !== before) onChange();
   }
 
-  #tell(): void {
+  #notifyFormerHolders(): void {
     const { book, voice, view, clock } = this.#options;
     const announced: string[] = [];
     const nowMs = clock.monotonicMs();
@@ -182,13 +182,14 @@ export class AddressGuard {
       const isLong = nowMs - sinceMs > longMs;
       announced.push(...[...addresses].slice(0, isLong ? 1 : undefined));
       const place = neighbourOf(node);
-      if (place && !isTelling && (!isLong || nowMs - toldMs >= longTellMs)) void this.#tellNode(place, former);
+      if (place && !isTelling && (!isLong || nowMs - toldMs >= longTellMs)) void this.#notifyNode(place, former);
     }
     voice.announce(announced.slice(0, maxAnnounced));
-    this.#cancelTell = this.#former.size > 0 && !this.#stopped ? clock.setTimer(tellMs, () => this.#tell()) : undefined;
+    this.#cancelNotify =
+      this.#former.size > 0 && !this.#stopped ? clock.setTimer(tellMs, () => this.#notifyFormerHolders()) : undefined;
   }
 
-  async #tellNode(node: Neighbour, former: Former): Promise<void> {
+  async #notifyNode(node: Neighbour, former: Former): Promise<void> {
     const { book, ask, clock, logger } = this.#options;
     const addresses = [...former.addresses];
     former.isTelling = true;
@@ -206,29 +207,30 @@ export class AddressGuard {
     const { clock, book, view, nodeName } = this.#options;
     this.#isSettling = true;
     await pause(clock, settleMs);
-    const isKnown = [...this.#disputed].some((address) => book.isHeld(address)) && (await this.#asks());
+    const isKnown = [...this.#disputed].some((address) => book.isHeld(address)) && (await this.#queryNodesAndMasters());
     this.#isSettling = false;
     const isAlone = [...view.nodes.keys()].every((name) => name === nodeName);
     const disputed = [...this.#disputed].filter((address) => book.isHeld(address));
     this.#disputed.clear();
     for (const address of this.#disputes.keys()) if (!book.isHeld(address)) this.#disputes.delete(address);
     if (this.#stopped) return;
-    if (isKnown || isAlone) for (const address of disputed) this.#isOurs(address);
+    if (isKnown || isAlone) for (const address of disputed) this.#handleConfirmedConflict(address);
     else if (disputed.length > 0) this.#yield(disputed);
   }
 
   /**
    * Queries other nodes and the masters. Returns whether any responded, and so would have reported a newer assignment.
    */
-  async #asks(): Promise<boolean> {
+  async #queryNodesAndMasters(): Promise<boolean> {
     const { clock, book, askMasters } = this.#options;
-    const wordsBefore = this.#words;
+    const wordsBefore = this.#masterUpdates;
     const untilMs = clock.monotonicMs() + askLimitMs;
     const cancelMasters = clock.setTimer(quickMs, askMasters);
     // Checks all held addresses, because a host that uses one of them may use others too.
-    const answers = await this.#askNodes(book.held(), cancelMasters);
-    while (answers === 0 && this.#words === wordsBefore && clock.monotonicMs() < untilMs) await pause(clock, pollMs);
-    return answers > 0 || this.#words > wordsBefore;
+    const answers = await this.#queryNodes(book.held(), cancelMasters);
+    while (answers === 0 && this.#masterUpdates === wordsBefore && clock.monotonicMs() < untilMs)
+      await pause(clock, pollMs);
+    return answers > 0 || this.#masterUpdates > wordsBefore;
   }
 
   #yield(addresses: readonly string[]): void {
@@ -241,15 +243,15 @@ export class AddressGuard {
       for (const address of addresses) book.yield(address);
     });
     for (const address of addresses) this.#quiet.set(address, 0);
-    this.#wordsAtYield = this.#words;
-    this.#cancelLook ??= clock.setTimer(lookMs, () => void this.#look());
+    this.#masterUpdatesAtYield = this.#masterUpdates;
+    this.#cancelProbe ??= clock.setTimer(lookMs, () => void this.#probeReleased());
   }
 
   /**
    * Handles a conflict over an address that was confirmed as ours. The other nodes may be lagging, so the check is
    * repeated for a while before the address is defended.
    */
-  #isOurs(address: string): void {
+  #handleConfirmedConflict(address: string): void {
     const { voice, clock } = this.#options;
     const dispute = this.#disputes.get(address)!;
     const nowMs = clock.monotonicMs();
@@ -265,7 +267,7 @@ export class AddressGuard {
   }
 
   /** Exchanges claims with other nodes, and returns how many responded. */
-  async #askNodes(addresses: readonly string[], onAnswer?: () => void): Promise<number> {
+  async #queryNodes(addresses: readonly string[], onAnswer?: () => void): Promise<number> {
     const { book, ask } = this.#options;
     const claims = newestOf(book, addresses);
     const answers = await Promise.all(
@@ -303,13 +305,13 @@ export class AddressGuard {
   }
 
   /** Probes the addresses that were released as a precaution, and reclaims those that are still ours. */
-  async #look(): Promise<void> {
+  async #probeReleased(): Promise<void> {
     const { book, voice, clock, logger, askMasters } = this.#options;
     const { yielded } = book;
     voice.probe(yielded);
-    if (this.#words === this.#wordsAtYield) askMasters();
-    const answers = yielded.length > 0 ? await this.#askNodes(yielded) : 0;
-    const isKnown = answers > 0 || this.#words > this.#wordsAtYield;
+    if (this.#masterUpdates === this.#masterUpdatesAtYield) askMasters();
+    const answers = yielded.length > 0 ? await this.#queryNodes(yielded) : 0;
+    const isKnown = answers > 0 || this.#masterUpdates > this.#masterUpdatesAtYield;
     for (const address of yielded) {
       const looks = (this.#quiet.get(address) ?? 0) + 1;
       this.#quiet.set(address, looks);
@@ -318,8 +320,8 @@ export class AddressGuard {
       if (book.isOurs(address)) logger.info({ address }, 'reclaiming the address: it is still assigned to this node');
       this.#changed(() => book.reclaim(address));
     }
-    this.#cancelLook =
-      book.yielded.length > 0 && !this.#stopped ? clock.setTimer(lookMs, () => void this.#look()) : undefined;
+    this.#cancelProbe =
+      book.yielded.length > 0 && !this.#stopped ? clock.setTimer(lookMs, () => void this.#probeReleased()) : undefined;
   }
 }
 

@@ -48,12 +48,12 @@ const ipProgram: HostAddresses = {
   async hold(links, seconds) {
     const lines = [...links].map(([address, { name }]) => {
       const lifetimes = `valid_lft ${seconds} preferred_lft 0${isIPv6(address) ? ' nodad' : ''}`;
-      return `address replace ${alone(address)} dev ${name} ${lifetimes}`;
+      return `address replace ${withHostPrefix(address)} dev ${name} ${lifetimes}`;
     });
     if (lines.length > 0) await ipBatch(lines);
   },
   async release(links) {
-    const lines = [...links].map(([address, { name }]) => `address del ${alone(address)} dev ${name}`);
+    const lines = [...links].map(([address, { name }]) => `address del ${withHostPrefix(address)} dev ${name}`);
     if (lines.length > 0) await ipBatch(lines, { force: true });
   },
 };
@@ -76,6 +76,6 @@ async function readLink(device: string): Promise<Link> {
 }
 
 /** Returns the address with a host prefix length (/32 or /128). */
-function alone(address: string): string {
+function withHostPrefix(address: string): string {
   return `${address}/${isIPv6(address) ? 128 : 32}`;
 }

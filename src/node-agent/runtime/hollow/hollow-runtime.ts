@@ -183,7 +183,7 @@ class InMemoryRuntime implements HollowRuntime {
     this.#put(isInit ? { ...started, state: 'exited', finishedAtMs: nowMs, reason: 'Completed' } : started);
     const ending = this.#endings.get(id);
     this.#endings.delete(id);
-    if (ending && !isInit) void this.#delays.wait(ending.afterMs).then(() => this.#endByItself(id, ending));
+    if (ending && !isInit) void this.#delays.wait(ending.afterMs).then(() => this.#exitOnItsOwn(id, ending));
   }
 
   async updateResources(): Promise<void> {
@@ -244,7 +244,7 @@ class InMemoryRuntime implements HollowRuntime {
     this.#pods.clear();
   }
 
-  #endByItself(id: string, { exitCode }: Ending): void {
+  #exitOnItsOwn(id: string, { exitCode }: Ending): void {
     const container = this.#find(id);
     if (container?.state !== 'running') return;
     this.#end(container, exitCode);

@@ -44,7 +44,7 @@ export class DriverSocket {
     try {
       return await this.#client.unary(method, request, { deadline: Date.now() + timeoutMs });
     } catch (error) {
-      throw inASentence(asRpcError(error), method.name, timeoutMs);
+      throw withReadableMessage(asRpcError(error), method.name, timeoutMs);
     }
   }
 
@@ -58,7 +58,7 @@ export class DriverSocket {
  * Rewrites timeout and connection errors for pod and claim events, because gRPC's own texts are about sockets and load
  * balancing.
  */
-function inASentence(error: unknown, method: string, timeoutMs: number): unknown {
+function withReadableMessage(error: unknown, method: string, timeoutMs: number): unknown {
   if (!(error instanceof RpcError)) return error;
   const options = { cause: error };
   if (error.code === grpc.status.DEADLINE_EXCEEDED)

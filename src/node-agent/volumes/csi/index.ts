@@ -106,7 +106,7 @@ export class CsiVolumes {
       logger,
     });
     this.#published = new PublishedVolumes(folder);
-    this.#mounting = new Mounting(this.#published, mounter, () => void this.#tellInUse(), options.lease);
+    this.#mounting = new Mounting(this.#published, mounter, () => void this.#reportInUse(), options.lease);
     this.#republishing = new Republishing(clock, (podUid) => options.onDue?.(podUid));
     this.persistent = this.#persistentSource();
     this.inline = this.#inlineSource();
@@ -175,13 +175,13 @@ export class CsiVolumes {
 
   #watchHealth(): void {
     this.#cancelHealth = this.#options.clock.setTimer(HEALTH_INTERVAL_MS, () => {
-      void this.#lookAtHealth();
+      void this.#checkHealth();
       this.#watchHealth();
     });
   }
 
   /** Never rejects. An unresponsive driver is reported by the operations that need it. */
-  async #lookAtHealth(): Promise<void> {
+  async #checkHealth(): Promise<void> {
     const telling = new Set(
       this.#registrations
         .drivers()
@@ -201,7 +201,7 @@ export class CsiVolumes {
     }
   }
 
-  async #tellInUse(): Promise<void> {
+  async #reportInUse(): Promise<void> {
     await this.#options.onVolumesInUse(await this.#published.inUse());
   }
 
@@ -216,7 +216,7 @@ export class CsiVolumes {
     await new Promise<void>((resolve, reject) => {
       const problem = new Error(`no master has heard yet that this node needs volume "${volume.name}"`);
       const cancel = this.#options.clock.setTimer(NOTICE_TIMEOUT_MS, () => reject(problem));
-      this.#tellInUse().then(resolve, reject).finally(cancel);
+      this.#reportInUse().then(resolve, reject).finally(cancel);
     });
   }
 
@@ -397,7 +397,7 @@ export class CsiVolumes {
   }
 
   async #release(podUid: string): Promise<void> {
-    if (this.#published.expectNoMore(podUid)) void this.#tellInUse();
+    if (this.#published.expectNoMore(podUid)) void this.#reportInUse();
     const volumes = await this.#published.ofPod(podUid);
     const ends = volumes.map(async (volume) => this.#mounting.unpublish(volume, this.driver(volume.driver)));
     const failed = (await Promise.allSettled(ends)).find((end) => end.status === 'rejected');

@@ -60,7 +60,7 @@ export class VolumeLeases {
   #areOffered = false;
   #wasUsable = false;
   #isWatched = false;
-  #cancelLook: (() => void) | undefined;
+  #cancelCheck: (() => void) | undefined;
   #isStopped = false;
 
   constructor(options: VolumeLeasesOptions) {
@@ -86,7 +86,7 @@ export class VolumeLeases {
   /** Leaves the pods and the watchdog running. */
   stop(): void {
     this.#isStopped = true;
-    this.#cancelLook?.();
+    this.#cancelCheck?.();
   }
 
   /** Records whether the current session's master supports volume leases. */
@@ -170,7 +170,7 @@ export class VolumeLeases {
   take(answer: LeaseAnswer): void {
     this.#leases.take(answer);
     this.#writeLease();
-    this.#look();
+    this.#checkLease();
   }
 
   get #problem(): string {
@@ -197,7 +197,7 @@ export class VolumeLeases {
   }
 
   /** Notifies the pods when the lease becomes usable or unusable. */
-  #look(): void {
+  #checkLease(): void {
     const { isUsable } = this.#leases;
     // The watchdog may have exited with the last pod, just as a new one arrived.
     if (isUsable) this.#watch();
@@ -228,12 +228,12 @@ export class VolumeLeases {
         clock.setTimer(LOOK_MS, () => this.#leases.isUsable && this.#watch());
       });
     }
-    if (this.#cancelLook) return;
+    if (this.#cancelCheck) return;
     const look = () => {
-      this.#look();
-      this.#cancelLook = this.#leases.pods.length > 0 ? clock.setTimer(LOOK_MS, look) : undefined;
+      this.#checkLease();
+      this.#cancelCheck = this.#leases.pods.length > 0 ? clock.setTimer(LOOK_MS, look) : undefined;
     };
-    this.#cancelLook = clock.setTimer(LOOK_MS, look);
+    this.#cancelCheck = clock.setTimer(LOOK_MS, look);
   }
 
   /** Ignores a lease from before the last boot, because the pods and mounts that it covered are gone. */

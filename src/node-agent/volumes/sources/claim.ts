@@ -34,7 +34,7 @@ export function claimSource(
       if (!source) throw new Error(`volume "${name}" is of a kind that this node cannot provide`);
       const isDevice = spec.volumeMode === 'Block';
       checkUse(pod, volume, isDevice);
-      const isReadOnly = isOnlyRead(pod, volume);
+      const isReadOnly = isReadOnlyEverywhere(pod, volume);
       mayMount(pod.metadata.uid);
       await source.show({ name, spec, pod, place, isDevice, isReadOnly });
       await grow(pod, volume, objects);
@@ -48,7 +48,7 @@ export function claimSource(
     const bound = objects.volumeOfClaim?.(claimNameOf(pod.metadata.name, volume)!);
     const { metadata, spec } = bound ?? {};
     if (!spec) return;
-    const isReadOnly = isOnlyRead(pod, volume);
+    const isReadOnly = isReadOnlyEverywhere(pod, volume);
     const request = { name: metadata?.name ?? '', spec, pod, place, isDevice: spec.volumeMode === 'Block', isReadOnly };
     sources.find((one) => one.handles(spec))?.refresh?.(request);
   }
@@ -79,7 +79,7 @@ export function boundVolume(pod: WantedPod, volume: Volume, objects: PodObjects)
  * Whether all the pod's references to this claim are read-only. Otherwise it is mounted writable, and only the
  * container mounts of the read-only references are read-only.
  */
-function isOnlyRead({ metadata, spec }: WantedPod, volume: Volume): boolean {
+function isReadOnlyEverywhere({ metadata, spec }: WantedPod, volume: Volume): boolean {
   const claim = claimNameOf(metadata.name, volume);
   return [volume, ...(spec.volumes ?? [])].every(
     (one) => claimNameOf(metadata.name, one) !== claim || one.persistentVolumeClaim?.readOnly === true,
