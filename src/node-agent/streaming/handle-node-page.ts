@@ -1,4 +1,4 @@
-/** What the node tells of itself over HTTP: health, pods, statistics, configuration. */
+/** The node's informational endpoints: health, pods, statistics and configuration. */
 import type { ServerResponse } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -7,13 +7,13 @@ import { isTrue } from './log-options.ts';
 import type { NodePage } from './routes.ts';
 
 export interface NodePages {
-  /** Undefined: all is well; otherwise why not. */
+  /** Returns why the node is unhealthy, or undefined if it is healthy. */
   problem(): string | undefined;
   pods(): KubernetesObject[];
-  /** As kubelet's own configuration shows, as far as there is something alike. */
+  /** Returns the agent's settings as a KubeletConfiguration, as far as they have an equivalent. */
   configuration(): object;
   summary(onlyCpuAndMemory: boolean): Promise<object>;
-  /** In the text form of Prometheus. */
+  /** Returns metrics in the Prometheus text format. */
   metrics(kind: MetricsKind): Promise<string>;
 }
 
