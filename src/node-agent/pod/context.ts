@@ -1,4 +1,4 @@
-/** What all pod workers of a node share. */
+/** The dependencies that all pod workers of a node share. */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -21,12 +21,12 @@ import type { UserIds } from './user-ids.ts';
 export interface NodeFacts {
   readonly name: string;
   readonly hostIp: string;
-  /** Of the other family, on a dual-stack node. */
+  /** The node's addresses of the other IP family, on a dual-stack node. */
   readonly moreHostIps?: readonly string[] | undefined;
   readonly memoryBytes: number;
   readonly allocatable: { readonly cpu: string; readonly memory: string; readonly ephemeralStorage: string };
   readonly capacity: NodeCapacity;
-  /** Seccomp profiles of this machine that pods may name. */
+  /** The directory of the host's seccomp profiles that pods may refer to. */
   readonly seccompDir: string;
   /** Absent on hollow nodes. */
   readonly policy?: NodePolicy | undefined;
@@ -45,27 +45,29 @@ export interface WorkerContext {
   readonly logger: Logger;
   /** The ConfigMaps and Secrets of a namespace, as they are now. */
   objects(namespace: string): PodObjects;
-  /** Resolves once a pod with these addresses is protected by the cluster's network policies. Absent: there are none here. */
+  /** Resolves once network policies are enforced for a pod with these IPs. Absent if the node enforces none. */
   protect?(pod: WantedPod, ips: readonly string[]): Promise<void>;
-  /** To be awaited before a sandbox is made. Absent where no addresses are given out. */
+  /** Await this before creating a sandbox. Absent if the node assigns no pod IPs. */
   ensureAddresses?(): Promise<void>;
-  /** For pods whose volumes move when the node is lost. Absent on hollow nodes. */
+  /** The lease for pods whose volumes fail over when the node is lost. Absent on hollow nodes. */
   readonly volumeLeases?: VolumeLeases | undefined;
   /** Absent on hollow nodes. */
   readonly tokens?: PodTokens | undefined;
-  /** Which of the runtime's handlers runs the pod; absent: the default one. @throws Error when there is none that could. */
+  /**
+   * Returns the pod's runtime handler. If absent, the default is used. @throws Error when no handler can run the pod.
+   */
   runtimeHandler?(pod: WantedPod): RuntimeHandler;
   /** Absent on hollow nodes. */
   readonly devices?: PodDevices | undefined;
   /** Absent on hollow nodes. */
   readonly logLinks?: LogLinks | undefined;
   readonly userIds: UserIds;
-  /** Of this pod among those that the node has admitted: whether it may start, and whether it may have other amounts. */
+  /** `admit` and `judgeResize` decide whether the pod, or its resize, fits beside the other admitted pods. */
   admit(pod: WantedPod): Rejection | undefined;
   judgeResize(pod: WantedPod): ResizeVerdict;
-  /** Absent where there are no processes to hold to anything. */
+  /** Absent on hollow nodes, which have no processes to limit. */
   readonly cgroups?: PodCgroups | undefined;
-  /** `container`: the one of the pod that it is about. */
+  /** `container` is the name of the container that the event is about, if any. */
   recordEvent(
     pod: WantedPod,
     type: 'Normal' | 'Warning',
@@ -73,8 +75,8 @@ export interface WorkerContext {
     message: string,
     container?: string | undefined,
   ): void;
-  /** `canWait`: nobody misses it if the pod is gone soon. */
+  /** `canWait` means that the status may be delayed, and dropped if the pod is removed meanwhile. */
   publish(pod: WantedPod, status: PodStatus, canWait?: boolean): void;
-  /** Nothing of the pod is left on this node. */
+  /** Called when the pod has been removed from this node completely. */
   gone(pod: WantedPod): void;
 }

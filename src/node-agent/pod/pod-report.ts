@@ -1,4 +1,4 @@
-/** What masters are told of one pod: its status, whenever it has changed. */
+/** Reports one pod's status to the masters whenever it changes. */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import { whileHoldingDevices, withDeviceHealth } from '../devices/status.ts';
 import { podStarts } from '../stats/agent-metrics.ts';
@@ -17,7 +17,7 @@ export interface Finding {
 export class PodReport {
   readonly #pod: CurrentPod;
   readonly #arrivedMs = performance.now();
-  /** The pod has never run here. */
+  /** Whether the pod has never run on this node. */
   #isStarting: boolean;
   #status: PodStatus | undefined;
   #told = '';
@@ -33,17 +33,17 @@ export class PodReport {
     return this.#isStarting;
   }
 
-  /** The last one computed. */
+  /** The last computed status. */
   get status(): PodStatus | undefined {
     return this.#status;
   }
 
-  /** Masters have been told something. */
+  /** Whether a status has been sent to the masters. */
   get hasTold(): boolean {
     return this.#told !== '';
   }
 
-  /** `isWanted`: masters know the pod; otherwise there is nobody to tell. */
+  /** `isWanted` is false once the masters no longer know the pod. Its status is then not sent. */
   update({ observed, ending, next, hasRecursiveReadOnly }: Finding, isWanted: boolean): void {
     const { given, wanted, context } = this.#pod;
     const before = this.#status;

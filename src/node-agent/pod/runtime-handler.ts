@@ -1,17 +1,20 @@
-/** Which handler of the runtime a pod runs in, by its RuntimeClass. Pure. */
+/** Selects a pod's runtime handler from its RuntimeClass. Pure. */
 import type { RuntimeClass } from '../../api/generated/types/node-v1.ts';
 import type { RuntimeHandler } from '../runtime/runtime.ts';
 import { MissingObjectError } from './env.ts';
 import type { WantedPod } from './types.ts';
 
 export interface RuntimeHandlers {
-  /** The RuntimeClass as masters have told of it. */
+  /** Returns the RuntimeClass as received from the masters. */
   find(name: string): RuntimeClass | undefined;
-  /** What the runtime says of its handlers; empty when it does not say. */
+  /** The handlers that the runtime reports; empty if it reports none. */
   readonly handlers: readonly RuntimeHandler[];
 }
 
-/** Its name is empty for the runtime's default. Whether the runtime has it is the runtime's to say. @throws Error that says why the pod cannot run here. */
+/**
+ * The default handler has an empty name. The runtime itself checks that the handler exists. @throws Error that says why
+ * the pod cannot run here.
+ */
 export function runtimeHandler({ spec }: WantedPod, { find, handlers }: RuntimeHandlers): RuntimeHandler {
   const { runtimeClassName: name } = spec;
   const runtimeClass = name ? find(name) : undefined;

@@ -24,7 +24,7 @@ export function testSandbox(more: Partial<Sandbox> = {}): Sandbox {
   return { id: 'sandbox-0', pod, attempt: 0, ready: true, createdAtMs: 0, ...more };
 }
 
-/** Running since 0, unless told otherwise. */
+/** By default, the container has been running since time 0. */
 export function runtimeContainer(
   name: string,
   more: Partial<RuntimeContainer> & { streak?: number } = {},

@@ -20,28 +20,31 @@ export interface SourceOptions {
   readonly mounter: Mounter;
   readonly memory: MemoryFolder;
   readonly mountImage: MountImage | undefined;
-  /** Below it are the places of all pods. */
+  /** Contains the directories of all pods. */
   readonly podsRoot: string;
-  /** Default: paths of the host are what they say. */
+  /** Maps the host paths in manifests to real paths. Default: unchanged. */
   readonly onNode?: OnNode | undefined;
-  /** Absent: there are no drivers. */
+  /** If absent, CSI volumes are not supported. */
   readonly drivers?: DriverVolumes | undefined;
   readonly projections?: Projections | undefined;
   readonly seLinux?: SeLinux | undefined;
   readonly mayMount?: ((podUid: string) => void) | undefined;
-  /** Of PersistentVolumes. Absent: there is none. */
+  /** Reads a Secret that a PersistentVolume refers to. If absent, no Secrets are available. */
   readonly volumeSecret?: IscsiOptions['secret'] | undefined;
 }
 
-/** Volumes of CSI drivers: of PersistentVolumes, and those that pods have for themselves. */
+/** The volumes of CSI drivers, both persistent and inline. */
 export interface DriverVolumes {
   readonly persistent: PersistentSource;
   readonly inline: VolumeSource;
-  /** For every pod, with or without such volumes. */
+  /** Called for every pod, even one without CSI volumes. */
   addPod?(podUid: string): Promise<void>;
   /** Where backup agents look for the pod's emptyDir volumes. */
   emptyDirsOf?(podUid: string): string;
-  /** Of a volume as the pod calls it. Undefined: no driver says anything of it. @throws Error that of the driver */
+  /**
+   * Returns the usage and health of a volume, by its name in the pod. Undefined if no driver reports them. @throws
+   * Error from the driver
+   */
   state(podUid: string, volume: string): Promise<VolumeState | undefined>;
 }
 
@@ -76,7 +79,7 @@ export function volumeSources({
   ];
 }
 
-/** @throws Error for a kind that there is none for */
+/** @throws Error for an unsupported kind of volume */
 export function sourceOf(sources: readonly VolumeSource[], volume: Volume): VolumeSource {
   const source = sources.find((one) => one.handles(volume));
   if (source) return source;

@@ -1,15 +1,15 @@
-/** One kind of PersistentVolume. */
+/** The interface of one kind of PersistentVolume. */
 import type { PersistentVolumeClaim, PersistentVolumeSpec } from '../../../api/generated/types/core-v1.ts';
 import type { WantedPod } from '../../pod/types.ts';
 
 export interface ShowRequest {
-  /** Of the PersistentVolume. */
+  /** The name of the PersistentVolume. */
   readonly name: string;
   readonly spec: PersistentVolumeSpec;
   readonly pod: WantedPod;
-  /** Where in the pod's folder; there is nothing yet. */
+  /** The volume's path in the pod's directory. Nothing is mounted there yet. */
   readonly place: string;
-  /** The pod wants the device itself, not a file system: its place becomes a link to it. */
+  /** Whether the pod uses the raw block device instead of a file system. */
   readonly isDevice: boolean;
   readonly isReadOnly: boolean;
 }
@@ -20,12 +20,12 @@ export interface GrowRequest extends Pick<ShowRequest, 'name' | 'spec' | 'pod'> 
 
 export interface PersistentSource {
   handles(spec: PersistentVolumeSpec): boolean;
-  /** Makes the place a mount or a link. @throws Error saying what is wrong on this node */
+  /** Mounts or symlinks the volume at its place. @throws Error that says what is wrong on this node */
   show(request: ShowRequest): Promise<void>;
-  /** The pod has it already, and is looked at again. What has to be done for that is done beside. */
+  /** Called again for a volume that the pod already has. Any resulting work runs in the background. */
   refresh?(request: ShowRequest): void;
-  /** The volume has become larger than its claim says: what is shown of it has to follow, in every pod that has it. @throws Error */
+  /** Expands the volume on this node after it has grown beyond the capacity in its claim. @throws Error */
   grow?(request: GrowRequest): Promise<void>;
-  /** As of {@link VolumeSource}. */
+  /** The same as in {@link VolumeSource}. */
   release?(podUid: string): Promise<void>;
 }
