@@ -36,14 +36,14 @@ describe('a pod that does not fit the node', () => {
     });
   });
 
-  it('is taken where labels and name are right, and where the node does not know them yet', () => {
+  it('is admitted if the labels and name match, or the Node is not known yet', () => {
     const capacity = node({ node: own({ disk: 'ssd' }) });
     for (const spec of [{ nodeSelector: { disk: 'ssd' } }, bySsd, byName('node-1')])
       expect(judge(spec, capacity)).toBeUndefined();
     expect(judge({ nodeSelector: { disk: 'ssd' } }, node())).toBeUndefined();
   });
 
-  it('is rejected by taints that would drive it away, unless it tolerates them or is static', () => {
+  it('is rejected by NoExecute taints, unless it tolerates them or is static', () => {
     const capacity = node({ node: own({}, [{ key: 'bad', effect: 'NoExecute' }]) });
     expect(judge({}, capacity)).toEqual({
       reason: 'TaintToleration',
@@ -55,7 +55,7 @@ describe('a pod that does not fit the node', () => {
     expect(admit(fromFile, [], capacity)).toBeUndefined();
   });
 
-  it('is rejected for what machine and runtime do not have', () => {
+  it('is rejected for features that the host or runtime lacks', () => {
     const profile = { appArmorProfile: { type: 'RuntimeDefault' } };
     expect(judge({ securityContext: profile }, node())).toEqual({
       reason: 'AppArmor',
@@ -88,12 +88,12 @@ describe('runtimeHandler', () => {
   const kata = { metadata: { name: 'kata' }, handler: 'kata-qemu' };
   const find = (name: string) => (name === 'kata' ? kata : undefined);
 
-  it("is the RuntimeClass's; none for pods without", () => {
+  it('comes from the RuntimeClass, and is the default for pods without one', () => {
     expect(runtimeHandler(testPod(), { find, handlers: [] }).name).toBe('');
     expect(runtimeHandler(testPod({ runtimeClassName: 'kata' }), { find, handlers: [] }).name).toBe('kata-qemu');
   });
 
-  it('says which RuntimeClass is missing, and where there are no user namespaces', () => {
+  it('reports a missing RuntimeClass, and missing support for user namespaces', () => {
     expect(() => runtimeHandler(testPod({ runtimeClassName: 'gone' }), { find, handlers: [] })).toThrow(
       'runtimeclass.node.k8s.io "gone" not found',
     );

@@ -55,7 +55,7 @@ describe('containerEnv', () => {
     expect(() => env(container)).toThrow(message);
   });
 
-  it('gives fields of the pod and its resources', () => {
+  it('resolves fieldRef and resourceFieldRef', () => {
     const field = (name: string, fieldPath: string) => ({ name, valueFrom: { fieldRef: { fieldPath } } });
     const resources = { limits: { cpu: '1500m' }, requests: { memory: '10Mi' } };
     const pod = testPod({ containers: [testContainer('app', { resources })] }, { labels: { tier: 'x' } });
@@ -116,7 +116,7 @@ describe('serviceEnv', () => {
     service('ns', 'headless', 'None', [{ port: 1 }]),
   ];
 
-  it('tells of the services of the namespace and of the API', () => {
+  it('includes the Services of the namespace and the kubernetes Service', () => {
     const env = Object.fromEntries(serviceEnv(services, 'ns', true));
     expect(env).toEqual({
       KUBERNETES_SERVICE_HOST: '10.1.0.1',
@@ -143,7 +143,7 @@ describe('serviceEnv', () => {
     });
   });
 
-  it('tells of the API alone without links', () => {
+  it('includes only the kubernetes Service without service links', () => {
     expect([...serviceEnv(services, 'ns', false).keys()].every((name) => name.startsWith('KUBERNETES_'))).toBe(true);
     expect(serviceEnv(services, 'ns', false).get('KUBERNETES_SERVICE_HOST')).toBe('10.1.0.1');
   });

@@ -11,7 +11,7 @@ const status = (state: ContainerStatus['state']) => ({
 });
 const running = status({ running: { startedAt: '2026-01-01T00:00:00Z' } });
 
-test('a container that ran, and that the runtime has lost, ended; it does not run again where it must not', () => {
+test('a container that the runtime has lost counts as exited, and is not restarted against its policy', () => {
   const pod = testPod({ restartPolicy: 'Never' });
   const [lost] = lostRuns(pod, running, []);
   expect(lost).toMatchObject({ id: 'x', state: 'exited', exitCode: 137, reason: 'ContainerStatusUnknown' });
@@ -21,13 +21,13 @@ test('a container that ran, and that the runtime has lost, ended; it does not ru
   });
 });
 
-test('what it had ended with is kept', () => {
+test('a lost container keeps its reported exit status', () => {
   const terminated = { exitCode: 0, reason: 'Completed', finishedAt: '2026-01-01T00:00:01Z' };
   const [lost] = lostRuns(testPod({ restartPolicy: 'OnFailure' }), status({ terminated }), []);
   expect(lost).toMatchObject({ exitCode: 0, reason: 'Completed', finishedAtMs: Date.parse(terminated.finishedAt) });
 });
 
-test('nothing is lost that is there, never began, or is to run again', () => {
+test('a container is not lost if it exists, never started, or will be restarted', () => {
   const pod = testPod({ restartPolicy: 'Never' });
   expect(lostRuns(pod, running, [runtimeContainer('app')])).toEqual([]);
   expect(lostRuns(pod, undefined, [])).toEqual([]);

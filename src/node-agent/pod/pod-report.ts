@@ -25,7 +25,7 @@ export class PodReport {
   constructor(pod: CurrentPod) {
     this.#pod = pod;
     this.#status = pod.wanted.status;
-    // It has been before if the node has said when it began.
+    // A pod with a start time has run on this node before.
     this.#isStarting = this.#status?.startTime === undefined;
   }
 
@@ -48,12 +48,12 @@ export class PodReport {
     const { given, wanted, context } = this.#pod;
     const before = this.#status;
     const isQuiet = isStartingUp(observed, next, this.hasTold);
-    // Nothing is told, and nothing has run of which the status would be the only memory.
+    // Skips the computation: nothing would be sent, and no container exists whose state it must record.
     if (isQuiet && this.hasTold && this.#isStarting && observed.containers.length === 0) return;
     let status = podStatus({
       pod: given,
       observed,
-      // It is no end of the pod.
+      // A lost lease stops the pod only temporarily, so it is not reported as terminating.
       ending: ending?.kind === 'no-lease' ? undefined : ending,
       isLeased: context.volumeLeases?.has(wanted.metadata.uid) === true,
       previous: before,
@@ -90,7 +90,7 @@ export class PodReport {
   }
 }
 
-/** Of a status, as JSON: all but which object the node has seen. */
+/** Returns a JSON status without its `observedGeneration` values. */
 function newsOf(status: string): string {
   return status.replaceAll(/"observedGeneration":\d+/g, '');
 }
@@ -101,8 +101,8 @@ function namesInBackOff(status: PodStatus | undefined): string[] {
 }
 
 /**
- * Between the steps of a first start there is nothing that anybody waits for: that the pod is being created is told while its sandbox is made, and its
- * addresses go with its first running container. What masters would write of it meanwhile takes processor time from the start itself.
+ * Whether the pod is between the steps of its first start, where no status is needed. ContainerCreating is reported
+ * while the sandbox is created, and the IPs with the first running container. More writes would only slow the start.
  */
 function isStartingUp({ containers }: ObservedPod, next: Step, isTold: boolean): boolean {
   if (next.do === 'prepare-volumes') return !isTold;

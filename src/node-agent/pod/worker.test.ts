@@ -81,7 +81,7 @@ function start(pod: WantedPod, more: Partial<WorkerContext> = {}): PodWorker {
 const last = () => statuses.at(-1);
 const waiting = () => last()?.containerStatuses?.[0]?.state?.waiting?.reason;
 
-/** The worker works in promises only; a test that waits for what never comes ends by its timeout. */
+/** The worker advances only through promises. The test's own timeout bounds the wait. */
 async function until(check: () => boolean): Promise<void> {
   while (!check()) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -92,7 +92,7 @@ async function settle(): Promise<void> {
 }
 
 describe('PodWorker', () => {
-  it('takes a run-once pod for lost only where containers outlive the agent', async () => {
+  it('treats a run-once container as lost only on runtimes whose containers outlive the agent', async () => {
     const state = { running: { startedAt: '2026-01-01T00:00:00Z' } };
     const container = {
       name: 'app',
@@ -124,7 +124,7 @@ describe('PodWorker', () => {
     expect(events).toEqual(['Pulled', 'Created', 'Started', 'Pulled', 'Created', 'Started']);
   });
 
-  it('tells masters of a first start twice: that it is being created, and that it runs', async () => {
+  it('reports two statuses for a first start: creating and running', async () => {
     start(testPod({ containers: [testContainer('app'), testContainer('other')] }));
     await until(() => last()?.phase === 'Running');
     await settle();
@@ -139,7 +139,7 @@ describe('PodWorker', () => {
     ]);
   });
 
-  it('restarts with back-off and counts', async () => {
+  it('restarts with back-off, and counts the restarts', async () => {
     start(testPod());
     await until(() => last()?.phase === 'Running');
     runtime.exit('app', 1);
@@ -154,7 +154,7 @@ describe('PodWorker', () => {
     expect(events).toContain('BackOff');
   });
 
-  it('lowers no memory limit below what is used, and does it once there is room', async () => {
+  it('does not lower a memory limit until the usage is below it', async () => {
     const withMemory = (memory: string) =>
       testPod({ containers: [testContainer('app', { resources: { requests: { memory }, limits: { memory } } })] });
     let usedBytes = 300;
@@ -183,19 +183,19 @@ describe('PodWorker', () => {
     expect(applied.at(-1)).toBe('200');
   });
 
-  it('pulls the images of volumes before it makes anything of the pod', async () => {
+  it('pulls the images of volumes before it creates anything for the pod', async () => {
     start(testPod({ volumes: [{ name: 'v', image: { reference: 'files:1' } }] }));
     await until(() => last()?.phase === 'Running');
     expect(runtime.calls.slice(0, 2)).toEqual(['pull files:1', 'run-sandbox 0']);
   });
 
-  it('pulls an image that is not there', async () => {
+  it('pulls a missing image', async () => {
     start(testPod({ containers: [testContainer('app', { image: 'other:1' })] }));
     await until(() => last()?.phase === 'Running');
     expect(runtime.calls).toContain('pull other:1');
   });
 
-  it('tells why an image cannot be pulled, and tries again', async () => {
+  it('reports why an image cannot be pulled, and retries', async () => {
     runtime.broken.set('pull', new Error('no such host'));
     start(testPod({ containers: [testContainer('app', { image: 'other:1' })] }));
     await until(() => waiting() === 'ErrImagePull');
@@ -213,14 +213,14 @@ describe('PodWorker', () => {
     expect(runtime.calls.filter((call) => call.startsWith('pull'))).toEqual([]);
   });
 
-  it('says of a name that no image can have that it is none, and does not pull it', async () => {
+  it('reports an invalid image name, and does not pull it', async () => {
     start(testPod({ containers: [testContainer('app', { image: 'registry.example/MyApp:1' })] }));
     await until(() => waiting() === 'InvalidImageName');
     expect(events).toEqual(['InspectFailed', 'Failed']);
     expect(runtime.calls.filter((call) => call.startsWith('pull'))).toEqual([]);
   });
 
-  it('learns that a killed container was killed for memory, though the runtime says so later', async () => {
+  it('detects an OOM kill that the runtime reports late', async () => {
     start(testPod({ restartPolicy: 'Never' }));
     await until(() => last()?.phase === 'Running');
     runtime.exit('app', 137);
@@ -232,7 +232,7 @@ describe('PodWorker', () => {
     await until(() => terminated()?.reason === 'OOMKilled');
   });
 
-  it('waits for a ConfigMap of a volume and goes on as soon as it is there', async () => {
+  it('waits for a ConfigMap of a volume and continues as soon as it exists', async () => {
     start(testPod({ volumes: [{ name: 'v', configMap: { name: 'config' } }] }));
     await until(() => events.includes('FailedMount'));
     expect(runtime.calls).toEqual([]);
@@ -242,7 +242,7 @@ describe('PodWorker', () => {
     await until(() => last()?.phase === 'Running');
   });
 
-  it('brings volumes up to date one after the other, and the last change is shown', async () => {
+  it('refreshes volumes serially, so that the last change wins', async () => {
     const shown: (string | undefined)[] = [];
     let atOnce = 0;
     let mostAtOnce = 0;
@@ -317,7 +317,7 @@ describe('PodWorker', () => {
     expect(last()?.conditions?.find(({ type }) => type === 'Ready')?.status).toBe('False');
   });
 
-  it('tries a sandbox again that could not be made', async () => {
+  it('retries a failed sandbox creation', async () => {
     runtime.broken.set('run-sandbox', new Error('no network'));
     start(testPod());
     await until(() => events.includes('FailedCreatePodSandBox'));
@@ -326,7 +326,7 @@ describe('PodWorker', () => {
     await until(() => last()?.phase === 'Running');
   });
 
-  it('goes on after the runtime was away', async () => {
+  it('continues after a runtime outage', async () => {
     start(testPod());
     await until(() => last()?.phase === 'Running');
     runtime.broken.set('list', new Error('connection refused'));
@@ -357,7 +357,7 @@ describe('PodWorker', () => {
     expect(gone).toEqual(['web']);
   });
 
-  it('hurries when the grace period is cut short', async () => {
+  it('stops sooner when the grace period is shortened', async () => {
     const pod = testPod();
     start(pod);
     await until(() => last()?.phase === 'Running');
@@ -417,7 +417,7 @@ describe('PodWorker', () => {
     await until(() => runtime.calls.includes('stop-sandbox'));
   });
 
-  it('lets a finished pod be, also after a restart of the agent', async () => {
+  it('does not restart a finished pod, also after a restart of the agent', async () => {
     const pod = testPod({ restartPolicy: 'Never' });
     const first = start(pod);
     await until(() => last()?.phase === 'Running');
@@ -521,7 +521,7 @@ describe('a resize of pod-level resources', () => {
     expect(last()?.containerStatuses?.[0]?.resources).toEqual({});
   });
 
-  it('restarts a container whose policy says so', async () => {
+  it('restarts a container whose resize policy requires it', async () => {
     const policy = { resizePolicy: [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }] };
     start(sized('20Mi', '1', policy));
     await until(() => last()?.phase === 'Running');
