@@ -1,6 +1,7 @@
 /** Masters die, one or all, lose their disks, or come twice: no acknowledged write is lost and pods do not notice. */
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ConfigMap, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../src/api/types.ts';
@@ -9,6 +10,7 @@ import { HttpsTransport } from '../../src/client/https-transport.ts';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
 import { longestGapMs } from '../support/gaps.ts';
+import { chaosTarget, cutOff, withdrawnMasters } from '../support/master-faults.ts';
 import { connect, SteadyWriter } from '../support/writer.ts';
 import { WrittenMaster } from '../support/written-master.ts';
 
@@ -88,6 +90,25 @@ test('every master serves reads, writes and watches, leading or not', async () =
     controller.abort();
     for (const client of clients) client.close();
   }
+});
+
+test('a master that is cut off from its peers ends its watches and leaves the Service kubernetes until it is back', async () => {
+  const { name, address, ports } = await cluster.leader();
+  const target = chaosTarget(cluster);
+  const client = new HttpClient({ ...loadKubeconfig(cluster.kubeconfig), server: `https://${address}:${ports.api}` });
+  const watch = () => client.transport.stream({ method: 'GET', path: '/api/v1/namespaces?watch=true' });
+  try {
+    const open = await watch();
+    await cutOff(target, name);
+    await finished(open.resume());
+    await expect(watch()).rejects.toMatchObject({ code: 503 });
+    await waitFor('its endpoint to be withdrawn', async () => (await withdrawnMasters(cluster)).join() === address);
+  } finally {
+    await target.block([]);
+    target.close();
+    client.close();
+  }
+  await waitFor('its endpoint to be restored', async () => (await withdrawnMasters(cluster)).length === 0);
 });
 
 test('SIGKILL of the leader under 100 writes/s: every acknowledged write is there, writes resume, pods are untouched', async () => {

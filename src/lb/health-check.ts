@@ -24,6 +24,8 @@ export interface HealthCheckOptions {
   readonly host: string;
   readonly port: number;
   readonly certificates: Pick<ReloadingCertificates, 'current'>;
+  /** Default `/readyz`. */
+  readonly path?: string | undefined;
   readonly intervalMs: number;
   /** Without an answer the backend is late, and once more after each further one. */
   readonly timeoutMs: number;
@@ -86,26 +88,29 @@ export function startHealthCheck(options: HealthCheckOptions): () => void {
       options.onResult(health);
       plan(again ? minimumPauseMs : options.intervalMs);
     };
-    const call = request({ agent, host: options.host, port: options.port, path: '/readyz' }, (response) => {
-      let refusal = '';
-      // Then it says what is wrong with our certificate.
-      if (response.statusCode === unauthorized)
-        response.on('data', (piece: Buffer) => {
-          if (refusal.length < maxRefusalLength) refusal += `${refusal === '' ? ': ' : ''}${piece}`;
+    const call = request(
+      { agent, host: options.host, port: options.port, path: options.path ?? '/readyz' },
+      (response) => {
+        let refusal = '';
+        // Then it says what is wrong with our certificate.
+        if (response.statusCode === unauthorized)
+          response.on('data', (piece: Buffer) => {
+            if (refusal.length < maxRefusalLength) refusal += `${refusal === '' ? ': ' : ''}${piece}`;
+          });
+        else response.resume();
+        response.once('end', () => {
+          const ready = response.statusCode === 200;
+          const lifelinePort = Number(response.headers[lifelineHeader] ?? 0);
+          settle({
+            state: ready ? 'ready' : 'unready',
+            reason: `/readyz answered ${response.statusCode}${refusal}`,
+            masters: parseMasters(response.headers[mastersHeader] as string | undefined),
+            ...(lifelinePort > 0 && lifelinePort < 65_536 && { lifelinePort }),
+          });
         });
-      else response.resume();
-      response.once('end', () => {
-        const ready = response.statusCode === 200;
-        const lifelinePort = Number(response.headers[lifelineHeader] ?? 0);
-        settle({
-          state: ready ? 'ready' : 'unready',
-          reason: `/readyz answered ${response.statusCode}${refusal}`,
-          masters: parseMasters(response.headers[mastersHeader] as string | undefined),
-          ...(lifelinePort > 0 && lifelinePort < 65_536 && { lifelinePort }),
-        });
-      });
-      response.once('error', (error) => settle({ state: 'unreachable', reason: error.message }));
-    });
+        response.once('error', (error) => settle({ state: 'unreachable', reason: error.message }));
+      },
+    );
     // Where it was this process that stood still, the answer is there and has its turn before the immediate.
     const deadline = setInterval(() => setImmediate(overdue), options.timeoutMs);
     const overdue = () => {

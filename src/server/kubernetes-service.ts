@@ -15,6 +15,7 @@ import { isLoopback } from './listening.ts';
 import { splitAddress } from './load-config.ts';
 import { MasterResolver } from './resolve-masters.ts';
 import { serviceRanges } from './service-ranges.ts';
+import type { MasterReadiness } from './serving/master-readiness.ts';
 
 const namespace = 'default';
 const name = 'kubernetes';
@@ -24,65 +25,88 @@ const endpointSlices = { group: 'discovery.k8s.io', version: 'v1', resource: 'en
 
 /** Names are looked up again this often: their addresses may change. */
 const lookAgainMs = 5_000;
+const retryMs = 500;
 
-/** Corrects it now and whenever the members or the addresses of their names change, until the leadership ends. Returns a function to call when `config` has changed. */
+/**
+ * Corrects the Service now, and until the leadership ends whenever the members, their addresses or their readiness
+ * change. Returns a function to call when `config` has changed.
+ */
 export async function keepKubernetesService(
   { client, signal }: Pick<LeaderContext, 'client' | 'signal'>,
   config: Pick<MasterConfig, 'members' | 'network' | 'apiNames'>,
   directory: MemberDirectory,
   logger: Logger,
   resolver = new MasterResolver({ ipv6: isIPv6(firstServiceAddress(config)), logger }),
+  readiness?: MasterReadiness,
 ): Promise<() => void> {
-  let done = '';
-  const correct = async (): Promise<void> => {
-    if (signal.aborted) return;
+  const resolve = async () => {
     const voters = directory.list().filter(({ learner, apiAddress }) => !learner && apiAddress !== '');
-    const { members, network } = { ...config, ...(voters.length > 0 && { members: voters }) };
+    const members: ServiceConfig['members'] = voters.length > 0 ? voters : config.members;
     const hosts = members.map(({ apiAddress }) => splitAddress(apiAddress).host);
-    const addresses = await resolver.resolve(hosts);
-    const wanted = { members, network, addresses, apiNames: config.apiNames };
-    const text = JSON.stringify([members, [...addresses], apiHosts(wanted)]);
+    return { members, addresses: await resolver.resolve(hosts) };
+  };
+  let resolved = await resolve();
+  let done = '';
+  const write = async (): Promise<void> => {
+    const members = resolved.members.map(({ apiAddress }) => ({ apiAddress, ready: readiness?.isReady(apiAddress) }));
+    const wanted = { members, addresses: resolved.addresses, network: config.network, apiNames: config.apiNames };
+    const text = JSON.stringify([members, [...wanted.addresses], apiHosts(wanted)]);
     if (text === done || signal.aborted) return;
+    done = '';
     await ensureKubernetesService(client, wanted);
     done = text;
   };
-  let running = Promise.resolve();
-  const correctSoon = () => {
-    running = running.then(correct).catch((error: Error) => {
-      if (!signal.aborted)
-        logger.warn({ reason: error.message }, 'the list of masters in the Service kubernetes is old');
-    });
+  await write();
+
+  let retry: NodeJS.Timeout | undefined;
+  const onFailure = (error: Error) => {
+    if (signal.aborted) return;
+    logger.warn({ reason: error.message }, 'the endpoints of the Service kubernetes were not updated; retrying');
+    clearTimeout(retry);
+    retry = setTimeout(writeSoon, retryMs).unref();
   };
-  directory.onChange(correctSoon, signal);
-  const hasNames = () =>
-    [...directory.list(), ...config.members].some(
-      ({ apiAddress }) => apiAddress !== '' && isIP(splitAddress(apiAddress).host) === 0,
-    );
+  let writing = Promise.resolve();
+  const writeSoon = () => {
+    writing = writing.then(write).catch(onFailure);
+  };
+  // Names are resolved apart from the writes, so that slow DNS does not delay the withdrawal of a dead master.
+  let resolving = Promise.resolve();
+  const resolveSoon = () => {
+    const update = async () => {
+      if (!signal.aborted) resolved = await resolve();
+    };
+    resolving = resolving.then(update).then(writeSoon, onFailure);
+  };
+  directory.onChange(resolveSoon, signal);
+  readiness?.onChange(writeSoon);
+  const hasNames = () => resolved.members.some(({ apiAddress }) => isIP(splitAddress(apiAddress).host) === 0);
   const timer = setInterval(() => {
-    if (hasNames()) correctSoon();
+    if (signal.aborted) clearInterval(timer);
+    else if (hasNames()) resolveSoon();
   }, lookAgainMs).unref();
   signal.addEventListener('abort', () => clearInterval(timer), { once: true });
-  await correct();
-  return correctSoon;
+  // Any of the inputs may have changed during the first write.
+  writeSoon();
+  resolveSoon();
+  return resolveSoon;
 }
 
 /** Creates what is missing and corrects the list of masters. */
 export async function ensureKubernetesService(client: ApiClient, config: ServiceConfig): Promise<void> {
-  const wanted = planKubernetesService(config);
-  await ensure(client, resources.services, wanted.service, (present) => present);
+  const initial = planKubernetesService(config);
+  await ensure(client, resources.services, initial.service, (present) => present);
   // As long as no name can be resolved, what an earlier leader found is better than nothing.
-  const isKnown = wanted.slice.endpoints.length > 0;
-  await Promise.all([
-    ensure(client, endpoints, wanted.endpoints, (present) =>
-      isKnown ? { ...present, subsets: wanted.endpoints.subsets } : present,
-    ),
-    ensure(client, endpointSlices, wanted.slice, (present) =>
-      withHosts(
-        isKnown ? { ...present, endpoints: wanted.slice.endpoints, ports: wanted.slice.ports } : present,
-        apiHosts(config),
-      ),
-    ),
-  ]);
+  const isKnown = initial.slice.endpoints.length > 0;
+  let wanted = initial;
+  // The slice comes first, because the nodes route by it.
+  await ensure(client, endpointSlices, initial.slice, (present) => {
+    wanted = planKubernetesService(config, present);
+    const { endpoints, ports } = wanted.slice;
+    return withHosts(isKnown ? { ...present, endpoints, ports } : present, apiHosts(config));
+  });
+  await ensure(client, endpoints, wanted.endpoints, (present) =>
+    isKnown ? { ...present, subsets: wanted.endpoints.subsets } : present,
+  );
 }
 
 /** Every HOST:PORT of the API, and so of the image registry. */
@@ -94,14 +118,18 @@ function apiHosts({ members, network, apiNames = [] }: ServiceConfig): string[] 
 }
 
 interface ServiceConfig {
-  readonly members: readonly { readonly apiAddress: string }[];
+  /** Without `ready`, a master's endpoint keeps its present condition, and a new one is ready. */
+  readonly members: readonly { readonly apiAddress: string; readonly ready?: boolean | undefined }[];
   readonly network: MasterConfig['network'];
   readonly apiNames?: readonly string[] | undefined;
   /** Of hosts that are names. Absent: there are none. */
   readonly addresses?: ReadonlyMap<string, string>;
 }
 
-export function planKubernetesService(config: ServiceConfig): {
+export function planKubernetesService(
+  config: ServiceConfig,
+  present?: EndpointSlice,
+): {
   service: Service;
   endpoints: Endpoints;
   slice: EndpointSlice;
@@ -118,6 +146,9 @@ export function planKubernetesService(config: ServiceConfig): {
   const hosts = [...new Set(found.filter((host) => isIPv6(host) === isSix))].sort();
   // Masters without root share an address and differ by port; a Service can name one port only.
   const { port } = places[0]!;
+  const withdrawn = withdrawnHosts(config, hosts, present);
+  const listed = (isWithdrawn: boolean) =>
+    hosts.filter((host) => withdrawn.has(host) === isWithdrawn).map((ip) => ({ ip }));
   const labels = { component: 'apiserver', provider: 'kubernetes' };
   const skipMirror = { 'endpointslice.kubernetes.io/skip-mirror': 'true' };
   return {
@@ -140,7 +171,13 @@ export function planKubernetesService(config: ServiceConfig): {
       metadata: { namespace, name, labels: skipMirror },
       subsets:
         hosts.length > 0
-          ? [{ addresses: hosts.map((ip) => ({ ip })), ports: [{ name: 'https', port, protocol: 'TCP' }] }]
+          ? [
+              {
+                addresses: listed(false),
+                ...(withdrawn.size > 0 && { notReadyAddresses: listed(true) }),
+                ports: [{ name: 'https', port, protocol: 'TCP' }],
+              },
+            ]
           : [],
     },
     slice: {
@@ -148,13 +185,29 @@ export function planKubernetesService(config: ServiceConfig): {
       kind: 'EndpointSlice',
       metadata: { namespace, name, labels: { 'kubernetes.io/service-name': name } },
       addressType: isSix ? 'IPv6' : 'IPv4',
-      endpoints: hosts.map((host) => ({ addresses: [host], conditions: { ready: true } })),
+      endpoints: hosts.map((host) => ({ addresses: [host], conditions: { ready: !withdrawn.has(host) } })),
       ports: [{ name: 'https', port, protocol: 'TCP' }],
     },
   };
 }
 
-function firstServiceAddress({ network }: Pick<MasterConfig, 'network'>): string {
+/**
+ * The hosts whose endpoints are not ready; never all of them. They stay listed, because agents and the node autoscaler
+ * learn from the slice which machines are masters.
+ */
+function withdrawnHosts(config: ServiceConfig, hosts: readonly string[], present?: EndpointSlice): ReadonlySet<string> {
+  const wasReady = (address: string) =>
+    present?.endpoints?.find(({ addresses }) => addresses[0] === address)?.conditions?.ready ?? true;
+  const isReady = (address: string) =>
+    config.members.some(({ apiAddress, ready }) => {
+      const { host } = splitAddress(apiAddress);
+      return (config.addresses?.get(host) ?? host) === address && (ready ?? wasReady(address));
+    });
+  const withdrawn = hosts.filter((host) => !isReady(host));
+  return new Set(withdrawn.length < hosts.length ? withdrawn : []);
+}
+
+export function firstServiceAddress({ network }: Pick<MasterConfig, 'network'>): string {
   return firstAddress(serviceRanges(network.serviceCidr)[0]!);
 }
 

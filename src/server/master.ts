@@ -19,11 +19,10 @@ import { startGrpc } from './parts/grpc.ts';
 import { startHttps } from './parts/https.ts';
 import { startLeading } from './parts/leader/index.ts';
 import { followMembers } from './parts/members.ts';
+import { awaitClientsMoved } from './parts/own-endpoint.ts';
 import { type MasterContext, RunningParts } from './parts/part.ts';
+import { startServing } from './parts/serving.ts';
 import { LiveSettings } from './settings/live-settings.ts';
-
-/** Load balancers see within this time that this master is not ready any more; until then it serves. */
-const drainNoticeMs = 500;
 
 export interface Master {
   /** Gives leadership away if it has it, lets running requests end, closes the log. */
@@ -85,8 +84,9 @@ export async function startMaster(
   const encryption = await startEncryption(context, consensus, members);
   parts.add(encryption);
   context.settings.follow(encryption.objects, ending.signal);
-  const gate = startGate(context, encryption, members);
-  parts.add(gate);
+  const serving = startServing(context, consensus);
+  const gate = startGate(context, encryption, members, serving.state);
+  parts.add(serving, gate);
   const api = createApi(context, encryption, certificates, gate.gate, members);
   const { store } = consensus;
   const snapshotSource: SnapshotSource = { store, takeSnapshot: () => store.snapshotStream(), identity: config };
@@ -120,7 +120,7 @@ export async function startMaster(
   const stop = async () => {
     ending.abort();
     await parts.drain();
-    if (consensus.hasOtherVoters()) await new Promise((resolve) => setTimeout(resolve, drainNoticeMs));
+    if (consensus.hasOtherVoters()) await awaitClientsMoved(context, consensus, members, api);
     await parts.stop();
   };
   let stopped: Promise<void> | undefined;

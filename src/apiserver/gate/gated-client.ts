@@ -5,6 +5,7 @@ import { resources } from '../../api/types.ts';
 import { eventWith } from '../../client/occurrence.ts';
 import type { ApiClient, ListOptions, WatchEvent } from '../../client/types.ts';
 import type { ResourceRequestInfo } from '../http/request-info.ts';
+import { admitWatch, watchUnavailable } from './admit-watch.ts';
 import { type Call, endTrail, type Gate, jsonBody } from './index.ts';
 
 export interface GatedCaller extends Omit<Call, 'info'> {
@@ -125,8 +126,11 @@ async function* watch<T extends TypedObject>(
   let release: (() => void) | undefined;
   let outcome: number | Error = 200;
   try {
+    const stale = caller.isLimited ? admitWatch(gate.serving) : undefined;
     if (caller.isLimited) release = gate.watches.take(caller.user);
-    yield* client.watch<T>(resource, options);
+    const signal = stale && AbortSignal.any([stale, ...(options.signal ? [options.signal] : [])]);
+    yield* client.watch<T>(resource, signal ? { ...options, signal } : options);
+    if (stale?.aborted) throw watchUnavailable(gate.serving?.staleReason());
   } catch (error) {
     outcome = error as Error;
     throw error;

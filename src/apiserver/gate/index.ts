@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { ApiError } from '../../api/status.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
+import type { Serving } from '../../lib/cluster-protocol/serving.ts';
 import type { Auditor, AuditTrail } from '../audit/index.ts';
 import { type Revocations, RevokedError } from '../authentication/revocations.ts';
 import type { Fairness } from '../fairness/index.ts';
@@ -26,6 +27,8 @@ export interface GateOptions {
   readonly auditor?: Auditor | undefined;
   /** Absent: nothing waits for its turn. */
   readonly fairness?: Fairness | undefined;
+  /** Absent: watches are always served. */
+  readonly serving?: Serving | undefined;
   readonly watches?: WatchSeats | undefined;
   readonly calls?: WatchSeats | undefined;
   readonly clock?: Pick<Clock, 'nowMs'> | undefined;
@@ -46,6 +49,7 @@ export class Gate {
   readonly revocations: Revocations | undefined;
   readonly auditor: Auditor | undefined;
   readonly fairness: Fairness | undefined;
+  readonly serving: Serving | undefined;
   /** Shared by all entrances, so that a user's limit holds for their sum. */
   readonly watches: WatchSeats;
   readonly #calls: WatchSeats;
@@ -53,10 +57,11 @@ export class Gate {
   readonly #connections = new OpenConnections();
   #closing: NodeJS.Timeout | undefined;
 
-  constructor({ revocations, auditor, fairness, watches, calls, clock }: GateOptions = {}) {
+  constructor({ revocations, auditor, fairness, serving, watches, calls, clock }: GateOptions = {}) {
     this.revocations = revocations;
     this.auditor = auditor;
     this.fairness = fairness;
+    this.serving = serving;
     this.watches = watches ?? new WatchSeats();
     this.#calls = calls ?? new WatchSeats(defaultCallLimits, 'calls');
     this.#clock = clock ?? systemClock;

@@ -39,6 +39,10 @@ export function isLoadBalancer(connection: object): boolean {
   return callers.get(connection)?.user?.groups.includes(identities.loadBalancersGroup) ?? false;
 }
 
+export function isMaster(connection: object): boolean {
+  return callers.get(connection)?.user?.groups.includes(identities.peersOrganization) ?? false;
+}
+
 /** The HTTP/2 session or the socket that carries the request. */
 export function connectionOf(request: HttpRequest): Connection | undefined {
   return (request as { stream?: { session?: Connection } }).stream?.session ?? request.socket;

@@ -6,8 +6,10 @@ import { ApiError } from '../../api/status.ts';
 import { scaleColumns } from '../../api/table/scale-columns.ts';
 import { type IncludeObject, toPartialObjectMetadata, toTable } from '../../api/table/table.ts';
 import type { KubernetesObject } from '../../api/types.ts';
+import type { Serving } from '../../lib/cluster-protocol/serving.ts';
 import type { Body, WriteRequestOptions } from '../body.ts';
 import { GroupNotServedError, methodNotAllowed, resourceNotServed } from '../errors.ts';
+import { admitWatch } from '../gate/admit-watch.ts';
 import { deprecatedApiRequested, watchEventCounter } from '../metrics/request-metrics.ts';
 import type { MetricsSource } from '../metrics-api/metrics-source.ts';
 import { metricsGroup } from '../metrics-api/resources.ts';
@@ -38,6 +40,8 @@ export interface ResourceHandlerOptions {
   readonly proxy: ResourceProxy | undefined;
   readonly metrics: MetricsSource | undefined;
   readonly watches: WatchSeats;
+  /** Absent: watches are always served. */
+  readonly serving?: Serving | undefined;
   /** Aborts when this server shuts down: watches end, clients resume elsewhere. */
   readonly closing: AbortSignal;
 }
@@ -299,7 +303,7 @@ async function streamWatch(options: ResourceHandlerOptions, exchange: Exchange, 
   // There are no watches in YAML.
   const representation = accepted.encoding === 'yaml' ? { ...accepted, encoding: 'json' as const } : accepted;
   const signal = AbortSignal.any([exchange.signal, options.closing]);
-  const request = watchOptions(exchange.query);
+  const request = { ...watchOptions(exchange.query), until: admitWatch(options.serving) };
   const stream = await options.api.watch({ ...exchange.context, signal }, target, request);
   const encoder = new EventEncoder(stream.definition, representation, includeObjectOf(exchange));
   const { ownWatch } = exchange.response as { readonly ownWatch?: OwnWatch };

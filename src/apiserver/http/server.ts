@@ -16,6 +16,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
 import type { KnownMasters } from '../../lib/cluster-protocol/masters-header.ts';
+import type { Serving } from '../../lib/cluster-protocol/serving.ts';
 import type { TlsFiles } from '../../lib/grpc/service.ts';
 import { http2SessionLimits } from '../../lib/http/http2-limits.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -36,7 +37,7 @@ import type { ResourceApi } from '../resource-api.ts';
 import { fromStoreError } from '../store-errors.ts';
 import type { HttpRequest, HttpResponse, StreamingProxy } from '../streaming-types.ts';
 import type { Tracer } from '../tracing/index.ts';
-import { isLoadBalancer } from './caller-certificate.ts';
+import { isLoadBalancer, isMaster } from './caller-certificate.ts';
 import { createDiscoveryRoutes } from './discovery-routes.ts';
 import type { Exchange } from './exchange.ts';
 import { allPass, createHealthRoutes, type HealthChecks } from './health-routes.ts';
@@ -148,6 +149,9 @@ class HttpsApiServer implements ApiServer {
   #acceptors: readonly Server[] = [];
   readonly #closing = new AbortController();
   #draining = false;
+  readonly #serving: Serving | undefined;
+  /** HTTP/1.1 connections whose latest request was for `/readyz`. */
+  readonly #checkers = new WeakSet<object>();
   readonly #requests: RequestHandler;
   readonly #calls: GrpcCalls;
   readonly #sessions = new Set<ServerHttp2Session>();
@@ -164,10 +168,23 @@ class HttpsApiServer implements ApiServer {
     const closing = () => (this.#closing.signal.aborted ? 'this server is closing' : undefined);
     const readyz = { ...readiness, closing };
     const gate = options.gate ?? new Gate({ auditor: options.auditor, fairness: options.fairness });
+    this.#serving = gate.serving;
+    const unsubscribe = gate.serving?.onChange(() => {
+      if (this.#isStale) this.#sendClientsAway();
+    });
+    this.#closing.signal.addEventListener('abort', () => unsubscribe?.(), { once: true });
     const router = new Router({
       ...options,
       fairness: gate.fairness,
-      resources: { api, streaming, proxy, metrics, watches: gate.watches, closing: this.#closing.signal },
+      resources: {
+        api,
+        streaming,
+        proxy,
+        metrics,
+        watches: gate.watches,
+        serving: gate.serving,
+        closing: this.#closing.signal,
+      },
       documents: createDiscoveryRoutes(
         api,
         () => options.advertised ?? `${this.host}:${this.port}`,
@@ -251,11 +268,20 @@ class HttpsApiServer implements ApiServer {
 
   drain(): void {
     this.#draining = true;
+    this.#sendClientsAway();
+  }
+
+  get #isStale(): boolean {
+    return this.#serving?.staleReason() !== undefined;
+  }
+
+  #sendClientsAway(): void {
     // What is under way goes on, what comes next goes elsewhere. The connection stays: a request that crosses the GOAWAY is known by its number as not
     // served, and its client repeats it; after a reset it could not know.
     for (const session of this.#sessions) askToLeave(session);
-    // Load balancers of ours then ask for /readyz at once, and send nobody here any more.
-    for (const socket of this.#sockets) if (isLoadBalancer(socket)) socket.destroySoon();
+    // `trimast lb` and the leader then ask for /readyz at once, and stop sending clients here.
+    for (const socket of this.#sockets)
+      if (isLoadBalancer(socket) || (this.#checkers.has(socket) && isMaster(socket))) socket.destroySoon();
   }
 
   useCertificate(cert: Buffer, key: Buffer): void {
@@ -312,7 +338,16 @@ class HttpsApiServer implements ApiServer {
 
   #onRequest(request: HttpRequest, response: HttpResponse): void {
     const http = response as unknown as { setHeader(name: string, value: string): void; on: Duplex['on'] };
-    if (this.#draining && request.httpVersionMajor === 1) http.setHeader('connection', 'close');
+    if (request.httpVersionMajor === 1) {
+      const isCheck = request.url?.startsWith('/readyz') === true;
+      if (isCheck) this.#checkers.add(request.socket);
+      else this.#checkers.delete(request.socket);
+      if (this.#draining || (this.#isStale && !isCheck)) http.setHeader('connection', 'close');
+    } else if (this.#isStale) {
+      // Only after the response, so that reads which need no quorum still work when no master has one.
+      const { session } = (response as Http2ServerResponse).stream;
+      http.on('close', () => session && this.#isStale && askToLeave(session as ServerHttp2Session));
+    }
     http.on('error', (error) => this.#options.logger.debug({ err: error }, 'response failed'));
     const served = GrpcCalls.isCall(request)
       ? this.#calls.answer(request, response as Http2ServerResponse)

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
+import { admitWatch } from '../gate/admit-watch.ts';
 import { acceptLogSocket } from '../streaming/log-websocket.ts';
 import type { Target } from '../target.ts';
 import type { RequestContext } from '../types.ts';
@@ -13,7 +14,7 @@ import { watchOptions } from './query-options.ts';
 
 /** Resolves when the watch is over. @throws ApiError before anything was written */
 export async function watchOverWebSocket(
-  { api, closing, watches }: ResourceHandlerOptions,
+  { api, closing, watches, serving }: ResourceHandlerOptions,
   context: RequestContext,
   target: Target,
   query: URLSearchParams,
@@ -28,7 +29,7 @@ export async function watchOverWebSocket(
   const giveBack = watches.take(context.user);
   let stream: WatchStream | undefined;
   try {
-    stream = await api.watch({ ...context, signal }, target, watchOptions(query));
+    stream = await api.watch({ ...context, signal }, target, { ...watchOptions(query), until: admitWatch(serving) });
     const encoder = new EventEncoder(stream.definition, { ...accepted, encoding: 'json' }, 'Metadata');
     // Nothing depends on the subprotocol, but browsers want one of theirs back.
     const [protocol = ''] = (request.headers['sec-websocket-protocol'] ?? '').split(',');

@@ -31,6 +31,11 @@ export interface WatchRequest extends SelectorOptions {
   readonly offerBookmarks?: ((sendBookmark: () => void) => void) | undefined;
   /** The consumer is an informer in this process, which is never blocked, only behind. */
   readonly isInformer?: boolean | undefined;
+  /**
+   * Ends the watch after the initial events and those that are queued. It sends no ERROR, because client-go lists again
+   * after one, while it resumes a watch that has ended from its last event.
+   */
+  readonly until?: AbortSignal | undefined;
   /** Absent or 0: {@link defaultWatchSeconds}, or up to twice that. */
   readonly timeoutSeconds?: number | undefined;
 }
@@ -148,10 +153,10 @@ export async function watchObjects(
   if (context.signal) setMaxListeners(0, context.signal);
   context.signal?.addEventListener('abort', close, { once: true });
   if (context.signal?.aborted) close();
-  // Of a kind that is no longer served like this: clients begin again.
-  const ended = definition.custom?.ended;
-  ended?.addEventListener('abort', close, { once: true });
-  if (ended?.aborted) close();
+  // A custom kind's signal aborts when its definition changes, so that clients start over.
+  const endings = [definition.custom?.ended, request.until].filter((signal) => signal !== undefined);
+  for (const ending of endings) ending.addEventListener('abort', close, { once: true });
+  if (endings.some(({ aborted }) => aborted)) close();
 
   async function* initialEvents(): AsyncGenerator<readonly WatchRecord[]> {
     for (let at = 0; at < snapshot.length; at += initialBatch) {
@@ -168,7 +173,7 @@ export async function watchObjects(
   }
   const end = () => {
     context.signal?.removeEventListener('abort', close);
-    ended?.removeEventListener('abort', close);
+    for (const ending of endings) ending.removeEventListener('abort', close);
     close();
   };
   return {

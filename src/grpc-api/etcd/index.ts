@@ -1,6 +1,7 @@
 /** The etcd v3 interface of one master, on a listener of its own: etcd's services, and `trimast.kv.v1` beside them. */
 
 import type { TLSSocket } from 'node:tls';
+import type { Serving } from '../../lib/cluster-protocol/serving.ts';
 import { type Call, grpcStatus, LeanServer, type Method, type PeerIdentity } from '../../lib/lean-grpc/index.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { RefusalLog, type ScreenClient } from '../../lib/tls/admit-client.ts';
@@ -18,6 +19,7 @@ import { leaseMethods } from './lease-service.ts';
 import { lockMethods } from './lock-service.ts';
 import { maintenanceMethods } from './maintenance-service.ts';
 import { ReadGate } from './read-gate.ts';
+import { whileServing } from './serving-watches.ts';
 import { bboltSnapshot } from './snapshot/etcd-database.ts';
 import { defaultUserLimits, type EtcdUserLimits, UserCounter } from './user-limits.ts';
 import { watchMethods } from './watch-service.ts';
@@ -43,6 +45,8 @@ export interface EtcdApiOptions {
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
   /** Absent: every client of the organizations above may call everything. */
   readonly entrance?: EtcdEntrance | undefined;
+  /** Absent: only watches that ask for a leader end without one. */
+  readonly serving?: Serving | undefined;
   readonly userLimits?: EtcdUserLimits | undefined;
   readonly logger: Logger;
 }
@@ -94,20 +98,20 @@ function countConnection(socket: TLSSocket, connections: UserCounter): string | 
 }
 
 export function etcdMethods(options: EtcdApiOptions): Map<string, Method> {
-  const { clusterId, memberId, store, raft, directory, userLimits } = options;
+  const { clusterId, memberId, store, raft, directory, userLimits, serving } = options;
   const header = new HeaderSource(clusterId, memberId, store, raft);
   const gate = new ReadGate(store);
   const database = () =>
     bboltSnapshot(store, raft.members(), directory, store.stateHash().appliedIndex, raft.leadership().term);
   return requiringLeader(raft, [
     ...kvMethods(store, header, gate),
-    ...watchMethods(store, header, raft, userLimits),
+    ...whileServing(serving, watchMethods(store, header, raft, userLimits)),
     ...leaseMethods(store, header, raft),
     ...clusterMethods(store, header, raft, directory),
     ...maintenanceMethods(store, header, raft, database),
     ...lockMethods(store, header),
-    ...electionMethods(store, header),
-    ...healthMethods(() => raft.leadership().leaderId !== undefined),
+    ...whileServing(serving, electionMethods(store, header)),
+    ...healthMethods(() => raft.leadership().leaderId !== undefined && serving?.staleReason() === undefined),
     ...kvStreamMethods(store, gate),
   ]);
 }

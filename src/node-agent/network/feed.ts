@@ -25,8 +25,12 @@ const FIRST_MESSAGE_TIMEOUT_MS = 10_000;
 const SUSPECTS_LIFE_MS = 5_000;
 /** The whole view is written as one file, at most this often. */
 const SAVE_DELAY_MS = 15_000;
+/**
+ * Until the feed has left a master that lost power, pods are still sent to that master. Large clusters ping less often,
+ * which keeps the masters at about 200 pings a second up to 1,000 nodes.
+ */
+const PING_MS = { min: 1_000, max: 5_000, perNode: 5 };
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
-  'grpc.keepalive_time_ms': 5_000,
   'grpc.keepalive_timeout_ms': 3_000,
   'grpc.max_receive_message_length': 64 * 1024 * 1024,
   'grpc.use_local_subchannel_pool': 1,
@@ -147,7 +151,9 @@ export class NetworkFeed {
 
   #open(address: string): void {
     const { credentials, view, clock, logger } = this.#options;
-    const client = new GrpcClient(NetworkService, address, credentials, CHANNEL_OPTIONS);
+    const pingMs = Math.min(PING_MS.max, Math.max(PING_MS.min, PING_MS.perNode * view.nodes.size));
+    const channelOptions = { ...CHANNEL_OPTIONS, 'grpc.keepalive_time_ms': pingMs };
+    const client = new GrpcClient(NetworkService, address, credentials, channelOptions);
     const request = { resumeRevision: this.#needsFullSet ? 0n : view.revision, scopePods: true };
     const stream = client.serverStream(NetworkService.method.watchNetwork, request);
     let ended = false;

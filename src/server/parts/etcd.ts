@@ -29,6 +29,7 @@ export async function startEtcd(
       newMemberId: () => nextMemberId(store, () => directory.list().map(({ id }) => id)),
     },
     tls: config.tls,
+    serving: gate.serving,
     entrance: etcdEntrance(gate),
     logger: logger.child({ part: 'etcd' }),
   });

@@ -94,6 +94,10 @@ export async function startGrpc(
     ending,
     dispatcher.renewNetworkStreams,
   );
+  // The nodes must hear from another master that this one is no longer an endpoint of the Service `kubernetes`.
+  gate.serving?.onChange(() => {
+    if (gate.serving?.staleReason() !== undefined) dispatcher.renewNetworkStreams();
+  });
   api.held.add('pods', (key) => dispatcher.pod(key));
   api.held.add('nodes', ({ name }) => dispatcher.node(name));
   const entrance = new GrpcEntrance(gate);
@@ -130,7 +134,7 @@ export async function startGrpc(
   const health = addHealthService(
     server,
     [ResourceService.typeName, DispatcherService.typeName, NetworkService.typeName],
-    () => !ending.aborted && raft.leadership().leaderId !== undefined,
+    () => !ending.aborted && raft.leadership().leaderId !== undefined && gate.serving?.staleReason() === undefined,
   );
   const listening = listeningAt(config.listen, self.grpcAddress);
   const grpcLogger = logger.child({ part: 'grpc' });

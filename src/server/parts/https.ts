@@ -130,7 +130,7 @@ export async function startHttps(
   const known: Https['known'] = { pods: () => [] };
   const leaders = new LeadershipHistory(raft, systemClock);
   const debugStatus = async () => {
-    const problem = progress.problem() ?? leaderless() ?? raft.health().problem;
+    const problem = progress.problem() ?? leaderless() ?? raft.health().problem ?? gate.serving?.staleReason();
     const status = await masterStatus(self.name, raft, store, hashWatch.problems, problem, schedulerConfiguration);
     const proposedEpoch = nextEpoch?.proposed();
     const keysWarning = status.role === 'leader' ? encryption.exportWarning(backups.status?.lastAt) : undefined;
@@ -201,6 +201,7 @@ export async function startHttps(
           : 'the default roles are not there yet',
       raft: () =>
         raft.leadership().leaderId === undefined ? (leaderless() ?? 'no leader is known') : raft.health().problem,
+      serving: () => gate.serving?.staleReason(),
       progress: () => progress.problem(),
       shutdown: () => (ending.aborted ? 'this master is shutting down' : undefined),
     },

@@ -5,14 +5,18 @@ import { ensureBootstrapObjects } from '../../../apiserver/bootstrap.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { frontProxyName } from '../../../pki/identities.ts';
 import { ensureDnsService } from '../../dns-service.ts';
-import { keepKubernetesService } from '../../kubernetes-service.ts';
 import type { LeaderLoop } from '../../leader-loops.ts';
 import { ensureServiceCidr } from '../../service-ranges.ts';
-import { sharedNames } from '../../settings/overlay.ts';
 import type { Members } from '../members.ts';
 import type { MasterContext } from '../part.ts';
+import { serviceKeeper } from './kubernetes-service.ts';
 
-export function bootstrap({ config, settings, clusterLogger }: MasterContext, { directory }: Members): LeaderLoop {
+export function bootstrap(
+  master: MasterContext,
+  members: Members,
+  keepService = serviceKeeper(master, members),
+): LeaderLoop {
+  const { config, clusterLogger } = master;
   return {
     name: 'bootstrap',
     async start(context) {
@@ -24,19 +28,7 @@ export function bootstrap({ config, settings, clusterLogger }: MasterContext, { 
       const clientCaPem = readFileSync(config.tls.caFile, 'utf8');
       await keepAuthenticationInfo(context.client, { clientCaPem, requestHeader }, new Date());
       await ensureServiceCidr(context.client, config.network.serviceCidr, systemClock.nowMs());
-      const live = {
-        members: config.members,
-        get network() {
-          return settings.current.network;
-        },
-        get apiNames() {
-          return settings.current.apiNames ?? [];
-        },
-      };
-      const correct = await keepKubernetesService(context, live, directory, clusterLogger);
-      settings.onChange(({ current }) => sharedNames(current), context.signal, correct);
-      // They may have changed during the first pass.
-      correct();
+      await keepService(context);
       await ensureDnsService(context.client, config.network, clusterLogger);
     },
   };

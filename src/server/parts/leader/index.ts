@@ -25,6 +25,7 @@ import type { Members } from '../members.ts';
 import type { MasterContext, Part } from '../part.ts';
 import { bootstrap } from './bootstrap.ts';
 import { startContainment } from './containment.ts';
+import { existingServiceLoop, serviceKeeper } from './kubernetes-service.ts';
 import { upkeep } from './upkeep.ts';
 import { workloads } from './workloads.ts';
 
@@ -58,6 +59,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
     const { clusterId, epoch = 1 } = context.config;
     return identityOf(clusterId, epoch, restoreId && Buffer.from(restoreId).toString());
   };
+  const keepService = serviceKeeper(context, members, { raft, certificates: certificates.own });
   const leading = runLeaderLoops({
     proposer: raft,
     // They call this very process.
@@ -71,7 +73,8 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
         select: ({ current }) => current.network.virtualAddress,
         create: (config) => virtualAddress({ ...context, config }, https, previousLeader()),
       }),
-      bootstrap(context, members),
+      existingServiceLoop(keepService),
+      bootstrap(context, members, keepService),
       ...workloads(context, api, https, grpc, certificates, containment.guard, backupIdentity).map(
         containment.whenReady,
       ),

@@ -1,0 +1,28 @@
+/** Faults of single masters in a local cluster, and their effect on the Service `default/kubernetes`. */
+import type { EndpointSlice } from '../../src/api/generated/types/discovery-v1.ts';
+import { ClusterTarget } from '../../src/cli/chaos/cluster-target.ts';
+import { openCluster } from '../../src/cli/local-cluster/open-cluster.ts';
+import type { Cluster } from './cluster.ts';
+
+/** The caller closes it. */
+export function chaosTarget({ dir }: Cluster): ClusterTarget {
+  const { cluster, paths } = openCluster({ dir });
+  return new ClusterTarget(cluster, paths);
+}
+
+/** Clients and nodes still reach the master. `target.block([])` heals it. */
+export function cutOff(target: ClusterTarget, master: string): Promise<void> {
+  const others = target.masters.filter((other) => other !== master);
+  return target.block(
+    others.flatMap((other) => [
+      { from: master, to: other },
+      { from: other, to: master },
+    ]),
+  );
+}
+
+/** The addresses of the endpoints that are not ready. */
+export async function withdrawnMasters(cluster: Cluster): Promise<string[]> {
+  const { endpoints } = await cluster.json<EndpointSlice>('get endpointslice kubernetes --request-timeout=10s');
+  return endpoints.filter(({ conditions }) => !conditions?.ready).flatMap(({ addresses }) => addresses);
+}

@@ -1,0 +1,17 @@
+/** Ties the watches of remote clients to the master's serving state. */
+import { ApiError } from '../../api/status.ts';
+import type { Serving } from '../../lib/cluster-protocol/serving.ts';
+
+const retryAfterSeconds = 1;
+
+/** Returns the signal that ends the watch. @throws ApiError ServiceUnavailable while the replica may be stale */
+export function admitWatch(serving: Serving | undefined): AbortSignal | undefined {
+  const reason = serving?.staleReason();
+  if (reason !== undefined) throw watchUnavailable(reason);
+  return serving?.watchSignal();
+}
+
+export function watchUnavailable(reason = 'this master was cut off from the others'): ApiError {
+  const message = `${reason}: resume the watch on another master, from the last resourceVersion`;
+  return new ApiError('ServiceUnavailable', message, { retryAfterSeconds });
+}

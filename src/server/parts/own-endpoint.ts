@@ -1,0 +1,54 @@
+/** The pause between draining and stopping, in which load balancers and nodes stop sending clients to this master. */
+import { isIPv6 } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { resources } from '../../api/types.ts';
+import { systemClock } from '../../lib/clock.ts';
+import { firstServiceAddress } from '../kubernetes-service.ts';
+import { splitAddress } from '../load-config.ts';
+import { MasterResolver } from '../resolve-masters.ts';
+import { awaitWithdrawal } from '../serving/await-withdrawal.ts';
+import type { Api } from './api.ts';
+import type { Consensus } from './consensus.ts';
+import type { Members } from './members.ts';
+import type { MasterContext } from './part.ts';
+
+/** Load balancers see within this time that this master is no longer ready. */
+const drainNoticeMs = 500;
+const resolveTimeoutMs = 500;
+/** Another master's stop or an election may leave this one without a leader for a moment. */
+const leaderlessPatienceMs = 500;
+
+export async function awaitClientsMoved(
+  context: MasterContext,
+  { raft }: Consensus,
+  members: Members,
+  { client }: Api,
+): Promise<void> {
+  const notice = sleep(drainNoticeMs);
+  let otherLeaderSeenMs = systemClock.monotonicMs();
+  const key = { namespace: 'default', name: 'kubernetes' };
+  const isWithdrawn = await awaitWithdrawal({
+    address: await Promise.race([ownAddress(context, members), sleep(resolveTimeoutMs, undefined)]),
+    readSlice: () =>
+      client.get<EndpointSlice>(resources.endpointSlices, key, { resourceVersion: '0' }).catch(() => undefined),
+    hasOtherLeader() {
+      const { leaderId } = raft.leadership();
+      if (leaderId !== undefined && leaderId !== context.self.id) otherLeaderSeenMs = systemClock.monotonicMs();
+      return systemClock.monotonicMs() - otherLeaderSeenMs < leaderlessPatienceMs;
+    },
+    clock: systemClock,
+  });
+  if (!isWithdrawn) context.logger.info('stopping while still an endpoint of the Service kubernetes');
+  await notice;
+}
+
+async function ownAddress(
+  { config, self, logger }: MasterContext,
+  { directory }: Members,
+): Promise<string | undefined> {
+  const { host } = splitAddress(self.apiAddress);
+  const others = directory.others().flatMap(({ apiAddress }) => (apiAddress ? [splitAddress(apiAddress).host] : []));
+  const resolver = new MasterResolver({ ipv6: isIPv6(firstServiceAddress(config)), logger });
+  return (await resolver.resolve([host, ...others])).get(host);
+}

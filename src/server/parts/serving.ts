@@ -1,0 +1,31 @@
+/** Connects this master's serving state to Raft and to the log. */
+import { systemClock } from '../../lib/clock.ts';
+import { ServingState } from '../serving/serving-state.ts';
+import type { Consensus } from './consensus.ts';
+import type { MasterContext, Part } from './part.ts';
+
+/** An election takes up to about this many fsyncs, and with one split vote up to this many election timeouts. */
+const fsyncsPerElection = 10;
+const timeoutsPerElection = 4;
+
+export interface ServingPart extends Part {
+  readonly state: ServingState;
+}
+
+export function startServing({ config, load, clusterLogger: logger }: MasterContext, { raft }: Consensus): ServingPart {
+  const stopped = new AbortController();
+  const state = new ServingState({
+    raft,
+    clock: systemClock,
+    signal: stopped.signal,
+    isBusy: () => load.isBusy,
+    slowElectionMs: () =>
+      fsyncsPerElection * raft.health().diskMs + timeoutsPerElection * (config.electionTimeoutMs ?? 0),
+  });
+  state.onChange(() => {
+    const reason = state.staleReason();
+    if (reason === undefined) logger.info('this master is current and serves watches');
+    else logger.warn({ reason }, 'watches are ended and refused, so that clients move to another master');
+  });
+  return { name: 'serving', state, stop: () => stopped.abort() };
+}

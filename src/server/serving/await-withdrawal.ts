@@ -1,0 +1,36 @@
+/** Keeps a stopping master's API port open until the nodes no longer send pods to it. */
+import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { delay } from '../../client/backoff.ts';
+import type { Clock } from '../../lib/clock.ts';
+
+/** A leader of an earlier version never withdraws an endpoint. */
+export const withdrawalTimeoutMs = 2_500;
+/** For the change to reach every node's rules. */
+export const propagationMs = 1_000;
+const pollMs = 25;
+
+export interface WithdrawalOptions {
+  /** The IP address of this master's endpoint. Undefined: it has none. */
+  readonly address: string | undefined;
+  /** The EndpointSlice `default/kubernetes` in the local replica. */
+  readonly readSlice: () => Promise<EndpointSlice | undefined>;
+  /** False if nobody can write the change, as when all masters stop together. */
+  readonly hasOtherLeader: () => boolean;
+  readonly clock: Clock;
+}
+
+/** Returns false if the endpoint is still ready, so that some connections from pods will fail. */
+export async function awaitWithdrawal(options: WithdrawalOptions): Promise<boolean> {
+  const { address, readSlice, hasOtherLeader, clock } = options;
+  const never = new AbortController().signal;
+  const deadlineMs = clock.monotonicMs() + withdrawalTimeoutMs;
+  for (;;) {
+    const own = (await readSlice())?.endpoints?.find(({ addresses }) => addresses[0] === address);
+    if (!own) return true;
+    if (own.conditions?.ready === false) break;
+    if (!hasOtherLeader() || clock.monotonicMs() >= deadlineMs) return false;
+    await delay(clock, pollMs, never);
+  }
+  await delay(clock, propagationMs, never);
+  return true;
+}

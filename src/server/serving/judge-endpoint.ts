@@ -1,0 +1,25 @@
+/** The leader's verdict on whether pods should be sent to another master. Pure. */
+import type { Health } from '../../lb/health-check.ts';
+
+/** Raft counts a peer as inactive after one election timeout. A short pause must not withdraw its endpoint. */
+export const inactiveLimitMs = 1_000;
+
+export interface MasterObservation {
+  /** The latest result of its `/readyz`. Absent: there is none yet. */
+  readonly health?: Pick<Health, 'state' | 'reason'> | undefined;
+  /** For how long Raft has counted it as inactive. Absent: it is active. */
+  readonly inactiveMs?: number | undefined;
+}
+
+export type EndpointVerdict = { readonly ready: true } | { readonly ready: false; readonly reason: string };
+
+/**
+ * Undefined: the endpoint stays as it is. In particular, a master that takes part in Raft is not withdrawn for a late or
+ * failed check, because it may be busy, or a firewall may block only the leader.
+ */
+export function judgeEndpoint({ health, inactiveMs }: MasterObservation): EndpointVerdict | undefined {
+  if (health?.state === 'unready') return { ready: false, reason: health.reason };
+  if (inactiveMs === undefined) return health?.state === 'ready' ? { ready: true } : undefined;
+  if (health?.state === 'unreachable') return { ready: false, reason: health.reason };
+  return inactiveMs >= inactiveLimitMs ? { ready: false, reason: 'it does not respond to the leader' } : undefined;
+}

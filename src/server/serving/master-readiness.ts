@@ -1,0 +1,130 @@
+/**
+ * Observes on the leader which masters serve, from Raft's heartbeats and from each master's `/readyz`. Every released
+ * version provides both, and only the leader writes the endpoints, so no master depends on a newer one to be restored.
+ */
+import { type Health, startHealthCheck } from '../../lb/health-check.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
+import type { RaftNode } from '../../raft/types.ts';
+import type { MemberDirectory } from '../cluster/member-directory.ts';
+import { splitAddress } from '../load-config.ts';
+import { judgeEndpoint } from './judge-endpoint.ts';
+
+const raftIntervalMs = 250;
+/** A master that stops or crashes closes the connection, and is then checked at once. */
+const checkIntervalMs = 1_000;
+const checkTimeoutMs = 1_000;
+/** The check `raft` fails during every election. The check `serving` covers longer failures. */
+const checkPath = '/readyz?exclude=raft';
+
+export interface MasterReadiness {
+  /** Undefined: this leader has no verdict yet. */
+  isReady(apiAddress: string): boolean | undefined;
+  onChange(listener: () => void): void;
+}
+
+export interface MasterReadinessOptions {
+  readonly memberId: number;
+  readonly raft: Pick<RaftNode<unknown>, 'status'>;
+  readonly directory: MemberDirectory;
+  readonly certificates: Pick<ReloadingCertificates, 'current'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Ends with the leadership. */
+  readonly signal: AbortSignal;
+}
+
+interface Peer {
+  readonly id: number;
+  readonly name: string;
+  readonly stopCheck: () => void;
+  health?: Health;
+  inactiveSinceMs?: number | undefined;
+  ready?: boolean;
+}
+
+export class MasterReadinessWatch implements MasterReadiness {
+  readonly #options: MasterReadinessOptions;
+  /** By API address. */
+  readonly #peers = new Map<string, Peer>();
+  readonly #listeners: (() => void)[] = [];
+  #cancelPoll: (() => void) | undefined;
+
+  constructor(options: MasterReadinessOptions) {
+    this.#options = options;
+    const { directory, signal } = options;
+    if (signal.aborted) return;
+    const stop = () => {
+      this.#cancelPoll?.();
+      for (const peer of this.#peers.values()) peer.stopCheck();
+    };
+    signal.addEventListener('abort', stop, { once: true });
+    directory.onChange(() => this.#followMembers(), signal);
+    this.#followMembers();
+    void this.#pollRaft();
+  }
+
+  isReady(apiAddress: string): boolean | undefined {
+    const { directory, memberId } = this.#options;
+    // The leader can write the endpoints only while it has a quorum.
+    if (directory.list().some((member) => member.id === memberId && member.apiAddress === apiAddress)) return true;
+    return this.#peers.get(apiAddress)?.ready;
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  #followMembers(): void {
+    const { directory, certificates } = this.#options;
+    const voters = directory.others().filter(({ learner, apiAddress }) => !learner && apiAddress !== '');
+    for (const [address, peer] of this.#peers) {
+      if (voters.some(({ id, apiAddress }) => id === peer.id && apiAddress === address)) continue;
+      peer.stopCheck();
+      this.#peers.delete(address);
+    }
+    for (const { id, name, apiAddress } of voters) {
+      if (this.#peers.has(apiAddress)) continue;
+      const stopCheck = startHealthCheck({
+        ...splitAddress(apiAddress),
+        path: checkPath,
+        certificates,
+        intervalMs: checkIntervalMs,
+        timeoutMs: checkTimeoutMs,
+        onResult: (health) => {
+          peer.health = health;
+          this.#judge(peer);
+        },
+      });
+      const peer: Peer = { id, name, stopCheck };
+      this.#peers.set(apiAddress, peer);
+    }
+  }
+
+  async #pollRaft(): Promise<void> {
+    const { raft, clock, signal } = this.#options;
+    // It fails only when Raft has stopped, which also ends the leadership.
+    const status = this.#peers.size > 0 ? await raft.status().catch(() => undefined) : undefined;
+    if (signal.aborted) return;
+    for (const peer of this.#peers.values()) {
+      const active = status?.peers.find(({ id }) => id === peer.id)?.active;
+      if (active === undefined) continue;
+      peer.inactiveSinceMs = active ? undefined : (peer.inactiveSinceMs ?? clock.monotonicMs());
+      this.#judge(peer);
+    }
+    this.#cancelPoll = clock.setTimer(raftIntervalMs, () => void this.#pollRaft());
+  }
+
+  #judge(peer: Peer): void {
+    const { clock, logger } = this.#options;
+    const { name: master, health, inactiveSinceMs } = peer;
+    const inactiveMs = inactiveSinceMs === undefined ? undefined : clock.monotonicMs() - inactiveSinceMs;
+    const verdict = judgeEndpoint({ health, inactiveMs });
+    if (!verdict || verdict.ready === peer.ready) return;
+    if (!verdict.ready) logger.warn({ master, reason: verdict.reason }, 'master withdrawn from the Service kubernetes');
+    else if (peer.ready === false) logger.info({ master }, 'master restored to the Service kubernetes');
+    peer.ready = verdict.ready;
+    for (const listener of this.#listeners) listener();
+  }
+}
