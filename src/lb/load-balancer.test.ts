@@ -297,6 +297,24 @@ describe('startLoadBalancer', () => {
     await expect.poll(() => cut).toBe(true);
   });
 
+  it('cuts the connections of a master that stays unready, once another one serves', async () => {
+    const [cutOff, other] = await Promise.all([startMaster('cut-off'), startMaster('other')]);
+    other.ready = false;
+    const limits = { checkIntervalMs: 10, checkTimeoutMs: patienceMs, unresponsiveMs: 40 };
+    const config = { listen: '127.0.0.1:0', backends: [cutOff, other], tls: pki.files('admin'), ...limits };
+    const balancer = await startLoadBalancer(config, silentLogger);
+    cleanups.push(() => balancer.close());
+    await expect.poll(() => healthy(balancer)).toEqual(['cut-off']);
+    const client = connect({ host: '127.0.0.1', port: balancer.port }).on('error', () => undefined);
+    await expect.poll(() => cutOff.sockets.size).toBeGreaterThan(1);
+    cutOff.ready = false;
+    await expect.poll(() => healthy(balancer)).toEqual([]);
+    await new Promise((resolve) => setTimeout(resolve, 5 * limits.unresponsiveMs));
+    expect(client.destroyed).toBe(false);
+    other.ready = true;
+    await expect.poll(() => client.destroyed).toBe(true);
+  });
+
   it('passes on a half-closed connection, and all bytes', async () => {
     const echo = createTcpServer({ allowHalfOpen: true }, (socket) => {
       const chunks: Buffer[] = [];
