@@ -18,7 +18,8 @@ export class Etcd {
   constructor(address, tls, options = {}) {
     // Node.js takes no IP address as a TLS server name. Every master's certificate includes this name.
     const isAddress = isIP(address.replace(/^\[|\]?:\d+$/g, '')) !== 0;
-    const channel = { ...(isAddress && { 'grpc.ssl_target_name_override': 'kubernetes' }), ...options };
+    const pings = { 'grpc.keepalive_time_ms': 3_000, 'grpc.keepalive_timeout_ms': 3_000 };
+    const channel = { ...(isAddress && { 'grpc.ssl_target_name_override': 'kubernetes' }), ...pings, ...options };
     const { KV, Lease, Watch } = etcdserverpb;
     const services = { kv: KV, leases: Lease, watches: Watch, locks: v3lockpb.Lock, elections: v3electionpb.Election };
     for (const [name, Service] of Object.entries(services)) this[name] = new Service(address, tls, channel);

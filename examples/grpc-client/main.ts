@@ -136,6 +136,8 @@ async function main(): Promise<void> {
     ResourceService,
     flags.address,
     clientCredentials({ caFile: ca, certFile: cert, keyFile: key }),
+    // Without pings, a watch on a master that has lost power stays silent.
+    { 'grpc.keepalive_time_ms': 3_000, 'grpc.keepalive_timeout_ms': 3_000 },
   );
   try {
     const started = performance.now();

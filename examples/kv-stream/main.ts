@@ -41,6 +41,8 @@ function write(client: number): Promise<void> {
   const channel = new grpc.Client(addresses[client % addresses.length]!, credentials, {
     'grpc.ssl_target_name_override': 'localhost',
     'grpc.use_local_subchannel_pool': 1,
+    'grpc.keepalive_time_ms': 3_000,
+    'grpc.keepalive_timeout_ms': 3_000,
   });
   const stream = channel.makeBidiStreamRequest(
     `/${KvService.typeName}/${KvService.method.stream.name}`,

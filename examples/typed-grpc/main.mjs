@@ -11,7 +11,9 @@ const caller = credentials.createFromMetadataGenerator((_, done) => done(null, h
 const tls = credentials.combineChannelCredentials(credentials.createSsl(readFileSync(ca)), caller);
 // Node.js takes no IP address as a TLS server name. Every master's certificate includes this name.
 const name = { 'grpc.ssl_target_name_override': 'kubernetes', 'grpc.default_authority': 'kubernetes' };
-const options = { ...name, 'grpc.service_config': readFileSync(retries, 'utf8') };
+// Without pings, a watch on a master that has lost power stays silent.
+const pings = { 'grpc.keepalive_time_ms': 3000, 'grpc.keepalive_timeout_ms': 3000 };
+const options = { ...name, ...pings, 'grpc.service_config': readFileSync(retries, 'utf8') };
 const deployments = new apps.v1.AppsService(address, tls, options);
 const pods = new core.v1.CoreService(address, tls, options);
 

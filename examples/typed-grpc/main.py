@@ -11,7 +11,10 @@ from trimast.call.v1.call_pb2 import ChangeType, ListRequest, LogRequest, Proces
 address, ca, token, manifest, retries = sys.argv[1:]
 caller = grpc.access_token_call_credentials(token)
 tls = grpc.composite_channel_credentials(grpc.ssl_channel_credentials(open(ca, "rb").read()), caller)
-channel = grpc.secure_channel(address, tls, [("grpc.service_config", open(retries).read())])
+# Without pings, a watch on a master that has lost power stays silent.
+pings = {"keepalive_time_ms": 3000, "keepalive_timeout_ms": 3000, "http2.ping_timeout_ms": 3000}
+options = {**pings, "http2.max_pings_without_data": 0, "service_config": open(retries).read()}
+channel = grpc.secure_channel(address, tls, [("grpc." + name, value) for name, value in options.items()])
 deployments, pods = AppsServiceStub(channel), CoreServiceStub(channel)
 
 wanted = Parse(open(manifest).read(), Deployment())

@@ -19,6 +19,8 @@ export const connectTimeoutMs = 10_000;
 export const maxSockets = 64;
 /** As {@link maxSockets}, of streams. */
 const maxStreams = 4_096;
+/** TCP then fails a stream about 10 s later if its peer has lost power, or at once if the address has moved. */
+const streamKeepAliveMs = 2_000;
 /** A larger response is refused. */
 const maxResponseBytes = 256 * 1024 * 1024;
 
@@ -159,6 +161,7 @@ export class HttpsTransport {
     // Counted from dialling on: a request that waits for one of the connections is not connecting.
     let connecting: NodeJS.Timeout | undefined;
     outgoing.on('socket', (socket) => {
+      if (agent === this.#streamAgent) socket.setKeepAlive(true, streamKeepAliveMs);
       if (!socket.connecting) return;
       connecting = setTimeout(
         () => outgoing.destroy(new Error(`not connected within ${connectTimeoutMs} ms`)),

@@ -67,6 +67,39 @@ const clientOf = ({ port }: Master) =>
 const key = { namespace: 'default', name: 'any' };
 const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: key };
 
+test('reads and watches leave a master that falls silent, and wait for one that is only quiet', async () => {
+  const [frozen, healthy] = [await master('frozen'), await master('healthy')];
+  const client = clientOf(healthy);
+  await client.follow([sliceOf(frozen), sliceOf(healthy)]);
+  let probes = 0;
+  let isFrozen = false;
+  frozen.server.removeAllListeners('request').on('request', ({ url }, response) => {
+    if (url !== '/livez' || isFrozen) return;
+    probes++;
+    response.end('ok');
+  });
+  const watches = [1, 2].map(() => client.watch(resources.configMaps, {})[Symbol.asyncIterator]().next());
+  const outcomes = Promise.allSettled(watches);
+  let answered = 0;
+  const reads = [1, 2].map(() => client.get(resources.configMaps, key).finally(() => answered++));
+  await expect.poll(() => probes, { timeout: 30_000 }).toBeGreaterThan(1);
+  expect(answered).toBe(1);
+  isFrozen = true;
+  expect((await Promise.all(reads)).map(({ metadata }) => metadata?.name)).toEqual(['healthy', 'healthy']);
+  const failed = (await outcomes).flatMap((one) => (one.status === 'rejected' ? [one.reason.message] : []));
+  expect(failed).toEqual([expect.stringContaining('has stopped responding')]);
+  client.close();
+}, 60_000);
+
+test('a master whose endpoint is not ready gets no requests', async () => {
+  const [withdrawn, serving] = [await master('withdrawn'), await master('serving')];
+  const client = clientOf(withdrawn);
+  const endpoints = [{ addresses: [ownHost], conditions: { ready: false } }];
+  await client.follow([{ ...sliceOf(withdrawn), endpoints }, sliceOf(serving)]);
+  for (const _ of [1, 2]) expect((await client.get(resources.configMaps, key)).metadata?.name).toBe('serving');
+  client.close();
+});
+
 test('masters take turns, and the others go on for one that is gone', async () => {
   const [given, a, b] = await Promise.all(['given', 'a', 'b'].map((name) => master(name)));
   const client = clientOf(given!);

@@ -2,6 +2,7 @@
  * One client for all masters: each request goes to the next of them, and to another one when a master is gone. The masters are those that the Service
  * `default/kubernetes` names; whoever may not read that, or cannot reach them, stays with the server of the kubeconfig.
  *
+ * A master that is silent while another one responds counts as gone: its watches fail, and its reads move on.
  * A read is repeated elsewhere. A write is, too, when it cannot have arrived; else it fails, since nobody knows whether it was done.
  */
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
@@ -12,6 +13,7 @@ import { type Creation, createMany, createStreamOf, messageOf } from './create-m
 import { HttpClient, type HttpClientOptions, watchRequest } from './http-client.ts';
 import { maxSockets } from './https-transport.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
+import { Liveness } from './liveness.ts';
 import type {
   ApiClient,
   DeleteOptions,
@@ -28,13 +30,18 @@ import type {
 const serverName = 'kubernetes';
 /** A master that did not answer is left alone for this long. */
 const restMs = 2_000;
+/** The same for a silent one, because every request that is sent to it loses seconds. */
+const silentRestMs = 15_000;
 const probeTimeoutMs = 3_000;
 /** Errors of connections that never stood. */
 const neverArrived = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'EAI_AGAIN', 'ETIMEDOUT']);
 
 interface Server {
   readonly client: HttpClient;
+  readonly liveness: Liveness;
   restsUntilMs: number;
+  /** The leader has marked its endpoint as not ready. */
+  isWithdrawn: boolean;
 }
 
 export class MastersClient implements ApiClient {
@@ -49,7 +56,7 @@ export class MastersClient implements ApiClient {
   constructor(access: ClusterAccess, options: HttpClientOptions = {}) {
     this.#access = access;
     this.#options = options;
-    this.#given = { client: new HttpClient(access, options), restsUntilMs: 0 };
+    this.#given = this.#serverOf(new HttpClient(access, options));
   }
 
   /** Those that are known and can be reached, as `host:port`. */
@@ -60,12 +67,16 @@ export class MastersClient implements ApiClient {
   /** Takes the masters that these name, as far as they answer. The others' connections end. */
   async follow(slices: readonly EndpointSlice[]): Promise<void> {
     const wanted = new Set(slices.flatMap(addressesOf));
+    const ready = new Set(slices.map(withReadyEndpoints).flatMap(addressesOf));
+    for (const [address, server] of this.#masters) server.isWithdrawn = !ready.has(address);
     const next = new Map<string, Server>();
     await Promise.all(
       [...wanted].map(async (address) => {
         const known = this.#masters.get(address);
         const server = known ?? (await this.#reach(address));
-        if (server) next.set(address, server);
+        if (!server) return;
+        server.isWithdrawn = !ready.has(address);
+        next.set(address, server);
       }),
     );
     for (const [address, { client }] of this.#masters) if (!next.has(address)) client.close();
@@ -76,17 +87,36 @@ export class MastersClient implements ApiClient {
     const client = new HttpClient({ ...this.#access, server: `https://${address}`, serverName }, this.#options);
     try {
       await client.transport.send({ method: 'GET', path: '/readyz', timeoutMs: probeTimeoutMs });
-      return { client, restsUntilMs: 0 };
+      return this.#serverOf(client);
     } catch (error) {
       // It is there, though not ready at the moment.
-      if (error instanceof ApiError && error.code === 500) return { client, restsUntilMs: performance.now() + restMs };
+      if (error instanceof ApiError && error.code === 500) return this.#serverOf(client, performance.now() + restMs);
       client.close();
       return undefined;
     }
   }
 
+  #serverOf(client: HttpClient, restsUntilMs = 0): Server {
+    const liveness = new Liveness(() => this.#isDead(server));
+    const server: Server = { client, liveness, restsUntilMs, isWithdrawn: false };
+    return server;
+  }
+
+  /** If no other master responds either, the fault may be here or all may be overloaded, and waiting is better. */
+  async #isDead(server: Server): Promise<boolean> {
+    const others = [...this.#masters.values()].filter((other) => other !== server);
+    if (others.length === 0 || (await responds(server))) return false;
+    const probes = others.map(async (other) => (await responds(other)) || Promise.reject());
+    const isDead = await Promise.any(probes).catch(() => false);
+    if (isDead) server.restsUntilMs = performance.now() + silentRestMs;
+    return isDead;
+  }
+
   close(): void {
-    for (const { client } of [this.#given, ...this.#masters.values()]) client.close();
+    for (const { client, liveness } of [this.#given, ...this.#masters.values()]) {
+      liveness.stop();
+      client.close();
+    }
   }
 
   get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T> {
@@ -103,11 +133,21 @@ export class MastersClient implements ApiClient {
     options: ListOptions,
   ): AsyncIterable<WatchEvent<T>> {
     const server = this.#next([]);
+    const dead = new AbortController();
+    const stopWaiting = server.liveness.wait(() => dead.abort());
+    const signal = options.signal ? AbortSignal.any([options.signal, dead.signal]) : dead.signal;
+    const events = server.client.watch<T>(resource, { ...options, signal });
     try {
-      yield* server.client.watch<T>(resource, options);
+      for await (const event of events) {
+        server.liveness.heard();
+        yield event;
+      }
+      if (dead.signal.aborted && !options.signal?.aborted) throw silenceOf(server);
     } catch (error) {
       if (isGone(error)) this.#rest(server);
       throw error;
+    } finally {
+      stopWaiting();
     }
   }
 
@@ -205,7 +245,9 @@ export class MastersClient implements ApiClient {
       const server = this.#next(tried);
       tried.push(server);
       try {
-        return await send(server.client);
+        const result = await (isRead ? unlessDead(server, send(server.client)) : send(server.client));
+        server.liveness.heard();
+        return result;
       } catch (error) {
         if (!isGone(error)) throw error;
         this.#rest(server);
@@ -222,12 +264,36 @@ export class MastersClient implements ApiClient {
       (one) => !tried.includes(one),
     );
     const nowMs = performance.now();
-    return inTurn.find(({ restsUntilMs }) => restsUntilMs <= nowMs) ?? inTurn[0] ?? this.#given;
+    return (
+      inTurn.find(({ restsUntilMs, isWithdrawn }) => restsUntilMs <= nowMs && !isWithdrawn) ?? inTurn[0] ?? this.#given
+    );
   }
 
   #rest(server: Server): void {
-    server.restsUntilMs = performance.now() + restMs;
+    server.restsUntilMs = Math.max(server.restsUntilMs, performance.now() + restMs);
   }
+}
+
+/** Any HTTP status counts. The probe is a stream, so that it does not queue behind slow requests. */
+async function responds({ client }: Server): Promise<boolean> {
+  try {
+    const request = { method: 'GET', path: '/livez', signal: AbortSignal.timeout(probeTimeoutMs) };
+    (await client.transport.stream(request)).on('error', () => undefined).resume();
+    return true;
+  } catch (error) {
+    return error instanceof ApiError && error.cause === undefined;
+  }
+}
+
+function unlessDead<T>(server: Server, read: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const stopWaiting = server.liveness.wait(() => reject(silenceOf(server)));
+    read.finally(stopWaiting).then(resolve, reject);
+  });
+}
+
+function silenceOf({ client }: Server): ApiError {
+  return new ApiError('ServiceUnavailable', `the master ${client.transport.access.server} has stopped responding`);
 }
 
 export const kubernetesService = {
@@ -235,6 +301,10 @@ export const kubernetesService = {
   namespace: 'default',
   labelSelector: 'kubernetes.io/service-name=kubernetes',
 } as const;
+
+function withReadyEndpoints(slice: EndpointSlice): EndpointSlice {
+  return { ...slice, endpoints: slice.endpoints?.filter(({ conditions }) => conditions?.ready !== false) };
+}
 
 function addressesOf({ endpoints = [], ports }: EndpointSlice): string[] {
   const port = ports?.find(({ name }) => name === 'https')?.port ?? ports?.[0]?.port;

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"time"
 
 	apps "example/gen/trimast/api/apps/v1"
 	core "example/gen/trimast/api/core/v1"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -22,7 +24,9 @@ import (
 func main() {
 	tls := grpc.WithTransportCredentials(must(credentials.NewClientTLSFromFile(os.Args[2], "")))
 	retries := grpc.WithDefaultServiceConfig(string(must(os.ReadFile(os.Args[5]))))
-	channel := must(grpc.NewClient(os.Args[1], tls, retries))
+	// Without pings, a watch on a master that has lost power stays silent. The library's minimum is 10 s.
+	pings := grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second})
+	channel := must(grpc.NewClient(os.Args[1], tls, retries, pings))
 	deployments, pods := apps.NewAppsServiceClient(channel), core.NewCoreServiceClient(channel)
 	headers := metadata.Pairs("authorization", "Bearer "+os.Args[3], "field-manager", "example")
 	ctx := metadata.NewOutgoingContext(context.Background(), headers)

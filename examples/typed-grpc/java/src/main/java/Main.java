@@ -10,6 +10,7 @@ import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import trimast.api.apps.v1.Apps.Deployment;
 import trimast.api.apps.v1.AppsServiceGrpc;
 import trimast.api.core.v1.CoreServiceGrpc;
@@ -28,7 +29,9 @@ public class Main {
     var tls = TlsChannelCredentials.newBuilder().trustManager(new File(args[1])).build();
     var retries = new Gson().fromJson(Files.readString(Path.of(args[4])), Map.class);
     var caller = MetadataUtils.newAttachHeadersInterceptor(headers);
-    var channel = Grpc.newChannelBuilder(args[0], tls).defaultServiceConfig(retries).intercept(caller).build();
+    var builder = Grpc.newChannelBuilder(args[0], tls).defaultServiceConfig(retries).intercept(caller);
+    // Without pings, a watch on a master that has lost power stays silent. The library's minimum is 10 s.
+    var channel = builder.keepAliveTime(10, TimeUnit.SECONDS).keepAliveTimeout(3, TimeUnit.SECONDS).build();
     var deployments = AppsServiceGrpc.newBlockingV2Stub(channel);
     var pods = CoreServiceGrpc.newBlockingV2Stub(channel);
 
