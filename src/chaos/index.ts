@@ -1,3 +1,4 @@
+export { podClient } from './pod-client.ts';
 export { renderText, verdict } from './report/text.ts';
 export { writeReport } from './report/write-report.ts';
 export { type ChaosOptions, type ChaosResult, runChaos, type SkippedFault } from './run.ts';

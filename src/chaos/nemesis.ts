@@ -1,4 +1,5 @@
 /** Carries out a plan of faults, one after the other; whatever happens, what was broken is healed. */
+import { peerFaults } from './checks/check-freshness.ts';
 import { inject, mastersForFailover } from './faults.ts';
 import type { PlannedFault } from './plan.ts';
 import type { ChaosTarget, FaultKind } from './types.ts';
@@ -29,6 +30,8 @@ export interface NemesisOptions {
    * sooner would hide a cluster that cannot recover by itself.
    */
   readonly untilWritable?: () => Promise<void>;
+  /** The same for watches: waits, for a bounded time, until each one is current or has been ended. */
+  readonly untilWatchesReact?: () => Promise<void>;
   readonly onFault?: (fault: FaultRecord) => void;
 }
 
@@ -63,7 +66,7 @@ export class Nemesis {
   }
 
   async #carryOut({ kind, holdMs, seed }: PlannedFault): Promise<void> {
-    const { target, nowMs, leader, onFault, untilWritable } = this.#options;
+    const { target, nowMs, leader, onFault, untilWritable, untilWatchesReact } = this.#options;
     const startMs = nowMs();
     const fault: FaultRecord = { kind, detail: '', startMs, healMs: startMs, endMs: startMs };
     this.faults.push(fault);
@@ -77,6 +80,7 @@ export class Nemesis {
       onFault?.(fault);
       await this.#sleep(holdMs);
       if (!fault.breaksQuorum) await untilWritable?.();
+      if (!fault.breaksQuorum && peerFaults.includes(kind)) await untilWatchesReact?.();
       fault.healMs = nowMs();
       await injected.heal();
     } finally {

@@ -2,12 +2,15 @@
 import { arch, availableParallelism, release, type } from 'node:os';
 import { programVersion } from '../lib/process/program.ts';
 import { checkAvailability } from './checks/check-availability.ts';
+import { checkFreshness, hasReacted } from './checks/check-freshness.ts';
 import { type CheckResult, checkHistory } from './checks/check-history.ts';
+import { checkPodClient } from './checks/check-pod-client.ts';
 import { History } from './history.ts';
 import { LeaderLog, type Leading, type Unreachable } from './leader-log.ts';
 import { isAcknowledgedWrite, type Measures, measure, writeGaps } from './measures.ts';
 import { type FaultRecord, Nemesis } from './nemesis.ts';
 import { type PlanOptions, planFaults } from './plan.ts';
+import type { PodClient } from './pod-client.ts';
 import type { ChaosTarget, FaultKind, RecordedOperation, StoreAccess } from './types.ts';
 import { Watchers } from './watchers.ts';
 import { Workload } from './workload.ts';
@@ -22,6 +25,8 @@ export interface ChaosOptions extends PlanOptions {
   readonly operationsPerSecond: number;
   /** The longest allowed time without an acknowledged write. Without it, availability is measured but not checked. */
   readonly maxGapMs?: number;
+  /** The longest time for which a watch may lack an acknowledged write. Without it, that is not checked. */
+  readonly maxStaleMs?: number;
   /** Faults that the caller left out because the target lacks them, for the report. */
   readonly unavailable?: readonly SkippedFault[];
   readonly signal?: AbortSignal;
@@ -63,10 +68,13 @@ export async function runChaos(
   target: ChaosTarget,
   accesses: readonly StoreAccess[],
   options: ChaosOptions,
+  pod?: PodClient,
 ): Promise<ChaosResult> {
+  await pod?.start();
   const startedAt = new Date().toISOString();
   for (const access of accesses) await access.prepare();
   const startedMs = performance.now();
+  const startedWallMs = Date.now();
   const nowMs = () => performance.now() - startedMs;
   const sides = accesses.map(
     (access, index) => new Side(access, new History(startedMs), options, accesses.length, index),
@@ -84,6 +92,9 @@ export async function runChaos(
     signal: aborted,
     leader: () => findLeader(target),
     untilWritable,
+    async untilWatchesReact() {
+      await Promise.all(sides.map((side) => side.untilWatchesReact(options.maxStaleMs, aborted)));
+    },
     ...(options.onFault && { onFault: options.onFault }),
   });
   for (const side of sides) await side.start();
@@ -100,8 +111,9 @@ export async function runChaos(
   const convergence = await converge(target);
   for (const side of sides) await side.finish();
   const checks = [convergence, healed(nemesis), noUnexpectedEnds(target)];
-  const apis = sides.map((side) => side.outcome(nemesis.faults, options.maxGapMs));
-  const warnings = await cleanUp(accesses);
+  if (pod) checks.push(await judgePod(pod, startedWallMs, nemesis.faults));
+  const apis = sides.map((side) => side.outcome(nemesis.faults, options));
+  const warnings = await cleanUp([...accesses, ...(pod ? [{ name: 'API client pod', cleanUp: pod.cleanUp }] : [])]);
   const { signal: _, onFault: __, ...told } = options;
   return {
     startedAt,
@@ -121,6 +133,14 @@ export async function runChaos(
   };
 }
 
+async function judgePod(pod: PodClient, sinceMs: number, faults: readonly FaultRecord[]): Promise<CheckResult> {
+  try {
+    return checkPodClient(await pod.connections(sinceMs), faults);
+  } catch (error) {
+    return { ...checkPodClient([], faults), findings: [`its log could not be read: ${String(error)}`] };
+  }
+}
+
 function faultsNotRun(options: ChaosOptions, done: readonly FaultRecord[]): SkippedFault[] {
   const reason = options.signal?.aborted
     ? 'the run was interrupted'
@@ -130,7 +150,7 @@ function faultsNotRun(options: ChaosOptions, done: readonly FaultRecord[]): Skip
 }
 
 /** Returns warnings instead of throwing: a cluster that is still down must not cost the user the report. */
-async function cleanUp(accesses: readonly StoreAccess[]): Promise<string[]> {
+async function cleanUp(accesses: readonly Pick<StoreAccess, 'name' | 'cleanUp'>[]): Promise<string[]> {
   const warnings: string[] = [];
   for (const access of accesses) {
     await access
@@ -158,7 +178,7 @@ class Side {
       operationsPerSecond: options.operationsPerSecond / sides,
       seed: options.seed + index * 1_000,
     });
-    this.#watchers = new Watchers(access);
+    this.#watchers = new Watchers(access, () => history.nowMs());
   }
 
   async start(): Promise<void> {
@@ -176,6 +196,14 @@ class Side {
     });
   }
 
+  /** Waits until every watch has the latest write or has been ended, or until the limit is clearly exceeded. */
+  async untilWatchesReact(maxStaleMs: number | undefined, signal: AbortSignal): Promise<void> {
+    const last = this.history.operations.findLast((one) => isAcknowledgedWrite(one) && one.revision !== undefined);
+    if (maxStaleMs === undefined || !last) return;
+    const haveReacted = () => this.#watchers.times.every((watch) => hasReacted(watch, last.revision!, last.call));
+    await waitUntil(signal, () => haveReacted() || this.history.nowMs() - last.endMs > maxStaleMs);
+  }
+
   stopWork(): Promise<void> {
     this.#load.endMs = this.history.nowMs();
     return this.#workload.stop();
@@ -190,11 +218,12 @@ class Side {
     );
   }
 
-  outcome(faults: readonly FaultRecord[], maxGapMs: number | undefined): ApiOutcome {
+  outcome(faults: readonly FaultRecord[], { maxGapMs, maxStaleMs }: ChaosOptions): ApiOutcome {
     const { operations, lists } = this.history;
     const checks = checkHistory({ operations, lists, watches: this.#watchers.logs });
     if (maxGapMs !== undefined)
       checks.push(checkAvailability(writeGaps(operations, faults, this.#load), faults, maxGapMs));
+    if (maxStaleMs !== undefined) checks.push(checkFreshness(operations, this.#watchers.times, faults, maxStaleMs));
     return { name: this.#access.name, measures: measure(operations, faults, this.#load), checks, operations };
   }
 }

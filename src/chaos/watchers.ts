@@ -10,16 +10,32 @@ export interface WatchLog {
   resumptions: number;
 }
 
+export interface Period {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** When a watcher got its events, and when it had a stream. Times are those of the run. */
+export interface WatchTimes {
+  readonly via: string;
+  readonly arrivals: { readonly revision: number; readonly atMs: number }[];
+  /** Each attempt to watch. The one that is open has an infinite end. */
+  readonly streams: { readonly startMs: number; endMs: number }[];
+}
+
 const pauseMs = 100;
 const maxPauseMs = 1_000;
 
 export class Watchers {
   readonly logs: WatchLog[] = [];
+  readonly times: WatchTimes[] = [];
+  readonly #nowMs: () => number;
   readonly #stores: RegisterStore[];
   readonly #controller = new AbortController();
   readonly #running: Promise<void>[] = [];
 
-  constructor(access: StoreAccess) {
+  constructor(access: StoreAccess, nowMs = () => performance.now()) {
+    this.#nowMs = nowMs;
     this.#stores = access.openEach();
   }
 
@@ -29,7 +45,9 @@ export class Watchers {
     for (const store of this.#stores) {
       const log: WatchLog = { via: store.via, fromRevision: revision, events: [], resumptions: 0 };
       this.logs.push(log);
-      this.#running.push(this.#follow(store, log));
+      const times: WatchTimes = { via: store.via, arrivals: [], streams: [] };
+      this.times.push(times);
+      this.#running.push(this.#follow(store, log, times));
     }
   }
 
@@ -43,20 +61,24 @@ export class Watchers {
     await Promise.all(this.#running);
   }
 
-  async #follow(store: RegisterStore, log: WatchLog): Promise<void> {
+  async #follow(store: RegisterStore, log: WatchLog, times: WatchTimes): Promise<void> {
     const { signal } = this.#controller;
     let failures = 0;
     while (!signal.aborted) {
       const from = log.events.at(-1)?.revision ?? log.fromRevision;
+      const stream = { startMs: this.#nowMs(), endMs: Number.POSITIVE_INFINITY };
+      times.streams.push(stream);
       try {
         for await (const event of store.watch(from, signal)) {
           log.events.push(event);
+          times.arrivals.push({ revision: event.revision, atMs: this.#nowMs() });
           failures = 0;
         }
       } catch {
         // Whatever ended it: the next try goes on from the last event, and the checks tell whether anything was missed.
         failures++;
       }
+      stream.endMs = this.#nowMs();
       if (signal.aborted) return;
       log.resumptions++;
       await new Promise((resolve) => setTimeout(resolve, Math.min(maxPauseMs, pauseMs * 2 ** failures)));

@@ -1,0 +1,42 @@
+/** Checks the connections that a pod made to the Service `default/kubernetes`. Pure. */
+import type { FaultRecord } from '../nemesis.ts';
+import type { PodConnection } from '../pod-client.ts';
+import type { FaultKind } from '../types.ts';
+import type { CheckResult } from './check-history.ts';
+
+/** After a master is lost, no node may send pods to it for longer than this. */
+export const withdrawalLimitMs = 5_000;
+/** A connection that starts this long before a fault can still be hit by it. */
+const inFlightMs = 1_000;
+const maxFindings = 5;
+const cleanFaults: readonly FaultKind[] = ['restart', 'rolling-restart', 'clock'];
+/** These drop the pod's own packets, slow the election, or end a master at an unknown moment. */
+const lastingFaults: readonly FaultKind[] = ['loss', 'delay', 'link-delay', 'disk-slow-all', 'disk-full', 'disk-error'];
+
+/** Without injected faults, the user causes them, and the first failure of each series counts as the start of one. */
+export function checkPodClient(connections: readonly PodConnection[], faults: readonly FaultRecord[]): CheckResult {
+  const name = 'pods reach the API';
+  if (connections.length === 0) return { name, ok: false, detail: 'the pod reported no connection', findings: [] };
+  const failedAtMs = connections.filter(({ ok }) => !ok).map(({ startMs }) => startMs);
+  const findings: string[] = [];
+  let latestMs = 0;
+  let seriesStartMs = 0;
+  for (const [index, atMs] of failedAtMs.entries()) {
+    if (index === 0 || atMs - failedAtMs[index - 1]! > withdrawalLimitMs) seriesStartMs = atMs;
+    const fault = faults.findLast(({ startMs }) => startMs - inFlightMs <= atMs);
+    const sinceMs = atMs - (fault?.startMs ?? seriesStartMs);
+    latestMs = Math.max(latestMs, sinceMs);
+    if (faults.length === 0 ? sinceMs <= withdrawalLimitMs : faults.some((one) => excuses(one, atMs))) continue;
+    const cause = fault ? `${fault.kind} ${fault.detail}` : 'the first failure';
+    findings.push(`a connection failed at ${(atMs / 1000).toFixed(1)} s, ${Math.round(sinceMs)} ms after ${cause}`);
+  }
+  const latest = failedAtMs.length > 0 ? `, the latest ${Math.round(latestMs)} ms after its fault` : '';
+  const detail = `${failedAtMs.length} of ${connections.length} connections failed${latest}; limit ${withdrawalLimitMs} ms, and none in a clean restart`;
+  return { name, ok: findings.length === 0, detail, findings: findings.slice(0, maxFindings) };
+}
+
+function excuses({ kind, breaksQuorum, startMs, endMs }: FaultRecord, atMs: number): boolean {
+  if (cleanFaults.includes(kind) && !breaksQuorum) return false;
+  const lostMs = breaksQuorum || lastingFaults.includes(kind) ? endMs : startMs;
+  return atMs >= startMs - inFlightMs && atMs <= lostMs + withdrawalLimitMs;
+}
