@@ -5,6 +5,7 @@ import type { EncryptionStatus } from '../network/wireguard/status.ts';
 export interface Finding {
   readonly check:
     | 'members'
+    | 'store'
     | 'disk'
     | 'ports'
     | 'mtu'

@@ -32,6 +32,8 @@ export interface MasterStatus {
   readonly problem?: string;
   /** Its slow disk and its bad links. */
   readonly warnings?: readonly string[];
+  /** What fills the store, from 80 % of its limit. It is also among the warnings. */
+  readonly spaceWarning?: string;
   /** What is known to be wrong with replicas, by member id. */
   readonly problems: Readonly<Record<string, string>>;
   readonly peers: readonly { readonly id: number; readonly matchIndex: number; readonly active: boolean }[];

@@ -34,6 +34,8 @@ export interface Consensus extends Part {
   readonly raft: RaftNode<ApplyResult>;
   readonly startLeaseKeeper: CreatedStore['startLeaseKeeper'];
   readonly lifelinePort: number | undefined;
+  /** Says what fills the store, once it is nearly full. */
+  spaceWarning?(): string | undefined;
   /** Voters beside this master. */
   hasOtherVoters(): boolean;
 }
@@ -128,6 +130,7 @@ export async function startConsensus(
     raft,
     startLeaseKeeper,
     lifelinePort: lifeline?.port,
+    spaceWarning: () => space.warning(store.usage()),
     hasOtherVoters: () => raft.members().some(({ learner, id }) => !learner && id !== config.memberId),
     // Until every master is upgraded, the next start may be one of the earlier version.
     stop: () => raft.stop({ downgradeLog: !hasReached(levels.logLayout2) }),

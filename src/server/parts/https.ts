@@ -50,6 +50,7 @@ import { addMasterMetrics } from '../master-metrics.ts';
 import { answerRemovedLogs, removedLogsPath } from '../removed-logs.ts';
 import { askStatus } from '../repair/ask-status.ts';
 import { settingsPath } from '../settings/types.ts';
+import { spaceRemedy } from '../space/describe-space.ts';
 import { masterStatus } from '../status.ts';
 import { createIdentityRoutes, isIdentityRoute } from '../users/routes.ts';
 import type { Api } from './api.ts';
@@ -77,7 +78,7 @@ export interface Https extends Part {
 
 export async function startHttps(
   { config, settings, self, logger, ending }: MasterContext,
-  { store, raft, lifelinePort }: Consensus,
+  { store, raft, lifelinePort, spaceWarning }: Consensus,
   { objects, encryption }: ReadableStore,
   certificates: Certificates,
   { hashWatch, progress, leader, nextEpoch, directory, registry, membership, revocations, level }: Members,
@@ -134,12 +135,16 @@ export async function startHttps(
     const status = await masterStatus(self.name, raft, store, hashWatch.problems, problem, schedulerConfiguration);
     const proposedEpoch = nextEpoch?.proposed();
     const keysWarning = status.role === 'leader' ? encryption.exportWarning(backups.status?.lastAt) : undefined;
+    const space = spaceWarning?.();
     return {
       ...status,
       epoch: config.epoch ?? 1,
       ...(proposedEpoch !== undefined && { proposedEpoch }),
       machine: await machineUse(config.dataDir),
-      warnings: [...raft.health().warnings, ...(keysWarning === undefined ? [] : [keysWarning])],
+      warnings: [...raft.health().warnings, keysWarning, space && `${space}. ${spaceRemedy}`].filter(
+        (text) => text !== undefined,
+      ),
+      ...(space && { spaceWarning: space }),
       wrappingKeyIds: encryption.wrappingKeyIds(),
       stateBytes: store.usage().bytes,
       leaders: leaders.read(),

@@ -1,6 +1,6 @@
 /**
  * Which writes a full cluster still takes. Deleting needs updates: the deletion timestamp, finalizers, and the statuses
- * of pods, Jobs and namespaces. Nodes need their Leases and statuses. Pure.
+ * of pods, Jobs and namespaces. Nodes need their Leases and statuses, and workloads need their pods replaced. Pure.
  */
 import { decodeWithoutManagedFields } from '../../api/storage-codec.ts';
 import type { Transaction } from '../../store/types.ts';
@@ -24,17 +24,25 @@ const essentialKinds: ReadonlySet<string> = new Set([
 ]);
 const openingBrace = 0x7b;
 
-/** `load`: usage relative to the nearest limit, at least 1. `stored` returns a key's present value. */
+/**
+ * `load`: usage relative to the nearest limit, at least 1. `stored` returns a key's present value. `hasRoomForPods`:
+ * new pods of controllers may use the reserve.
+ */
 export function isAdmittedWhenFull(
   transaction: Transaction,
   load: number,
   stored: (key: string) => Uint8Array | undefined,
+  hasRoomForPods = false,
 ): boolean {
   return [...transaction.success, ...(transaction.failure ?? [])].every((operation) => {
-    if (operation.type === 'transaction') return isAdmittedWhenFull(operation.transaction, load, stored);
+    if (operation.type === 'transaction')
+      return isAdmittedWhenFull(operation.transaction, load, stored, hasRoomForPods);
     if (operation.type !== 'put') return true;
     const { key, value } = operation;
-    return key.startsWith(objectsPrefix) && isAdmitted(kindOfKey(key), stored(key), value, load < reserveLoad);
+    if (!key.startsWith(objectsPrefix)) return false;
+    const [kind, before, hasReserve] = [kindOfKey(key), stored(key), load < reserveLoad];
+    if (kind === 'core/pods' && !before) return hasReserve && hasRoomForPods && hasController(value);
+    return isAdmitted(kind, before, value, hasReserve);
   });
 }
 
@@ -52,6 +60,12 @@ function isAdmitted(kind: string, before: Uint8Array | undefined, after: Uint8Ar
   if (object.metadata?.deletionTimestamp !== undefined && growth <= maxGrowthBytes) return true;
   if (!isEssential) return false;
   return sizeWithoutStatus(object) - sizeWithoutStatus(decodeWithoutManagedFields(before, 0)) <= deletionMarkBytes;
+}
+
+/** An encrypted pod cannot be read here, and most pods have a controller. */
+function hasController(pod: Uint8Array): boolean {
+  if (pod[0] !== openingBrace) return true;
+  return decodeWithoutManagedFields(pod, 0).metadata?.ownerReferences?.some(({ controller }) => controller) ?? false;
 }
 
 function sizeWithoutStatus(object: object): number {

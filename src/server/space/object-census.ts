@@ -1,17 +1,26 @@
 /** The total cost of all API objects in this replica, kept current by a watch. No value is read. */
 import { type KeyValue, prefixEnd, type Store } from '../../store/types.ts';
-import { type Cost, objectCost, objectsPrefix } from './object-cost.ts';
+import { type Cost, kindOfKey, objectCost, objectsPrefix } from './object-cost.ts';
 
 const pageSize = 10_000;
 const end = prefixEnd(objectsPrefix);
 
+export interface KindUsage {
+  count: number;
+  /** Of keys and current values. */
+  bytes: number;
+}
+
 export class ObjectCensus implements Cost {
   heapBytes = 0;
   spilledBytes = 0;
+  /** By `group/resource`. */
+  readonly kinds = new Map<string, KindUsage>();
 
   follow(store: Pick<Store, 'range' | 'watch'>): void {
     this.heapBytes = 0;
     this.spilledBytes = 0;
+    this.kinds.clear();
     for (let key: string | undefined = objectsPrefix; key !== undefined; ) {
       const { items }: { items: readonly KeyValue[] } = store.range({ key, end, limit: pageSize, uncounted: true });
       for (const item of items) this.#count(item, 1);
@@ -33,8 +42,15 @@ export class ObjectCensus implements Cost {
   }
 
   #count(item: KeyValue, sign: 1 | -1): void {
-    const { heapBytes, spilledBytes } = objectCost(item.key, item.length ?? item.value.length);
+    const valueBytes = item.length ?? item.value.length;
+    const { heapBytes, spilledBytes } = objectCost(item.key, valueBytes);
     this.heapBytes += sign * heapBytes;
     this.spilledBytes += sign * spilledBytes;
+    const kind = kindOfKey(item.key);
+    const usage = this.kinds.get(kind) ?? { count: 0, bytes: 0 };
+    usage.count += sign;
+    usage.bytes += sign * (item.key.length + valueBytes);
+    if (usage.count === 0) this.kinds.delete(kind);
+    else this.kinds.set(kind, usage);
   }
 }

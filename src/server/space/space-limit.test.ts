@@ -53,3 +53,26 @@ test('small objects are refused for their memory long before the quota, and dele
   restarted.follow(store);
   expect(restarted.memoryLoad(store.usage())).toBe(limit.memoryLoad(store.usage()));
 });
+
+test('a filling store names its largest kinds from 80 %, and a full one still takes the pods of controllers', async () => {
+  const limit = new SpaceLimit({ memoryBytes: 2 ** 30, heapBytes: 2 ** 30 });
+  const { store } = createMemoryStore({ quota: { bytes: 1_000_000, heapBytes: 2 ** 30, refusal: limit.refusal } });
+  limit.follow(store);
+  let count = 0;
+  const create = (kind: string, value: Uint8Array) =>
+    store.transact(put(`/registry/${kind}/default/${count++}`, value));
+  const addReports = async (reports: number) => {
+    for (let left = reports; left > 0; left--) await create('example.com/reports', json({}, large));
+  };
+  await addReports(7);
+  expect(limit.warning(store.usage())).toBeUndefined();
+  await addReports(1);
+  expect(limit.warning(store.usage())).toMatch(/nearly full.*\(80%\).* 8 reports\.example\.com \(0\.8 MiB\)/);
+  await expect(addReports(3)).rejects.toThrow(/10 reports\.example\.com.*Delete objects/);
+  expect(limit.warning(store.usage())).toContain('creates are refused');
+
+  const owned = json({ ownerReferences: [{ controller: true }] }, large);
+  await expect(create('core/pods', json())).rejects.toMatchObject({ code: 'no-space' });
+  for (const _ of [1, 2, 3]) await create('core/pods', owned);
+  await expect(create('core/pods', owned)).rejects.toMatchObject({ code: 'no-space' });
+});

@@ -1,13 +1,18 @@
 /** Refuses writes that add data once the store is at its quota, or the objects would not fit into a leader's memory. */
-import { alarmReason, type Quota } from '../../store/quota.ts';
+import type { Quota } from '../../store/quota.ts';
 import type { Store, StoreUsage, Transaction } from '../../store/types.ts';
 import { isAdmittedWhenFull } from './admit-write.ts';
+import { largestKinds, spaceRemedy } from './describe-space.ts';
 import { ObjectCensus } from './object-census.ts';
 
 /** The heap holds garbage too, and a new leader decodes its lists while it still has the old objects. */
 export const memoryPerHeapByte = 2;
 /** A follower that installs a snapshot holds two states, and garbage adds half. */
 const memoryPerValueByte = 3;
+/** `status` and `doctor` warn from this share of the nearest limit. */
+const warningLoad = 0.8;
+/** Pods get less of the memory's reserve than of the quota's, because a master that exceeds its memory is killed. */
+const podMemoryLoad = 1.1;
 
 export interface MemoryLimits {
   /** What the state may take of the process's memory. */
@@ -40,10 +45,27 @@ export class SpaceLimit {
     const memoryLoad = this.memoryLoad(usage);
     if (!usage.alarm && memoryLoad < 1) return undefined;
     const load = Math.max(memoryLoad, usage.bytes / usage.quotaBytes);
-    if (isAdmittedWhenFull(transaction, load, (key) => this.#store?.get(key)?.value)) return undefined;
-    return (
-      alarmReason(usage) ??
-      `the cluster's ${usage.keys} objects need ${Math.floor(memoryLoad * 100)}% of the memory that this master has for them: delete objects, or give the masters more memory`
-    );
+    const stored = (key: string) => this.#store?.get(key)?.value;
+    if (isAdmittedWhenFull(transaction, load, stored, memoryLoad < podMemoryLoad)) return undefined;
+    return `${this.#describe(usage)}. ${spaceRemedy}`;
   };
+
+  /** Undefined below {@link warningLoad}. */
+  warning(usage: StoreUsage): string | undefined {
+    const load = Math.max(this.memoryLoad(usage), usage.bytes / usage.quotaBytes);
+    if (load < warningLoad && !usage.alarm) return undefined;
+    const state = load >= 1 || usage.alarm ? 'store full, so creates are refused' : 'store nearly full';
+    return `${state}: ${this.#describe(usage)}`;
+  }
+
+  #describe(usage: StoreUsage): string {
+    const { bytes, quotaBytes, keys } = usage;
+    const memoryLoad = this.memoryLoad(usage);
+    const percent = (load: number) => `${Math.floor(load * 100)}%`;
+    const limit =
+      memoryLoad > bytes / quotaBytes
+        ? `the cluster's ${keys} objects need ${percent(memoryLoad)} of the memory that this master has for them`
+        : `the store holds ${bytes} bytes of the ${quotaBytes} it may (${percent(bytes / quotaBytes)})`;
+    return `${limit}; the largest kinds are ${largestKinds(this.#census.kinds, usage)}`;
+  }
 }

@@ -1,0 +1,34 @@
+/** Tells an operator what fills the store and what to do about it. Pure. */
+import type { StoreUsage } from '../../store/types.ts';
+import type { KindUsage } from './object-census.ts';
+
+const shownKinds = 3;
+
+export const spaceRemedy =
+  'Delete objects of the largest kinds, or give the masters more memory, which raises the default storeQuotaBytes';
+
+/** The largest kinds by `kubectl`'s names. History and the keys of etcd clients are listed too if they are as large. */
+export function largestKinds(kinds: ReadonlyMap<string, KindUsage>, usage: StoreUsage): string {
+  const objects = [...kinds].map(([kind, { count, bytes }]) => ({ name: `${count} ${resourceName(kind)}`, bytes }));
+  const objectBytes = objects.reduce((sum, { bytes }) => sum + bytes, 0);
+  const hasOtherKeys = usage.keys > [...kinds.values()].reduce((sum, { count }) => sum + count, 0);
+  return [
+    ...objects,
+    { name: 'history that compaction will drop', bytes: usage.historyBytes },
+    { name: 'other keys, such as those of etcd clients', bytes: hasOtherKeys ? usage.liveBytes - objectBytes : 0 },
+  ]
+    .filter(({ bytes }) => bytes > 0)
+    .sort((a, b) => b.bytes - a.bytes)
+    .slice(0, shownKinds)
+    .map(({ name, bytes }) => `${name} (${mebibytes(bytes)})`)
+    .join(', ');
+}
+
+function mebibytes(bytes: number): string {
+  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}
+
+function resourceName(kind: string): string {
+  const [group, resource] = kind.split('/');
+  return group === 'core' ? resource! : `${resource}.${group}`;
+}
