@@ -95,7 +95,7 @@ export class ServingState implements Serving {
     const extraMs = slowElectionMs?.() ?? 0;
     const readLimitMs = isBusy?.() ? busyUnconfirmedLimitMs : unconfirmedLimitMs;
     this.#unconfirmedMs += tickMs;
-    if (raft.leadership().leaderId === undefined) this.#leaderlessMs += tickMs;
+    this.#leaderlessMs = raft.leadership().leaderId === undefined ? this.#leaderlessMs + tickMs : 0;
     if (this.#unconfirmedMs >= readLimitMs + extraMs) this.#enter('isolated');
     else if (this.#phase !== 'isolated' && this.#leaderlessMs >= leaderlessLimitMs + extraMs) this.#enter('leaderless');
     if (this.#pendingReads === 0 && this.#unconfirmedMs >= readIntervalMs) this.#read();
