@@ -24,6 +24,8 @@ export interface DispatcherOptions {
   readonly revocations?: RevocationSource | undefined;
   /** Whether this master is too busy to write events. Defaults to false. */
   readonly isBusy?: (() => boolean) | undefined;
+  /** Reports when this master loses and regains its quorum. Without it, the dispatcher probes the quorum itself. */
+  readonly followIsolation?: ((listener: (isIsolated: boolean) => void) => void) | undefined;
   /**
    * A node is NotReady after this long without a heartbeat. It bounds the heartbeat interval of a large cluster;
    * without this option the interval never grows.

@@ -113,19 +113,22 @@ function forwardChangesToAgents({ options, streams }: DispatcherParts): void {
 /** A master without a quorum has stale assignments, so its agents must move to another master. */
 function closeStreamsWhenIsolated(parts: DispatcherParts): void {
   const { options, clock, signal } = parts;
+  const setIsolated = (isIsolated: boolean): void => {
+    parts.hasQuorum = !isIsolated;
+    if (isIsolated) parts.streams.closeAll('this master is cut off from the others');
+  };
+  if (options.followIsolation) {
+    options.followIsolation(setIsolated);
+    return;
+  }
   void watchIsolation({
     client: options.systemClient,
     clock,
     logger: options.logger,
     signal,
     isBusy: options.isBusy,
-    onIsolated() {
-      parts.hasQuorum = false;
-      parts.streams.closeAll('this master is cut off from the others');
-    },
-    onRead() {
-      parts.hasQuorum = true;
-    },
+    onIsolated: () => setIsolated(true),
+    onRead: () => setIsolated(false),
   });
 }
 

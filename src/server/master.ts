@@ -104,6 +104,7 @@ export async function startMaster(
     care,
     snapshotSource,
     options.onRestart,
+    serving.state,
   );
   https.known.pods = () => grpc.dispatcher.pods();
   parts.add(https, etcd, grpc);

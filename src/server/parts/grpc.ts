@@ -26,6 +26,7 @@ import type { SnapshotSource } from '../cluster/snapshot-source.ts';
 import { addEncryptionService } from '../encryption-service.ts';
 import { listenBeside, listeningAt } from '../listening.ts';
 import { issuePodToken } from '../pod-token.ts';
+import type { ServingState } from '../serving/serving-state.ts';
 import type { Api } from './api.ts';
 import type { CertificateCare } from './certificate-care.ts';
 import type { Certificates } from './certificates.ts';
@@ -53,6 +54,7 @@ export async function startGrpc(
   { office }: CertificateCare,
   snapshotSource: SnapshotSource,
   restart: () => void,
+  serving?: ServingState,
 ): Promise<GrpcPort> {
   const lastSeenPeers = new LastSeenPeers(directory, certificates.peerCredentials);
   const dispatcher = createDispatcher({
@@ -79,6 +81,7 @@ export async function startGrpc(
     },
     revocations: revoked,
     isBusy: () => load.isBusy,
+    followIsolation: serving && ((listener) => serving.onChange(() => listener(serving.phase === 'isolated'))),
     nodeGraceMs: config.nodeLifecycle?.graceMs ?? defaultGraceMs,
     get bgp() {
       const { bgp } = settings.current.network;
