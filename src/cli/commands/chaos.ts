@@ -7,6 +7,7 @@ import {
   type FaultKind,
   faultKinds,
   kubeAccess,
+  podClient,
   renderText,
   runChaos,
   type SkippedFault,
@@ -28,6 +29,9 @@ export interface ChaosRunOptions extends DirOption {
   readonly faults?: string;
   readonly every: string;
   readonly maxGap?: string;
+  readonly maxStale?: string;
+  /** True: the default image. */
+  readonly podClient?: string | true;
   readonly rate: number;
   readonly clients: number;
   readonly seed?: number;
@@ -51,6 +55,7 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
     options.maxGap === undefined
       ? Math.max(defaultMaxGapMs, Math.ceil((operationsPerGap * 1_000) / Math.max(1, options.rate)))
       : parseDuration('--max-gap', options.maxGap);
+  const maxStaleMs = options.maxStale === undefined ? maxGapMs : parseDuration('--max-stale', options.maxStale);
   if (everyMs < 1) throw new CliError(`--every ${options.every}: must be at least 1ms`, { exitCode: 2 });
   const local = reached.kind === 'folder' ? new ClusterTarget(reached.cluster, reached.paths) : undefined;
   const target = local ?? new MachinesTarget(masters, reached.identity);
@@ -64,6 +69,7 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
       `Chaos for ${options.duration}, seed ${seed}: ${plan}. Ctrl-C ends it early; then too everything is healed.`,
     );
     const accesses = await chooseApis(reached, masters, options.api);
+    const pod = await choosePodClient(reached, options.podClient);
     const interrupt = new AbortController();
     process.once('SIGINT', () => interrupt.abort());
     process.once('SIGTERM', () => interrupt.abort());
@@ -71,18 +77,24 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
     if (faults.some((kind) => shimFaults.includes(kind))) await local?.loadShim(serving);
     let result: ChaosResult;
     try {
-      result = await runChaos(target, accesses, {
-        seed,
-        durationMs,
-        faults,
-        everyMs,
-        maxGapMs,
-        unavailable,
-        clients: options.clients,
-        operationsPerSecond: options.rate,
-        signal: interrupt.signal,
-        onFault: ({ kind, detail }) => progress.done(`${kind}: ${detail}`),
-      });
+      result = await runChaos(
+        target,
+        accesses,
+        {
+          seed,
+          durationMs,
+          faults,
+          everyMs,
+          maxGapMs,
+          maxStaleMs,
+          unavailable,
+          clients: options.clients,
+          operationsPerSecond: options.rate,
+          signal: interrupt.signal,
+          onFault: ({ kind, detail }) => progress.done(`${kind}: ${detail}`),
+        },
+        pod,
+      );
     } finally {
       await local?.unloadShim(serving);
     }
@@ -145,6 +157,13 @@ async function chooseApis(
       throw new CliError(`--api ${name}: this cluster has ${Object.keys(known).join(' and ')}`, { exitCode: 2 });
     return open();
   });
+}
+
+async function choosePodClient(reached: ReachedCluster, asked: string | true | undefined) {
+  if (asked === undefined) return undefined;
+  const busybox = reached.kind === 'folder' ? 'trimast.local/busybox' : 'busybox';
+  const namespace = `trimast-chaos-pod-${Date.now().toString(36)}`;
+  return podClient(await reached.api(), namespace, asked === true ? busybox : asked);
 }
 
 function etcdFiles(reached: ReachedCluster): CertificateFiles | undefined {

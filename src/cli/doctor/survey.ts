@@ -8,6 +8,7 @@ import { createInspector, type Host, measurementTimeoutMs } from '../../doctor/i
 import type { Finding, HostReport, Member, TimedReport } from '../../doctor/types.ts';
 import { type Neighbour, neighbourOf } from '../../network/neighbours.ts';
 import { at } from '../../server/join/machine-ports.ts';
+import { spaceRemedy } from '../../server/space/describe-space.ts';
 import type { ReachedCluster, ReachedMaster } from '../reach/index.ts';
 import type { MasterStatus } from '../reach/master-questions.ts';
 import { examineVolumeBackups } from './volume-backups.ts';
@@ -40,6 +41,9 @@ export class Survey {
     this.reports.sort((a, b) => label(a).localeCompare(label(b)));
     if (this.findings.length === 0)
       this.findings.push(ok(`there is a leader, and ${this.reports.length} members reported`));
+    for (const { name, status } of this.masters)
+      if (status.spaceWarning)
+        this.findings.push(findingsOf('store').warning(`master ${name}: ${status.spaceWarning}`, spaceRemedy));
     if (api) this.findings.push(...(await examineVolumeBackups(api)));
   }
 

@@ -23,6 +23,8 @@ export interface MasterStatus {
   readonly problem?: string;
   /** Its slow disk and its bad links. */
   readonly warnings?: readonly string[];
+  /** What fills the store, from 80 % of its limit. It is also among the warnings. */
+  readonly spaceWarning?: string;
   /** From the leader, if backups are scheduled. */
   readonly backups?: ScheduleState;
   /** What it knows to be wrong with others, by member id. */
