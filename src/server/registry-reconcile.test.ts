@@ -1,12 +1,12 @@
 /** The registry's disks against its records, and pruning. A real restore is in e2e/node/registry-recovery.full.e2e.ts. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Node } from '../api/generated/types/core-v1.ts';
 import type { RegistryReport } from '../api/image-registry/reports.ts';
 import { registryResources } from '../api/image-registry/types.ts';
 import { resources, type TypedObject } from '../api/types.ts';
 import { readNodeData } from '../client/node-data.ts';
-import { systemClock } from '../lib/clock.ts';
+import { ManualClock, systemClock } from '../lib/clock.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { RegistryError, Upkeep } from '../registry/index.ts';
 import type { Registry } from './parts/registry.ts';
@@ -284,4 +284,27 @@ test('a surplus copy stays when the recorded one is damaged', async () => {
   await lead();
   expect(readFileSync(surplus!, 'utf8')).toBe('surplus');
   expect((await must('GET', `/v2/team/surplus/blobs/${digestOf('surplus')}`)).text).toBe('surplus');
+});
+
+test('a new leader of a large cluster audits the disks without waiting for a whole pause', async () => {
+  const clock = new ManualClock(Date.now());
+  const client = new Proxy(cluster.client, {
+    get(target, method: keyof typeof cluster.client) {
+      if (method !== 'list') return (target[method] as () => unknown).bind(target);
+      const items = Array.from({ length: 5_000 }, (_, index) => ({ metadata: { name: `large-${index}` } }));
+      return (...call: Parameters<typeof target.list>) =>
+        call[0].resource === 'nodes' ? { items, resourceVersion: '1' } : target.list(...call);
+    },
+  });
+  const { store, nodes, pods, holdings } = registry;
+  const more = { clock, logger: silentLogger, signal: AbortSignal.abort() };
+  const upkeep = new Upkeep({ client, store, nodes, pods, blobs: holdings.blobs, ...more });
+  const audit = vi.spyOn(upkeep, 'audit').mockResolvedValue(true);
+  await upkeep.pass();
+  expect(audit).toHaveBeenCalledTimes(0);
+  for (const _ of [1, 2]) {
+    clock.advance(60_000);
+    await upkeep.pass();
+    expect(audit).toHaveBeenCalledTimes(1);
+  }
 });

@@ -39,6 +39,8 @@ const auditMs = 600_000;
 /** An audit connects to every node. Beyond the first few, each node adds this much to the pause between two. */
 const auditPauseMsPerNode = 100;
 const nodesWithoutPause = 20;
+/** Limits a new leader's first pause. Otherwise leaders that change often would never audit a large cluster. */
+const maxFirstPauseMs = 30_000;
 const copiesAtOnce = 2;
 
 export interface UpkeepOptions {
@@ -68,6 +70,7 @@ export class Upkeep {
   #nextAuditMs = 0;
   /** When the last audit ended, or this leader began. */
   #auditedMs: number;
+  #maxPauseMs = maxFirstPauseMs;
   #restMs = 0;
   #running = false;
   #again = false;
@@ -146,7 +149,7 @@ export class Upkeep {
 
   async #auditUnlessPausing(nodes: number): Promise<void> {
     const { clock } = this.#options;
-    const pauseMs = Math.min(auditMs, (nodes - nodesWithoutPause) * auditPauseMsPerNode);
+    const pauseMs = Math.min(this.#maxPauseMs, (nodes - nodesWithoutPause) * auditPauseMsPerNode);
     const leftMs = this.#auditedMs + pauseMs - clock.monotonicMs();
     this.#isAuditDue = false;
     if (leftMs > 0) {
@@ -154,6 +157,7 @@ export class Upkeep {
       return;
     }
     const isComplete = await this.audit();
+    this.#maxPauseMs = auditMs;
     this.#auditedMs = clock.monotonicMs();
     this.#nextAuditMs = clock.nowMs() + (isComplete ? auditMs : pinMs);
   }
