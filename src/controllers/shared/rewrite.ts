@@ -26,3 +26,17 @@ export async function rewrite<T extends TypedObject>(
     }
   }
 }
+
+/** Like {@link rewrite}, but a later object of the same name is left alone, and counts as none. */
+export async function rewriteExactly<T extends TypedObject>(
+  client: Pick<ApiClient, 'get' | 'update'>,
+  resource: GroupVersionResource,
+  known: T,
+  change: (current: T) => T | undefined,
+  subresource?: string,
+): Promise<T | undefined> {
+  const { namespace, name = '', uid } = known.metadata!;
+  const ifSame = (current: T) => (current.metadata?.uid === uid ? change(current) : undefined);
+  const written = await rewrite(client, resource, { namespace, name }, ifSame, subresource);
+  return written?.metadata?.uid === uid ? written : undefined;
+}

@@ -26,24 +26,26 @@ export function attachedVolumesController(context: ControllerContext): Runnable 
   const writes = new PendingWrites(loop.objects);
   loop.awaits(writes);
 
+  const attachedTo = ({ metadata }: Node) =>
+    attachments
+      .byIndex('node', metadata!.name!)
+      .flatMap((attachment) =>
+        attachedVolume(attachment, volumes.get(attachment.spec.source.persistentVolumeName ?? '')),
+      )
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const isOutdated = (node: Node) => !isDeepStrictEqual(attachedTo(node), node.status?.volumesAttached ?? []);
+
   return loop.runs(
     workers,
     async (node) => {
+      if (!isOutdated(node)) return undefined;
       const name = node.metadata!.name!;
-      const volumesAttached = attachments
-        .byIndex('node', name)
-        .flatMap((attachment) =>
-          attachedVolume(attachment, volumes.get(attachment.spec.source.persistentVolumeName ?? '')),
-        )
-        .sort((a, b) => (a.name < b.name ? -1 : 1));
-      if (isDeepStrictEqual(volumesAttached, node.status?.volumesAttached ?? [])) return undefined;
-      const patch = { status: { volumesAttached } };
+      const patch = { status: { volumesAttached: attachedTo(node) } };
       const written = await gone(client.patch<Node>(resources.nodes, { name }, 'merge', patch, 'status'));
       if (written) writes.created(name, written);
       return undefined;
     },
-    // Nodes say much of themselves: only attachments lead to a pass.
-    { concerns: () => false },
+    { concerns: isOutdated },
   );
 }
 

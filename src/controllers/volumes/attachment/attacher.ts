@@ -1,4 +1,5 @@
 /** Attaches and detaches volumes by asking their driver: what external-attacher does elsewhere. The VolumeAttachment outlives the attachment. */
+
 import type { PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
@@ -8,8 +9,11 @@ import type { ReconcileResult } from '../../../client/work-queue.ts';
 import { Controller } from '../../../gen/csi/v1/csi_pb.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
+import { confirm } from '../../runtime/evidence.ts';
+import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
-import { rewrite } from '../../shared/rewrite.ts';
+import { isDeleting } from '../../shared/owners.ts';
+import { rewriteExactly } from '../../shared/rewrite.ts';
 import { claimsOf } from '../../storage-protection/plan.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 import { ControllerCan, type DriverPlace, Drivers } from '../drivers/drivers.ts';
@@ -70,15 +74,15 @@ class Attacher {
       driver: attacher,
       work: async () => {
         if (!(await this.#drivers.isOurs(attacher, 'attach'))) return { requeueAfterMs: lookAgainMs };
-        if (deletionTimestamp) await this.#detach(attachment, volume);
-        else if (volume) await this.#attach(attachment, volume);
-        return undefined;
+        const isDone = await (deletionTimestamp ? this.#detach(attachment, volume) : this.#attach(attachment, volume!));
+        return isDone ? undefined : 'not yet';
       },
       failed: (error) => this.#tellFailure(attachment, volume, error.message),
     });
   }
 
-  async #attach(attachment: VolumeAttachment, volume: PersistentVolume): Promise<void> {
+  /** False: the cache is late, and nothing was done. */
+  async #attach(attachment: VolumeAttachment, volume: PersistentVolume): Promise<boolean> {
     const { attacher: driver, nodeName } = attachment.spec;
     const { csi, accessModes, volumeMode, mountOptions } = volume.spec!;
     const { controller } = (await this.#drivers.abilities(driver))!;
@@ -87,7 +91,7 @@ class Attacher {
       const nodeId = this.#drivers.nodeId(driver, nodeName);
       if (nodeId === undefined) throw new Error(`driver "${driver}" is not on node "${nodeName}"`);
       // Before the driver is asked: what may be attached has to be detached.
-      await this.#mark(attachment, nodeId);
+      if (!(await this.#mark(attachment, nodeId))) return false;
       const { name, namespace } = csi!.controllerPublishSecretRef ?? {};
       const answer = await this.#drivers.ask(
         driver,
@@ -111,16 +115,24 @@ class Attacher {
     const message = `AttachVolume.Attach succeeded for volume "${volume.metadata?.name}"`;
     for (const pod of this.#podsOf(attachment, volume))
       this.#loop.recorder.record(pod, 'Normal', 'SuccessfulAttachVolume', message);
+    return true;
   }
 
-  async #detach(attachment: VolumeAttachment, volume: PersistentVolume | undefined): Promise<void> {
-    const { attacher: driver, nodeName } = attachment.spec;
+  /** False: the cache is late, and nothing was done. */
+  async #detach(attachment: VolumeAttachment, cached: PersistentVolume | undefined): Promise<boolean> {
+    const { attacher: driver, nodeName, source } = attachment.spec;
+    const name = source.persistentVolumeName;
+    const volume =
+      cached ??
+      (name ? await gone(this.#client.get<PersistentVolume>(resources.persistentVolumes, { name })) : undefined);
     const nodeId = attachment.metadata?.annotations?.[nodeIdAnnotation];
     if (volume && nodeId !== undefined) {
       const { volumeHandle, controllerPublishSecretRef: ref } = volume.spec!.csi!;
       const secrets = await this.#drivers.secret(ref?.name, ref?.namespace);
       const request = { volumeId: volumeHandle, nodeId, secrets };
       const where = this.#places(driver, nodeName, volume);
+      // The next attachment of this volume to this node has the same name, and may be in use.
+      if (!(await confirm(this.#client, resources.volumeAttachments, attachment, isDeleting))) return false;
       await this.#drivers.ask(driver, where, Controller.method.controllerUnpublishVolume, request);
     }
     const finalizer = finalizerOf(attachment);
@@ -128,6 +140,7 @@ class Attacher {
       const finalizers = current.metadata?.finalizers?.filter((one) => one !== finalizer);
       return { ...current, metadata: { ...current.metadata, finalizers } };
     });
+    return true;
   }
 
   /** The node itself first; one that is away is asked last. */
@@ -138,17 +151,19 @@ class Attacher {
     return [...own, ...all.filter((place) => !own.includes(place))];
   }
 
-  async #mark(attachment: VolumeAttachment, nodeId: string): Promise<void> {
-    if (isOurs(attachment)) return;
-    await this.#change(attachment, (current) => {
+  /** False: the VolumeAttachment is gone or being deleted, so nothing would detach the volume again. */
+  async #mark(attachment: VolumeAttachment, nodeId: string): Promise<boolean> {
+    const marked = await this.#change(attachment, (current) => {
+      if (isOurs(current) || isDeleting(current)) return undefined;
       const { finalizers = [], annotations } = current.metadata!;
       const metadata = {
         ...current.metadata,
-        finalizers: [...new Set([...finalizers, finalizerOf(attachment)])],
+        finalizers: [...finalizers, finalizerOf(attachment)],
         annotations: { ...annotations, [nodeIdAnnotation]: nodeId },
       };
       return { ...current, metadata };
     });
+    return marked !== undefined && !isDeleting(marked);
   }
 
   async #tellFailure(attachment: VolumeAttachment, volume: PersistentVolume | undefined, why: string): Promise<void> {
@@ -174,13 +189,13 @@ class Attacher {
 
   /** The next pass waits until the cache shows it. */
   async #change(
-    { metadata }: VolumeAttachment,
-    next: (current: VolumeAttachment) => VolumeAttachment,
+    attachment: VolumeAttachment,
+    next: (current: VolumeAttachment) => VolumeAttachment | undefined,
     subresource?: string,
-  ): Promise<void> {
-    const name = metadata!.name!;
-    const written = await rewrite(this.#client, resources.volumeAttachments, { name }, next, subresource);
-    if (written) this.#writes.created(name, written);
+  ): Promise<VolumeAttachment | undefined> {
+    const written = await rewriteExactly(this.#client, resources.volumeAttachments, attachment, next, subresource);
+    if (written) this.#writes.created(attachment.metadata!.name!, written);
+    return written;
   }
 
   #podsOf({ spec: { nodeName } }: VolumeAttachment, { spec }: PersistentVolume): Pod[] {

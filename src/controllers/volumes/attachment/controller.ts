@@ -2,18 +2,22 @@
  * Says to which nodes volumes of CSI drivers are to be attached, by a VolumeAttachment for each. Whoever attaches for the driver does it then: a sidecar of
  * its own, or this cluster (`attacher.ts`).
  */
+
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
+import type { ReconcileResult } from '../../../client/work-queue.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
+import { isDeleting } from '../../shared/owners.ts';
 import { claimsOf } from '../../storage-protection/plan.ts';
-import { releasedBy } from '../drivers/volumes-in-use.ts';
-import { type AttachmentWorld, planAttachments } from './plan.ts';
+import { isReady, releasedBy } from '../drivers/volumes-in-use.ts';
+import { type AttachmentPlan, type AttachmentWorld, planAttachments } from './plan.ts';
+import { savedWaitMs, saveIntervalMs, waitAnnotation, waitToSave } from './saved-waits.ts';
 
 const workers = 8;
 
@@ -50,47 +54,71 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   /** By volume and node: since when no pod wants it there. */
   const unwanted = new Map<string, Map<string, number>>();
 
-  return loop.runs(
-    workers,
-    async (volume) => {
-      const { name = '' } = volume.metadata!;
-      const { csi, claimRef } = volume.spec ?? {};
-      if (!csi) return undefined;
-      const own = attachments.byIndex('volume', name);
-      const isAttachable = drivers.get(csi.driver)?.spec.attachRequired !== false;
-      if (!isAttachable && own.length === 0) return undefined;
-      const isBound = volume.status?.phase === 'Bound';
-      const since = unwanted.get(name) ?? new Map<string, number>();
-      const planFor = (node: AttachmentWorld['node']) =>
-        planAttachments(volume, {
-          pods: isBound && isAttachable ? pods.byIndex('claim', `${claimRef?.namespace}/${claimRef?.name}`) : [],
-          attachments: own,
-          node,
-          nowMs: clock.monotonicMs(),
-          unwantedSinceMs: (name) => since.get(name),
-        });
-      let plan = planFor((node) => nodes.get(node));
-      if (plan.detach.length > 0) {
-        // The cache may be behind: a node that has just begun to mount the volume has said so to the API.
-        const asked = await Promise.all(plan.detach.map(({ spec }) => nodeNow(spec.nodeName)));
-        const known = new Map(asked);
-        plan = planFor((node) => (known.has(node) ? known.get(node) : nodes.get(node)));
-      }
-      const next = new Map(plan.unwanted.map((node) => [node, since.get(node) ?? clock.monotonicMs()]));
-      if (next.size > 0) unwanted.set(name, next);
-      else unwanted.delete(name);
-      for (const pod of plan.blocked) {
-        const why = `Multi-Attach error for volume "${name}" Volume is already exclusively attached to one node and can't be attached to another`;
-        loop.recorder.record(pod, 'Warning', 'FailedAttachVolume', why);
-      }
-      await Promise.all([
-        ...plan.detach.map((one) => detach(name, one)),
-        ...plan.attach.map((one) => attach(name, one)),
-      ]);
-      return plan.lookAgainMs === undefined ? undefined : { requeueAfterMs: plan.lookAgainMs };
-    },
-    { bury: async (key) => void unwanted.delete(key) },
-  );
+  return loop.runs(workers, reconcile, { bury: async (key) => void unwanted.delete(key) });
+
+  async function reconcile(volume: PersistentVolume): Promise<ReconcileResult | undefined> {
+    const { name = '' } = volume.metadata!;
+    const { csi } = volume.spec ?? {};
+    if (!csi) return undefined;
+    const own = attachments.byIndex('volume', name);
+    const isAttachable = drivers.get(csi.driver)?.spec.attachRequired !== false;
+    if (!isAttachable && own.length === 0) return undefined;
+    const nowMs = clock.monotonicMs();
+    const since = new Map(
+      own.map((one) => [one.spec.nodeName, unwanted.get(name)?.get(one.spec.nodeName) ?? nowMs - savedWaitMs(one)]),
+    );
+    const plan = await confirmedPlan(volume, {
+      pods: isAttachable ? usersOf(volume) : [],
+      attachments: own,
+      node: (node) => nodes.get(node),
+      nowMs,
+      unwantedSinceMs: (node) => since.get(node),
+    });
+    if (plan.unwanted.length > 0) unwanted.set(name, new Map(plan.unwanted.map((node) => [node, since.get(node)!])));
+    else unwanted.delete(name);
+    for (const pod of plan.blocked) {
+      const why = `Multi-Attach error for volume "${name}" Volume is already exclusively attached to one node and can't be attached to another`;
+      loop.recorder.record(pod, 'Warning', 'FailedAttachVolume', why);
+    }
+    await Promise.all([
+      ...plan.detach.map((one) => detach(name, one)),
+      ...plan.attach.map((one) => attach(name, one)),
+      ...own.filter((one) => !plan.detach.includes(one)).map((one) => saveWait(name, one, nowMs)),
+    ]);
+    return plan.lookAgainMs === undefined ? undefined : { requeueAfterMs: Math.min(plan.lookAgainMs, saveIntervalMs) };
+  }
+
+  function usersOf({ spec, status }: PersistentVolume): readonly Pod[] {
+    return status?.phase === 'Bound'
+      ? pods.byIndex('claim', `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`)
+      : [];
+  }
+
+  /** The cache may be late: a node that has just begun to mount the volume has told the API server. */
+  async function confirmedPlan(volume: PersistentVolume, world: AttachmentWorld): Promise<AttachmentPlan> {
+    const plan = planAttachments(volume, world);
+    if (plan.detach.length === 0) return plan;
+    const known = new Map(await Promise.all(plan.detach.map(({ spec }) => nodeNow(spec.nodeName))));
+    return planAttachments(volume, { ...world, node: (node) => (known.has(node) ? known.get(node) : nodes.get(node)) });
+  }
+
+  async function saveWait(volume: string, attachment: VolumeAttachment, nowMs: number): Promise<void> {
+    const { name = '', uid } = attachment.metadata!;
+    const node = nodes.get(attachment.spec.nodeName);
+    const sinceMs = node && !isReady(node) ? unwanted.get(volume)?.get(attachment.spec.nodeName) : undefined;
+    const value = waitToSave(attachment, sinceMs === undefined ? undefined : nowMs - sinceMs);
+    if (value === undefined || isDeleting(attachment)) return;
+    const patch = { metadata: { uid, annotations: { [waitAnnotation]: value } } };
+    try {
+      writes.created(
+        volume,
+        await client.patch<VolumeAttachment>(resources.volumeAttachments, { name }, 'merge', patch),
+      );
+    } catch (error) {
+      // Kubernetes' own role for this controller may not patch. The next leader then waits the whole time again.
+      if (!isReason(error, 'NotFound') && !isReason(error, 'Forbidden')) throw error;
+    }
+  }
 
   async function nodeNow(name: string): Promise<[string, Node | undefined]> {
     return [name, await gone(client.get<Node>(resources.nodes, { name }))];

@@ -13,6 +13,8 @@ import { Retries } from './retries.ts';
 const atOnce = 8;
 /** Nobody tells when an agent answers again, and to ask one that does not costs little. */
 const awayMs = 10_000;
+/** A cache that still shows the same version after two errands is late, and the work must not spin meanwhile. */
+const repeatPauseMs = 1_000;
 
 export interface Errand {
   /** On which node it is asked, if that cannot be chosen. */
@@ -34,6 +36,8 @@ export class Errands {
   readonly #turns = new KeyedSemaphore(atOnce);
   /** By uid: whether the object has changed since. */
   readonly #underWay = new Map<string, boolean>();
+  /** The cached versions for which an errand has ended. */
+  readonly #worked = new WeakSet<TypedObject>();
   readonly #retries: Retries;
 
   constructor(loop: Pick<ControlLoop<TypedObject>, 'context' | 'wake'>) {
@@ -54,7 +58,9 @@ export class Errands {
     void this.#run(uid, errand).then((next) => {
       const hasChanged = this.#underWay.get(uid);
       this.#underWay.delete(uid);
-      this.#loop.wake([object], hasChanged ? 0 : next?.requeueAfterMs);
+      const pauseMs = this.#worked.has(object) ? repeatPauseMs : 0;
+      this.#worked.add(object);
+      this.#loop.wake([object], hasChanged ? 0 : (next?.requeueAfterMs ?? pauseMs));
     });
     return undefined;
   }

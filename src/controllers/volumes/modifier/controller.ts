@@ -79,7 +79,8 @@ export function volumeModifierController(context: ControllerContext, call: CallD
       mutableParameters: parameters,
       secrets: await drivers.secret(secret?.name, secret?.namespace),
     });
-    await client.patch(resources.persistentVolumes, { name }, 'merge', { spec: { volumeAttributesClassName: target } });
+    const patch = { metadata: { uid: volume.metadata?.uid }, spec: { volumeAttributesClassName: target } };
+    await client.patch(resources.persistentVolumes, { name }, 'merge', patch);
     loop.recorder.record(claim, 'Normal', 'VolumeModifySuccessful', `volume ${name} has the attributes of "${target}"`);
   }
 

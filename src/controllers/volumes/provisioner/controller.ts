@@ -19,7 +19,7 @@ import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
-import { rewrite } from '../../shared/rewrite.ts';
+import { rewriteExactly } from '../../shared/rewrite.ts';
 import { attributesClasses, mutableParameters } from '../drivers/attributes-class.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 import { ControllerCan, type DriverPlace, Drivers, isRefusal, nodeOfDisk, PluginCan } from '../drivers/drivers.ts';
@@ -259,21 +259,21 @@ class Provisioner {
     return claimRef && `${claimRef.namespace}/${claimRef.name}`;
   }
 
-  /** False: the claim is gone, or goes. */
-  async #mark({ metadata }: PersistentVolumeClaim, node: string | undefined): Promise<boolean> {
+  /** False: the claim is gone, is being deleted, or has got a volume. */
+  async #mark(asked: PersistentVolumeClaim, node: string | undefined): Promise<boolean> {
     const { selectedNode } = volumeAnnotations;
-    const isSame = (claim: PersistentVolumeClaim) =>
-      claim.metadata?.uid === metadata?.uid && claim.metadata?.deletionTimestamp === undefined;
-    const written = await this.#changeMetadata(metadata, (claim) => {
+    const needsVolume = ({ metadata, spec }: PersistentVolumeClaim) =>
+      !metadata?.deletionTimestamp && !spec?.volumeName;
+    const written = await this.#changeMetadata(asked, (claim) => {
       const { finalizers = [], annotations = {} } = claim.metadata!;
       const isMarked = isInTheMaking(claim) && (node === undefined || annotations[selectedNode] === node);
-      if (!isSame(claim) || isMarked) return undefined;
+      if (!needsVolume(claim) || isMarked) return undefined;
       return {
         finalizers: [...new Set([...finalizers, makingFinalizer])],
         ...(node !== undefined && { annotations: { ...annotations, [selectedNode]: node } }),
       };
     });
-    return written !== undefined && isSame(written);
+    return written !== undefined && needsVolume(written);
   }
 
   /** The claim goes, or has its volume. What was made for it and has no object is asked for once more, so that the driver says which one that is. */
@@ -305,8 +305,8 @@ class Provisioner {
     if (this.#context.clock.nowMs() - sinceMs > giveUpMs) await this.#unmark(claim);
   }
 
-  async #unmark({ metadata }: PersistentVolumeClaim): Promise<void> {
-    await this.#changeMetadata(metadata, (claim) =>
+  async #unmark(known: PersistentVolumeClaim): Promise<void> {
+    await this.#changeMetadata(known, (claim) =>
       isInTheMaking(claim)
         ? { finalizers: claim.metadata!.finalizers!.filter((one) => one !== makingFinalizer) }
         : undefined,
@@ -314,30 +314,23 @@ class Provisioner {
   }
 
   async #changeMetadata(
-    { namespace, name = '' }: PersistentVolumeClaim['metadata'] = {},
+    known: PersistentVolumeClaim,
     change: (claim: PersistentVolumeClaim) => PersistentVolumeClaim['metadata'],
   ): Promise<PersistentVolumeClaim | undefined> {
-    const key = { namespace, name };
-    const written = await rewrite<PersistentVolumeClaim>(
-      this.#client,
-      resources.persistentVolumeClaims,
-      key,
-      (claim) => {
-        const changed = change(claim);
-        return changed && { ...claim, metadata: { ...claim.metadata, ...changed } };
-      },
-    );
-    if (written) this.#claimWrites.created(`${namespace}/${name}`, written);
+    const written = await rewriteExactly(this.#client, resources.persistentVolumeClaims, known, (claim) => {
+      const changed = change(claim);
+      return changed && { ...claim, metadata: { ...claim.metadata, ...changed } };
+    });
+    if (written) this.#claimWrites.created(keyOf(known), written);
     return written;
   }
 
-  /** The scheduler looks anew, unless it has done so. `content`: the only node that will do. */
-  async #chooseAnotherNode({ metadata: asked }: PersistentVolumeClaim, content?: string): Promise<void> {
+  /** Asks the scheduler for another node, unless it has chosen one. `content`: the only node that will do. */
+  async #chooseAnotherNode(asked: PersistentVolumeClaim, content?: string): Promise<void> {
     const { selectedNode, contentNode } = volumeAnnotations;
-    const key = { namespace: asked?.namespace, name: asked!.name! };
-    await rewrite<PersistentVolumeClaim>(this.#client, resources.persistentVolumeClaims, key, (claim) => {
+    await rewriteExactly(this.#client, resources.persistentVolumeClaims, asked, (claim) => {
       const { [selectedNode]: node, ...others } = claim.metadata?.annotations ?? {};
-      if (node !== asked?.annotations?.[selectedNode] || (node ?? content) === undefined) return undefined;
+      if (node !== asked.metadata?.annotations?.[selectedNode] || (node ?? content) === undefined) return undefined;
       const annotations = content === undefined ? others : { ...others, [contentNode]: content };
       return { ...claim, metadata: { ...claim.metadata, annotations } };
     });

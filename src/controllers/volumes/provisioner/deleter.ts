@@ -6,7 +6,7 @@ import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import { Controller } from '../../../gen/csi/v1/csi_pb.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
-import { confirm, readExactly } from '../../runtime/evidence.ts';
+import { awaitCaches, confirm, readExactly } from '../../runtime/evidence.ts';
 import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { rewrite } from '../../shared/rewrite.ts';
@@ -79,6 +79,8 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
 
   /** The cache may be late, and the errand may have waited minutes for a slow driver, while somebody saved the volume. */
   async function isSurelyUnwanted(volume: PersistentVolume): Promise<boolean> {
+    await awaitCaches([attachments], volume);
+    if (attachments.countByIndex('volume', volume.metadata!.name!) > 0) return false;
     const { namespace, name = '', uid } = volume.spec?.claimRef ?? {};
     const claim =
       uid &&

@@ -18,7 +18,7 @@ import { Controller } from '../../../gen/csi/v1/csi_pb.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
-import { rewrite } from '../../shared/rewrite.ts';
+import { rewriteExactly } from '../../shared/rewrite.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 import { ControllerCan, Drivers } from '../drivers/drivers.ts';
 import { Errands, onlyNodeOf } from '../drivers/errands.ts';
@@ -96,7 +96,7 @@ export function volumeResizerController(context: ControllerContext, call: CallDr
       isForNode = answer.nodeExpansionRequired;
       if (answer.capacityBytes > 0n) reached = parseQuantity(sizeText(answer.capacityBytes));
     }
-    await rewrite<PersistentVolume>(client, resources.persistentVolumes, { name }, (current) => {
+    await rewriteExactly(client, resources.persistentVolumes, volume, (current) => {
       if (compareQuantities(volumeSize(current), reached) >= 0) return undefined;
       const capacity = { ...current.spec?.capacity, storage: formatQuantity(reached) };
       return { ...current, spec: { ...current.spec, capacity } };
@@ -122,10 +122,9 @@ export function volumeResizerController(context: ControllerContext, call: CallDr
     await writeStatus(claim, (status) => growing(status, size, state, condition, clock.nowMs()));
   }
 
-  async function writeStatus({ metadata }: PersistentVolumeClaim, change: (status: Status) => Status): Promise<void> {
-    const key = { namespace: metadata?.namespace, name: metadata!.name! };
+  async function writeStatus(claim: PersistentVolumeClaim, change: (status: Status) => Status): Promise<void> {
     const next = (current: PersistentVolumeClaim) => ({ ...current, status: change(current.status) });
-    const written = await rewrite(client, resources.persistentVolumeClaims, key, next, 'status');
+    const written = await rewriteExactly(client, resources.persistentVolumeClaims, claim, next, 'status');
     if (written) writes.created(keyOf(written), written);
   }
 }

@@ -2,6 +2,7 @@
  * Brings VolumeSnapshots and their contents together: what the snapshot controller of external-snapshotter does elsewhere. It makes a content for each snapshot
  * that is to be taken, tells the user what has become of it, and holds claims, snapshots and contents back from going while another one needs them.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { resources } from '../../../api/types.ts';
 import {
@@ -21,7 +22,7 @@ import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { isDeleting } from '../../shared/owners.ts';
-import { rewrite } from '../../shared/rewrite.ts';
+import { rewrite, rewriteExactly } from '../../shared/rewrite.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 import { Drivers, nodeOfDisk } from '../drivers/drivers.ts';
 import { isLeaseHeld } from '../drivers/held-lease.ts';
@@ -173,24 +174,24 @@ class SnapshotController {
     const prepared = await this.#prepare(snapshot, finalizers);
     if (!prepared) return;
     if (ref.uid) return this.#follow(prepared, content);
-    const bound = await rewrite<VolumeSnapshotContent>(
-      this.#client,
-      snapshotResources.contents,
-      { name },
-      (current) => {
-        const { metadata, spec } = current;
-        const { volumeSnapshotClassName = spec.volumeSnapshotClassName } = snapshot.spec;
-        return {
-          ...current,
-          metadata: { ...metadata, finalizers: [...(metadata?.finalizers ?? []), snapshotFinalizers.content] },
-          spec: {
-            ...spec,
-            volumeSnapshotRef: { ...spec.volumeSnapshotRef, namespace, uid },
-            ...(volumeSnapshotClassName !== undefined && { volumeSnapshotClassName }),
-          },
-        };
-      },
-    );
+    const bound = await rewriteExactly(this.#client, snapshotResources.contents, content, (current) => {
+      const { metadata, spec } = current;
+      // The content was given to a snapshot since the cache saw it.
+      if (!isDeepStrictEqual(spec.volumeSnapshotRef, ref)) return undefined;
+      const { volumeSnapshotClassName = spec.volumeSnapshotClassName } = snapshot.spec;
+      return {
+        ...current,
+        metadata: {
+          ...metadata,
+          finalizers: [...new Set([...(metadata?.finalizers ?? []), snapshotFinalizers.content])],
+        },
+        spec: {
+          ...spec,
+          volumeSnapshotRef: { ...ref, namespace, uid },
+          ...(volumeSnapshotClassName !== undefined && { volumeSnapshotClassName }),
+        },
+      };
+    });
     if (bound) this.#madeContents.created(keyOf(snapshot), bound);
   }
 
@@ -259,7 +260,8 @@ class SnapshotController {
 
   async #end(snapshot: VolumeSnapshot): Promise<void> {
     const name = contentNameOf(snapshot);
-    const found = this.#contents.get(name);
+    // The cache may lack a content that was just created or bound.
+    const found = await gone(this.#client.get<VolumeSnapshotContent>(snapshotResources.contents, { name }));
     const content = found && isBoundTo(found, snapshot) ? found : undefined;
     if (content && (await this.#isBeingRestored(snapshot))) {
       const why = 'Snapshot is being used to restore a PVC';
@@ -288,8 +290,7 @@ class SnapshotController {
     }
     await this.#releaseClaim(snapshot);
     const own: readonly string[] = [snapshotFinalizers.source, snapshotFinalizers.bound];
-    const key = { namespace: snapshot.metadata?.namespace, name: snapshot.metadata!.name! };
-    await rewrite<VolumeSnapshot>(this.#client, snapshotResources.snapshots, key, (current) => {
+    await rewriteExactly(this.#client, snapshotResources.snapshots, snapshot, (current) => {
       const { finalizers = [] } = current.metadata!;
       const left = finalizers.filter((one) => !own.includes(one));
       if (left.length === finalizers.length) return undefined;

@@ -24,7 +24,7 @@ import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { confirm } from '../../runtime/evidence.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { isDeleting } from '../../shared/owners.ts';
-import { rewrite } from '../../shared/rewrite.ts';
+import { rewrite, rewriteExactly } from '../../shared/rewrite.ts';
 import type { CallDriver } from '../drivers/call-driver.ts';
 import { ControllerCan, type DriverPlace, Drivers, isRefusal, nodeOfDisk } from '../drivers/drivers.ts';
 import { Errands } from '../drivers/errands.ts';
@@ -232,16 +232,15 @@ class Snapshotter {
   }
 
   async #writeStatus(
-    { metadata }: VolumeSnapshotContent,
+    content: VolumeSnapshotContent,
     next: (status: VolumeSnapshotContent['status']) => VolumeSnapshotContent['status'],
   ): Promise<void> {
-    const key = { name: metadata!.name! };
     const change = (current: VolumeSnapshotContent) => {
       const status = next(current.status);
       return status === current.status ? undefined : { ...current, status };
     };
-    const written = await rewrite(this.#client, snapshotResources.contents, key, change, 'status');
-    if (written) this.#writes.created(key.name, written);
+    const written = await rewriteExactly(this.#client, snapshotResources.contents, content, change, 'status');
+    if (written) this.#writes.created(content.metadata!.name!, written);
   }
 
   async #tellFailure(content: VolumeSnapshotContent, error: Error): Promise<void> {

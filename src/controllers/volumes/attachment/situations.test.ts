@@ -1,0 +1,136 @@
+/** When volumes are attached and detached, also across changes of the leader. */
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { Node } from '../../../api/generated/types/core-v1.ts';
+import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
+import { resources } from '../../../api/types.ts';
+import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
+import { FakeApiClient } from '../../../client/testing/fake-api-client.ts';
+import { contextFor, ManualClock } from '../../testing/harness.ts';
+import { nodeOf, podOf } from '../../testing/objects.ts';
+import { attachedVolumesController } from './attached-volumes.ts';
+import { volumeAttachmentController } from './controller.ts';
+
+const csi = { driver: 'disks.example.com', volumeHandle: 'disk' };
+const attachments = resources.volumeAttachments;
+
+let clock: ManualClock;
+let client: FakeApiClient;
+let stop = () => {};
+beforeEach(() => {
+  clock = new ManualClock();
+  client = new FakeApiClient(clock);
+  seedVolume('ReadWriteOnce');
+});
+afterEach(() => stop());
+
+async function lead(controller = volumeAttachmentController): Promise<void> {
+  stop();
+  const leader = contextFor(client, clock);
+  stop = leader.stop;
+  void controller(leader.context).run();
+  await client.idle(5);
+}
+
+async function pass(minutes: number): Promise<void> {
+  for (let step = 0; step < minutes * 4; step++) {
+    clock.advance(15_000);
+    await client.idle(3);
+  }
+}
+
+function seedVolume(mode: string): void {
+  const spec = { csi, accessModes: [mode], claimRef: { namespace: 'default', name: 'data' } };
+  client.seed(resources.persistentVolumes, { metadata: { name: 'disk' }, spec, status: { phase: 'Bound' } } as object);
+}
+
+function seedPod(node: string, phase = 'Running'): void {
+  const pod = podOf({ name: node, node, phase });
+  const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }];
+  client.seed(resources.pods, { ...pod, spec: { ...pod.spec!, volumes } });
+}
+
+function seedAttachment(): void {
+  client.seed<VolumeAttachment>(attachments, {
+    metadata: { name: 'link' },
+    spec: { attacher: csi.driver, nodeName: 'a', source: { persistentVolumeName: 'disk' } },
+    status: { attached: true },
+  });
+}
+
+function mountOn(ready: 'True' | 'Unknown', spec: Node['spec'] = {}): void {
+  const node = nodeOf('a', ready);
+  client.seed(resources.nodes, { ...node, spec, status: { ...node.status, volumesInUse: [volumeInUse(csi)] } });
+}
+
+const nodes = () => client.all<VolumeAttachment>(attachments).map(({ spec }) => spec.nodeName);
+const outOfService = { taints: [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }] };
+
+it.each<[string, () => void, number, string[]]>([
+  ['has unmounted it', () => client.seed(resources.nodes, nodeOf('a')), 0, ['b']],
+  ['is deleted', () => undefined, 0, ['b']],
+  ['is Ready and has it mounted', () => mountOn('True'), 7, ['a']],
+  ['is silent', () => mountOn('Unknown'), 5, ['a']],
+  ['is silent', () => mountOn('Unknown'), 7, ['b']],
+  ['is out of service', () => mountOn('Unknown', outOfService), 0, ['b']],
+])('a pod moves away from a node that %s (case %#)', async (_, prepare, minutes, expected) => {
+  seedAttachment();
+  seedPod('a', 'Failed');
+  seedPod('b');
+  prepare();
+  await lead();
+  await pass(minutes);
+  expect(nodes()).toEqual(expected);
+});
+
+it.each([
+  ['ReadWriteOnce', ['a']],
+  ['ReadWriteOncePod', ['a']],
+  ['ReadWriteMany', ['a', 'b']],
+])('attaches a %s volume with pods on two nodes to %j', async (mode, expected) => {
+  seedVolume(mode);
+  for (const node of ['a', 'b']) seedPod(node);
+  await lead();
+  expect(nodes()).toEqual(expected);
+});
+
+it('detaches from a silent node although the leader changes every three minutes', async () => {
+  seedAttachment();
+  mountOn('Unknown');
+  for (const expected of [['a'], ['a'], []]) {
+    await lead();
+    await pass(2.75);
+    expect(nodes()).toEqual(expected);
+  }
+});
+
+it('counts neither time without a leader nor the wait before a pod came back', async () => {
+  seedAttachment();
+  mountOn('Unknown');
+  await lead();
+  await pass(5);
+  stop();
+  clock.advance(3_600_000);
+  await lead();
+  seedPod('a');
+  await client.idle(5);
+  stop();
+  seedPod('a', 'Failed');
+  await lead();
+  await pass(5);
+  expect(nodes()).toEqual(['a']);
+});
+
+it('lists the attached volumes again in a Node that was registered anew', async () => {
+  seedAttachment();
+  await lead(attachedVolumesController);
+  client.seed(resources.nodes, nodeOf('a'));
+  await client.idle(5);
+  expect(client.all<Node>(resources.nodes)[0]?.status?.volumesAttached).toMatchObject([{ name: volumeInUse(csi) }]);
+});
+
+it('withdraws a volume that was detached while there was no leader', async () => {
+  const volumesAttached = [{ name: volumeInUse(csi), devicePath: '' }];
+  client.seed(resources.nodes, { ...nodeOf('a'), status: { volumesAttached } });
+  await lead(attachedVolumesController);
+  expect(client.all<Node>(resources.nodes)[0]?.status?.volumesAttached).toEqual([]);
+});
