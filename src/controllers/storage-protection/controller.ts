@@ -2,13 +2,16 @@
  * Lets claims, volumes and classes of volume attributes go once nothing uses them any more: admission has given each a finalizer (Kubernetes, "Storage
  * Object in Use Protection").
  */
+
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+import type { VolumeAttachment } from '../../api/generated/types/storage-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
+import type { ApiClient } from '../../client/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
-import { awaitCaches } from '../runtime/evidence.ts';
+import { awaitCaches, readExactly } from '../runtime/evidence.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { attributesClassesOf, claimsOf, isClaimUsed, isVolumeUsed } from './plan.ts';
 
@@ -40,9 +43,18 @@ export function storageProtectionController(context: ControllerContext): Runnabl
   });
 
   const volumeLoop = new ControlLoop<PersistentVolume>(context, { resource: volumes, kind: 'PersistentVolume' });
-  const volumesGo = released(volumeLoop, 'kubernetes.io/pv-protection', 'pv-protection-controller', (volume) =>
-    Promise.resolve(!isVolumeUsed(volume)),
+  const attachments = volumeLoop.watches<VolumeAttachment>(resources.volumeAttachments, ({ object }) => [
+    object.spec.source.persistentVolumeName,
+  ]);
+  // An attacher adds its finalizer before it attaches, and needs the volume's handle to detach.
+  attachments.addIndexer('heldVolume', ({ metadata, spec }) =>
+    metadata?.finalizers?.length ? [spec.source.persistentVolumeName ?? ''] : [],
   );
+  const volumesGo = released(volumeLoop, 'kubernetes.io/pv-protection', 'pv-protection-controller', async (volume) => {
+    if (isVolumeUsed(volume) || (await isAboutToBeBound(client, volume))) return false;
+    await awaitCaches([attachments], volume);
+    return attachments.countByIndex('heldVolume', keyOf(volume)) === 0;
+  });
 
   const classLoop = new ControlLoop<TypedObject>(context, { resource: classes, kind: 'VolumeAttributesClass' });
   const users = [claims, volumes].map((resource) => {
@@ -62,7 +74,15 @@ export function storageProtectionController(context: ControllerContext): Runnabl
   return { run: async () => void (await Promise.all(all.map((one) => one.run()))) };
 }
 
-/** Takes the finalizer away from what is being deleted, as soon as it `isFree`. */
+/** The binder writes the volume's phase last, so its claim may be bound and in use already. */
+async function isAboutToBeBound(client: ApiClient, { metadata, spec, status }: PersistentVolume): Promise<boolean> {
+  const { namespace, name = '', uid } = spec?.claimRef ?? {};
+  if (!uid || status?.phase === 'Released' || status?.phase === 'Failed') return false;
+  const claim = await readExactly<PersistentVolumeClaim>(client, claims, { namespace, name, uid });
+  return claim !== undefined && claim.spec?.volumeName === metadata?.name;
+}
+
+/** Removes the finalizer from a deleted object as soon as it `isFree`, and restores it on others that have lost it. */
 function released<T extends TypedObject>(
   loop: ControlLoop<T>,
   finalizer: string,
@@ -71,12 +91,13 @@ function released<T extends TypedObject>(
 ): Runnable {
   const { resource } = loop.kind as { readonly resource: GroupVersionResource };
   const client = loop.context.clientOf(account);
-  const concerns = (object: T) => isDeleting(object) && (object.metadata?.finalizers?.includes(finalizer) ?? false);
+  const concerns = (object: T) => isDeleting(object) === (object.metadata?.finalizers?.includes(finalizer) ?? false);
   return loop.runs(
     workers,
     async (object) => {
-      if (!concerns(object) || !(await isFree(object))) return undefined;
-      const finalizers = object.metadata!.finalizers!.filter((one) => one !== finalizer);
+      if (!concerns(object) || (isDeleting(object) && !(await isFree(object)))) return undefined;
+      const others = (object.metadata!.finalizers ?? []).filter((one) => one !== finalizer);
+      const finalizers = isDeleting(object) ? others : [...others, finalizer];
       try {
         await client.update(resource, { ...object, metadata: { ...object.metadata, finalizers } });
       } catch (error) {
