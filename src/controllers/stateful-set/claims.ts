@@ -4,7 +4,7 @@ import type { StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { controllerReference, isDeleting } from '../shared/owners.ts';
-import { claimsFor } from './identity.ts';
+import { claimsFor, mayClaim } from './identity.ts';
 
 /** By name, of the set's namespace. */
 export type FindClaim = (name: string) => PersistentVolumeClaim | undefined;
@@ -29,13 +29,24 @@ export function planClaims(
   let isStale = false;
   for (const wanted of claimsFor(set, ordinal)) {
     const present = find(wanted.metadata!.name!);
-    const ownerReferences = ownersOf(set, present, pod, isSurplus);
+    const ownerReferences = ownersOf(set, ordinal, present, pod, isSurplus);
     if (!present) create.push({ ...wanted, metadata: { ...wanted.metadata, ownerReferences } });
     else if (isDeleting(present) || (!pod && belongsToPod(present, ordinal, set))) isStale = true;
     else if (!isDeepStrictEqual(present.metadata?.ownerReferences ?? [], ownerReferences))
       update.push({ ...present, metadata: { ...present.metadata, ownerReferences } });
   }
   return { create, update, isStale };
+}
+
+/** `owned`: claims that name the set as an owner. Those of ordinals without a pod are released too under `Retain`. */
+export function releasedClaims(set: StatefulSet, owned: readonly PersistentVolumeClaim[]): PersistentVolumeClaim[] {
+  if (set.spec?.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete') return [];
+  return owned
+    .filter(({ metadata }) => mayClaim(set, metadata!.name!))
+    .map((claim) => {
+      const ownerReferences = claim.metadata!.ownerReferences!.filter(({ uid }) => uid !== set.metadata?.uid);
+      return { ...claim, metadata: { ...claim.metadata, ownerReferences } };
+    });
 }
 
 function belongsToPod({ metadata }: PersistentVolumeClaim, ordinal: number, set: StatefulSet): boolean {
@@ -46,6 +57,7 @@ function belongsToPod({ metadata }: PersistentVolumeClaim, ordinal: number, set:
 /** Whose end is the claim's end, by the retention policy. A claim that somebody else controls is left to them. */
 function ownersOf(
   set: StatefulSet,
+  ordinal: number,
   claim: PersistentVolumeClaim | undefined,
   pod: Pod | undefined,
   isSurplus: boolean,
@@ -53,7 +65,7 @@ function ownersOf(
   const { whenDeleted, whenScaled } = set.spec?.persistentVolumeClaimRetentionPolicy ?? {};
   const present = claim?.metadata?.ownerReferences ?? [];
   const isOurs = ({ kind, uid, name }: OwnerReference) =>
-    uid === set.metadata?.uid || (kind === 'Pod' && name.startsWith(`${set.metadata?.name}-`));
+    uid === set.metadata?.uid || (kind === 'Pod' && name === `${set.metadata?.name}-${ordinal}`);
   const others = present.filter((owner) => !isOurs(owner));
   if (others.some(({ controller }) => controller)) return others;
   if (whenScaled === 'Delete' && isSurplus && pod) return [...others, controllerReference(pod, 'v1', 'Pod')];

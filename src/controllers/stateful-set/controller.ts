@@ -1,4 +1,5 @@
 /** Keeps the pods of each StatefulSet: numbered, with a name, a host and volumes that outlive them. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
@@ -6,16 +7,17 @@ import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { selects } from '../shared/label-selector.ts';
-import { claim, isDeleting } from '../shared/owners.ts';
+import { claim, controllerOf, isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
 import { inBursts, restMsFor } from '../workloads/burst.ts';
 import { FailureBackoff } from '../workloads/failure-backoff.ts';
 import { PodControl } from '../workloads/pod-control.ts';
 import { RevisionHistory } from '../workloads/revision-history.ts';
-import { type ClaimPlan, planClaims } from './claims.ts';
-import { mayClaim, ordinalOf, podFor, podNameLabel, revisionOf } from './identity.ts';
+import { type ClaimPlan, planClaims, releasedClaims } from './claims.ts';
+import { claimsFor, mayClaim, ordinalOf, podFor, podNameLabel, revisionOf } from './identity.ts';
 import { tellStatefulSets } from './monitor.ts';
 import { isInRange, planStatefulSet } from './plan.ts';
 
@@ -37,6 +39,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
         ? loop.objects.byNamespace(metadata!.namespace!).filter((set) => mayClaim(set, metadata!.name!))
         : [],
   );
+  claims.addIndexer('controllerUid', (one) => [controllerOf(one)?.uid ?? []].flat());
   const control = new PodControl(pods, loop.recorder);
   const history = new RevisionHistory(loop);
   const failures = new FailureBackoff(failureBaseMs, failureMaxMs);
@@ -66,7 +69,12 @@ export function statefulSetController(context: ControllerContext): Runnable {
     const ordinals = [...podAt.keys(), ...wanted.map(({ ordinal }) => ordinal)];
     const needed = new Map(ordinals.map((ordinal) => [ordinal, claimsOf(set, ordinal, podAt.get(ordinal))]));
     await loop.writeStatus(set, plan.status);
+    // The newer version of the set wakes it.
+    if (endangersClaims(set, plan.delete, [...needed.values()]) && !(await isCurrent(set))) return undefined;
     await inBursts([...needed.values()], (one) => settleClaims(set, one));
+    await inBursts(releasedWithoutPod(set, ordinals), (one) =>
+      gone(client.update(resources.persistentVolumeClaims, one)).then(() => undefined),
+    );
     await inBursts(own, keepName);
     await control.delete(set, plan.delete);
     const create = wanted.filter(({ ordinal }) => !needed.get(ordinal)!.isStale);
@@ -74,6 +82,21 @@ export function statefulSetController(context: ControllerContext): Runnable {
     const live = new Set([current.metadata?.name, update.metadata?.name, ...own.map(revisionOf)]);
     await history.trim(set, revisions, ({ metadata }) => live.has(metadata?.name));
     return plan;
+  }
+
+  function isCurrent(set: StatefulSet): Promise<boolean> {
+    const isSame = (present: StatefulSet) =>
+      !isDeleting(present) && present.metadata?.generation === set.metadata?.generation;
+    return confirm(client, resources.statefulSets, set, isSame);
+  }
+
+  function releasedWithoutPod(set: StatefulSet, ordinals: readonly number[]): PersistentVolumeClaim[] {
+    const released = releasedClaims(set, claims.byIndex('controllerUid', set.metadata!.uid!));
+    if (released.length === 0) return released;
+    const settled = new Set(
+      ordinals.flatMap((ordinal) => claimsFor(set, ordinal)).map(({ metadata }) => metadata?.name),
+    );
+    return released.filter(({ metadata }) => !settled.has(metadata?.name));
   }
 
   function claimsOf(set: StatefulSet, ordinal: number, pod: Pod | undefined): ClaimPlan {
@@ -108,4 +131,11 @@ export function statefulSetController(context: ControllerContext): Runnable {
     const patch = { metadata: { labels: { [podNameLabel]: name } } };
     await gone(client.patch(resources.pods, { namespace, name }, 'merge', patch));
   }
+}
+
+/** Whether the pass gives an existing claim an owner, or deletes a pod that takes its claims along. */
+function endangersClaims(set: StatefulSet, deleted: readonly Pod[], plans: readonly ClaimPlan[]): boolean {
+  if (plans.some(({ update }) => update.some(({ metadata }) => metadata?.ownerReferences?.length))) return true;
+  const { whenScaled } = set.spec?.persistentVolumeClaimRetentionPolicy ?? {};
+  return whenScaled === 'Delete' && deleted.some((pod) => !isInRange(set, ordinalOf(set, pod)!));
 }

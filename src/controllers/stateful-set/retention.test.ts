@@ -128,3 +128,42 @@ it('adopts nothing for a set whose deletion the cache does not show yet', async 
   expect(h.client.all<Pod>(resources.pods)[0]?.metadata).not.toHaveProperty('ownerReferences');
   expect(h.client.all<Pod>(resources.pods)[0]?.metadata).not.toHaveProperty('deletionTimestamp');
 });
+
+it('keeps the claims of scaled-down ordinals too when the policy becomes Retain', async () => {
+  await create(policy('Delete', 'Retain'));
+  await change({ replicas: 1 });
+  h.client.remove(resources.pods, { ...key, name: 'db-1' });
+  await change(policy('Retain', 'Retain'));
+  expect(owners()).toEqual(['', '']);
+});
+
+it('does not take a claim from a pod whose name merely begins like its own', async () => {
+  const owner = { apiVersion: 'v1', kind: 'Pod', name: 'db-restore', uid: 'restore', controller: true };
+  addClaim('data-db-0', { ownerReferences: [owner] });
+  await create({ replicas: 1, ...policy('Delete', 'Delete') });
+  expect(owners()).toEqual(['db-restore']);
+});
+
+it('does not take back the claims that an orphaning deletion has released', async () => {
+  await create({ replicas: 1, ...policy('Delete', 'Retain') });
+  h.client.holdWatches(resources.statefulSets);
+  await h.client.delete(resources.statefulSets, key, { propagationPolicy: 'Orphan' });
+  h.client.change(claims, { ...key, name: 'data-db-0' }, ({ metadata }) => void delete metadata!.ownerReferences);
+  await h.client.idle(60);
+  expect(owners()).toEqual(['']);
+});
+
+it('removes no pod with its claim for a scale-down that was undone before the cache shows it', async () => {
+  await create(policy('Retain', 'Delete'));
+  // The user scales up again just after the controller has written the status.
+  h.client.intercept = ({ subresource, resource }) => {
+    if (subresource !== 'status' || resource.resource !== 'statefulsets') return;
+    h.client.intercept = async () => {
+      h.client.intercept = undefined;
+      h.client.holdWatches(resources.statefulSets);
+      await h.client.patch(resources.statefulSets, key, 'merge', { spec: { replicas: 2 } });
+    };
+  };
+  await change({ replicas: 1 });
+  expect(h.client.all<Pod>(resources.pods).filter(({ metadata }) => metadata?.deletionTimestamp)).toEqual([]);
+});
