@@ -1,6 +1,6 @@
 /** What a Job's pods say about themselves, and what new ones look like. Pure. */
 import type { Job, JobSpec } from '../../api/generated/types/batch-v1.ts';
-import type { Container, Pod } from '../../api/generated/types/core-v1.ts';
+import type { Container, ContainerStatus, Pod } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished, podCondition } from '../shared/pods.ts';
 import { podOfTemplate } from '../workloads/pod-of-template.ts';
@@ -50,10 +50,13 @@ function isStopped({ metadata }: Pod): boolean {
 
 /** Milliseconds since 1970. */
 export function endedAtMs(pod: Pod): number {
-  const ends = (pod.status?.containerStatuses ?? []).map(({ state }) =>
-    Date.parse(state?.terminated?.finishedAt ?? ''),
-  );
-  const known = ends.filter((end) => !Number.isNaN(end));
+  const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
+  const endsOf = (statuses: readonly ContainerStatus[]) =>
+    statuses.map(({ state }) => Date.parse(state?.terminated?.finishedAt ?? '')).filter((end) => !Number.isNaN(end));
+  const ends = endsOf(containerStatuses);
+  // Sidecars end after the containers. Without those, only an init container that failed marks the end of the pod.
+  const closing = initContainerStatuses.filter(({ state }) => ends.length > 0 || state?.terminated?.exitCode);
+  const known = [...ends, ...endsOf(closing)];
   if (known.length > 0) return Math.max(...known);
   const { deletionTimestamp, creationTimestamp } = pod.metadata ?? {};
   const last = podCondition(pod, 'Ready')?.lastTransitionTime ?? deletionTimestamp ?? creationTimestamp;
