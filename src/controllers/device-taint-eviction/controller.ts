@@ -1,9 +1,10 @@
 /**
  * Deletes pods whose devices have a `NoExecute` taint that their claim does not tolerate, or no longer does, and keeps
- * the `EvictionInProgress` condition of DeviceTaintRules. Deadlines follow from a taint's `timeAdded`, so they survive a
- * change of leader. Eviction works from claims, so a pod without one costs a single check.
+ * the `EvictionInProgress` condition of DeviceTaintRules. Tolerations count only time in which eviction was possible,
+ * which is saved on the claim for the next leader. Eviction works from claims, so a pod without one costs a single check.
  */
-import type { Pod } from '../../api/generated/types/core-v1.ts';
+import { isDeepStrictEqual } from 'node:util';
+import type { Node, Pod, Taint } from '../../api/generated/types/core-v1.ts';
 import type {
   DeviceTaint,
   DeviceTaintRule,
@@ -12,11 +13,16 @@ import type {
 } from '../../api/generated/types/resource-v1.ts';
 import { allocatedDevices, claimNamesOf, consumersOf, isPodConsumer } from '../../api/meta/device-claims.ts';
 import { type DeviceName, deviceTaintRules, ruleSelects, TaintRules } from '../../api/meta/device-taints.ts';
+import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
+import { keyOf } from '../../client/object-cache.ts';
 import type { ReconcileResult } from '../../client/work-queue.ts';
+import { readinessOf } from '../node-lifecycle/disruption.ts';
+import { TaintTimers, type TimerMode, timersAnnotation } from '../node-lifecycle/taint-timers.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { timestamp } from '../shared/time.ts';
@@ -26,8 +32,8 @@ const claimWorkers = 8;
 const ruleWorkers = 2;
 /** Changes of pods, claims and slices reach a rule's condition this late, so that a burst costs one write. */
 const reportDelayMs = 1_000;
-/** A toleration may be longer than a timer can run. */
-const maxWaitMs = 3_600_000;
+/** The timers of a claim advance this often while its pods have time left. */
+const stepMs = 1_000;
 const component = 'device-taint-eviction-controller';
 const disruption = {
   reason: 'DeletionByDeviceTaintManager',
@@ -35,6 +41,14 @@ const disruption = {
 } as const;
 
 const none: readonly string[] = [];
+
+/** A NoExecute taint of a device, and the rule or slice that sets it. */
+interface TaintSource {
+  readonly device: DeviceName;
+  readonly taint: DeviceTaint;
+  readonly rule?: DeviceTaintRule;
+  readonly slice?: ResourceSlice;
+}
 
 export function deviceTaintEvictionController(context: ControllerContext): Runnable {
   return new DeviceTaintEviction(context);
@@ -46,6 +60,11 @@ class DeviceTaintEviction implements Runnable {
   readonly #rules: ControlLoop<DeviceTaintRule>;
   readonly #pods: Informer<Pod>;
   readonly #slices: Informer<ResourceSlice>;
+  readonly #nodes: Informer<Node>;
+  /** By the claim's key. */
+  readonly #timers = new Map<string, { readonly uid: string | undefined; readonly timers: TaintTimers }>();
+  /** Kubernetes' own role for this controller may not patch claims. */
+  #isSavingForbidden = false;
   /** Undefined: a rule has changed. */
   #index: TaintRules | undefined;
   /** Uids of pods that are being evicted, or were and are still cached. Several claims may name one pod. */
@@ -67,8 +86,8 @@ class DeviceTaintEviction implements Runnable {
     this.#claims.watches<DeviceTaintRule>(deviceTaintRules, ({ object, old, isGone }) => {
       this.#index = undefined;
       if (isGone) this.#evictedPods.delete(uidOf(object));
-      const isSame = old && old.metadata?.generation === object.metadata?.generation;
-      return isGone || isSame || object.spec.taint.effect !== 'NoExecute' ? none : this.#claimsOf(object);
+      if (old && old.metadata?.generation === object.metadata?.generation) return none;
+      return [object, old].flatMap((rule) => (rule?.spec.taint.effect === 'NoExecute' ? this.#claimsOf(rule) : []));
     });
     this.#slices = this.#claims.watches<ResourceSlice>(resourceSlices, ({ object: { spec } }) =>
       this.#claims.objects.byIndex('pool-name', spec.pool.name),
@@ -78,6 +97,8 @@ class DeviceTaintEviction implements Runnable {
       if (isGone && this.#evicting.size > 0) this.#evicting.delete(uidOf(object));
       return names.length === 0 ? none : names.map((name) => `${object.metadata?.namespace}/${name}`);
     });
+    this.#nodes = this.#claims.watches<Node>(resources.nodes);
+    this.#nodes.addIndexer('isSilent', (node) => [String(readinessOf(node) === 'Unknown')]);
     this.#rules.watches<Pod>(pods);
     this.#rules.watches<ResourceSlice>(resourceSlices, ({ object, old }) =>
       this.#report([object, old].flatMap((slice) => (slice ? devicesOf(slice) : []))),
@@ -89,20 +110,74 @@ class DeviceTaintEviction implements Runnable {
 
   async run(): Promise<void> {
     await Promise.all([
-      this.#claims.runs(claimWorkers, (claim) => this.#evictDue(claim)).run(),
+      this.#claims
+        .runs(claimWorkers, (claim) => this.#evictDue(claim), { bury: async (key) => void this.#timers.delete(key) })
+        .run(),
       this.#rules.runs(ruleWorkers, (rule) => this.#writeCondition(rule)).run(),
     ]);
   }
 
   async #evictDue(claim: ResourceClaim): Promise<ReconcileResult | undefined> {
-    this.#report(allocatedDevices(claim));
-    const waitMs = evictionTimeMs(claim, (device) => this.#taintsOf(device)) - this.#claims.nowMs;
-    if (waitMs === Infinity) return undefined;
-    if (waitMs > 0) return { requeueAfterMs: Math.min(waitMs, maxWaitMs) };
-    const rules = new Set(allocatedDevices(claim).flatMap((device) => this.#rulesOf(device)));
-    const causes = [...rules].filter((rule) => ruleTimeMs(claim, rule, rule.spec.taint) <= this.#claims.nowMs);
-    await Promise.all(this.#podsOf(claim).map((pod) => this.#evict(pod, causes)));
-    return undefined;
+    const devices = allocatedDevices(claim);
+    this.#report(devices);
+    const { nowMs } = this.#claims;
+    const sources = devices.flatMap((device) => this.#taintsOf(device));
+    const timers = this.#advanceTimers(claim, sources);
+    if (!timers) return undefined;
+    const waitMs = (source: TaintSource) => {
+      const startMs = nowMs - (timers.runningMs(source.taint) ?? 0);
+      const counted = { ...source.taint, timeAdded: new Date(startMs).toISOString() };
+      return evictionTimeMs(claim, (device) => (isSameDevice(device, source.device) ? [counted] : [])) - nowMs;
+    };
+    const pods = this.#podsOf(claim);
+    const due = sources.filter((source) => timers.runningMs(source.taint) !== undefined && waitMs(source) <= 0);
+    const isCounting = pods.length > 0 && due.length === 0 && sources.some((source) => waitMs(source) < Infinity);
+    if (pods.length > 0 && (await this.#isConfirmed(claim, due))) {
+      const causes = [...new Set(due.flatMap(({ rule }) => rule ?? []))];
+      await Promise.all(pods.map((pod) => this.#evict(pod, causes)));
+    }
+    await this.#saveTimers(claim, timers.toSave({ metadata: claim.metadata }, isCounting));
+    return isCounting ? { requeueAfterMs: stepMs } : undefined;
+  }
+
+  /** Undefined for a claim without a NoExecute taint and without saved timers. */
+  #advanceTimers({ metadata }: ResourceClaim, sources: readonly TaintSource[]): TaintTimers | undefined {
+    const key = keyOf({ metadata });
+    if (sources.length === 0 && metadata?.annotations?.[timersAnnotation] === undefined) {
+      this.#timers.delete(key);
+      return undefined;
+    }
+    const known = this.#timers.get(key);
+    const timers = known && known.uid === metadata?.uid ? known.timers : new TaintTimers({ metadata });
+    this.#timers.set(key, { uid: metadata?.uid, timers });
+    const isEveryNodeLost =
+      this.#nodes.countByIndex('isSilent', 'true') > 0 && this.#nodes.countByIndex('isSilent', 'false') === 0;
+    const modeOf = ({ timeAdded }: Taint): TimerMode =>
+      isEveryNodeLost || Date.parse(timeAdded ?? '') > this.#claims.nowMs ? 'hold' : 'run';
+    timers.advance({ spec: { taints: sources.map(({ taint }) => taint) } }, modeOf, this.#context.clock.monotonicMs());
+    return timers;
+  }
+
+  async #saveTimers(claim: ResourceClaim, value: string | null | undefined): Promise<void> {
+    if (value === undefined || this.#isSavingForbidden) return;
+    const metadata = { uid: claim.metadata?.uid, annotations: { [timersAnnotation]: value } };
+    await this.#claims.patch(claim, { metadata }).catch((error: unknown) => {
+      if (!isReason(error, 'Forbidden')) throw error;
+      this.#isSavingForbidden = true;
+      this.#context.logger.warn('no permission to patch ResourceClaims: device tolerations restart with each leader');
+    });
+  }
+
+  /** The caches may still show a taint that was removed, or devices that the claim has given up. */
+  async #isConfirmed(claim: ResourceClaim, due: readonly TaintSource[]): Promise<boolean> {
+    const { client } = this.#context;
+    for (const { rule, slice } of due) {
+      const source = (rule ?? slice)!;
+      const hasSameSpec = ({ spec }: typeof source) => isDeepStrictEqual(spec, source.spec);
+      if (!(await confirm(client, rule ? deviceTaintRules : resources.resourceSlices, source, hasSameSpec))) continue;
+      return confirm(client, resources.resourceClaims, claim, ({ status }) => isDeepStrictEqual(status, claim.status));
+    }
+    return false;
   }
 
   async #evict(pod: Pod, causes: readonly DeviceTaintRule[]): Promise<void> {
@@ -164,11 +239,14 @@ class DeviceTaintEviction implements Runnable {
     return this.#index.selecting(device);
   }
 
-  #taintsOf(name: DeviceName): DeviceTaint[] {
-    const pool = this.#slices.byIndex('pool-name', name.pool).filter(({ spec }) => spec.driver === name.driver);
-    const devices = currentSlices(pool).flatMap(({ spec }) => spec.devices ?? []);
-    const own = devices.find((device) => device.name === name.device)?.taints ?? [];
-    return [...own, ...this.#rulesOf(name).map(({ spec }) => spec.taint)];
+  #taintsOf(device: DeviceName): TaintSource[] {
+    const pool = this.#slices.byIndex('pool-name', device.pool).filter(({ spec }) => spec.driver === device.driver);
+    const published = currentSlices(pool).flatMap((slice) => {
+      const taints = slice.spec.devices?.find(({ name }) => name === device.device)?.taints ?? [];
+      return taints.map((taint) => ({ device, taint, slice }));
+    });
+    const ruled = this.#rulesOf(device).map((rule) => ({ device, taint: rule.spec.taint, rule }));
+    return [...published, ...ruled].filter(({ taint }) => taint.effect === 'NoExecute');
   }
 
   #claimsOf(rule: DeviceTaintRule): ResourceClaim[] {
@@ -188,6 +266,10 @@ class DeviceTaintEviction implements Runnable {
 }
 
 const uidOf = ({ metadata }: Pod | DeviceTaintRule) => metadata?.uid ?? '';
+
+function isSameDevice(a: DeviceName, b: DeviceName): boolean {
+  return a.driver === b.driver && a.pool === b.pool && a.device === b.device;
+}
 
 function ruleTimeMs(claim: ResourceClaim, rule: DeviceTaintRule, taint: DeviceTaint): number {
   return evictionTimeMs(claim, (device) => (ruleSelects(rule, device) ? [taint] : []));

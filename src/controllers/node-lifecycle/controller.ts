@@ -6,6 +6,7 @@
  * Tolerations count only time in which eviction was possible: see `eviction-gate.ts`.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -220,6 +221,9 @@ export function nodeLifecycleController(
 
   async function remove(pod: Pod): Promise<void> {
     const { namespace, name = '', uid } = pod.metadata!;
+    // The cache of pods may lack a toleration that was added just before the taint.
+    const isSame = ({ spec }: Pod) => isDeepStrictEqual(spec?.tolerations, pod.spec?.tolerations);
+    if (!(await confirm(client, resources.pods, pod, isSame))) return;
     await noteDisruption(client, clock, pod, evictedByTaint);
     loop.recorder.record(pod, 'Normal', 'TaintManagerEviction', `Marking for deletion Pod ${namespace}/${name}`);
     await client.delete(resources.pods, { namespace, name }, { preconditions: { uid } });

@@ -328,3 +328,63 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual([]);
   });
 });
+
+describe('taints of users', () => {
+  const taint = (key: string, value = ''): Taint => ({ key, value, effect: 'NoExecute' });
+  const only = (key: string, tolerationSeconds?: number): Toleration => ({
+    key,
+    operator: 'Exists',
+    tolerationSeconds,
+  });
+  const setTaints = (...taints: Taint[]) =>
+    client.change<Node>(resources.nodes, { name: 'n0' }, (node) => void Object.assign(node.spec!, { taints }));
+  const podKey = { namespace: 'default', name: 'guest' };
+  const tolerate = (...tolerations: Toleration[]) =>
+    client.change<Pod>(resources.pods, podKey, ({ spec }) => void Object.assign(spec!, { tolerations }));
+  const isEvicted = () => client.find(resources.pods, podKey)?.metadata?.deletionTimestamp !== undefined;
+
+  it.each<[string, Toleration[], Taint[], (() => unknown) | undefined, boolean]>([
+    ['tolerates one of two taints', [only('a')], [taint('a'), taint('b')], undefined, true],
+    ['tolerates another value', [{ key: 'a', operator: 'Equal', value: 'x' }], [taint('a', 'y')], undefined, true],
+    [
+      'has two tolerations, of which one ends',
+      [only('a', 5), only('b', 100)],
+      [taint('a'), taint('b')],
+      undefined,
+      true,
+    ],
+    ['has a negative toleration', [only('a', -1)], [taint('a')], undefined, true],
+    ['meets only NoSchedule', [], [{ key: 'a', effect: 'NoSchedule' }], undefined, false],
+    ['loses its toleration', [only('a')], [taint('a')], () => tolerate(), true],
+    ['outlasts the taint', [only('a', 5)], [taint('a')], () => setTaints(), false],
+    [
+      'outlasts the taint with the limit',
+      [only('a', 5), only('b')],
+      [taint('a'), taint('b')],
+      () => setTaints(taint('b')),
+      false,
+    ],
+    ['outlasts its Node', [only('a', 5)], [taint('a')], () => client.remove(resources.nodes, { name: 'n0' }), false],
+  ])('a pod that %s', async (_, tolerations, taints, later, expected) => {
+    addNodes(2, 300);
+    addPod('guest', 'n0', ...tolerations);
+    lead();
+    setTaints(...taints);
+    await pass(2);
+    later?.();
+    await pass(8);
+    expect(isEvicted()).toBe(expected);
+  });
+
+  it('spares a pod whose new toleration the cache lacks', async () => {
+    addNodes(2, 300);
+    addPod('guest', 'n0');
+    lead();
+    await pass(2);
+    client.holdWatches(resources.pods);
+    tolerate(only('a'));
+    setTaints(taint('a'));
+    await pass(3);
+    expect(isEvicted()).toBe(false);
+  });
+});

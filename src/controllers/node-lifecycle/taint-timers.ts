@@ -53,7 +53,7 @@ export class TaintTimers {
     const timers = new Map<string, Timer>();
     for (const taint of node.spec?.taints ?? []) {
       if (taint.effect !== 'NoExecute') continue;
-      const id = `${taint.key}=${taint.value ?? ''}@${taint.timeAdded ?? ''}`;
+      const id = idOf(taint);
       const old = this.#timers.get(id);
       const mode = modeOf(taint);
       const beforeMs = mode === 'reset' ? 0 : (old?.elapsedMs ?? this.#inherited?.get(id) ?? 0);
@@ -68,6 +68,12 @@ export class TaintTimers {
     return [...this.#timers.values()]
       .filter(({ mode }) => mode === 'run')
       .map(({ taint, elapsedMs }) => ({ ...taint, timeAdded: new Date(nowMs - elapsedMs).toISOString() }));
+  }
+
+  /** The time counted for this taint. Undefined unless its timer runs. */
+  runningMs(taint: Taint): number | undefined {
+    const timer = this.#timers.get(idOf(taint));
+    return timer?.mode === 'run' ? timer.elapsedMs : undefined;
   }
 
   /**
@@ -89,6 +95,10 @@ export class TaintTimers {
     if (seconds.length === 0 && !this.isAdmitted) return null;
     return JSON.stringify({ seconds: Object.fromEntries(seconds), ...(this.isAdmitted && { isAdmitted: true }) });
   }
+}
+
+function idOf({ key, value = '', timeAdded = '' }: Taint): string {
+  return `${key}=${value}@${timeAdded}`;
 }
 
 /** Ten years. Larger values are not ours, and would not make a valid date. */
