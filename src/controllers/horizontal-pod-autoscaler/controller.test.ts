@@ -7,7 +7,7 @@ import { resources } from '../../api/types.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { resourceOfKind } from '../shared/resource-of-kind.ts';
 import { timestamp } from '../shared/time.ts';
-import { harness, ManualClock } from '../testing/harness.ts';
+import { contextFor, harness, ManualClock } from '../testing/harness.ts';
 import { deploymentOf } from '../testing/objects.ts';
 import { horizontalPodAutoscalers as autoscalers, HorizontalPodAutoscalerController } from './controller.ts';
 import type { MetricsApi, PodMetrics } from './metrics-api.ts';
@@ -48,6 +48,17 @@ async function start(usage: Record<string, string>) {
     client.find<HorizontalPodAutoscaler>(autoscalers, { namespace: 'default', name })?.status;
   return {
     client,
+    changeLeader(pauseMs: number) {
+      for (const end of ends.splice(0)) end();
+      clock.advance(pauseMs);
+      const leader = contextFor(client, clock);
+      ends.push(leader.stop);
+      void new HorizontalPodAutoscalerController(leader.context, {
+        metrics,
+        resourceOf,
+        synced: Promise.resolve(),
+      }).run();
+    },
     asked,
     statusOf,
     replicasOf: (name = 'web') =>
@@ -87,6 +98,20 @@ it('scales by use, up at once and down after the window', async () => {
   expect([replicasOf(), reasonOf('AbleToScale')]).toEqual([4, 'ScaleDownStabilized']);
   for (let round = 0; round < 21; round++) await next();
   expect(replicasOf()).toBe(1);
+});
+
+it('scales down although the leader changes every three minutes, and counts no time without one', async () => {
+  const { client, next, replicasOf, changeLeader } = await start({ p0: '100m', p1: '100m' });
+  client.seed(resources.deployments, deploymentOf('web', 2));
+  for (const pod of podsOf(2)) client.seed(resources.pods, pod);
+  client.seed(autoscalers, named('web'));
+  for (let round = 0; round < 12; round++) await next();
+  changeLeader(3_600_000);
+  await next();
+  expect(replicasOf()).toBe(2);
+  for (let round = 0; round < 11; round++) await next();
+  expect(replicasOf()).toBe(1);
+  expect(client.find(autoscalers, key)?.metadata?.annotations).toEqual({});
 });
 
 const key = { namespace: 'default', name: 'web' };

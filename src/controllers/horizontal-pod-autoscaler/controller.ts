@@ -3,6 +3,7 @@
  * usage in each namespace, and their writes share rounds of consensus. A new or edited one does not wait for that.
  * What is to be done says `plan.ts`.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Scale } from '../../api/generated/types/autoscaling-v1.ts';
 import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
@@ -23,6 +24,7 @@ import type { MetricsApi } from './metrics-api.ts';
 import { type FindResource, MetricsReader } from './metrics-reader.ts';
 import { type ErrorLabel, observeMetric, observePass, tellAutoscalers } from './monitor.ts';
 import { followsMetrics, planAutoscaler, rescaled, unableToScale, type Warning } from './plan.ts';
+import { savedPast, windowAnnotation, windowToSave } from './saved-window.ts';
 import { type Selecting, Selections } from './selections.ts';
 import { type Status, statusOf } from './status.ts';
 import { zeroJudgement } from './zero.ts';
@@ -62,7 +64,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
   readonly #pods: Informer<Pod>;
   readonly #loopGuard: LoopGuard;
   readonly #recorder: EventRecorder;
-  /** By uid. Not kept anywhere else: a new leader begins its windows anew, and takes away nothing until they have passed. */
+  /** By UID. A new leader starts a window anew unless it was holding the autoscaler back: see `saved-window.ts`. */
   #pasts = new Map<string, Past>();
   /** By uid: the warnings that were told last. */
   #told = new Map<string, { readonly warnings: string; readonly atMs: number }>();
@@ -185,10 +187,11 @@ export class HorizontalPodAutoscalerController implements Runnable {
       metrics.map((metric) => reader.read(autoscaler, metric, selecting.selector ?? '')),
     );
     const uid = uidOf(autoscaler);
-    const view = { autoscaler, scale, selection, readings, past: this.#pasts.get(uid), nowMs: this.#nowMs };
+    const current = scale.spec?.replicas ?? 0;
+    const known = this.#pasts.get(uid) ?? savedPast(autoscaler, current, this.#nowMs);
+    const view = { autoscaler, scale, selection, readings, past: known, nowMs: this.#nowMs };
     const plan = planAutoscaler(view);
     this.#pasts.set(uid, plan.past);
-    const current = scale.spec?.replicas ?? 0;
     for (const [index, replicas] of (plan.proposed ?? []).entries()) {
       const error = replicas === undefined ? 'internal' : 'none';
       observeMetric(metrics[index]!.type, { by: (replicas ?? current) - current, error, startedMs });
@@ -197,7 +200,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
     if (!plan.rescale) {
       ended(0, error);
       this.#warn(autoscaler, plan.warnings);
-      await this.#writeStatus(autoscaler, plan.status);
+      await this.#writeStatus(autoscaler, plan.status, windowToSave(plan.status, plan.past, current, this.#nowMs));
       return;
     }
 
@@ -257,11 +260,19 @@ export class HorizontalPodAutoscalerController implements Runnable {
   async #writeStatus(
     autoscaler: HorizontalPodAutoscaler,
     status: Status,
+    window?: string,
   ): Promise<HorizontalPodAutoscaler | undefined> {
     const key = keyOf(autoscaler);
-    if (this.#kept.isKept(key, status, autoscaler.status)) return autoscaler;
+    const { [windowAnnotation]: saved, ...others } = autoscaler.metadata?.annotations ?? {};
+    if (saved === window && this.#kept.isKept(key, status, autoscaler.status)) return autoscaler;
+    const annotations = window === undefined ? others : { ...others, [windowAnnotation]: window };
+    const metadata = saved === window ? autoscaler.metadata : { ...autoscaler.metadata, annotations };
     try {
-      const written = await this.#context.client.update(horizontalPodAutoscalers, { ...autoscaler, status }, 'status');
+      const written = await this.#context.client.update(
+        horizontalPodAutoscalers,
+        { ...autoscaler, metadata, status },
+        'status',
+      );
       this.#kept.written(key, status, written.status);
       return written;
     } catch (error) {

@@ -1,0 +1,50 @@
+/**
+ * Saves the recommendations that hold an autoscaler back, so that a stabilization window ends even if leaders change
+ * more often than it lasts. Ages are saved instead of times, so time without a leader does not count. Pure.
+ *
+ *     {"replicas":4,"recommendations":[[AGE_SECONDS,REPLICAS],[0,1]]}
+ */
+import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
+import type { Past } from './behavior.ts';
+import type { Status } from './status.ts';
+
+export const windowAnnotation = 'trimast.io/stabilization-window';
+
+/** Undefined unless a window holds the autoscaler back. `replicas`: the present size of its target. */
+export function windowToSave(status: Status, past: Past, replicas: number, nowMs: number): string | undefined {
+  if (!isHeldBack(status)) return undefined;
+  // Of a run of equal recommendations, the last one stays in the window longest.
+  const recommendations = past.recommendations
+    .filter((one, index, all) => one.replicas !== all[index + 1]?.replicas)
+    .map((one) => [Math.max(0, Math.floor((nowMs - one.atMs) / 1_000)), one.replicas]);
+  return JSON.stringify({ replicas, recommendations });
+}
+
+/** Undefined if nothing readable was saved for this size. The window then starts anew. */
+export function savedPast(
+  { metadata, status }: HorizontalPodAutoscaler,
+  replicas: number,
+  nowMs: number,
+): Past | undefined {
+  const text = metadata?.annotations?.[windowAnnotation];
+  // A leader of an older release leaves the annotation in place after the window.
+  if (text === undefined || !isHeldBack(status)) return undefined;
+  try {
+    const saved: { replicas: unknown; recommendations: [number, number][] } = JSON.parse(text);
+    const isPair = (pair: number[]) => pair.length === 2 && pair.every((one) => Number.isSafeInteger(one) && one >= 0);
+    const isValid = saved.recommendations.length > 0 && saved.recommendations.every(isPair);
+    if (!isValid || saved.replicas !== replicas) return undefined;
+    const recommendations = saved.recommendations.map(([seconds, count]) => ({
+      atMs: nowMs - seconds * 1_000,
+      replicas: count,
+    }));
+    return { recommendations, changes: [] };
+  } catch {
+    // Somebody else wrote the annotation. The next save replaces it.
+    return undefined;
+  }
+}
+
+function isHeldBack(status: Status | undefined): boolean {
+  return status?.conditions?.some(({ reason }) => reason?.endsWith('Stabilized')) ?? false;
+}
