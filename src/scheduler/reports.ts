@@ -86,6 +86,7 @@ export class Reports {
     };
     const { client } = this.#context;
     const { namespace, name, uid } = victim.metadata!;
+    if (!(await this.#stillWaits(preemptor))) return false;
     try {
       if (client.disrupt) await client.disrupt({ namespace, name: name!, uid }, condition);
       else {
@@ -98,6 +99,18 @@ export class Reports {
     } catch (error) {
       this.#failed(victim, error, 'could not preempt a pod');
       return isReason(error, 'NotFound') || isReason(error, 'Conflict');
+    }
+  }
+
+  /** The cache may still show a preemptor that was deleted or bound. A failed read counts as no. */
+  async #stillWaits(preemptor: Pod): Promise<boolean> {
+    const { namespace, name = '', uid } = preemptor.metadata!;
+    try {
+      const { metadata, spec } = await this.#context.client.get<Pod>(resources.pods, { namespace, name });
+      return metadata?.uid === uid && !metadata?.deletionTimestamp && !spec?.nodeName;
+    } catch (error) {
+      this.#failed(preemptor, error, 'could not read a pod before preempting for it');
+      return false;
     }
   }
 
