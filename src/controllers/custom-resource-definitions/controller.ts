@@ -2,12 +2,14 @@
  * Gives CustomResourceDefinitions their names, first come first served within a group, and has them served; empties those that are being
  * deleted before they go.
  */
+
 import { isEstablished } from '../../api/custom-resources/define.ts';
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { ReconcileResult } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { PendingWrites } from '../runtime/pending-writes.ts';
 import { customResourceDefinitions, resourceOfDefinition } from '../shared/custom-resources.ts';
@@ -52,6 +54,8 @@ export function customResourceDefinitionController(context: ControllerContext): 
   async function empty(definition: Definition): Promise<ReconcileResult | undefined> {
     const finalizers = definition.metadata?.finalizers ?? [];
     if (!finalizers.includes(cleanupFinalizer)) return undefined;
+    // Its finalizer may have been removed by hand, and a new definition may serve the same resource.
+    if (!(await confirm(client, customResourceDefinitions, definition, isDeleting))) return undefined;
     const resource = resourceOfDefinition(definition);
     // Its objects are still there, though nobody sees them: a later definition of the same name would show them again.
     if (!resource && isEstablished(definition)) {

@@ -1,10 +1,12 @@
 /** Keeps one pod of each DaemonSet on every node that it is for. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { type Change, ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { awaitCaches } from '../runtime/evidence.ts';
 import { selects } from '../shared/label-selector.ts';
 import { claim, isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
@@ -39,7 +41,14 @@ export function daemonSetController(context: ControllerContext): Runnable {
     const { nowMs } = loop;
     const failureKey = (node: string) => `${daemonSet.metadata?.uid} ${node}`;
     const retryInMs = (node: string) => failures.remainingMs(failureKey(node), nowMs);
-    const plan = planDaemonSet({ daemonSet, nodes: nodes.list(), pods: own, hash, nowMs, retryInMs });
+    const planNow = () => planDaemonSet({ daemonSet, nodes: nodes.list(), pods: own, hash, nowMs, retryInMs });
+    let plan = planNow();
+    if (plan.delete.length > 0) {
+      // Nodes may have been labeled just before the selector changed.
+      const { revision } = nodes;
+      await awaitCaches([nodes], daemonSet);
+      if (nodes.revision !== revision) plan = planNow();
+    }
     for (const pod of plan.delete.filter(isFinished)) {
       tellEnded(daemonSet, pod);
       if (pod.status?.phase === 'Failed') failures.failed(failureKey(nodeOf(pod) ?? ''), nowMs);

@@ -8,7 +8,7 @@ import { resources, type TypedObject } from '../../api/types.ts';
 import type { ReconcileResult } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
-import { awaitCaches } from '../runtime/evidence.ts';
+import { awaitCaches, confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { type CustomResources, customResourceDefinitions } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
@@ -62,6 +62,8 @@ export function namespaceController(context: ControllerContext, options: Namespa
     // Pods go first: what they use stays until they are gone (Kubernetes, "Ordered namespace deletion").
     const pods = await findIn(name, options.contents.filter(isPods));
     const found = pods.length > 0 ? pods : await findIn(name, contents(), failures);
+    // Its finalizer may have been removed by hand, and the contents may belong to a new namespace of that name.
+    if (found.length > 0 && !(await confirm(client, resources.namespaces, namespace, isDeleting))) return undefined;
     await Promise.all(
       found.map(({ resource }) =>
         client

@@ -1,7 +1,9 @@
 /** Says which ServiceCIDRs are ready, and lets go of one that is being deleted once no address depends on it. */
+
 import type { IPAddress, ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { awaitCaches } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { planServiceCidr } from './plan.ts';
@@ -19,6 +21,7 @@ export function serviceCidrController(context: ControllerContext): Runnable {
   );
 
   return loop.runs(workers, async (range) => {
+    if (isDeleting(range)) await awaitCaches([addresses], range);
     const step = planServiceCidr(range, loop.objects.list(), addresses.list(), loop.nowMs);
     if (step.type === 'write') await gone(context.client.update(serviceCidrs, step.range, step.subresource));
     return step.type === 'wait' ? { requeueAfterMs: step.ms } : undefined;

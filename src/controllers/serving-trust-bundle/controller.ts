@@ -24,7 +24,10 @@ export function servingTrustBundleController(context: ControllerContext, ca: Cur
     const plan = planBundle(ca.caPem, bundles.list());
     if (plan.create) await client.create(clusterTrustBundles, plan.create);
     if (plan.update) await client.update(clusterTrustBundles, plan.update);
-    for (const { metadata } of plan.delete) await gone(client.delete(clusterTrustBundles, { name: metadata!.name! }));
+    for (const { metadata } of plan.delete)
+      await gone(
+        client.delete(clusterTrustBundles, { name: metadata!.name! }, { preconditions: { uid: metadata?.uid } }),
+      );
     return undefined;
   }
 

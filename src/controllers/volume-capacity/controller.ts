@@ -38,10 +38,10 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
   const turns = new Semaphore(questionsAtOnce);
   const known = (className: string) => capacities.byIndex('class', className).filter(isOurs);
   const remove = async (those: readonly CSIStorageCapacity[]) => {
-    for (const { metadata } of those)
-      await gone(
-        client.delete(resources.csiStorageCapacities, { namespace: metadata?.namespace, name: metadata!.name! }),
-      );
+    for (const { metadata } of those) {
+      const { namespace, name = '', uid } = metadata!;
+      await gone(client.delete(resources.csiStorageCapacities, { namespace, name }, { preconditions: { uid } }));
+    }
   };
 
   return loop.runs(
