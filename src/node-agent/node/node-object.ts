@@ -130,35 +130,31 @@ export function nodeStatus(
   };
 }
 
+/** kubelet's reason and message for each status of the pressure conditions. */
+const pressureTexts = {
+  MemoryPressure: {
+    True: ['KubeletHasInsufficientMemory', 'kubelet has insufficient memory available'],
+    False: ['KubeletHasSufficientMemory', 'kubelet has sufficient memory available'],
+  },
+  DiskPressure: {
+    True: ['KubeletHasDiskPressure', 'kubelet has disk pressure'],
+    False: ['KubeletHasNoDiskPressure', 'kubelet has no disk pressure'],
+  },
+  PIDPressure: {
+    True: ['KubeletHasInsufficientPID', 'kubelet has insufficient PID available'],
+    False: ['KubeletHasSufficientPID', 'kubelet has sufficient PID available'],
+  },
+} as const;
+
 function conditions(health: NodeHealth): NodeCondition[] {
-  const pressure = (type: string, bad: boolean, badReason: string, reason: string, what: string): NodeCondition => ({
-    type,
-    status: bad ? 'True' : 'False',
-    reason: bad ? badReason : reason,
-    message: bad ? `kubelet has ${what} pressure` : `kubelet has ${what} available`,
-  });
+  const pressure = (type: keyof typeof pressureTexts, isShort: boolean): NodeCondition => {
+    const [reason, message] = pressureTexts[type][isShort ? 'True' : 'False'];
+    return { type, status: isShort ? 'True' : 'False', reason, message };
+  };
   return [
-    pressure(
-      'MemoryPressure',
-      health.memoryPressure,
-      'KubeletHasInsufficientMemory',
-      'KubeletHasSufficientMemory',
-      'sufficient memory',
-    ),
-    pressure(
-      'DiskPressure',
-      health.diskPressure,
-      'KubeletHasDiskPressure',
-      'KubeletHasNoDiskPressure',
-      'no disk pressure,',
-    ),
-    pressure(
-      'PIDPressure',
-      health.pidPressure,
-      'KubeletHasInsufficientPID',
-      'KubeletHasSufficientPID',
-      'sufficient PID',
-    ),
+    pressure('MemoryPressure', health.memoryPressure),
+    pressure('DiskPressure', health.diskPressure),
+    pressure('PIDPressure', health.pidPressure),
     ...(health.balancerPorts ? [reportToCondition(health.balancerPorts)] : []),
     health.notReady
       ? { type: 'Ready', status: 'False', ...health.notReady }

@@ -38,6 +38,24 @@ describe('nodeStatus', () => {
     expect(status.allocatable).toEqual({ ...capacity, ...rest });
   });
 
+  it('describes pressure in the words of kubelet', () => {
+    const messages = (isShort: boolean) => {
+      const pressure = { memoryPressure: isShort, diskPressure: isShort, pidPressure: isShort };
+      const { conditions = [] } = nodeStatus(identity, { ...health, ...pressure }, undefined, 1_000);
+      return conditions.slice(0, 3).map(({ message }) => message);
+    };
+    expect(messages(false)).toEqual([
+      'kubelet has sufficient memory available',
+      'kubelet has no disk pressure',
+      'kubelet has sufficient PID available',
+    ]);
+    expect(messages(true)).toEqual([
+      'kubelet has insufficient memory available',
+      'kubelet has disk pressure',
+      'kubelet has insufficient PID available',
+    ]);
+  });
+
   it('keeps the time of a transition, and does not count a heartbeat as a change', () => {
     const first = nodeStatus(identity, health, undefined, 1_000);
     const second = nodeStatus(identity, health, first, 5_000);
