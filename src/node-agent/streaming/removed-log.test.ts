@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -32,4 +32,10 @@ test('prints all attempts, including compressed files, and honors tailLines and 
   expect(await read('tailLines=13')).toBe(all.slice(-13).join(''));
   expect(await read('tailLines=0')).toBe('');
   expect(await read('limitBytes=5')).toBe('0\n1\n2');
+});
+
+test('fails if a compressed file is gone when its turn comes', async () => {
+  symlinkSync('deleted', join(folder, '2.log.20260102-000000001.gz'));
+  writeFileSync(join(folder, '2.log'), lines(0, 10));
+  await expect(read('')).rejects.toMatchObject({ code: 'ENOENT' });
 });

@@ -5,6 +5,7 @@
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { logsInOrder } from '../../log-agent/index.ts';
 import { LogFormatter } from './log-line.ts';
@@ -23,8 +24,9 @@ export async function* readRemovedLog(
   async function* printed(): AsyncGenerator<Buffer> {
     for (const name of names) {
       const file = createReadStream(join(folder, name), { signal });
-      for await (const block of (name.endsWith('.gz') ? file.pipe(createGunzip()) : file) as AsyncIterable<Buffer>)
-        yield formatter.push(block);
+      // `pipeline` passes an error of the file on to the decompressor, where this loop receives it.
+      const blocks = name.endsWith('.gz') ? pipeline(file, createGunzip(), () => undefined) : file;
+      for await (const block of blocks as AsyncIterable<Buffer>) yield formatter.push(block);
       formatter.startFile();
     }
   }
