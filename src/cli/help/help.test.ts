@@ -28,7 +28,7 @@ const names = allCommands(createProgram()).map(fullName);
 
 test.each(['--help', 'help'])('"%s" shows the common commands, ingress, and how to see the rest', async (line) => {
   const { printed } = await run(line);
-  const listed = printed.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? [];
+  const listed = printed.match(/(?<=^ {2})[a-z][\w-]*(?= {2})/gm) ?? [];
   expect(listed).toContain('init');
   expect(listed.length).toBeLessThanOrEqual(16);
   for (const name of listed) expect(names).toContain(`trimast ${name}`);
@@ -42,7 +42,12 @@ test('"help --all" lists every command under its task (see groups.ts)', async ()
   expect(listed).toEqual(['Options:', ...sections, 'Commands:', 'help']);
 });
 
-test('a misspelled command that is not on the first page gets a suggestion', async () => {
+test('the first page names the other commands too, for scripts that search it', async () => {
+  const words = (await run('--help')).printed.split(/\s+/);
+  expect(words).toEqual(expect.arrayContaining(['migrate', 'encryption', 'downgrade-log', 'master-user']));
+});
+
+test('a misspelled command that the first page does not describe gets a suggestion', async () => {
   expect((await run('encrypton')).printed).toContain('Did you mean encryption?');
 });
 

@@ -31,7 +31,7 @@ export const commonCommands: Readonly<Record<string, Readonly<Record<string, str
   },
 };
 
-const footer = `Run "trimast help --all" for all commands, including those for users, certificates, volumes and images.
+const footer = `Run "trimast help --all" for a description of every command.
 Run "trimast COMMAND --help" for the options of a command.`;
 
 /** Call this after all commands are added: a command inherits its parent's help settings when it is created. */
@@ -55,10 +55,14 @@ function renderOverview(program: Command, help: Help): string {
   const options = help
     .visibleOptions(program)
     .map((option) => [help.optionTerm(option), help.optionDescription(option)] as const);
+  const common = new Set(Object.values(commonCommands).flatMap(Object.keys));
+  // Scripts find out whether a version has a command by searching this page for its name.
+  const others = help.visibleCommands(program).flatMap((command) => (common.has(command.name()) ? [] : command.name()));
   return `${[
     `Usage: ${help.commandUsage(program)}`,
     program.description(),
     ...Object.entries(commonCommands).map(([title, rows]) => section(title, Object.entries(rows), nameWidth)),
+    `Other commands:\n${help.boxWrap(others.sort().join(' '), 76).replaceAll(/^/gm, '  ')}`,
     section('Options', options, help.longestOptionTermLength(program, help)),
     footer,
   ].join('\n\n')}\n`;
