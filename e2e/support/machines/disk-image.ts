@@ -11,16 +11,26 @@ const imageBytes = 32 * 2 ** 30;
 const releaseTimeoutMs = 60_000;
 
 /**
- * Arguments: PID DEVICE. EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and the open journal
- * transaction. It must precede the kill, because unmounting syncs. The device is checked on the open descriptor, so
- * the request can reach no file system of the host.
+ * Arguments: PID DEVICE VOLUME_DEVICE... EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and the
+ * open journal transaction. It must precede the kill, because unmounting syncs. A frozen volume would outlive the
+ * machine, and its writers could not die, so each gets FITHAW once nothing can reach the disk. Devices are checked on
+ * the open descriptors, so the requests can reach no file system of the host.
  */
 const cutPower = `
-  my ($pid, $device) = @ARGV;
+  my ($pid, $device, @volumeDevices) = @ARGV;
   open(my $disk, '<', "/proc/$pid/root/var/lib") or exit;
   (stat $disk)[0] == (stat $device)[6] or die "/var/lib of process $pid is not on $device\\n";
+  open(my $mounts, '<', "/proc/$pid/mounts") or exit;
+  my @volumes;
+  for (<$mounts>) {
+    my ($source, $place) = split;
+    next unless grep { $_ eq $source } @volumeDevices;
+    open(my $volume, '<', "/proc/$pid/root$place") or next;
+    push @volumes, $volume if (stat $volume)[0] == (stat $source)[6];
+  }
   ioctl($disk, 0x8004587d, my $flags = pack('L', 2)) or die "shut down $device: $!\\n";
-  kill 'KILL', $pid;`;
+  kill 'KILL', $pid;
+  ioctl($_, 0xc0045878, 0) for @volumes;`;
 
 export async function makeDiskImage(image: string, content: string): Promise<void> {
   const making = `${image}.new`;
@@ -32,7 +42,8 @@ export async function makeDiskImage(image: string, content: string): Promise<voi
 
 /** Stops all writes to the image, and kills the machine's first process. */
 export async function cutDiskImage(image: string, firstPid: number): Promise<void> {
-  for (const device of await devicesOf(image)) await must('perl', ['-e', cutPower, String(firstPid), device]);
+  for (const device of await devicesOf(image))
+    await must('perl', ['-e', cutPower, String(firstPid), device, ...(await devicesOn(device))]);
 }
 
 /** The machine is off. The loop devices of its volumes still hold its file system, so they are detached. */
@@ -40,10 +51,8 @@ export async function releaseDiskImage(image: string): Promise<void> {
   const deadline = performance.now() + releaseTimeoutMs;
   for (let [device] = await devicesOf(image); device !== undefined; [device] = await devicesOf(image)) {
     if (performance.now() > deadline) throw new Error(`${image} is still in use as ${device}`);
-    const number = readFileSync(`/sys/block/${device.slice('/dev/'.length)}/dev`, 'utf8').trim();
-    const all = await must('losetup', ['--list', '--noheadings', '--output', 'NAME,BACK-MAJ:MIN']);
-    for (const [name, backing] of all.split('\n').map((line) => line.trim().split(/\s+/)))
-      if (backing === number && (await devicesOf(image)).includes(device)) await run('losetup', ['--detach', name!]);
+    for (const name of await devicesOn(device))
+      if ((await devicesOf(image)).includes(device)) await run('losetup', ['--detach', name]);
     await delay(20);
   }
 }
@@ -51,4 +60,12 @@ export async function releaseDiskImage(image: string): Promise<void> {
 async function devicesOf(image: string): Promise<string[]> {
   const names = await must('losetup', ['--associated', image, '--noheadings', '--output', 'NAME']);
   return names.split(/\s+/).filter(Boolean);
+}
+
+/** The loop devices whose files are on `device`. */
+async function devicesOn(device: string): Promise<string[]> {
+  const number = readFileSync(`/sys/block/${device.slice('/dev/'.length)}/dev`, 'utf8').trim();
+  const all = await must('losetup', ['--list', '--noheadings', '--output', 'NAME,BACK-MAJ:MIN']);
+  const rows = all.split('\n').map((line) => line.trim().split(/\s+/));
+  return rows.filter(([, backing]) => backing === number).map(([name]) => name!);
 }
