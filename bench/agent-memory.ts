@@ -1,9 +1,9 @@
 /**
- * What an agent takes of its node: `./trimast bench agent-memory [PODS]` (default 100). Needs root.
+ * Measures an agent's resource use: `./trimast bench agent-memory [PODS]` (default 100). Needs root.
  *
- * Resident memory when idle and with so many pods that are probed, and processor time with these. Each pod has a readiness probe over HTTP and a liveness
- * probe over TCP, with Kubernetes' period of 10 seconds. `anonymous` is what the agent has for itself; the rest are pages of files, which all agents and
- * masters of a machine share.
+ * Reports resident memory and CPU time, first when idle and then with PODS pods. Each pod has an HTTP readiness probe
+ * and a TCP liveness probe, with Kubernetes' period of 10 seconds. `anonymous` is the agent's private memory. The rest
+ * is file-backed pages, which all agents and masters on a machine share.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,7 +18,10 @@ import { save } from './node/results.ts';
 
 const pods = Number(process.argv[2] ?? 100);
 const bar = { cpuPercent: 3 };
-/** After a start the C library has given back what it can, which an agent sees to after 10 seconds and then every minute. */
+/**
+ * Long enough for the C library to return free memory. The agent triggers that 10 seconds after it starts, and then
+ * every minute.
+ */
 const settleMs = Number(process.env.TRIMAST_SETTLE_MS ?? 75_000);
 const cpuMs = 30_000;
 const ticksPerSecond = 100;

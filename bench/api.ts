@@ -1,15 +1,19 @@
 /**
- * Trimast's API server with its three masters and a kube-apiserver with three etcd members, on this machine, driven by the same clients:
+ * Compares three Trimast masters with a kube-apiserver and three etcd members, on this machine and with the same
+ * clients:
  *
- *   TRIMAST_KUBE_BIN=FOLDER TRIMAST_KUBE_UP=SCRIPT TRIMAST_KUBE_DOWN=SCRIPT ./trimast bench api [ROUNDS] [MEASURE...]
+ *   TRIMAST_KUBE_BIN=DIR TRIMAST_KUBE_UP=SCRIPT TRIMAST_KUBE_DOWN=SCRIPT ./trimast bench api [ROUNDS] [MEASURE...]
  *
- * FOLDER holds kubectl, kube-pod-create, kube-list-latency and kube-watch-fanout; SCRIPT DIR starts a control plane with DIR/admin.kubeconfig and prints
- * `NAME pid PID` of each process; the other ends it. One of the two works at a time, the other stands still (SIGSTOP); they take turns, and the first
- * turn of each measure warms up and does not count. What counts is the ratio of the medians, or a limit that is written down. MEASURE: parts of names;
- * without any all are made. Prints a table and puts what was measured into bench/results/api.json. Without SCRIPTs only Trimast is measured.
+ * TRIMAST_KUBE_BIN holds kubectl, kube-pod-create, kube-list-latency and kube-watch-fanout. The up script takes a
+ * directory, starts a control plane, writes admin.kubeconfig there and prints `NAME pid PID` for each process. The down
+ * script stops the control plane. Without the scripts, only Trimast is measured.
  *
- * kube-controller-manager and kube-scheduler end before the first measure: they would lose their leases while their side stands still. Trimast's
- * controllers and scheduler go on, at its own cost.
+ * The systems take turns, and the waiting one is paused with SIGSTOP. The first turn of each measurement is a warm-up.
+ * The target is a ratio of the medians or an absolute limit. MEASURE selects measurements by a substring of their
+ * names; by default all run. The results are printed and saved as api.json.
+ *
+ * kube-controller-manager and kube-scheduler are stopped first, because they would lose their leases during a pause.
+ * Trimast's controllers and scheduler keep running and count toward its cost.
  */
 import { cpus, release } from 'node:os';
 import { type Measure, measures } from './api/measures.ts';
@@ -20,7 +24,7 @@ const settleMs = 3_000;
 const rounds = Number(process.argv[2] ?? 3);
 const chosen = process.argv.slice(3);
 
-/** Time of the processor that all processes of the side take while `work` runs, in seconds. */
+/** Runs `work`, and returns its result with the CPU seconds that all processes of the side used meanwhile. */
 async function timed(side: Side, work: () => Promise<number>): Promise<{ figure: number; cpuSeconds: number }> {
   const before = side.cpuSeconds();
   const figure = await work();
@@ -65,7 +69,7 @@ try {
         save({ ...result, rounds, machine });
       }
     } catch (error) {
-      // The others are worth having all the same.
+      // Continue with the remaining measurements.
       console.error(`${measure.name}: FAILED: ${error instanceof Error ? error.message : String(error)}`);
       process.exitCode = 1;
     }

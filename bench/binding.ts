@@ -1,14 +1,17 @@
 /**
- * Pods that get a node a second, all included: decision, binding, the replicated log, and a client that hears of it.
+ * Measures pods bound per second, end to end: scheduling decision, binding, replication and the watch event at a
+ * client.
  *
- *   ./trimast bench binding [PODS] [NODES] [PODS-THERE] [MASTERS] [LOAD]     default 6000, 5000, 10000, 1 and mixed
+ *   ./trimast bench binding [PODS] [NODES] [EXISTING-PODS] [MASTERS] [LOAD]   default 6000, 5000, 10000, 1 and mixed
  *
- * A third of the pods is plain, a third has affinity, a third spread constraints (`node/scheduler-load.ts`). The cluster begins with them, without a
- * scheduler; then one master is restarted with one, and gets the lead. Counted is from the scheduler's first decision to the last pod that a client sees bound, by the
- * clock, and in processor time of that master, which other work on the machine does not change much. The pods' events follow
- * once the burst is over: they are counted apart.
+ * A third of the pods are plain, a third have affinity and a third have spread constraints (`node/scheduler-load.ts`).
+ * The cluster starts with these pods and no scheduler. One master is then restarted with the scheduler enabled, and
+ * becomes leader. The measurement runs from the start of scheduling until a client sees the last pod bound. It reports
+ * wall-clock time and that master's CPU time, which depends less on other load on the machine. The pods' events are
+ * written after the burst and are reported separately.
  *
- * LOAD `hopeless`: 2,000 pods that fit nowhere wait, too, and are not counted. `preemption`: as well, and each counted pod has to preempt another.
+ * LOAD `hopeless` adds 2,000 unschedulable pods, which are not counted. `preemption` adds them too, and makes each
+ * counted pod preempt another.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -36,7 +39,7 @@ const [pods = 6_000, nodes = 5_000, there = 10_000, masters = 1] = process.argv.
 const loadName = process.argv[6] ?? 'mixed';
 if (!loads[loadName]) throw new Error(`there is no load "${loadName}", only ${Object.keys(loads).join(', ')}`);
 const { barPerSecond, ...more } = loads[loadName];
-/** Nobody plays the nodes: they would be called lost. */
+/** The nodes have no agents, so the controllers would treat them as lost. */
 const disabled = ['node-lifecycle', 'node-ipam', 'pod-gc'];
 const ticksPerSecond = 100;
 const sampleMs = 50;
@@ -54,7 +57,7 @@ function disable(parts: readonly string[]): void {
 
 interface Moment {
   readonly atMs: number;
-  /** That the scheduling master has used; NaN while it does not run. */
+  /** The CPU time that the scheduling master has used; NaN while it is not running. */
   readonly processorSeconds: number;
 }
 
@@ -69,7 +72,7 @@ function now(master: Member): Moment {
   }
 }
 
-/** When each pod has its `Scheduled` event, for which bindings do not wait. */
+/** Waits until every pod has its `Scheduled` event. Bindings do not wait for these events. */
 async function allTold(client: ApiClient, signal: AbortSignal): Promise<void> {
   const selection = { resource: resources.events, namespace: 'default', fieldSelector: 'reason=Scheduled' };
   const informer = new Informer({ client, ...selection, logger: silentLogger });
@@ -77,7 +80,9 @@ async function allTold(client: ApiClient, signal: AbortSignal): Promise<void> {
   await waitFor('an event of each pod', async () => informer.size >= pods, 60_000);
 }
 
-/** Not by restarting the others: their starts would be counted. */
+/**
+ * Transfers leadership to `master`. Restarting the other masters instead would add their startup to the measurement.
+ */
 async function giveLead(master: Member): Promise<void> {
   const credentials = clientCredentials(new PkiDirectory(join(cluster.dir, 'pki')).files('etcd-client'));
   const [from, to] = [await cluster.leader(), master].map(
@@ -92,7 +97,10 @@ async function giveLead(master: Member): Promise<void> {
   }
 }
 
-/** By the masters' logs. A client may be back only later, and then hears of many pods at once. */
+/**
+ * Returns when scheduling started, according to the masters' logs. A client may reconnect later and then receive many
+ * pods at once.
+ */
 function schedulingBegunMs(): number {
   const logs = Array.from({ length: masters }, (_, index) => join(cluster.dir, `logs/master-${index + 1}.log`));
   const lines = logs.flatMap((file) => readFileSync(file, 'utf8').split('\n'));

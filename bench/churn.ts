@@ -1,8 +1,10 @@
 /**
- * Masters are killed while pods come and go: `./trimast bench churn [SECONDS] [KILLS] [PODS-PER-SECOND] [HOLLOW-NODES]` (default 600, 30, 20 and 10).
+ * Kills masters while pods are created and deleted: `./trimast bench churn [SECONDS] [KILLS] [PODS-PER-SECOND]
+ * [HOLLOW-NODES]` (default 600, 30, 20 and 10).
  *
- * Most pods are on hollow nodes, one in forty on a worker with containerd (needs root). `node/pod-churn.ts` says what must hold of each pod; beside that no
- * pod may have two sandboxes, nothing may be left on the worker, and no agent may have to be told everything anew.
+ * Most pods run on hollow nodes; one in forty runs on a worker with containerd (needs root). `node/pod-churn.ts`
+ * defines the invariants for each pod. In addition, no pod may have two sandboxes, no sandbox may remain on the worker,
+ * and no agent may need a full resync.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,7 +27,7 @@ const perSecond = Number(process.argv[4] ?? 20);
 const hollow = Number(process.argv[5] ?? 10);
 const realShare = 40;
 const lifeMs = () => 3_000 + Math.random() * 7_000;
-/** How long a killed master stays away. */
+/** How long a killed master stays down. */
 const absenceMs = 2_000;
 const tickMs = 50;
 
@@ -41,7 +43,7 @@ async function killMasters(untilMs: number): Promise<number> {
   for (let kill = 0; kill < kills && performance.now() < untilMs; kill++) {
     const dueMs = untilMs - seconds * 1_000 + (kill + 0.5) * everyMs;
     await sleep(Math.max(0, dueMs - performance.now()));
-    // Every other time the one that leads; never while another is away.
+    // Every second kill hits the leader. Only one master is down at a time.
     const victim = kill % 2 === 0 ? (await cluster.leader()).name : `master-${1 + Math.floor(Math.random() * 3)}`;
     await cluster.must('kill', victim);
     await sleep(absenceMs);
@@ -77,7 +79,7 @@ try {
   const startedMs = performance.now();
   const wallMs = Date.now();
   const killing = killMasters(startedMs + seconds * 1_000);
-  // Awaited last; a failure before that must not end the program with the cluster still there.
+  // The promise is awaited later. An unhandled rejection before then would exit without destroying the cluster.
   killing.catch(() => undefined);
   let made = 0;
   let looked = 0;

@@ -1,8 +1,11 @@
 /**
- * What a ClusterIP costs beside a direct connection: `./trimast bench cluster-ip [ROUNDS] [SERVICES…]` (61 rounds, beside 1, 1,000 and 10,000 Services).
- * A client, a node with the agent's service proxy, and a server, each a network namespace of its own; both kinds of connection take the same way and take
- * turns. Each end keeps to a CPU of its own, and what counts is the median of the ratios of neighbouring rounds: who runs where, and what else the machine
- * does, makes more of a difference than what is measured. Needs root and nftables. Results go to `results/cluster-ip.json`; exit code 1 when one ratio is off by more than 5 %.
+ * Measures the overhead of a ClusterIP over a direct connection: `./trimast bench cluster-ip [ROUNDS] [SERVICES…]`
+ * (default 61 rounds with 1, 1,000 and 10,000 Services). Needs root and nftables.
+ *
+ * The client, the node with the agent's service proxy, and the server each have their own network namespace. Both kinds
+ * of connection take the same path and alternate. CPU placement and other load vary more than the measured effect, so
+ * each end is pinned to a CPU and the result is the median ratio of adjacent measurements. Results are saved as
+ * `cluster-ip.json`. The exit code is 1 if any overhead exceeds 5 %.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -35,7 +38,7 @@ const rounds = Number(process.argv[2] ?? 61);
 const sizes = process.argv.length > 3 ? process.argv.slice(3).map(Number) : [1, 1_000, 10_000];
 const ip = (...args: string[]) => execFileSync('ip', args);
 
-/** A program in a network namespace of its own, linked to this one. */
+/** Starts the client or the server in its own network namespace, linked to this one by a veth pair. */
 async function end(role: 'client' | 'server', { address, gateway }: typeof client): Promise<ChildProcess> {
   const script = join(import.meta.dirname, 'cluster-ip/end.ts');
   const cpu = String(role === 'client' ? 0 : cpus().length - 1);
@@ -53,7 +56,7 @@ async function end(role: 'client' | 'server', { address, gateway }: typeof clien
   return child;
 }
 
-/** Number 0 is the server's, the others have ten endpoints that nobody asks. */
+/** Returns a Service and its EndpointSlice. Service 0 points at the server; each other one has ten unused endpoints. */
 function toldService(number: number): ToldObject[] {
   const { metadata, spec } = service(number * 3);
   const address = number === 0 ? clusterIp : `10.96.${(number + 1) >> 8}.${(number + 1) & 255}`;
@@ -100,7 +103,7 @@ for (const [index, size] of sizes.entries()) {
   for (const measure of measures) {
     const values = { direct: [] as number[], service: [] as number[] };
     const targets = { direct: { host: server.address, port }, service: { host: clusterIp, port: 80 } };
-    // One more round than is counted: the first warms up.
+    // Round 0 is a warm-up and is not counted.
     for (let round = 0; round <= rounds; round++)
       for (const kind of round % 2 === 0 ? (['direct', 'service'] as const) : (['service', 'direct'] as const)) {
         const value = await ask({ measure, ...targets[kind] });

@@ -1,10 +1,10 @@
 /**
- * Makes the published figures, each beside its peers:
+ * Produces the published comparison of Trimast with etcd and Kubernetes:
  *
  *   ./trimast bench compare [SECTION...] [--rounds N] [--limit-minutes N] [--without-peers]
  *
- * A section is `store`, `api`, or a cluster as NODESxPODS. `--limit-minutes` (60) ends a cluster's wait for its pods.
- * With TRIMAST_KEEP=1 the results replace those in the repository. README.md gives the method.
+ * A section is `store`, `api`, or a cluster size as NODESxPODS. `--limit-minutes` (default 60) limits the wait for a
+ * cluster's pods. With TRIMAST_KEEP=1 the results replace those in the repository. README.md describes the method.
  */
 import { parseArgs } from 'node:util';
 import { compare } from './compare/run.ts';

@@ -1,9 +1,10 @@
 /**
- * The dashboard in Debian's Chromium, beside a cluster with many pods: `./trimast bench dashboard [PODS]` (default 100000).
+ * Measures the dashboard in Debian's Chromium with many pods: `./trimast bench dashboard [PODS]` (default 100000).
  *
- * The first page, signed in, with nothing in the browser's cache, beside a page of one word from a server that does nothing else; then the list of all pods:
- * its first rows, a filter, how soon a change is seen, the memory of the tab, and what an open page costs the master while nothing happens. Each figure stands
- * beside its bar. On a machine that has other work, only bytes, memory and processor time mean something.
+ * It first loads the overview, signed in and with an empty cache. A one-word page from an idle server is the baseline.
+ * For the list of all pods it then measures the time to the first rows, the time to filter, the delay until a change
+ * appears, the tab's memory, and the master's CPU use for an idle open page. Each result is printed with its target. On
+ * a busy machine, only bytes, memory and CPU time are meaningful.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,16 +20,16 @@ const rounds = 7;
 const idleMs = 20_000;
 const settleMs = 3_000;
 const restMs = 1_000;
-/** On a machine that has much other work. */
+/** The timeout for loading all rows, long enough for a busy machine. */
 const allRowsMs = 300_000;
-/** The pod that changes. */
+/** The index of the pod that the benchmark changes. */
 const changed = 42;
 const MiB = 1024 * 1024;
 
 interface Figure {
   readonly name: string;
   readonly value: number;
-  /** Absent: only to compare with. */
+  /** The target. If absent, the figure is only a baseline. */
   readonly bar?: number;
   readonly unit: string;
 }
@@ -59,7 +60,7 @@ function startMaster() {
   return { ready: next(), ask, stop: () => child.connected && child.disconnect() };
 }
 
-/** Nothing of another page is in its cache. */
+/** Opens a page in a new browser context, with an empty cache. */
 async function freshPage(browser: Browser, storageState?: Awaited<ReturnType<typeof signIn>>): Promise<Page> {
   const context = await browser.newContext({
     ignoreHTTPSErrors: true,
@@ -78,7 +79,9 @@ async function signIn(browser: Browser, link: string) {
   return state;
 }
 
-/** From the navigation's start until it is on the screen how the cluster is, and what all of the page took over the wire. */
+/**
+ * Returns the time from navigation until the cluster's status is on screen, and the bytes that the page transferred.
+ */
 async function openFirstPage(page: Page, address: string): Promise<{ ms: number; bytes: number }> {
   let bytes = 0;
   const session = await page.context().newCDPSession(page);
@@ -86,7 +89,7 @@ async function openFirstPage(page: Page, address: string): Promise<{ ms: number;
   session.on('Network.loadingFinished', ({ encodedDataLength }) => {
     bytes += encodedDataLength;
   });
-  // The page notes it itself: to be asked again and again would slow it down.
+  // The page records the time itself, because polling would slow it down.
   await page.addInitScript(`
     const look = () => {
       const isTold = document.querySelector('.overview .card :is(h2, p)') && !document.querySelector('[aria-busy=true]');
@@ -101,14 +104,15 @@ async function openFirstPage(page: Page, address: string): Promise<{ ms: number;
     observer.observe(document, { childList: true, subtree: true, attributes: true });
   `);
   await page.goto(address, { waitUntil: 'commit' });
-  // To ask it anything, Playwright has the page run 330 kB of its own first. And what it loads once it is seen belongs to it.
+  // Wait before the first query, for which Playwright injects 330 kB of script. The wait also counts the bytes that the
+  // page loads after it appears.
   await sleep(restMs);
   const shownMs = () => (globalThis as { readonly shownMs?: number }).shownMs;
   const shown = await page.waitForFunction(shownMs, undefined, { polling: 100 });
   return { ms: Number(await shown.jsonValue()), bytes };
 }
 
-/** What the functions below use of the page that they run in. */
+/** The browser globals that the functions below use inside the page. */
 interface InPage {
   readonly document: {
     querySelector(selector: string): PageElement | null;
@@ -124,7 +128,7 @@ interface PageElement {
   dispatchEvent(event: Event): void;
 }
 
-/** From a click in the menu until rows stand there, and the frame that shows them. */
+/** Returns the time from a click in the menu until the first rows are painted. */
 function timeOfList(page: Page): Promise<number> {
   return page.evaluate(async () => {
     const { document, requestAnimationFrame } = globalThis as unknown as InPage;
@@ -137,7 +141,7 @@ function timeOfList(page: Page): Promise<number> {
   });
 }
 
-/** From a change of the filter until only rows with that text stand there. */
+/** Returns the time from a change of the filter until only matching rows are shown. */
 function timeOfFilter(page: Page, text: string): Promise<number> {
   return page.evaluate(async (text) => {
     const { document, requestAnimationFrame } = globalThis as unknown as InPage;
@@ -156,7 +160,7 @@ function timeOfFilter(page: Page, text: string): Promise<number> {
   }, text);
 }
 
-/** When a text stood in the list, in ms since 1970. */
+/** Waits until the text appears in the list, and returns that time in Unix milliseconds. */
 function momentOf(page: Page, text: string): Promise<number> {
   return page.evaluate(async (text) => {
     const { document, requestAnimationFrame } = globalThis as unknown as InPage;
@@ -166,7 +170,7 @@ function momentOf(page: Page, text: string): Promise<number> {
   }, text);
 }
 
-/** Of the tab's own process, as Chromium's task manager counts it. */
+/** Returns the memory of the tab's renderer process, as Chromium's task manager counts it. */
 async function tabMemory(browser: Browser): Promise<number> {
   const session = await browser.newBrowserCDPSession();
   const { processInfo } = await session.send('SystemInfo.getProcessInfo');
@@ -191,7 +195,7 @@ try {
     const opened: { ms: number; bytes: number }[] = [];
     for (let round = 0; round < rounds; round++) {
       const page = await freshPage(browser, state);
-      // The browser is done with the one before.
+      // Let the browser finish closing the previous page.
       await sleep(restMs);
       opened.push(await openFirstPage(page, address));
       await page.context().close();

@@ -1,12 +1,12 @@
 /**
- * What a Deployment costs the leading master's API thread: processor time until all replicas are available, of a rolling update, and of the
- * deletion.
+ * Measures the CPU time that a Deployment costs the leader's API thread: until all replicas are available, for a
+ * rolling update, and for the deletion.
  *
  *   ./trimast bench deployment-cost [REPLICAS] [NODES]     default 1000 and 100
  *
- * All in this process, on the real API and store with consensus of one: controllers, scheduler, and the dispatcher's part of each agent,
- * which is played as a hollow one speaks. Sockets and the other masters are left out, so that the figure hardly depends on what else the
- * machine does. `node --cpu-prof` says what it is made of.
+ * The real API, a single-member store, the controllers, the scheduler and the dispatcher's side of each agent all run
+ * in this process. The agents are simulated like hollow nodes. There are no sockets or other masters, so other load on
+ * the machine has little effect. Use `node --cpu-prof` for a breakdown.
  */
 import type { Deployment } from '../src/api/generated/types/apps-v1.ts';
 import type { Node, Pod, PodStatus } from '../src/api/generated/types/core-v1.ts';
@@ -33,10 +33,10 @@ import { deployments, namespace, plainDeployment, rolled } from './node/plain-de
 
 const [replicas = 1_000, nodeCount = 100] = process.argv.slice(2).map(Number);
 const name = 'web';
-/** As long as a hollow runtime takes. */
+/** The same start and stop times as the hollow runtime. */
 const startMs = 200;
 const stopMs = 50;
-/** As long as an agent keeps events back. */
+/** The same event delays as a real agent. */
 const eventDelayMs = 500;
 const maxEventDelayMs = 5_000;
 const pollMs = 10;
@@ -49,7 +49,7 @@ const { api, client, find } = await createTestApi({ policy: true });
 const clientFor = (user: ReturnType<typeof systemUser>, fenceTerm?: number) =>
   createLocalClient(api, { user, fenceTerm });
 
-/** One agent as its master's dispatcher meets it. */
+/** Simulates one agent, as the master's dispatcher sees it. */
 class PlayedNode {
   readonly #name: string;
   readonly #writer: StatusWriter;
@@ -175,7 +175,7 @@ async function until(what: string, holds: () => Promise<boolean>): Promise<void>
   const from = { ms: performance.now(), cpu: process.cpuUsage(), revision: await revision() };
   while (!(await holds())) await sleep(pollMs);
   const wallMs = performance.now() - from.ms;
-  // Events come when all else is done.
+  // Wait for the events, which are written last.
   await sleep(6 * eventDelayMs);
   const { user, system } = process.cpuUsage(from.cpu);
   const writes = (await revision()) - from.revision;

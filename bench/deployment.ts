@@ -1,5 +1,6 @@
 /**
- * How long a Deployment takes to all Running, and its rolling update (25 % surge, 25 % unavailable):
+ * Measures the time until all pods of a Deployment are Running, and the time of a rolling update (25 % surge, 25 %
+ * unavailable):
  *
  *   ./trimast bench deployment [ROUNDS] [REPLICAS] [NODES] [MASTERS]     default 1, 1000, 100 hollow nodes, 3 masters
  *   TRIMAST_BENCH_KUBECONFIG=FILE ./trimast bench deployment [ROUNDS] [REPLICAS]     the same load on another cluster
@@ -56,7 +57,7 @@ async function measure(client: HttpClient, name: string, processes: readonly Wat
   return { ...result, rollMs };
 }
 
-/** Processor time of the members since they began, in seconds. */
+/** Describes each member's CPU time since it started, and its resident memory. */
 async function processorTimes(cluster: Cluster): Promise<string> {
   const { members } = await cluster.status();
   const pids = members.flatMap(({ pid }) => (pid === undefined ? [] : [String(pid)]));
@@ -71,7 +72,7 @@ async function processorTimes(cluster: Cluster): Promise<string> {
     .join('; ');
 }
 
-/** `members`: of the cluster, as far as they run on this machine. */
+/** `members` are the cluster's processes that run on this machine. */
 async function run(kubeconfig: string, members: readonly Watched[] = []): Promise<Round[]> {
   const processes = [...members, { name: 'this client', pid: process.pid }];
   const client = connect(kubeconfig);

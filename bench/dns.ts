@@ -1,11 +1,11 @@
 /**
- * The cluster's DNS: answers per second of one core, and how long one takes at a steady rate.
+ * Measures the throughput and latency of the cluster DNS server:
  *
  *     node bench/dns.ts [--seconds 5] [--services 5000] [--rate 5000]
  *
- * The server runs in a process of its own, on loopback, with the given number of Services and as many answers kept from elsewhere. Two
- * figures per kind of question: how many answers a second of the server's CPU time gives (what one core could do; it does not depend on who else uses the
- * machine), and the latency at a steady rate.
+ * The server runs in its own process on loopback, with the given number of Services and a cache of upstream responses.
+ * Each kind of query has two results. Responses per second of the server's CPU time is the capacity of one core,
+ * independent of other load. Latency is measured at a steady rate.
  */
 import { fork } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -105,7 +105,7 @@ async function measure(): Promise<void> {
   child.kill();
 }
 
-/** As fast as answers come back. A lost packet's place is given to another after a while. */
+/** Sends a new query for each response, with `outstanding` queries in flight. Returns the number of responses. */
 async function flood(port: number, questions: readonly Buffer[], durationMs: number): Promise<number> {
   const socket = createSocket({ type: 'udp4', recvBufferSize: 4 * 1024 * 1024 });
   await new Promise<void>((resolve) => socket.connect(port, '127.0.0.1', () => resolve()));
@@ -125,7 +125,7 @@ async function flood(port: number, questions: readonly Buffer[], durationMs: num
   return answered;
 }
 
-/** A question every so often, whatever comes back; the milliseconds of those that were answered, sorted. */
+/** Sends queries at a fixed rate without waiting for responses. Returns the sorted latencies in milliseconds. */
 async function steady(port: number, questions: readonly Buffer[], rate: number, seconds: number): Promise<number[]> {
   const socket = createSocket({ type: 'udp4', recvBufferSize: 4 * 1024 * 1024 });
   await new Promise<void>((resolve) => socket.connect(port, '127.0.0.1', () => resolve()));

@@ -1,10 +1,11 @@
 /**
- * etcd beside Trimast in the same run, where the environment says how to start one:
+ * Runs etcd in the same benchmark as Trimast, with the programs that these variables name:
  *
- *   TRIMAST_ETCD_UP DIR     starts three members in DIR (or those of them that are dead); prints `endpoints URL,URL,URL`, and `etcdN pid PID` for each
+ *   TRIMAST_ETCD_UP DIR     starts three members in DIR, or restarts the dead ones;
+ *                           prints `endpoints URL,URL,URL`, and `etcdN pid PID` for each
  *   TRIMAST_ETCD_DOWN DIR --delete
- *   TRIMAST_ETCD_GAP -endpoints URL,… -rate N -kill-pid PID     writes N/s, kills, prints `gap N ms …`
- *   TRIMAST_ETCDCTL         etcdctl; default the one on PATH
+ *   TRIMAST_ETCD_GAP -endpoints URL,… -rate N -kill-pid PID     writes N/s, kills PID, prints `gap N ms …`
+ *   TRIMAST_ETCDCTL         etcdctl; by default it is found on PATH
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
@@ -27,13 +28,16 @@ export class EtcdPeer {
     this.#gap = gap;
   }
 
-  /** Undefined where the environment names no etcd. */
+  /** Returns undefined unless the environment configures etcd. */
   static fromEnvironment(): EtcdPeer | undefined {
     const { TRIMAST_ETCD_UP: up, TRIMAST_ETCD_DOWN: down, TRIMAST_ETCD_GAP: gap } = process.env;
     return up && down && gap ? new EtcdPeer(up, down, gap) : undefined;
   }
 
-  /** Kills the leader under this load; how long no write was acknowledged, milliseconds. Starts what is not running. */
+  /**
+   * Starts any stopped members, and kills the leader under the given load. Returns the milliseconds without an
+   * acknowledged write.
+   */
   async killLeader(writesPerSecond: number): Promise<number> {
     const { stdout } = await run(this.#up, [this.#dir]);
     const endpoints = /^endpoints (\S+)$/m.exec(stdout)?.[1];
@@ -56,7 +60,7 @@ interface EndpointStatus {
   readonly Status: { readonly header: { readonly member_id: number }; readonly leader: number };
 }
 
-/** Position of the leader among the endpoints. */
+/** Returns the index of the leader among the endpoints. */
 async function leaderOf(endpoints: string): Promise<number> {
   const args = ['--endpoints', endpoints, 'endpoint', 'status', '-w', 'json'];
   const { stdout } = await run(process.env.TRIMAST_ETCDCTL ?? 'etcdctl', args);

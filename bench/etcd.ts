@@ -1,10 +1,10 @@
 /**
- * Trimast's etcd interface and etcd itself, three members each, on this machine, driven by etcd's own `benchmark` tool:
+ * Compares Trimast's etcd API with etcd, using etcd's `benchmark` tool, three members each and mutual TLS:
  *
- *   TRIMAST_ETCD_BIN=FOLDER ./trimast bench etcd [ROUNDS] [MEASURE...]     FOLDER holds etcd and benchmark; default 3 rounds, all measures
+ *   TRIMAST_ETCD_BIN=DIR ./trimast bench etcd [ROUNDS] [MEASURE...]     default 3 rounds, all measurements
  *
- * Both with mutual TLS. One of the two works at a time, the other stands still (SIGSTOP); they take turns, measure by measure. What counts is the
- * ratio of the medians. Prints a table and writes bench/results/etcd.json.
+ * DIR holds etcd and benchmark. The systems take turns, and the waiting one is paused with SIGSTOP. The result is the
+ * ratio of the medians. It is printed and saved as etcd.json.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
@@ -22,7 +22,7 @@ const run = promisify(execFile);
 const settleMs = 3_000;
 const maxOutputBytes = 16 << 20;
 
-/** One figure of one round. */
+/** The result of one measurement in one round. */
 interface Figure {
   readonly perSecond: number;
   readonly p50Ms: number;
@@ -38,7 +38,7 @@ interface Side {
 
 interface Measure {
   readonly name: string;
-  /** Ratio Trimast / etcd that issue and readers ask for. */
+  /** The target for the ratio Trimast / etcd. */
   readonly bar: number;
   run(side: Side): Promise<Figure | undefined>;
 }
@@ -109,7 +109,9 @@ async function benchmark(
   };
 }
 
-/** Through our own interface, which etcd has no counterpart of: held against etcd's best rate. */
+/**
+ * Writes through Trimast's streaming API. etcd has no equivalent, so the result is compared with etcd's best put rate.
+ */
 async function streamed(side: Side): Promise<Figure> {
   const example = new URL('../examples/kv-stream/main.ts', import.meta.url).pathname;
   const args = [`--endpoints=${side.endpoints}`, ...side.tls, '--clients=100', '--seconds=8'];

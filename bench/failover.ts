@@ -1,8 +1,11 @@
 /**
- * How long clients wait when the leader is killed: `./trimast bench failover [KILLS] [WRITES-PER-SECOND] [direct]` (default 50 and 200).
- * A client creates ConfigMaps at that pace through the load balancer, or `direct`, at a master that goes on; open loop; the leader gets SIGKILL; the gap is the longest time between two
- * acknowledgements around the kill. Every acknowledged object must be there at the end. With etcd beside it (see etcd-peer.ts) its leader
- * is killed in turn, under the same pace.
+ * Measures how long clients wait when the leader is killed: `./trimast bench failover [KILLS] [WRITES-PER-SECOND]
+ * [direct]` (default 50 and 200).
+ *
+ * An open-loop client creates ConfigMaps at that rate through the load balancer, or with `direct` on a follower. The
+ * leader gets SIGKILL. The gap is the longest time between two acknowledgements around the kill. Every acknowledged
+ * object must exist at the end. If etcd is configured (see etcd-peer.ts), its leader is also killed in each round, at
+ * the same write rate.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +33,7 @@ function summary(name: string, gaps: readonly number[]): { medianMs: number; max
   return { medianMs, maxMs };
 }
 
-/** A kubeconfig: of the load balancer, or of a master that will not be killed. */
+/** Returns the path of a kubeconfig for the load balancer, or with `direct` for a follower. */
 async function access(): Promise<string> {
   if (!isDirect) return cluster.kubeconfig;
   const { members } = await cluster.status();
@@ -41,7 +44,7 @@ async function access(): Promise<string> {
   return file;
 }
 
-/** Failures without the name of the object, most frequent first. */
+/** Counts the failures by message, ignoring object names. The most frequent comes first. */
 function byReason(failures: readonly string[]): [reason: string, count: number][] {
   const counts = new Map<string, number>();
   for (const failure of failures) {
@@ -63,7 +66,7 @@ try {
   for (let kill = 1; kill <= kills; kill++) {
     const times = writer.history.acknowledgedAtMs;
     const writes = (count: number) => waitFor('writes', async () => times.length >= count, settleTimeoutMs);
-    // Not by `trimast kill`: a program that starts just then takes the processor from those who elect.
+    // Signal the process directly. Starting `trimast kill` would take CPU time from the election.
     const { pid } = await cluster.leader();
     await writes(times.length + settleWrites);
     const from = times.length - 1;
@@ -75,7 +78,7 @@ try {
     tellGaps(history, join(cluster.dir, 'logs'));
     acknowledged.push(...history.acknowledged);
     failures.push(...history.failures);
-    // Only one of the two works at a time: on a small machine they would measure each other.
+    // The systems take turns, because on a small machine they would slow each other down.
     if (etcd) etcdGaps.push(await etcd.killLeader(writesPerSecond));
     console.log(
       `kill ${kill}: ${Math.round(gaps.at(-1)!)} ms${etcd ? `, etcd ${Math.round(etcdGaps.at(-1)!)} ms` : ''}`,

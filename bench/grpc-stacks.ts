@@ -1,11 +1,11 @@
 /**
- * `src/lib/lean-grpc` beside `node:http2` and `@grpc/grpc-js`:
+ * Compares `src/lib/lean-grpc` with `node:http2` and `@grpc/grpc-js`:
  *
  *     ./trimast bench grpc-stacks [--rounds 5] [--messages 20000]
  *
- * Requests have 1 KiB and responses 64 bytes, over mutual TLS on loopback. Unary calls stand for the etcd port, where
- * only the server is ours. One long stream stands for Raft's transport. The figures are medians of the server's CPU
- * time per request, after one round of warm-up; the stacks take turns within each round, and get the same client.
+ * Requests have 1 KiB and responses 64 bytes, over mutual TLS on loopback. Unary calls model the etcd port, where only
+ * the server is ours. One long stream models the Raft transport. The results are medians of the server's CPU time per
+ * request, after one warm-up round. The stacks take turns within each round, and use the same client.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,9 +1,10 @@
 /**
- * An image that one node has, started on all others at once: `./trimast bench images [WORKERS] [MIB] [MBIT]` (default 10 workers, 1,024 MiB, 1,000 Mbit/s on
- * each node's link). Needs root. Every node writes the image twice, so on one machine the disk says how long that takes: with TMPDIR in memory it does not.
+ * Measures how fast an image spreads from one node to all others: `./trimast bench images [WORKERS] [MIB] [MBIT]`
+ * (default 10 workers, 1,024 MiB, 1,000 Mbit/s on each node's link). Needs root. Every node writes the image twice, so
+ * the shared disk is the bottleneck unless TMPDIR is in memory.
  *
- * One node alone first gets an image of the same size: that is the time of one transfer. The bar is twice that for all, with nothing asked of the registry but
- * what the name stands for.
+ * The baseline is the transfer of an image of the same size to a single node. The target for all nodes is twice that
+ * time, with no registry requests except to resolve the tag.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,7 +27,7 @@ const cluster = new Cluster();
 const folder = mkdtempSync(join(tmpdir(), 'trimast-bench-images-'));
 const origin = new Origin(join(folder, 'origin'));
 
-/** Of what nodes send, wherever it goes. */
+/** Limits each node's outgoing bandwidth, to all destinations together. */
 function limitLinks(): void {
   const { members } = JSON.parse(readFileSync(join(cluster.dir, 'cluster.json'), 'utf8')) as {
     members: { kind: string; namespace?: string }[];
@@ -37,7 +38,7 @@ function limitLinks(): void {
       execFileSync('ip', ['netns', 'exec', namespace, 'tc', 'qdisc', 'add', 'dev', 'eth0', ...limit]);
 }
 
-/** Processor time so far, in seconds, of all members of this kind. */
+/** Returns the total CPU seconds that the members of this kind have used. */
 async function processorSeconds(kind: string): Promise<number> {
   const { members } = await cluster.status();
   const ticks = members
@@ -47,7 +48,7 @@ async function processorSeconds(kind: string): Promise<number> {
   return ticks / 100;
 }
 
-/** Seconds until the nodes have the image, and what that cost per GiB and node. */
+/** Prefetches the image. Returns the elapsed seconds, and the CPU seconds per GiB and node. */
 async function fetchTo(image: string, nodes: readonly string[]) {
   const use = async () => Promise.all(['agent', 'containerd'].map(processorSeconds));
   const before = await use();
@@ -71,7 +72,7 @@ try {
     await origin.addImage(name, '1', mib, layers);
     await fetchTo(`${at}/${name}:1`, ['worker-1']);
   }
-  // From now on it only says what names stand for.
+  // From here on, the registry should only resolve tags.
   limitLinks();
   origin.asked = [];
   const load = machineLoad();

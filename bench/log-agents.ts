@@ -1,10 +1,12 @@
 /**
- * What a log line costs: `./trimast bench log-agents [LINES] [LINES-PER-SECOND] [ROUNDS]` (default 600000, 50000 and 3: logs that the agent need not
- * rotate). With `TRIMAST_OTELCOL_BIN=FILE` beside OpenTelemetry's collector: FILE is one with the receiver filelog, the extension file_storage, the
- * processor batch and the exporter otlp.
+ * Measures the cost of shipping a log line: `./trimast bench log-agents [LINES] [LINES-PER-SECOND] [ROUNDS]` (default
+ * 600000, 50000 and 3, which needs no log rotation). `TRIMAST_OTELCOL_BIN=FILE` adds the OpenTelemetry Collector for
+ * comparison. That build needs the filelog receiver, the file_storage extension, the batch processor and the otlp
+ * exporter.
  *
- * In turns, each reads ten logs while they are written, parses their JSON, adds metadata, and sends them by OTLP to the same receiver. Tells the processor
- * time of a line, from when the first lines have arrived to the last, and the memory.
+ * The agents take turns. Each follows ten logs, parses their JSON, adds metadata, and sends the lines over OTLP to the
+ * same kind of receiver. The results are memory and CPU time per line, measured from the arrival of the first lines to
+ * the last.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,9 +25,9 @@ const [lines = 600_000, rate = 50_000, rounds = 3] = process.argv.slice(2).map(N
 const collector = process.env.TRIMAST_OTELCOL_BIN;
 const containers = 10;
 const tickMs = 100;
-/** When nothing has come for so long, the rest is lost. */
+/** If no line arrives for this long, the remaining lines count as lost. */
 const silenceMs = 30_000;
-/** Whoever has just started may still have something to do. */
+/** Lets the agent finish its startup work before the measurement. */
 const settleMs = 2_000;
 
 interface Figures {
@@ -85,7 +87,7 @@ async function arrival(receiver: OtlpCounter, wanted: number, sender: ChildProce
   }
 }
 
-/** Both do the same work: fields out of the JSON, and whose line it is. */
+/** Checks that the agent did the full work: it parsed the JSON fields and added the pod's name. */
 function checkContent({ first }: OtlpCounter): void {
   const [logs] = first!.resourceLogs;
   const resource = logs!.resource!.attributes.map(({ key }) => key);

@@ -1,8 +1,10 @@
 /**
- * From log files to a receiver: `./trimast bench logs [SECONDS] [LINES-PER-SECOND] [KILLS]` (default 30, 100000 and 3).
+ * Tests log delivery from files to a receiver: `./trimast bench logs [SECONDS] [LINES-PER-SECOND] [KILLS]` (default 30,
+ * 100000 and 3).
  *
- * Ten containers write numbered lines of JSON, their logs are rotated at 10 MiB, and the agent and the receiver are killed in turn. Every number has to arrive.
- * Tells the agent's processor time per line, with parsing and metadata, and its memory.
+ * Ten containers write numbered JSON lines, their logs are rotated at 10 MiB, and the agent and the receiver are killed
+ * alternately. Every line must arrive. Reports the agent's memory and its CPU time per line, including parsing and
+ * metadata.
  */
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -18,7 +20,7 @@ import { memoryMiB, processorMs } from './logs/process-use.ts';
 const [seconds = 30, rate = 100_000, kills = 3] = process.argv.slice(2).map(Number);
 const containers = 10;
 const tickMs = 100;
-/** When nothing has come for so long, the rest is lost. */
+/** If no line arrives for this long, the remaining lines count as lost. */
 const silenceMs = 60_000;
 
 const folder = mkdtempSync(join(tmpdir(), 'trimast-bench-logs-'));
@@ -52,7 +54,7 @@ function start(): void {
   agent = startAgent(folder, { type: 'forward', servers: [`127.0.0.1:${port}`] });
 }
 
-/** Of the agent that runs now; called before it ends. */
+/** Records the running agent's CPU time and peak memory. Must be called before the agent is killed. */
 function measure(): void {
   usedMs += processorMs(agent.pid!);
   peakMiB = Math.max(peakMiB, memoryMiB(agent.pid!, 'VmHWM'));

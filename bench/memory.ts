@@ -1,10 +1,12 @@
 /**
- * Resident memory of masters and of etcd's members, idle and after minutes of writes of 1 KiB over 100,000 keys, three members each:
+ * Compares the resident memory of three masters and three etcd members, when idle and after minutes of 1 KiB writes to
+ * 100,000 keys:
  *
- *   TRIMAST_ETCD_BIN=FOLDER ./trimast bench memory [SECONDS] [WRITES-PER-SECOND]     FOLDER holds etcd and benchmark; default 300 and 2000
+ *   TRIMAST_ETCD_BIN=DIR ./trimast bench memory [SECONDS] [WRITES-PER-SECOND]     default 300 and 2000
  *
- * One after the other, both with mutual TLS and driven by etcd's `benchmark put`. Prints MiB of each member every 10 seconds, the leader's first; what
- * counts is the largest member at the end.
+ * DIR holds etcd and benchmark. The systems run one after the other, with mutual TLS, under etcd's `benchmark put`. The
+ * memory of each member is printed every 10 seconds, with Trimast's leader first. The result is the largest member at
+ * the end.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

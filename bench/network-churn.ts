@@ -1,7 +1,10 @@
 /**
- * Pods that join and leave, real containers with addresses, names, Services, a policy and some host ports: `./trimast bench network-churn [PODS] [MINUTES]` (1,000 in
- * 10). Meanwhile leader and agents are killed in turn, and connections through ClusterIPs and node ports must stay open and answer. At the end whatever is
- * left of the pods on the nodes is counted; anything but nothing, or a cut connection, is exit code 1. Needs root.
+ * Tests the pod network under churn: `./trimast bench network-churn [PODS] [MINUTES]` (default 1000 and 10). Needs
+ * root.
+ *
+ * The pods are real containers with addresses, DNS names, Services, a NetworkPolicy and some host ports. Meanwhile the
+ * leader and the agents are killed in turn, and connections through ClusterIPs and node ports must keep working. The
+ * exit code is 1 if a connection breaks or a deleted pod leaves any state on a node.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -20,16 +23,16 @@ import { resources } from '../src/api/types.ts';
 
 const total = Number(process.argv[2] ?? 1_000);
 const minutes = Number(process.argv[3] ?? 10);
-/** Pods at a time; more only wait for each other. */
+/** The number of pods in progress at once. More would only queue up. */
 const concurrency = 24;
 const livesMs = 1_000;
 const killPauseMs = 60_000;
-/** A machine that cannot keep the pace has this much longer than was asked for. */
+/** A machine that cannot keep up may exceed the requested duration by this factor. */
 const slack = 1.2;
 const patienceMs = 120_000;
 const workers = ['worker-1', 'worker-2'];
 const run = promisify(execFile);
-/** `10.139.`: what all pods' addresses begin with. */
+/** The common prefix of all pod addresses, such as `10.139.`. */
 let podPrefix = '';
 const isPod = (address: string) => address.startsWith(podPrefix);
 
@@ -106,7 +109,7 @@ const inNode = (worker: string, ...command: string[]) => ['netns', 'exec', names
 const stateOf = (worker: string): Promise<NodeState> =>
   readNodeState(namespaceOf(worker), join(cluster.dir, 'data', worker, 'ipam'), isPod);
 
-/** Follows all pods, so that thousands of lives cost one watch; it begins anew where a master was killed. */
+/** Runs pod lifecycles, and tracks all pods with one watch. It lists again when a master is killed. */
 class Lives {
   readonly #api = connect(cluster.kubeconfig);
   readonly #pods = new Map<string, Pod>();
@@ -124,7 +127,7 @@ class Lives {
     this.#api.close();
   }
 
-  /** A whole life. Every request is made again until it is done. */
+  /** Creates a pod, waits until it runs, and deletes it. Failed requests are retried. */
   async live(number: number): Promise<void> {
     const pod = churnPod(number);
     const key = { namespace: 'default', name: pod.metadata!.name! };
@@ -178,7 +181,7 @@ class Lives {
           this.#wake();
         }
       } catch {
-        // The master is gone; its balancer knows another one.
+        // The master is down. The load balancer sends the next attempt to another one.
       }
       if (!signal.aborted) await sleep(200);
     }
@@ -190,7 +193,10 @@ class Lives {
   }
 }
 
-/** Leader and agents in turn, each started again before the next. Returns how many it was. */
+/**
+ * Kills the leader and the agents in turn, and restarts each before the next kill. Returns the number of kills per
+ * target.
+ */
 async function killInTurn(signal: AbortSignal): Promise<Record<string, number>> {
   const kills: Record<string, number> = { leader: 0, 'worker-1': 0, 'worker-2': 0 };
   for (let i = 0; !signal.aborted; i++) {
@@ -205,7 +211,7 @@ async function killInTurn(signal: AbortSignal): Promise<Record<string, number>> 
   return kills;
 }
 
-/** Names of the pods that the cluster's DNS still knows, asked from a node. */
+/** Returns the pod names that the cluster DNS still resolves, queried from a node. */
 async function knownNames(worker: string): Promise<string[]> {
   const script = `
     const resolver = new (require('node:dns').promises.Resolver)({ timeout: 2000 });
@@ -258,14 +264,15 @@ try {
     const address = members.find(({ name }) => name === worker)!.address;
     await hold(`ClusterIP from ${worker}`, namespaceOf(worker), clusterIP!, 9000);
     await hold(`node port of ${worker}`, undefined, address, ports![0]!.nodePort!);
-    // UDP flows of a client that never asks whether anybody is there.
+    // Creates UDP flows from a client that never checks for a receiver.
     background.push(
       spawn('ip', inNode(worker, 'bash', '-c', `while sleep 0.2; do echo x > /dev/udp/${log}/514; done 2>/dev/null`)),
     );
   }
 
   const lives = new Lives().start();
-  // The first pods of a node leave chains for host ports and the like, which stay for all others.
+  // The first pods on a node create shared chains, such as those for host ports. These stay, so they belong in the
+  // baseline.
   await Promise.all(Array.from({ length: 8 }, (_, i) => lives.live(total + i * 10)));
   await sleep(2_000);
   const before = await Promise.all(workers.map(stateOf));
@@ -304,7 +311,7 @@ try {
       ended !== undefined,
     );
   }
-  // A pod's connection answers when what it has heard still grows.
+  // A pod's connection works if the file of received echoes keeps growing.
   const heard = () => Promise.all(workers.map((worker) => cluster.kubectl(`exec talk-${worker} -- wc -c /heard`)));
   const first = await heard();
   await sleep(3_000);

@@ -1,6 +1,7 @@
 /**
- * A cluster of two workers whose network is disturbed: `./trimast bench network`. How soon a new Service has its name, which questions get no answer while
- * agents restart or are killed, and how long it takes until what somebody deletes is back. Needs root. Results go to `results/network.json`.
+ * Disturbs the network of a two-worker cluster: `./trimast bench network`. Needs root. Measures how soon a new
+ * Service's name resolves, how many DNS queries are lost while agents restart or are killed, and how soon deleted
+ * rules, routes and devices are repaired. Results are saved as `network.json`.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,7 +24,7 @@ const questionsPerSecond = 100;
 const newNames = 30;
 const repairRounds = 5;
 const workers = ['worker-1', 'worker-2'] as const;
-/** By this argument the process of each worker's pod is found. */
+/** Unique `sleep` arguments that identify the process of each worker's pod. */
 const marks = { 'worker-1': '864001', 'worker-2': '864002' } as const;
 
 const cluster = new Cluster();
@@ -66,7 +67,7 @@ async function underLoad(pods: readonly string[], work: () => Promise<unknown>):
   );
 }
 
-/** Milliseconds from the API's answer until the name is answered in a pod. */
+/** Returns the milliseconds from the API's response until the Service's name resolves in a pod. */
 async function newName(net: string, number: number): Promise<number> {
   const client = connect(cluster.kubeconfig);
   const service = { metadata: { name: `new-${number}`, namespace: 'default' }, spec: { ports: [{ port: 80 }] } };
@@ -85,7 +86,7 @@ async function newName(net: string, number: number): Promise<number> {
 
 interface Fault {
   readonly harm: string;
-  /** What `sh -c` prints while it is not repaired differs from what it printed before. */
+  /** A shell command whose output differs from the original until the fault is repaired. */
   readonly look: string;
 }
 const rules = "nft list ruleset | grep -vE 'counter|handle|expires' | sort | sha1sum";
@@ -118,7 +119,7 @@ function pause(ms: number): Promise<void> {
 }
 
 try {
-  // Nodes of one link need no tunnels.
+  // Force the overlay, because nodes on the same link would not use tunnels.
   const settings = join(folder, 'agent.json');
   writeFileSync(settings, JSON.stringify({ overlay: 'always' }));
   await cluster.up('--masters', '1', '--workers', '2', '--ip-family', 'dual', '--agent-config', settings);

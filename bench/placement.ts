@@ -1,10 +1,12 @@
 /**
- * Where a scheduler places the pods of the recorded scenarios (`src/scheduler/placement`), and how the judge of our own tests finds that.
+ * Replays the scenarios of `src/scheduler/placement` against a scheduler, and scores the placements as our own tests
+ * do.
  *
- *   ./trimast bench placement KUBECONFIG [ROUNDS] [WORD]     WORD: only scenarios with it in their name
+ *   ./trimast bench placement KUBECONFIG [ROUNDS] [WORD]     WORD selects scenarios by name
  *
- * For a cluster without controllers, nodes and pods: etcd, kube-apiserver and kube-scheduler. TRIMAST_KEEP=1 adds what that did to
- * `src/scheduler/placement/kube-scheduler.json`, which our scheduler is measured by. In each run the nodes join in another order.
+ * The cluster must consist only of etcd, kube-apiserver and kube-scheduler, without nodes or pods. TRIMAST_KEEP=1 adds
+ * the placements to `src/scheduler/placement/kube-scheduler.json`, the baseline for our scheduler. Each run adds the
+ * nodes in a different order.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,14 +27,14 @@ const [kubeconfig, rounds = '3', word = ''] = process.argv.slice(2);
 if (!kubeconfig) throw new Error('which cluster? ./trimast bench placement KUBECONFIG [ROUNDS]');
 const fixture = new URL('../src/scheduler/placement/kube-scheduler.json', import.meta.url);
 const namespace = 'default';
-/** kube-scheduler tries a pod again after at most ten. */
+/** kube-scheduler retries a pod after at most 10 seconds. */
 const quietMs = 12_000;
 const pollMs = 5;
 const priorityClasses = { group: 'scheduling.k8s.io', version: 'v1', resource: 'priorityclasses' };
 
 interface Recorded {
   readonly made: string;
-  /** By scenario, a journal for each order of its nodes. */
+  /** For each scenario, one journal per node order. */
   readonly scenarios: Record<string, string[][]>;
 }
 
@@ -52,7 +54,10 @@ async function clear(): Promise<void> {
   await showEmptiness();
 }
 
-/** kube-scheduler looks at nodes only when it has a pod. If they have gone and come again meanwhile, it keeps the order that they had. */
+/**
+ * Makes kube-scheduler notice that no nodes are left. It looks at nodes only when it schedules a pod, and would
+ * otherwise keep their old order when they are recreated.
+ */
 async function showEmptiness(): Promise<void> {
   const key = { namespace, name: 'without-nodes' };
   for (let isSeen = false; !isSeen; ) {
@@ -64,13 +69,13 @@ async function showEmptiness(): Promise<void> {
   }
 }
 
-/** Priorities are numbers in scenarios, and classes in the API. */
+/** Replaces a scenario's numeric priority with the PriorityClass that the API requires. */
 function withClass(pod: Pod): Pod {
   const { priority, ...spec } = pod.spec!;
   return priority === undefined ? pod : { ...pod, spec: { ...spec, priorityClassName: `priority-${priority}` } };
 }
 
-/** Long before their pods: kube-apiserver admits those by a cache. */
+/** Creates the PriorityClasses well before their pods, because kube-apiserver's admission reads them from a cache. */
 async function makeClasses(): Promise<void> {
   const workloads = scenarios.flatMap(({ steps }) => steps.flatMap((step) => ('create' in step ? step.create : [])));
   const kind = { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass' };
@@ -92,7 +97,7 @@ function apiTarget(journal: Journal, signal: AbortSignal): Target {
     async addNodes(nodes) {
       for (const node of nodes) {
         const made = await client.create<Node>(resources.nodes, node);
-        // New nodes are tainted until somebody says that they are ready.
+        // Remove the not-ready taint that new nodes get.
         await client.update<Node>(resources.nodes, { ...made, spec: { ...made.spec, taints: node.spec?.taints } });
       }
     },
@@ -126,7 +131,7 @@ function apiTarget(journal: Journal, signal: AbortSignal): Target {
   };
 }
 
-/** Runs that are recorded stay, and new ones go on with the next order. */
+/** Existing recordings are kept. New runs continue with the next node order. */
 const recorded: Recorded = existsSync(fixture)
   ? (JSON.parse(readFileSync(fixture, 'utf8')) as Recorded)
   : {

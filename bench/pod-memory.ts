@@ -1,8 +1,9 @@
 /**
- * Masters' memory while pods come and go: `./trimast bench pod-memory [PODS] [MINUTES] [HOLLOW-NODES] [MASTERS]` (default 36000, 8, 50 and 3).
+ * Measures the masters' memory under pod churn: `./trimast bench pod-memory [PODS] [MINUTES] [HOLLOW-NODES] [MASTERS]`
+ * (default 36000, 8, 50 and 3).
  *
- * Each pod runs for a few seconds and is deleted. Prints every half minute the MiB of each master. It stays flat if the last quarter is not more than a
- * tenth above the one before.
+ * Each pod runs for a few seconds and is deleted. Each master's memory is printed every 30 seconds. The run passes if
+ * the mean of the last quarter is at most 10 % above that of the third quarter.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../e2e/support/cluster.ts';

@@ -1,9 +1,11 @@
 /**
- * What a pod's start takes beyond what containerd takes: `./trimast bench pod-start [PODS] [MASTERS]` (default 100 and 3). Needs root.
+ * Measures the time that Trimast adds to containerd's pod start: `./trimast bench pod-start [PODS] [MASTERS]` (default
+ * 100 and 3). Needs root.
  *
- * In turn one pod through the API, on one worker, and the same three CRI calls with the same configuration on another whose agent is stopped. A pod's
- * time is from the sending of its creation to the event with phase Running at a client that watches; the image is there. What is added is the difference
- * to the bare start right before it. Where it is added is told by containerd's own events, which are the same in both.
+ * It alternates between a pod created through the API on one worker, and the same three CRI calls on another worker
+ * whose agent is stopped. The image is already present. A pod's time runs from the create request to the watch event
+ * with phase Running. The overhead is the difference from the preceding bare start. containerd's events, which are the
+ * same in both cases, show in which step the overhead arises.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, waitFor } from '../e2e/support/cluster.ts';
@@ -20,7 +22,7 @@ const pods = Number(process.argv[2] ?? 100);
 const masters = Number(process.argv[3] ?? 3);
 const bar = { p50: 30, p99: 80 };
 const warmUp = 5;
-/** What a removal leaves to do is done by then. */
+/** Long enough for the cleanup after a pod's removal to finish. */
 const pauseMs = 150;
 
 const pod = (name: string, nodeName?: string): Pod => ({
@@ -36,7 +38,7 @@ const pod = (name: string, nodeName?: string): Pod => ({
 
 const cluster = new Cluster();
 const socketOf = (worker: string) => `${cluster.dir}/run/${worker}/cri.sock`;
-/** Of both: from the begin (of the creation, of the first call) to each of containerd's events, and to the end. */
+/** The intervals between the first request, each of containerd's four events, and the end. */
 const stretches = [
   'until the sandbox is made',
   'until it runs',
@@ -44,7 +46,9 @@ const stretches = [
   'until it runs',
   'to the end',
 ];
-/** Those in which containerd starts nothing: what differs there is ours, however busy the machine makes the rest. */
+/**
+ * The intervals in which containerd starts nothing. A difference there is Trimast's overhead, even on a busy machine.
+ */
 const idleStretches = [0, 2, 4];
 const marks: number[][] = [];
 const bareMarks: number[][] = [];
@@ -55,7 +59,7 @@ const calls: (readonly number[])[] = [];
 const whole: number[] = [];
 const sinceBound: number[] = [];
 
-/** Between the begin, the four events and the end. */
+/** Returns the durations between the start, the four events and the end. */
 function lengths(beginMs: number, events: readonly number[], endMs: number): number[] {
   const points = [beginMs, ...events.slice(0, 4), endMs];
   return points.slice(1).map((atMs, i) => atMs - points[i]!);

@@ -1,8 +1,9 @@
 /**
- * What a volume of class `local` adds to a pod's start: `./trimast bench pod-volume [PODS] [MASTERS]` (default 50 of each kind, and 3). Needs root.
+ * Measures the time that a volume of class `local` adds to a pod's start: `./trimast bench pod-volume [PODS] [MASTERS]`
+ * (default 50 of each kind, and 3). Needs root.
  *
- * In turn a pod without a volume, one whose claim has its volume already, and one that is created with its claim, all on one worker; the image is there. The
- * time is from the sending of the pod's creation to the event with phase Running at a client that watches.
+ * Each round starts a pod without a volume, a pod with a bound claim and a pod with a new claim, on one worker that
+ * already has the image. The time runs from the create request to the watch event with phase Running.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../e2e/support/cluster.ts';
@@ -15,10 +16,10 @@ import { quantiles, save } from './node/results.ts';
 
 const rounds = Number(process.argv[2] ?? 50);
 const masters = Number(process.argv[3] ?? 3);
-/** For a claim that has its volume: milliseconds more, of the medians. */
+/** The most milliseconds that a bound claim may add to the median. */
 const bar = 50;
 const warmUp = 3;
-/** What a removal leaves to do is done by then. */
+/** Long enough for the cleanup after a pod's removal to finish. */
 const pauseMs = 300;
 const kinds = ['no volume', 'a volume that is there', 'a new volume'] as const;
 
@@ -56,7 +57,7 @@ try {
   const watch = await PodWatch.start(client, 'default');
   const namespace = 'default';
 
-  /** Milliseconds until it runs. */
+  /** Runs and deletes a pod. Returns the milliseconds until it was Running. */
   const runPod = async (one: Pod): Promise<number> => {
     const name = one.metadata!.name!;
     const sentMs = performance.now();
@@ -64,7 +65,7 @@ try {
     await watch.until(() => watch.of(name).runningMs !== undefined);
     const tookMs = watch.of(name).runningMs! - sentMs;
     const remove = () => client.delete(resources.pods, { namespace, name });
-    // Where a pod takes seconds, the server has closed the idle connection.
+    // Retry once: if the pod took seconds to start, the server has closed the idle connection.
     await remove().catch(remove);
     await watch.until(() => watch.of(name).goneMs !== undefined);
     await sleep(pauseMs);

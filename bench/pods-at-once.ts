@@ -1,9 +1,9 @@
 /**
- * Many pods at once on one node, from creation to all Running and Ready, beside the bare CRI calls for as many at the same parallelism:
+ * Measures the time until many pods on one node are Ready, compared with the bare CRI calls for as many pods:
  * `./trimast bench pods-at-once [PODS] [ROUNDS] [MASTERS]` (default 100, 3 and 3). Needs root.
  *
- * In turn on two workers of one cluster, one of which has no agent any more. All creations are sent at once; so are the bare calls, as many pods at a time
- * as the agent starts.
+ * The two variants alternate on two workers of one cluster; the second worker's agent is stopped. All create requests
+ * are sent at once, and so are the bare calls.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../e2e/support/cluster.ts';

@@ -1,15 +1,14 @@
 /**
- * How many pods the scheduler decides a second, alone: from the API objects to the node, without storing anything.
+ * Measures the scheduler's decisions per CPU second, from API objects to the chosen node, without storing anything.
  *
  *   ./trimast bench scheduler [rounds]
  *
- * 5,000 nodes in 10 zones, 10,000 pods on them. `mixed`: 15,000 new pods of 300 workloads, a third each plain, with
- * affinity, with spread constraints. `hopeless`: the same with 2,000 pods among them that fit nowhere, and a pod that
- * goes for each hundred that are placed, so that they are tried again; they are not counted. `preemption`: the 10,000
- * fill the nodes, 2,000 pods fit nowhere and are not counted, and each of 6,000 of that mix has to preempt another;
- * victims go while later pods are decided.
- *
- * Seconds are those of the processor, so that other work on the machine does not count.
+ * The cluster has 5,000 nodes in 10 zones, with 10,000 pods. The loads are:
+ * - `mixed`: 15,000 new pods of 300 workloads; a third each are plain, have affinity, or have spread constraints.
+ * - `hopeless`: adds 2,000 unschedulable pods, which are not counted. To trigger their retries, one pod is removed for
+ *   every 100 placed.
+ * - `preemption`: the 10,000 pods fill the nodes, and each of 6,000 mixed pods must preempt one. Victims are removed
+ *   while later pods are scheduled. 2,000 more pods are unschedulable and not counted.
  */
 import type { PodSpec } from '../src/api/generated/types/core-v1.ts';
 import { ManualClock } from '../src/lib/clock.ts';
@@ -74,7 +73,7 @@ function mixed(hopelessCount = 0): Measure {
   });
 }
 
-/** Victims go in batches of so many, each when as many again have been chosen after it. */
+/** Victims are removed in batches of this size, each after the next batch has been chosen. */
 const victimsAtOnce = 100;
 
 function preemption(): Measure {

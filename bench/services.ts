@@ -1,9 +1,11 @@
 /**
- * The service proxy of one node, from its view of the cluster to the kernel: `node bench/services.ts [services] [endpoints of each]` (5,000 and 10).
- * Runs in a network namespace of its own (`unshare --net`), so it needs root and nftables. Prints how long the first state takes and how long one
- * endpoint's change takes until the kernel has it, beside what an empty table costs: that is the program `nft` itself.
+ * Measures one node's service proxy, from its view of the cluster to the kernel: `node bench/services.ts [services]
+ * [endpoints of each]` (default 5000 and 10). It runs in its own network namespace (`unshare --net`), so it needs root
+ * and nftables. It prints the time of the initial sync and of one endpoint change. The time to add an empty table shows
+ * the overhead of running `nft`.
  *
- * With `TRIMAST_KUBE_PROXY_BIN=FOLDER` a whole agent and kube-proxy in nftables mode follow, each with the same Services from one API server.
+ * With `TRIMAST_KUBE_PROXY_BIN=DIR`, it then compares a full agent with kube-proxy in nftables mode, on the same
+ * Services from one API server.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -20,7 +22,7 @@ import { endpointsOf, namespace, service, serviceName, slice, sliceName } from '
 import { writeResults } from './write-results.ts';
 
 const changesMeasured = 200;
-/** With 5,000 Services kube-proxy takes more than ten seconds for each. */
+/** Few changes, because with 5,000 Services kube-proxy needs more than ten seconds for each. */
 const besideChanges = 10;
 const services = Number(process.argv[2] ?? 5_000);
 const endpoints = Number(process.argv[3] ?? 10);

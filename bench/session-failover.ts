@@ -1,8 +1,9 @@
 /**
- * The leader is killed under the sessions of many agents: `./trimast bench session-failover [AGENTS] [KILLS]` (default 1000 and 3). Needs root.
+ * Kills the leader while many agents have sessions: `./trimast bench session-failover [AGENTS] [KILLS]` (default 1000
+ * and 3). Needs root.
  *
- * The agents are hollow nodes of one process. Reported are the time until the last of them has a session again, by the agents' own logs, what the next leader
- * spends on it, and what the masters send to each agent.
+ * The agents are hollow nodes in one process. Reports the time until every agent has a session again, according to the
+ * agents' logs, the new leader's CPU time, and the bytes that the masters send per agent.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -16,7 +17,7 @@ const agents = Number(process.argv[2] ?? 1_000);
 const kills = Number(process.argv[3] ?? 3);
 const barMs = 2_000;
 const watchMs = 5_000;
-/** Until the sessions are spread over all masters again. */
+/** Long enough for the sessions to spread over all masters again. */
 const settleMs = 20_000;
 const ticksPerSecond = 100;
 
@@ -35,7 +36,10 @@ function cpuSeconds(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
 
-/** What masters have sent so far on connections that agents have to them now. Each is asked in its own network namespace. */
+/**
+ * Returns the bytes that the masters have sent on their open agent connections. `ss` runs in each master's network
+ * namespace.
+ */
 function bytesSent(masters: readonly Member[]): number {
   let bytes = 0;
   for (const { pid, ports } of masters) {

@@ -1,8 +1,9 @@
 /**
- * A large state goes to a new member while writes go on: `./trimast bench snapshot [MIB] [WRITES-PER-SECOND]` (default 1024 and 200; with four masters, the
- * load balancer and the client on two cores, 50 are what they can do beside a new member). Fills the store with ConfigMaps of 16 KiB, measures
- * the latency of small writes undisturbed, then while a fourth master joins and takes the snapshot, and compares the p99s. Below about 128 MiB the
- * new member gets the log instead.
+ * Measures write latency while a new member receives a large snapshot: `./trimast bench snapshot [MIB]
+ * [WRITES-PER-SECOND]` (default 1024 and 200; a two-core machine sustains about 50).
+ *
+ * It fills the store with 16 KiB ConfigMaps, and compares the p99 latency of small writes before and while a fourth
+ * master joins. Below about 128 MiB, the new member receives the log instead of a snapshot.
  */
 import { Cluster } from '../e2e/support/cluster.ts';
 import { connect } from '../e2e/support/writer.ts';
@@ -38,7 +39,7 @@ async function fill(client: HttpClient): Promise<void> {
           await client.create(resources.configMaps, object);
           break;
         } catch (error) {
-          // What was written before a connection broke is there.
+          // An earlier attempt succeeded before its connection broke.
           if (error instanceof ApiError && error.reason === 'AlreadyExists') break;
           if (tries === fillTries) throw error;
           await new Promise((resolve) => setTimeout(resolve, 500));
@@ -49,7 +50,10 @@ async function fill(client: HttpClient): Promise<void> {
   await Promise.all(Array.from({ length: fillersInFlight }, worker));
 }
 
-/** Open loop: a slow answer does not slow the next request. Milliseconds of each, until `end` settles. */
+/**
+ * Writes until `end` settles, and returns the sorted latencies in milliseconds. The load is open-loop: a slow response
+ * does not delay the next request.
+ */
 async function measure(client: HttpClient, prefix: string, end: Promise<unknown>): Promise<number[]> {
   const latencies: number[] = [];
   const pending: Promise<void>[] = [];

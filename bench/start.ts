@@ -1,6 +1,7 @@
 /**
- * What a user waits for: `./trimast bench start`. Time of `up` on an empty folder and on one with data, of a Deployment of ten replicas from apply to
- * all Running (real containers where root allows), and the resident memory of each process when idle.
+ * Measures startup times: `./trimast bench start`. It times `up` on an empty directory, `up` with existing data, and a
+ * Deployment of ten replicas from apply to all Running (with real containers if run as root). It also reports each idle
+ * process's resident memory.
  */
 import { Cluster, waitFor } from '../e2e/support/cluster.ts';
 import { describeMemory, processMemory } from './node/process-memory.ts';

@@ -1,5 +1,6 @@
 /**
- * What the store alone costs: processor time per applied put, and resident memory after many puts over few keys, with compaction as a leader does it.
+ * Measures the store alone: CPU time per applied put, and resident memory after many puts to few keys, with a leader's
+ * compaction.
  *
  *   node --expose-gc bench/store-memory.ts [puts] [keys] [value bytes]
  */
@@ -11,7 +12,7 @@ import { StoreStateMachine } from '../src/store/store-state-machine.ts';
 const { positionals } = parseArgs({ allowPositionals: true });
 const [puts = 1_000_000, keys = 100_000, valueBytes = 1_024] = positionals.map(Number);
 const packEntries = 256;
-/** Puts between two compactions, and how much history each leaves. */
+/** The number of puts between compactions, and the history that each compaction keeps. */
 const compactEvery = 10_000;
 const keptHistoryBytes = 64 << 20;
 
@@ -22,14 +23,14 @@ const memory = () => {
   const { rss, heapUsed, external, arrayBuffers } = process.memoryUsage();
   return `rss ${mib(rss)} MiB, heap ${mib(heapUsed)}, external ${mib(external)}, array buffers ${mib(arrayBuffers)}`;
 };
-/** Of this process: other work on the machine does not count. Collections do. */
+/** Returns this process's CPU time, including garbage collection. */
 const cpuMs = () => {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 };
 const apply = (command: Uint8Array) => machine.apply({ index: ++index, term: 1, command });
 
-/** Entries arrive as parts of one larger message. */
+/** Returns commands as slices of one buffer, as they arrive in a Raft message. */
 function pack(from: number, count: number): Uint8Array[] {
   const commands = Array.from({ length: count }, (_, i) => {
     const value = Buffer.alloc(valueBytes, from + i);

@@ -1,12 +1,13 @@
 /**
- * What passes through kubectl, load balancer, master and agent to a container, and back: `./trimast bench streams [MIB]` (default 1024).
+ * Measures streams through kubectl, load balancer, master and agent to a container: `./trimast bench streams [MIB]`
+ * (default 1024).
  *
- *   exec (both ways), cp (both ways), port-forward, logs -f at 50 MB/s; each compared by its SHA-256
- *   exec (both ways) with containerd's own client on the node, which has no kubectl, load balancer, master and agent on its way
- *   the same while other clients read nothing of what they asked for: those may hold up nobody, and fill no memory
+ * - exec and cp in both directions, port-forward, and logs -f at 50 MB/s, each verified by SHA-256
+ * - as a baseline, exec in both directions with containerd's own client on the node
+ * - exec while other clients stop reading their streams, which must neither block other streams nor fill memory
  *
- * Another cluster beside it: `KUBECONFIG=FILE TRIMAST_BENCH_IMAGE=NAME ./trimast bench streams MIB other`, with an image that has a shell, tar, sha256sum
- * and httpd of busybox.
+ * To measure another cluster, run `KUBECONFIG=FILE TRIMAST_BENCH_IMAGE=NAME ./trimast bench streams MIB other`. The
+ * image needs busybox's sh, tar, sha256sum and httpd.
  */
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -28,7 +29,7 @@ const logSeconds = Math.min(20, Math.max(4, Math.round(mib / 50)));
 const sampleMs = 200;
 
 const cluster = new Cluster();
-/** In memory, as the data in the container are: what is measured is not the disk. */
+/** A directory in memory, like the container's volume, so that the disk is not measured. */
 const folder = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'trimast-streams-'));
 const kubeconfig = isOther ? kubeconfigOfOther : cluster.kubeconfig;
 const pod = `
@@ -44,12 +45,12 @@ spec:
     volumeMounts: [{ name: v, mountPath: /v }]
   volumes: [{ name: v, emptyDir: { medium: Memory } }]
 `;
-/** Lines of 1,000 bytes, ten times a second, from a file of as many as belong into a tenth. */
+/** Prints a file of 1,000-byte lines ten times a second, to reach `logMbPerSecond`. */
 const logScript = `yes $(printf %0999d 7) | head -c ${logMbPerSecond * 100_000} > /tmp/x; for i in $(seq ${logSeconds * 10}); do cat /tmp/x; sleep 0.1; done; sleep 5`;
 
 const kubectl = (...args: string[]) => spawn('kubectl', ['--kubeconfig', kubeconfig, ...args]);
 
-/** What a command prints, or its failure. */
+/** Runs kubectl and returns its output. Throws if it fails. */
 async function run(...args: string[]): Promise<string> {
   const child = kubectl(...args);
   child.stdin.end();
@@ -91,7 +92,7 @@ interface Process {
   readonly pid: number;
 }
 
-/** Resident memory and CPU time of the cluster's own processes while something goes on. */
+/** Tracks the peak resident memory and the CPU time of the cluster's processes. */
 class Watch {
   readonly #processes: readonly Process[];
   readonly #most = new Map<string, ProcessMemory>();
@@ -141,13 +142,13 @@ async function measure(name: string, work: () => Promise<Moved>): Promise<void> 
   console.log(`${name}: ${speed}, ${isIntact ? 'intact' : 'NOT INTACT'}; ${watch.end()}`);
 }
 
-/** Whether what comes is the file that the container has. */
+/** Reads the stream, and checks it against the SHA-256 of the container's file. */
 async function compared(stream: AsyncIterable<Buffer>, sha256: string): Promise<Moved> {
   const got = await digest(stream);
   return { bytes: got.bytes, isIntact: got.sha256 === sha256 };
 }
 
-/** A command's output and input; `exec` starts the command in the container. */
+/** Measures a command's standard output and standard input. `exec` starts the command in the container. */
 async function execs(when: string, sha256: string, exec: (...command: string[]) => Child): Promise<void> {
   await measure(`exec, from the container${when}`, () => {
     const child = exec('cat', '/v/data');
@@ -215,7 +216,10 @@ async function logs(): Promise<void> {
   });
 }
 
-/** An agent ends the commands that its clients have open; that may not take long. */
+/**
+ * Times an agent restart without and with an open exec. The agent terminates open commands, which must not slow the
+ * restart.
+ */
 async function restarts(): Promise<void> {
   for (const what of ['nothing', 'an exec']) {
     const open = what === 'nothing' ? undefined : kubectl('exec', '-i', 'streams', '--', 'sleep', '1234');

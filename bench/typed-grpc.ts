@@ -1,11 +1,11 @@
 /**
- * What the API server's processor time buys through typed gRPC and through REST with protobuf: creates, and events of watches.
+ * Compares the API server's CPU cost for typed gRPC and for REST with protobuf, for creates and watch events.
  *
  *   ./trimast bench typed-grpc [ROUNDS] [WORK]     default 5, and all; WORK is a word such as `creates`
  *
- * An API server with real TLS, HTTP/2, rights and admission runs in a process of its own, on the real store with consensus of one. One client drives all
- * forms in turns, on one connection, with the same objects, as many creates under way and as many watches; what counts is the server's processor time.
- * `TRIMAST_SERVER_FLAGS=--cpu-prof` goes to the server, so that a profile says what it is made of; `TRIMAST_FORMS=rest,together` leaves others out.
+ * The API server runs in its own process with real TLS, HTTP/2, authorization and admission, on a single-member store.
+ * One client uses each form in turn, on one connection, with the same objects and the same concurrency.
+ * `TRIMAST_SERVER_FLAGS=--cpu-prof` profiles the server. `TRIMAST_FORMS=rest,together` selects the forms.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ const creates = 3_000;
 const atOnce = 32;
 const watchers = 100;
 const watchedWrites = 300;
-/** Of the watches whose changes may wait for each other. */
+/** How long the server may delay watch events to batch them, in the `together` form. */
 const maxDelayMs = 50;
 const warmUps = 2;
 const forms = (process.env.TRIMAST_FORMS ?? 'rest,call,together').split(',') as Form[];
@@ -74,7 +74,7 @@ async function measure(rounds: number, only: string): Promise<void> {
     }
   }
   for (const [name, taken] of seconds) {
-    // What the writes cost that are watched is not the watches' part.
+    // Subtract the cost of the writes themselves, measured without watchers.
     const writes = median(taken.get('nobody') ?? [0]);
     const perSecond = (form: Form) => works[name]!.count / (median(taken.get(form)!) - writes);
     const told = forms.map((form) => {
@@ -90,11 +90,11 @@ async function measure(rounds: number, only: string): Promise<void> {
 }
 
 interface Work {
-  /** Of what is done. */
+  /** The number of creates or events in one run. */
   readonly count: number;
-  /** Also to be measured without watches. */
+  /** Whether the work is also measured without watches, as a baseline. */
   readonly isWatched: boolean;
-  /** Resolves when all is ready, to what is measured. */
+  /** Sets up the run, and returns the function to measure. */
   readonly prepare: (session: ClientHttp2Session, form: Form | 'nobody', run: string) => Promise<() => Promise<void>>;
 }
 
@@ -161,7 +161,7 @@ async function create(
   await Promise.all(Array.from({ length: underWay }, client));
 }
 
-/** The next object goes out when one is answered. */
+/** Creates the objects over one stream. Each response triggers the next request. */
 async function createMany(session: ClientHttp2Session, run: string, count: number, underWay: number): Promise<void> {
   const call = `${service}/CreateManyConfigMaps`;
   const stream = session.request(headOf('together', { method: '', path: '', call }));
@@ -172,7 +172,7 @@ async function createMany(session: ClientHttp2Session, run: string, count: numbe
     else if (answered === count) stream.end();
   };
   const created = piecesOf('together', (answer) => {
-    // A failure is field 6, the name field 1.
+    // A success starts with field 1, the name. A failure has field 6.
     if (answer[0] !== 0x0a) throw new Error(`stream: create was refused: ${answer}`);
     answered++;
     send();
@@ -187,7 +187,7 @@ interface Selection {
   readonly resourceVersion: string;
 }
 
-/** Of now: watches begin here, so that none looks through what is there. */
+/** Returns the current resource version. Watches start there, so that they skip the existing objects. */
 async function revisionOf(session: ClientHttp2Session): Promise<string> {
   const stream = session.request({ ':path': `${collection}?limit=1`, accept: 'application/json' });
   return (JSON.parse(await text(stream)) as { metadata: { resourceVersion: string } }).metadata.resourceVersion;

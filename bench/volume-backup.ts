@@ -1,6 +1,6 @@
 /**
- * A volume backup against restic alone on the same mounted files, each into a directory repository of its own.
- * Every round rewrites all data with random bytes, and the two sides take turns at going first. Needs root.
+ * Compares a volume backup with plain restic on the same mounted files, each with its own directory repository. Every
+ * round rewrites data with random bytes, and the two sides take turns at going first. Needs root.
  *
  *   node bench/volume-backup.ts [--mib 1024] [--rounds 3]
  */
@@ -25,11 +25,11 @@ const env = {
   ...{ RESTIC_REPOSITORY: join(cluster.dir, 'alone'), RESTIC_CACHE_DIR: join(cluster.dir, 'cache') },
 };
 
-/** From the leader's decision to its result: snapshot, mount, restic and cleanup. */
+/** Returns the seconds from the leader's decision to the result, including snapshot, mount, restic and cleanup. */
 async function throughTrimast(): Promise<number> {
   await cluster.must('volume', 'backup', 'create');
   const { status } = await cluster.json<VolumeBackup>(`get volumebackup ${app.claim}`);
-  // Expiry follows each backup, and must not run beside the other side.
+  // Wait for the expiry run that follows each backup, so that it does not disturb the restic measurement.
   const maintainedAt = async () => (await cluster.json<VolumeBackupPolicy>('get volumebackuppolicy default')).status;
   await waitFor('maintenance', async () => (await maintainedAt())!.finishedAt! > status!.finishedAt!);
   return (Date.parse(status!.finishedAt!) - Date.parse(status!.startedAt!)) / 1000;

@@ -1,8 +1,8 @@
 /**
- * One write seen by many watchers on one replica, through both interfaces: `./trimast bench watch-fanout [WATCHERS] [WRITES] [WATCHERS-PER-CONNECTION]`
- * (default 1000, 100 and 100). Watchers are HTTP/2 streams straight to one follower; each write goes through the leader. Milliseconds from the
- * sending of the write, by one clock, to the arrival of its event at each watcher. The client does as little as it can with an event: it looks for
- * the write's number.
+ * Measures the delay from a write to its event at many watchers, for the Kubernetes and etcd APIs: `./trimast bench
+ * watch-fanout [WATCHERS] [WRITES] [WATCHERS-PER-CONNECTION]` (default 1000, 100 and 100). The watchers are HTTP/2
+ * streams to one follower, and the writes go to the leader. To stay cheap, the client only searches each event for the
+ * write's number.
  */
 import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
@@ -28,14 +28,14 @@ interface Interface {
   readonly name: string;
   readonly tls: Tls;
   origin(member: Member): string;
-  /** A stream that is answered once the watch stands. */
+  /** Opens a watch stream. Its first data arrives once the watch is established. */
   watch(session: ClientHttp2Session): ClientHttp2Stream;
   /** Resolves when the write is acknowledged. */
   write(session: ClientHttp2Session, value: string): Promise<void>;
 }
 
 const address = ({ address }: Member, port: number | undefined) => `https://${address}:${port}`;
-/** Clock ticks of a process so far, of 10 ms each. */
+/** Returns a process's CPU time so far, in ticks of 10 ms. */
 const ticksOf = (pid: number) => {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
   return Number(fields[11]) + Number(fields[12]);
@@ -43,7 +43,7 @@ const ticksOf = (pid: number) => {
 const marker = (number: number) => `write-${String(number).padStart(6, '0')}-`;
 const valueOfWrite = (number: number) => marker(number).padEnd(valueBytes, 'x');
 
-/** Ends well only with this status: of HTTP, and of gRPC where there is one. */
+/** Resolves when the stream ends with one of the HTTP `statuses` and, for gRPC, with status OK. Rejects otherwise. */
 function ended(stream: ClientHttp2Stream, statuses: readonly number[]): Promise<void> {
   return new Promise((resolve, reject) => {
     let problem: string | undefined = 'no answer';
@@ -124,7 +124,7 @@ async function open(tls: Tls, origin: string): Promise<ClientHttp2Session> {
   return session;
 }
 
-/** What the watchers see, write by write. */
+/** Records when the watchers receive each write. */
 class Sightings {
   readonly latenciesMs: number[] = [];
   #number = -1;
@@ -143,7 +143,10 @@ class Sightings {
     });
   }
 
-  /** Bytes came for a watcher, who has seen writes up to `seen`; returns up to where it has seen them now. */
+  /**
+   * Handles a chunk for a watcher whose latest write is `seen`. Returns the number of its latest write after this
+   * chunk.
+   */
   bytes(chunk: Buffer, seen: number): number {
     if (seen === this.#number || !chunk.includes(this.#marker)) return seen;
     this.latenciesMs.push(performance.now() - this.#sentMs);

@@ -1,4 +1,4 @@
-/** What is measured, in this order: the lists need the pods that are made before them. */
+/** The measurements, in execution order. The list measurements need the pods that an earlier one creates. */
 import { HttpsTransport } from '../../src/client/https-transport.ts';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { figure, medianFigure, namespaces, type Side } from './sides.ts';
@@ -11,14 +11,17 @@ const atOnce = 8;
 export interface Measure {
   readonly name: string;
   readonly unit: string;
-  /** What Trimast / Kubernetes must reach (rates) or stay below (times, sizes). Absent: told, not judged. */
+  /**
+   * The target for the ratio Trimast / Kubernetes: a minimum for rates, a maximum for times and sizes. If absent, the
+   * ratio is only reported.
+   */
   readonly bar?: number;
   readonly better: 'more' | 'less';
-  /** What Trimast must stay below by itself. */
+  /** An absolute upper limit for Trimast's result. */
   readonly limit?: number;
-  /** Not repeated: it leaves something behind. */
+  /** Runs only once, without a warm-up, for example because it leaves objects behind. */
   readonly once?: boolean;
-  /** Name of the one that has to be made before. */
+  /** The name of a measurement that must run first. */
   readonly needs?: string;
   run(side: Side): Promise<number>;
 }
@@ -124,7 +127,7 @@ async function createPods(side: Side, count: number, ...flags: string[]): Promis
   return figure(output, /create concurrency \d+: ([\d.]+) pods\/s/);
 }
 
-/** The client fails if one watch ends. */
+/** The client program fails if any watch closes early. */
 async function fanOut(side: Side, kubeconfig: string): Promise<number> {
   const args = ['-watchers', '1000', '-writes', '30', '-namespace', namespaces.few];
   return figure(await side.client('kube-watch-fanout', args, kubeconfig), /write to event.*p99 ([\d.]+) ms/);
@@ -142,7 +145,7 @@ function list(name: string, flags: readonly string[]): Measure {
     run: async (side) =>
       figure(
         await side.client('kube-list-latency', ['-runs', '7', '-path', podsPath, ...flags]),
-        // With fewer there would be nothing to compare.
+        // Matches only a complete list, because a shorter one would not be comparable.
         new RegExp(`, ${pods} entries.*p50 ([\\d.]+) ms`),
       ),
   };

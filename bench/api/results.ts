@@ -1,4 +1,4 @@
-/** What was measured: as a table for people, and as JSON that keeps what other runs measured. */
+/** Prints results as a table, and merges them into the JSON file of earlier results. */
 import { existsSync, readFileSync } from 'node:fs';
 import { writeResults } from '../write-results.ts';
 
@@ -7,14 +7,14 @@ const file = new URL('../results/api.json', import.meta.url);
 export interface Result {
   readonly name: string;
   readonly unit: string;
-  /** What Trimast / Kubernetes must reach (rates) or stay below (times, sizes). */
+  /** The target for the ratio Trimast / Kubernetes: a minimum for rates, a maximum for times and sizes. */
   readonly bar: number | undefined;
   readonly better: 'more' | 'less';
-  /** What Trimast must stay below by itself. */
+  /** An absolute upper limit for Trimast's result. */
   readonly limit: number | undefined;
   readonly trimast: number[];
   readonly kubernetes: number[];
-  /** Of all processes of a side, for each run. */
+  /** The CPU time of all processes of each side, per run. */
   readonly cpuSeconds: { trimast?: number[]; kubernetes?: number[] };
 }
 
@@ -22,7 +22,7 @@ export function median(values: readonly number[]): number {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
 
-/** True when every bar is met. */
+/** Prints the result. Returns whether it meets all its targets. */
 export function report({ name, unit, bar, better, limit, trimast, kubernetes, cpuSeconds }: Result): boolean {
   const of = (values: readonly number[], cpu: readonly number[] = []) =>
     `${median(values).toFixed(1)} ${unit} (${values.map((value) => value.toFixed(1)).join(' ')}; ${median(cpu).toFixed(2)} s of processor time)`;

@@ -1,4 +1,4 @@
-/** The two that are measured: started, paused and told apart; the clients see only a kubeconfig. */
+/** Starts, pauses and inspects the two systems under comparison. The clients see only a kubeconfig. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { median } from './results.ts';
 const execute = promisify(execFile);
 const maxOutputBytes = 16 << 20;
 const ticksPerSecond = 100;
-/** Of the clients' pods. */
+/** The namespaces in which the clients create pods. */
 export const namespaces = { few: 'bench', many: 'many' };
 
 export interface Process {
@@ -21,12 +21,12 @@ export interface Process {
 
 export interface SideOptions {
   readonly name: 'trimast' | 'kubernetes';
-  /** As users have it: through the load balancer, where there is one. */
+  /** The kubeconfig that users get. It points at the load balancer, if there is one. */
   readonly kubeconfig: string;
-  /** Straight to one API server; of Trimast a follower. */
+  /** A kubeconfig that points directly at one API server. For Trimast, that server is a follower. */
   readonly direct: string;
   readonly processes: readonly Process[];
-  /** What holds the state and answers: a master, or an apiserver and one etcd. */
+  /** The processes whose memory is measured: the masters, or kube-apiserver and one etcd member. */
   readonly replica: readonly Process[];
 }
 
@@ -61,12 +61,12 @@ export class Side {
     return ticks.reduce((sum, one) => sum + one, 0) / ticksPerSecond;
   }
 
-  /** Of one replica; the largest where there are several masters. */
+  /** Returns the resident memory of one replica. For Trimast, it is that of the largest master. */
   residentMiB(part: keyof ProcessMemory): number {
     return this.#ofReplica(({ pid }) => processMemory(pid)[part]);
   }
 
-  /** What the replica takes at most beyond what it has now, while `work` runs. */
+  /** Returns the peak increase in a replica's resident memory while `work` runs. */
   async extraMiB(work: () => Promise<unknown>): Promise<number> {
     const before = new Map(this.replica.map(({ pid }) => [pid, memoryMiB(pid, 'VmRSS')]));
     for (const { pid } of this.replica) writeFileSync(`/proc/${pid}/clear_refs`, '5');
@@ -79,7 +79,7 @@ export class Side {
     return this.name === 'trimast' ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
   }
 
-  /** What the program printed. */
+  /** Runs a client program and returns its standard output. */
   async client(tool: string, args: readonly string[], kubeconfig = this.kubeconfig): Promise<string> {
     const { stdout } = await execute(join(binFolder(), tool), ['-kubeconfig', kubeconfig, ...args], {
       maxBuffer: maxOutputBytes,
@@ -101,7 +101,7 @@ function binFolder(): string {
   return bin;
 }
 
-/** The clients ask kubectl what a kubeconfig says. */
+/** The clients run kubectl to read the kubeconfig, so it must be on PATH. */
 function clientEnvironment(): NodeJS.ProcessEnv {
   return { ...process.env, PATH: `${binFolder()}:${process.env.PATH}` };
 }
@@ -156,7 +156,7 @@ async function startKubernetes(up: string, dir: string): Promise<Side> {
   return new Side({ name: 'kubernetes', kubeconfig, direct: kubeconfig, processes, replica: [apiserver, etcds[0]!] });
 }
 
-/** With a service account, without which pods are refused. */
+/** Creates the namespaces and waits for their default service accounts, without which pods are rejected. */
 async function makeNamespaces(kubeconfig: string): Promise<void> {
   const kubectl = (...args: string[]) =>
     execute(join(binFolder(), 'kubectl'), ['--kubeconfig', kubeconfig, ...args], { env: clientEnvironment() });
@@ -166,7 +166,7 @@ async function makeNamespaces(kubeconfig: string): Promise<void> {
   }
 }
 
-/** The figure in what a client printed. */
+/** Extracts a number from a client's output. */
 export function figure(output: string, pattern: RegExp): number {
   const found = pattern.exec(output)?.[1];
   if (found === undefined) throw new Error(`no figure in:\n${output.slice(-2_000)}`);

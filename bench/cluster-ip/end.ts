@@ -1,4 +1,7 @@
-/** One end of the connections that `bench/cluster-ip.ts` measures, in a network namespace of its own: `server`, or a client that is told what to measure. */
+/**
+ * One end of the connections that `bench/cluster-ip.ts` measures, in its own network namespace. It is either the server
+ * or a client that receives its measurements to run over IPC.
+ */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -17,7 +20,7 @@ export interface Order {
   readonly port: number;
 }
 
-/** First byte of a connection: what the client wants. */
+/** The first byte of a connection selects the server's mode. */
 const wants = { echo: 1, stream: 2 };
 
 function serve(): void {
@@ -48,7 +51,7 @@ async function open({ host, port }: Order, want: number): Promise<Socket> {
 }
 
 const run: Record<Measure, (order: Order) => Promise<number>> = {
-  /** Microseconds. */
+  /** Returns the mean round-trip time in microseconds. */
   async 'round trip'(order) {
     const socket = await open(order, wants.echo);
     const question = Buffer.of(1);
@@ -62,7 +65,7 @@ const run: Record<Measure, (order: Order) => Promise<number>> = {
     socket.destroy();
     return micros;
   },
-  /** Microseconds until the first answer. */
+  /** Returns the mean time from connecting to the first response, in microseconds. */
   async 'new connection'(order) {
     const beganMs = performance.now();
     for (let i = 0; i < connections; i++) (await open(order, wants.echo)).destroy();

@@ -1,4 +1,4 @@
-/** What a comparison measures, and the form in which it is kept. */
+/** The types of a comparison's measurements and stored results. */
 
 export interface Measure {
   readonly name: string;
@@ -10,11 +10,11 @@ export interface Measure {
 export type Note = (measure: Measure, value: number) => void;
 
 export interface Figure extends Measure {
-  /** By system: every sample. */
+  /** All samples, keyed by system. */
   readonly samples: Record<string, number[]>;
 }
 
-/** All systems of a section were measured in one run. */
+/** One table of the report. All its systems are measured in the same run. */
 export interface Section {
   readonly title: string;
   readonly date: string;

@@ -2,7 +2,10 @@
 import { join } from 'node:path';
 import { installConda, installGo, installOnce, kubernetesVersion } from '../../tools/test/install-once.ts';
 
-/** conda-forge's etcd is 3.4, which is several times slower. The load generator's module ends at 3.6.8. */
+/**
+ * etcd is built from source because conda-forge has only 3.4, which is several times slower. The last release of the
+ * load generator's module is 3.6.8.
+ */
 export const peerVersions = { kubernetes: kubernetesVersion, etcd: '3.6.16', benchmark: '3.6.8', kwok: '0.8.0' };
 
 export interface Peers {
@@ -33,7 +36,10 @@ export function installPeers(): Peers {
 
 type Command = [string, ...string[]];
 
-/** `go install` refuses these modules because of their `replace` directives, so an empty module requires them. */
+/**
+ * Builds a Go program as a dependency of an empty module, because `go install` rejects modules with `replace`
+ * directives.
+ */
 function build(
   name: 'etcd' | 'benchmark' | 'kwok',
   main: string,

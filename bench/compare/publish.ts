@@ -1,4 +1,4 @@
-/** Writes tables and plots. Sections that this run has not measured stay as they were published. */
+/** Writes tables and plots. Sections that this run did not measure keep their published results. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeResults } from '../write-results.ts';
@@ -31,7 +31,7 @@ Written by \`trimast bench compare\`, with Kubernetes ${kubernetes}, etcd ${etcd
   return file;
 }
 
-/** Into the repository, including the manual's sizing table. */
+/** Writes the results into the repository, including the manual's sizing table. */
 export function publish(measured: Sections): string {
   const data = join(results, 'compare.json');
   const all = { ...(existsSync(data) ? (JSON.parse(readFileSync(data, 'utf8')) as Sections) : {}), ...measured };

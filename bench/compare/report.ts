@@ -1,7 +1,7 @@
 /** The figures as Markdown tables. Pure. */
 import { type Figure, formatNumber, median, ownName, type Section } from './figures.ts';
 
-/** Closer than this counts as level: runs on a small shared machine vary at least as much. */
+/** Results within this ratio count as equal, because runs on a small shared machine vary at least as much. */
 const levelRatio = 1.1;
 
 export function systemsOf({ figures }: Section): string[] {

@@ -1,4 +1,4 @@
-/** Runs each section of a comparison: its systems take turns, and each turn has a new cluster to itself. */
+/** Runs each section of a comparison. The systems take turns, and each turn starts a new cluster. */
 import { mkdtempSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,11 +25,14 @@ export interface CompareOptions {
 interface Plan {
   readonly title: string;
   readonly rounds: number;
-  /** By system. */
+  /** The function that runs one turn, keyed by system. */
   readonly turns: Readonly<Record<string, (note: Note) => Promise<void>>>;
 }
 
-/** At 20 pods a second, more only measures the rate limit for longer. */
+/**
+ * The largest load for Kubernetes with its default rate limits. At 20 pods a second, a larger one would only measure
+ * the limit for longer.
+ */
 const maxPodsWithLimits = 3_000;
 
 let peers: Peers | undefined;
@@ -49,7 +52,7 @@ function turn<S extends { stop(): Promise<void> }>(
       stopped ??= started.then((system) => system.stop());
       return stopped;
     };
-    // Also during the start, or its processes would stay and disturb the next measurement.
+    // SIGINT also stops a system that is still starting. Leftover processes would disturb the next measurement.
     const interrupt = () => void stop().finally(() => process.exit(130));
     process.once('SIGINT', interrupt);
     await load(await started, note).finally(stop);
@@ -106,7 +109,7 @@ async function measure({ title, rounds, turns }: Plan, options: CompareOptions):
 
 export async function compare(options: CompareOptions): Promise<void> {
   const plans = options.sections.map((name) => [name, planOf(name, options.limitMinutes ?? 60)] as const);
-  // A build must not run beside a measurement.
+  // Install the peers first, so that no build runs during a measurement.
   if (!options.withoutPeers || options.sections.includes('store')) installed();
   const directory = process.env.TRIMAST_KEEP === '1' ? undefined : mkdtempSync(join(tmpdir(), 'trimast-compare-'));
   const sections: Record<string, Section> = {};

@@ -1,20 +1,20 @@
-/** The manual's sizing table, from the measured clusters. Pure. */
+/** Builds the manual's sizing table from the measured clusters. Pure. */
 import { objectCost, objectsPrefix } from '../../src/server/space/object-cost.ts';
 import { memoryPerHeapByte } from '../../src/server/space/space-limit.ts';
 import { reservedBytes } from '../../src/store/quota.ts';
 import { formatNumber, type Measure, median, ownName, type Section } from './figures.ts';
 import { idleCpu, peakMemory } from './loads/cluster.ts';
 
-/** Above the measured peak, and above the point at which a master refuses writes. */
+/** The safety factor over the measured peak, and over the memory at which a master refuses writes. */
 const headroom = 1.25;
-/** Stored sizes in this load. */
+/** The sizes of the stored objects in this load. */
 const podBytes = 3_600;
 const nodeBytes = 4_000;
 const eventsPerPod = 4;
 
 const costOf = (kind: string, bytes: number) => objectCost(`${objectsPrefix}core/${kind}/name`, bytes).heapBytes;
 
-/** `sections`: by name, of which those like `100x3000` are clusters. */
+/** `sections` is keyed by name. Only cluster sections, such as `100x3000`, produce rows. */
 export function sizingTable(sections: Readonly<Record<string, Section>>): string {
   const rows = Object.entries(sections).flatMap(([name, { figures }]) => {
     const [nodes, pods] = name.split('x').map(Number);

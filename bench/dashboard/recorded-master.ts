@@ -1,6 +1,7 @@
 /**
- * A master's API with many pods, in a process of its own: the real API server with the dashboard over consensus of one. All pods are copies of one that
- * the API has made, so that 100,000 are there within seconds. Does what its parent asks for, one question at a time.
+ * Runs the real API server and the dashboard in a child process, on a single-member store with many pods. All pods are
+ * copies of one that was created through the API, so 100,000 are ready within seconds. It serves the parent's requests
+ * one at a time.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -19,13 +20,13 @@ import { systemClock as clock } from '../../src/lib/clock.ts';
 import { silentLogger as logger } from '../../src/lib/logger.ts';
 
 export interface Questions {
-  /** An address that signs in once. */
+  /** Returns a single-use sign-in link. */
   readonly link: { readonly ask: undefined; readonly answer: string };
-  /** An address of another server, which has one page of one word. */
+  /** Returns the URL of a separate server with a one-word page. */
   readonly plainPage: { readonly ask: undefined; readonly answer: string };
-  /** Gives the pod another phase; answers when that began, in ms since 1970. */
+  /** Changes the pod's phase, and returns when the update started, in Unix milliseconds. */
   readonly change: { readonly ask: { readonly pod: number; readonly phase: string }; readonly answer: number };
-  /** Processor time of this process so far, in ms. */
+  /** Returns the CPU time of this process so far, in milliseconds. */
   readonly cpu: { readonly ask: undefined; readonly answer: number };
 }
 
@@ -48,7 +49,7 @@ async function serve(pods: number): Promise<void> {
   const http = await startHttpHarness({ debugMasters }, {}, [], { pages: readPages(), glances: { read } });
   const { api, client, store, proposer, find } = http;
   const signal = new AbortController().signal;
-  // As every master has them in memory for its agents.
+  // Caches the pods in memory, as every master does for its agents.
   const source = new AssignmentSource({ client, find, clock, logger, signal });
   const glances = new Glances({ api, client, pods: () => source.pods(), usage: async () => [] });
   for (let index = 0; index < namespaceCount; index++)
@@ -78,11 +79,11 @@ async function serve(pods: number): Promise<void> {
     });
     await store.transact({ compare: [], success });
   }
-  // What it would replay.
+  // Free the test proposer's replay log.
   proposer.log.length = 0;
   source.start();
   while (source.pods().length < pods) await sleep(100);
-  // What all of this has left behind is not what a page costs.
+  // Collect the garbage from the setup, so that it does not count as the cost of a page.
   globalThis.gc?.();
 
   const answers: {

@@ -1,4 +1,4 @@
-/** What the clients and servers of this benchmark exchange. */
+/** The messages that the clients and servers of this benchmark exchange. */
 import type { Readable } from 'node:stream';
 
 export const stacks = ['lean-grpc', 'node:http2', 'grpc-js'] as const;

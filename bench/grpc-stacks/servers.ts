@@ -6,7 +6,7 @@ import * as grpc from '@grpc/grpc-js';
 import { LeanServer, type Method, type TlsPems } from '../../src/lib/lean-grpc/index.ts';
 import { framed, readMessages, reply, type Stack, streamPath, unaryPath, unchanged } from './protocol.ts';
 
-/** Each resolves to its port on loopback. */
+/** Each function starts a server on loopback and resolves to its port. */
 export const servers: Readonly<Record<Stack, (tls: TlsPems) => Promise<number>>> = {
   'lean-grpc'(tls) {
     const methods = new Map<string, Method>();

@@ -1,4 +1,4 @@
-/** A registry with images made for a benchmark, which writes down what it is asked for. */
+/** A registry that serves synthetic images and records the requests that it receives. */
 
 import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
@@ -9,13 +9,16 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 
 const imageType = 'application/vnd.oci.image';
-/** Each stretch of the data repeats 8 random bytes: a disk in memory that compresses then has room for many nodes. Nothing on the way compresses. */
+/**
+ * Each block of this size repeats 8 random bytes, so a compressing RAM disk can hold the copies of many nodes. The
+ * transfer itself is not compressed.
+ */
 const stretchBytes = 1024 * 1024;
 
 export class Origin {
   readonly #folder: string;
   readonly #files = new Map<string, { readonly path: string; readonly type: string }>();
-  /** `NAME:TAG` to a digest. */
+  /** Maps `NAME:TAG` to a digest. */
   readonly #tags = new Map<string, string>();
   readonly #server = createServer((request, response) => {
     const [, name, , reference = ''] = /^\/v2\/(.+)\/(manifests|blobs)\/(.+)$/.exec(request.url ?? '') ?? [];
@@ -47,7 +50,7 @@ export class Origin {
     this.#server.closeAllConnections();
   }
 
-  /** An image that has nothing in common with any other: uncompressed layers of `mib` together. */
+  /** Adds an image whose uncompressed layers total `mib` MiB and are shared with no other image. */
   async addImage(name: string, tag: string, mib: number, layerCount: number): Promise<void> {
     const layers = [];
     for (let index = 0; index < layerCount; index++)

@@ -1,4 +1,7 @@
-/** The log agent in a process of its own, so that it can be measured and killed: `agent.ts FOLDER OUTPUT`. Rotates the logs as a node's agent does. */
+/**
+ * Runs the log agent in its own process, so that it can be measured and killed: `agent.ts DIR OUTPUT`. It rotates the
+ * logs as a node agent does.
+ */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '../../src/lib/clock.ts';
@@ -29,7 +32,7 @@ await agent.setPipelines([
   },
 ]);
 for (;;) {
-  // The writer opens the file by its name each time, and so goes on in a new one.
+  // Reopening is a no-op: the writer opens the file by name for each write, so it continues in the new file.
   for (const pod of readdirSync(logsRoot))
     await rotateLog(join(logsRoot, pod, 'main/0.log'), limits, Date.now(), async () => undefined, agent.files);
   await agent.files.look();

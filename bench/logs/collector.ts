@@ -1,9 +1,12 @@
-/** OpenTelemetry's collector as it is set up on nodes: container logs with JSON in them, metadata by their paths, positions on disk. */
+/**
+ * Runs the OpenTelemetry Collector with a typical node setup: JSON container logs, metadata from file paths, and
+ * offsets stored on disk.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** `program`: with the components below, as `otelcol-contrib` has them. */
+/** `program` must include the components below, as `otelcol-contrib` does. */
 export function startCollector(program: string, folder: string, port: number): ChildProcess {
   const storage = join(folder, 'collector');
   mkdirSync(storage);
@@ -28,7 +31,7 @@ export function startCollector(program: string, folder: string, port: number): C
     },
   };
   const file = join(folder, 'collector.yaml');
-  // JSON is YAML.
+  // JSON is valid YAML.
   writeFileSync(file, JSON.stringify(config));
   return spawn(program, ['--config', `file:${file}`], { stdio: ['ignore', 'ignore', 'inherit'] });
 }

@@ -1,10 +1,10 @@
-/** Containers that write numbered lines of JSON, as a runtime keeps them: `FOLDER/pods/default_N_N/main/0.log`. */
+/** Writes numbered JSON lines in a container runtime's log format, to `DIR/pods/default_N_N/main/0.log`. */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 export class LogWriter {
   readonly #files: readonly string[];
-  /** Lines in each log. */
+  /** The number of lines in each log. */
   written = 0;
 
   constructor(folder: string, containers: number) {
@@ -15,7 +15,10 @@ export class LogWriter {
     });
   }
 
-  /** Until each log has so many lines. No two logs begin alike: the OpenTelemetry collector takes those for one. */
+  /**
+   * Appends until each log has `count` lines. The logs differ in their first line, because the OpenTelemetry Collector
+   * treats files with the same beginning as one.
+   */
   writeUntil(count: number): void {
     if (count <= this.written) return;
     const time = new Date().toISOString().replace('Z', '123456Z');

@@ -1,4 +1,7 @@
-/** Takes OTLP by gRPC and counts the records, without decoding more than it must: it shares the machine with the sender that is measured. */
+/**
+ * An OTLP gRPC receiver that counts records. It decodes as little as possible, because it shares the machine with the
+ * sender under test.
+ */
 import { fromBinary } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import {
@@ -15,7 +18,7 @@ export class OtlpCounter {
   readonly #server = new grpc.Server({ 'grpc.max_receive_message_length': -1 });
   records = 0;
   requests = 0;
-  /** To see what is in them. */
+  /** The first request, fully decoded so that its content can be checked. */
   first: ExportLogsServiceRequest | undefined;
 
   constructor() {
@@ -37,7 +40,7 @@ export class OtlpCounter {
     this.#server.addService({ export: method }, { export: take });
   }
 
-  /** Gives the port. */
+  /** Starts the server and returns its port. */
   listen(): Promise<number> {
     return new Promise((resolve, reject) => {
       const done = (error: Error | null, port: number) => (error ? reject(error) : resolve(port));

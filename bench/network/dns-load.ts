@@ -1,6 +1,7 @@
 /**
- * Asks a DNS server at a steady rate, in the network namespace in which it is started: `node dns-load.ts ADDRESS NAME RATE` says `begun`, and as JSON what it
- * saw once its input ends. Each question is asked once: a client would ask again after five seconds.
+ * Queries a DNS server at a steady rate from the current network namespace: `node dns-load.ts ADDRESS NAME RATE`. It
+ * prints `begun`, and a JSON report when its standard input closes. Queries are not retried; a real client would retry
+ * after five seconds.
  */
 import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
@@ -9,10 +10,10 @@ import packet from 'dns-packet';
 export interface DnsReport {
   readonly asked: number;
   readonly unanswered: number;
-  /** Answers that say anything but the address. */
+  /** The number of responses without an answer record. */
   readonly wrong: number;
   readonly slowestMs: number;
-  /** From the first to the last question that had no answer. */
+  /** The time from the first to the last unanswered query. */
   readonly silentMs: number;
 }
 

@@ -1,4 +1,7 @@
-/** `node until-named.ts ADDRESS SERVICE`: says `begun`, asks every few milliseconds for the Service's name, and says when (since the epoch) it was answered. */
+/**
+ * `node until-named.ts ADDRESS SERVICE` prints `begun`, queries the Service's name every few milliseconds, and prints
+ * the Unix time in milliseconds at which it resolved.
+ */
 import { createSocket } from 'node:dgram';
 import packet from 'dns-packet';
 

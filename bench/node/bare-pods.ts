@@ -1,6 +1,7 @@
 /**
- * What containerd itself takes for a pod: RunPodSandbox, CreateContainer and StartContainer, with the configuration that the agent has sent for a pod like
- * it. That is asked back from containerd, so both do the same work. Only for a node whose agent is stopped: it would remove pods that it does not know.
+ * Measures containerd's own time to start a pod: RunPodSandbox, CreateContainer and StartContainer. The configuration
+ * is read back from a pod that the agent started, so both do the same work. The node's agent must be stopped, because
+ * it would remove pods that it does not know.
  */
 import { randomUUID } from 'node:crypto';
 import { create, fromJson, type JsonValue } from '@bufbuild/protobuf';
@@ -21,9 +22,9 @@ const { method } = RuntimeService;
 export interface BarePod {
   readonly sandboxId: string;
   readonly containerId: string;
-  /** On the clock of `performance.now()`. */
+  /** A `performance.now()` timestamp. */
   readonly startedMs: number;
-  /** Milliseconds of each of the three calls. */
+  /** The duration of each of the three calls, in milliseconds. */
   readonly callsMs: readonly [run: number, create: number, start: number];
 }
 
@@ -42,7 +43,10 @@ export class BarePods {
     this.#container = container;
   }
 
-  /** As the running pod of this name has them; it has to stay, because its volumes and its cgroup are used by all. */
+  /**
+   * Copies the configuration of the running pod `podName`. That pod must keep running, because the copies share its
+   * volumes and cgroup.
+   */
   static async like(podName: string, socket: string): Promise<BarePods> {
     const client = containerdClient(RuntimeService, socket);
     const { items } = await client.unary(method.listPodSandbox, {});
@@ -88,7 +92,7 @@ export class BarePods {
   }
 }
 
-/** containerd tells what it was given as JSON, in the words of the protocol's definition. */
+/** containerd's verbose status holds the original configuration as JSON, with the CRI's field names. */
 function configOf(info: Record<string, string>): JsonValue {
   const { config } = JSON.parse(info.info ?? '{}') as { config?: JsonValue };
   if (!config) throw new Error('containerd does not tell the configuration of what runs');

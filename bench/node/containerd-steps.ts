@@ -1,4 +1,4 @@
-/** What containerd does and when, by its own events: where the time of a pod's start goes, without asking the agent. */
+/** Records containerd's events with their times, to break down a pod's start independently of the agent. */
 
 import { Events } from '../../src/gen/containerd/services/events/v1/events_pb.ts';
 import type { Envelope } from '../../src/gen/containerd/types/event_pb.ts';
@@ -7,7 +7,7 @@ import { containerdClient } from '../../src/node-agent/runtime/containerd-client
 const topics = ['/containers/create', '/tasks/start'];
 
 export class ContainerdSteps {
-  /** On the clock of `performance.now()`. */
+  /** The times are `performance.now()` timestamps. */
   #steps: { readonly topic: string; readonly atMs: number }[] = [];
   readonly #client;
   readonly #stream;
@@ -20,11 +20,14 @@ export class ContainerdSteps {
       const atMs = Number(timestamp?.seconds ?? 0n) * 1_000 + (timestamp?.nanos ?? 0) / 1e6;
       this.#steps.push({ topic, atMs: atMs - performance.timeOrigin });
     });
-    // Ends with `close`.
+    // `close` cancels the stream, which raises an error here.
     this.#stream.on('error', () => undefined);
   }
 
-  /** Of one pod with one container: its sandbox is made, runs, its container is made, runs. */
+  /**
+   * Returns and clears the recorded times. For a pod with one container they are: sandbox created, sandbox started,
+   * container created, container started.
+   */
   take(): readonly number[] {
     const steps = this.#steps.map(({ atMs }) => atMs);
     this.#steps = [];

@@ -1,8 +1,8 @@
-/** How busy the machine was, so that a figure can be judged: a result without it says little. */
+/** Reports how busy the machine was during a benchmark, which is needed to interpret its results. */
 import { readFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 
-/** Begins to look; the result says what has been since. */
+/** Starts measuring. The returned function describes the load since this call. */
 export function machineLoad(): () => string {
   const before = ticks();
   return () => {

@@ -1,4 +1,4 @@
-/** The Deployment of small pods that benchmarks make, and the change that rolls it. */
+/** The Deployment of small pods that benchmarks create, and the patch that triggers its rolling update. */
 import type { Deployment } from '../../src/api/generated/types/apps-v1.ts';
 
 export const deployments = { group: 'apps', version: 'v1', resource: 'deployments' } as const;

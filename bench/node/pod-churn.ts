@@ -1,6 +1,7 @@
 /**
- * Pods that come and go at a steady pace, and what must hold of each: it runs, once, in one container that is never restarted, until it is deleted; one that
- * ends by itself is reported with its exit code; deleted, it goes. What a client sees must be enough to judge that, through any number of lost masters.
+ * Creates and deletes pods, and checks each of them. A pod runs in one container, without a restart, until it is
+ * deleted. A pod that exits is reported with its exit code. A deleted pod disappears. The checks use only what an API
+ * client sees, and must hold through any number of master failures.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../src/api/generated/types/core-v1.ts';
@@ -8,7 +9,7 @@ import { ApiError } from '../../src/api/status.ts';
 import { resources } from '../../src/api/types.ts';
 import type { HttpClient } from '../../src/client/http-client.ts';
 
-/** Longer than this no stage of a pod may take, with all masters but one election away. */
+/** The longest time that a pod may stay in one stage, including any leader elections. */
 const stageLimitMs = 60_000;
 const retryMs = 200;
 const exitCode = 7;
@@ -35,7 +36,7 @@ export interface Verdict {
 export class PodChurn {
   readonly #client: HttpClient;
   readonly #pods = new Map<string, Followed>();
-  /** The last state of pods whose creator has no answer yet: a watcher is told before it. */
+  /** The latest state of pods whose watch events arrived before the response to their create request. */
   readonly #early = new Map<string, Pod>();
   readonly #problems: string[] = [];
   readonly #startsMs: number[] = [];
@@ -54,7 +55,7 @@ export class PodChurn {
     return this.#pods.size;
   }
 
-  /** Creates the pod; repeats that until somebody has said yes. */
+  /** Creates the pod, retrying until the request succeeds. */
   create(pod: Pod, kind: Kind = 'runs'): void {
     this.#track(this.#create(pod, kind));
   }
@@ -67,7 +68,7 @@ export class PodChurn {
         return await this.#client.create(resources.pods, pod);
       } catch (error) {
         if (!(error instanceof ApiError && error.reason === 'AlreadyExists')) throw error;
-        // By an attempt whose answer was lost.
+        // An earlier attempt created the pod, but its response was lost.
         return this.#client.get<Pod>(resources.pods, { namespace: 'default', name });
       }
     });
@@ -80,7 +81,7 @@ export class PodChurn {
     if (early) this.seen(early);
   }
 
-  /** Every state that a watcher sees. */
+  /** Must be called with every pod state that the watch delivers. */
   seen(pod: Pod): void {
     const name = pod.metadata!.name!;
     const followed = this.#pods.get(name);
@@ -120,7 +121,7 @@ export class PodChurn {
     this.#gone++;
   }
 
-  /** Pods that have been in one stage for too long are lost, or their status is. */
+  /** Reports pods that have stayed in one stage for too long: either the pod or its status update was lost. */
   checkStages(): void {
     const nowMs = performance.now();
     for (const [name, { stage, sinceMs, kind }] of this.#pods) {
@@ -131,14 +132,14 @@ export class PodChurn {
     }
   }
 
-  /** Is it the pod that is stuck, or what a watcher was told? */
+  /** Prints the pod as the API returns it, to distinguish a stuck pod from a stale watch. */
   async #tell(name: string): Promise<void> {
     const now = await this.#client.get<Pod>(resources.pods, { namespace: 'default', name }).catch(String);
     const told = typeof now === 'string' ? now : JSON.stringify({ ...now, spec: { nodeName: now.spec?.nodeName } });
     console.log(`${new Date().toISOString()} the API says of ${name}: ${told}`);
   }
 
-  /** Waits until all pods are gone; what stays is a problem. */
+  /** Waits until all pods are gone. A pod that remains is reported as a problem. */
   async end(): Promise<Verdict> {
     while (this.#tasks.size > 0 || this.#pods.size > 0) {
       await sleep(retryMs);
@@ -159,7 +160,7 @@ export class PodChurn {
     });
   }
 
-  /** While masters are killed a call may fail; it is repeated as long as a stage may last. */
+  /** Retries a call for up to `stageLimitMs`, because calls may fail while masters are killed. */
   async #repeat<T>(what: string, call: () => Promise<T>): Promise<T | undefined> {
     const deadlineMs = performance.now() + stageLimitMs;
     for (;;) {
@@ -192,7 +193,7 @@ export class PodChurn {
   }
 }
 
-/** The same pod for all: it runs until it is told to end, or ends by itself. */
+/** Returns a pod that either runs until it is deleted or exits after a second, depending on `kind`. */
 export function churningPod(name: string, kind: Kind, spec: Partial<Pod['spec']>): Pod {
   const script = kind === 'ends' ? `sleep 1; exit ${exitCode}` : 'exec sleep infinity';
   return {
@@ -200,7 +201,7 @@ export function churningPod(name: string, kind: Kind, spec: Partial<Pod['spec']>
     kind: 'Pod',
     metadata: { name, namespace: 'default' },
     spec: {
-      // Not 0: the API would forget the pod before its node has ended it, and give its place away.
+      // With 0, the API would remove the pod and free its capacity before the node has stopped it.
       terminationGracePeriodSeconds: 1,
       restartPolicy: kind === 'ends' ? 'Never' : 'Always',
       containers: [{ name: 'main', image: 'trimast.local/busybox', command: ['sh', '-c', script] }],

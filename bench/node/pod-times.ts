@@ -1,4 +1,4 @@
-/** When a client that watches pods sees what of them: milliseconds on the clock of `performance.now()`. */
+/** Records when a watching client sees each stage of a pod, as `performance.now()` timestamps. */
 import type { Pod } from '../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../src/api/types.ts';
 import type { HttpClient } from '../../src/client/http-client.ts';
@@ -31,7 +31,7 @@ export class PodWatch {
     return new PodWatch(client, { namespace, labelSelector, resourceVersion });
   }
 
-  /** Of all pods that were seen. */
+  /** The times of all pods seen so far. */
   get times(): readonly PodTimes[] {
     return [...this.#times.values()];
   }
@@ -40,7 +40,7 @@ export class PodWatch {
     return this.#times.get(name) ?? {};
   }
 
-  /** Resolves with the event that makes `condition` true. */
+  /** Resolves once a watch event makes `condition` true. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
       if (this.#failure) throw this.#failure;
@@ -53,7 +53,7 @@ export class PodWatch {
     await this.#done;
   }
 
-  /** kube-apiserver ends a watch that falls behind: the next one goes on from there. */
+  /** kube-apiserver closes a watch that falls behind, so this resumes from the last resource version. */
   async #run(client: HttpClient, options: ListOptions): Promise<void> {
     const { signal } = this.#abort;
     let { resourceVersion } = options;

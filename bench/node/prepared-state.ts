@@ -1,4 +1,7 @@
-/** A state made in this process, without consensus and connections, as a backup from which a cluster begins. */
+/**
+ * Builds a cluster state in this process, without Raft or connections, and saves it as a backup to start a cluster
+ * from.
+ */
 import { createTestApi } from '../../src/apiserver/testing/test-api.ts';
 import { openTarget } from '../../src/backup/index.ts';
 import type { ApiClient } from '../../src/client/types.ts';

@@ -1,4 +1,4 @@
-/** Benchmarks with many nodes begin when all of them are ready. */
+/** Waits until all nodes are Ready, before a benchmark starts. */
 
 import { waitFor } from '../../e2e/support/cluster.ts';
 import type { Node } from '../../src/api/generated/types/core-v1.ts';

@@ -1,4 +1,4 @@
-/** Results of the node's benchmarks: quantiles, and `results/node.json`, which keeps of each measure the last run. */
+/** Computes quantiles for the node benchmarks, and keeps each benchmark's latest result in `results/node.json`. */
 import { existsSync, readFileSync } from 'node:fs';
 import { writeResults } from '../write-results.ts';
 
@@ -11,7 +11,7 @@ export interface Quantiles {
   readonly max: number;
 }
 
-/** By nearest rank, to a tenth. */
+/** Uses the nearest-rank method, and rounds to one decimal place. */
 export function quantiles(values: readonly number[]): Quantiles {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (part: number) => {
@@ -21,7 +21,7 @@ export function quantiles(values: readonly number[]): Quantiles {
   return { p50: at(0.5), p90: at(0.9), p99: at(0.99), max: at(1) };
 }
 
-/** Nothing is kept of a trial: only with TRIMAST_KEEP=1. */
+/** Saves the result only if TRIMAST_KEEP=1. */
 export function save(name: string, result: object): void {
   if (process.env.TRIMAST_KEEP !== '1') return;
   const known = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Record<string, object>) : {};

@@ -1,17 +1,17 @@
-/** What agents say of their sessions with masters, read from their logs. */
+/** Reads the agents' session events from their logs. */
 import { readFileSync } from 'node:fs';
 import type { Cluster } from '../../e2e/support/cluster.ts';
 
 export interface SessionEvent {
   readonly node: string;
-  /** `lost` includes an attempt that came to nothing. */
+  /** `lost` also covers a failed attempt to connect. */
   readonly kind: 'began' | 'lost';
-  /** The agent had to be told everything anew. */
+  /** Whether the agent needed a full resync. */
   readonly full: boolean;
   readonly atMs: number;
 }
 
-/** Of all agents of the cluster since `sinceMs`, in the order of time. */
+/** Returns the agents' events since `sinceMs`, in chronological order. */
 export function sessionEvents({ dir }: Cluster, agents: readonly string[], sinceMs: number): SessionEvent[] {
   const events: SessionEvent[] = [];
   for (const agent of agents) {

@@ -1,4 +1,7 @@
-/** Processor time by process and thread, from the kernel's scheduler: other work on the machine changes it less than the clock. */
+/**
+ * Reads CPU time per process and thread from the kernel's scheduler statistics. It depends less on other load than
+ * wall-clock time does.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 
 export interface Watched {
@@ -6,10 +9,10 @@ export interface Watched {
   readonly pid: number;
 }
 
-/** Less is not told. */
+/** Threads that used less CPU time than this are not listed. */
 const worthMs = 10;
 
-/** Begins to count; the result says, one process a line, what has been spent since. */
+/** Starts measuring. The returned function describes the CPU time used since this call, one process per line. */
 export function threadTimes(processes: readonly Watched[]): () => string {
   const before = processes.map(({ pid }) => spentMs(pid));
   return () => {
@@ -27,12 +30,12 @@ export function threadTimes(processes: readonly Watched[]): () => string {
   };
 }
 
-/** Of all threads that the process has now. */
+/** Returns the total CPU time of the process's current threads. */
 export function cpuTimeMs(pid: number): number {
   return [...spentMs(pid).values()].reduce((sum, ms) => sum + ms, 0);
 }
 
-/** By the names of threads. */
+/** Returns the CPU time by thread name. */
 function spentMs(pid: number): Map<string, number> {
   const spent = new Map<string, number>();
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
@@ -42,7 +45,7 @@ function spentMs(pid: number): Map<string, number> {
       const [nanoseconds] = readFileSync(`${folder}/schedstat`, 'utf8').split(' ');
       spent.set(name, (spent.get(name) ?? 0) + Number(nanoseconds) / 1e6);
     } catch (error) {
-      // It has just ended.
+      // The thread has just exited.
       if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     }
   }

@@ -1,7 +1,8 @@
 /**
- * The proxy of an agent and kube-proxy in nftables mode, each in the network namespace of a worker, with the same Services from the same API server.
- * Both are measured by where connections go (prober.ts): from the start of the program until Services all over the range have endpoints, and from one
- * endpoint's write until connections reach it. Only one of the two has something to do at a time.
+ * Compares an agent's service proxy with kube-proxy in nftables mode. Each runs in a worker's network namespace, with
+ * the same Services from the same API server. Both are measured by where connections go (prober.ts): from process start
+ * until a sample of Services has endpoints, and from an endpoint's write until connections reach it. Only one proxy is
+ * busy at a time.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,20 +19,20 @@ import type { Question } from './prober.ts';
 
 const writers = 32;
 const ticksPerSecond = 100;
-/** Services whose endpoints tell that the first state is there. */
+/** The number of Services that are probed to detect the end of the initial sync. */
 const samples = 20;
 const timeoutMs = 180_000;
-/** One change costs kube-proxy many seconds, an agent none. */
+/** The agent gets more changes than kube-proxy, which needs many seconds for each. */
 const ownChanges = 100;
 const settleMs = 10_000;
-/** kube-proxy writes at most once a second: changes that come faster would wait for that. */
+/** The pause between changes. kube-proxy syncs at most once a second, which would delay faster changes. */
 const pauseMs = { trimast: 50, 'kube-proxy': 1_200 };
 
 export interface SideFigures {
   readonly firstSyncMs: number;
-  /** From before the write to the API until connections go to the endpoint, in order of size. */
+  /** The sorted times from the start of the API write until connections reach the endpoint. */
   readonly changeMs: readonly number[];
-  /** Processor time of one change, of the proxy and the programs that it starts. */
+  /** The CPU time per change, including the proxy's child processes. */
   readonly cpuMsPerChange: number;
 }
 
@@ -39,7 +40,7 @@ interface Options {
   readonly services: number;
   readonly endpoints: number;
   readonly changes: number;
-  /** Folder of kube-proxy. */
+  /** The directory that holds kube-proxy. */
   readonly bin: string;
 }
 
@@ -69,7 +70,8 @@ export async function besideKubeProxy(options: Options): Promise<{ trimast: Side
     const kubeProxy = await measure(second, peer.pid!, 'kube-proxy', second.synced(addresses), all);
     peer.kill('SIGKILL');
 
-    // The other agent is at rest, as both were beside kube-proxy. Asked before the start: "up" waits for more than rules.
+    // Let the other agent settle first, so that it is idle during the measurement. Probing starts before the second
+    // `up`, because `up` waits for more than the rules.
     await cluster.up();
     await pause(settleMs);
     await forget('worker-1', first);
@@ -83,7 +85,7 @@ export async function besideKubeProxy(options: Options): Promise<{ trimast: Side
   }
 }
 
-/** Returns the Services' addresses. Those of TCP that are changed later have one endpoint each. */
+/** Creates the Services and returns their addresses. The TCP Services that are changed later get one endpoint each. */
 async function fill(cluster: Cluster, { services, endpoints, changes }: Options): Promise<string[]> {
   const client = connect(cluster.kubeconfig);
   await client.create(resources.namespaces, { metadata: { name: namespace } } as TypedObject);
@@ -103,7 +105,7 @@ async function fill(cluster: Cluster, { services, endpoints, changes }: Options)
   return addresses;
 }
 
-/** The Service of change `i`; every third is of TCP. */
+/** Returns the Service for change `i`. It is a multiple of three, because those Services use TCP. */
 function changed(i: number, services: number): number {
   return ((i * 7_919) % Math.floor(services / 3)) * 3;
 }
@@ -160,7 +162,7 @@ class Node {
     return node;
   }
 
-  /** Resolves when Services all over the range have endpoints, with the machine's uptime in seconds. */
+  /** Waits until an evenly spaced sample of Services has endpoints. Returns the machine's uptime in seconds. */
   async synced(addresses: readonly string[]): Promise<number> {
     const last = addresses.length - 1;
     const numbers = Array.from({ length: samples }, (_, i) => Math.floor((i * last) / (samples - 1) / 3) * 3);
@@ -168,14 +170,14 @@ class Node {
     return Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]);
   }
 
-  /** Resolves when connections to each go where they should. */
+  /** Resolves when connections to each ClusterIP reach the expected endpoint. */
   async reaches(questions: readonly Question[]): Promise<void> {
     this.prober.send(questions);
     await once(this.prober, 'message', { signal: AbortSignal.timeout(timeoutMs) });
   }
 }
 
-/** With the children that have ended. */
+/** Returns the process's CPU time, including its exited children. */
 function cpuSeconds(pid: number): number {
   return (
     statOf(pid)

@@ -1,6 +1,7 @@
 /**
- * Says when connections to Services go to an endpoint, as connection tracking shows it: `prober.ts` in a node's network namespace, told by IPC. It opens
- * connections that nobody answers, again and again, to those Services that are still waited for.
+ * Uses connection tracking to detect when connections to a Service reach an endpoint. It runs in a node's network
+ * namespace and receives its targets over IPC. It keeps opening connections to the pending Services; no server needs to
+ * accept them.
  */
 import { spawn } from 'node:child_process';
 import { connect } from 'node:net';
@@ -8,7 +9,7 @@ import { createInterface } from 'node:readline';
 
 export interface Question {
   readonly clusterIp: string;
-  /** Absent: any endpoint will do. */
+  /** If absent, any endpoint matches. */
   readonly endpoint?: string | undefined;
 }
 

@@ -1,7 +1,10 @@
-/** Requests and messages as a client writes them, byte by byte, so that it costs little and both forms send the same object. */
+/** Encodes requests and messages by hand, so that the client is cheap and all forms send the same object. */
 import { encodeAs } from '../../src/api/codec/protobuf/encode.ts';
 
-/** `rest`: with protobuf. `call`: typed gRPC, in the same way. `together`: typed gRPC, where many may go together. */
+/**
+ * `rest` is REST with protobuf. `call` is typed gRPC with one call per object. `together` is typed gRPC with streamed
+ * creates and batched events.
+ */
 export type Form = 'rest' | 'call' | 'together';
 
 export interface Asked {
@@ -36,7 +39,7 @@ export function bodyOf(form: Form, run: string, number: number): Buffer {
   return form === 'rest' ? body : frame(withoutEnvelope(body));
 }
 
-/** The object is the second field behind the four bytes `k8s\0`. */
+/** Extracts the object, which is the second field of the envelope after the four bytes `k8s\0`. */
 function withoutEnvelope(body: Buffer): Buffer {
   const typeLength = body[5]!;
   let at = 6 + typeLength + 1;
@@ -44,7 +47,7 @@ function withoutEnvelope(body: Buffer): Buffer {
   return body.subarray(at + 1, body.length - trailing(body, at + 1));
 }
 
-/** The envelope ends with its two empty texts, if it has them. */
+/** Returns the number of bytes after the object. The envelope may end with two empty strings. */
 function trailing(body: Buffer, from: number): number {
   let at = 6 + body[5]! + 1;
   let length = 0;
@@ -58,12 +61,15 @@ export function frame(message: Buffer): Buffer {
   return Buffer.concat([head, message]);
 }
 
-/** Of texts and messages shorter than 128 bytes. */
+/** Encodes a string or message field. The value must be shorter than 128 bytes. */
 export function field(number: number, value: string | Buffer): Buffer {
   return Buffer.concat([Buffer.from([(number << 3) | 2, value.length]), Buffer.from(value as string)]);
 }
 
-/** Calls for each piece: REST's begin with their length in four bytes, gRPC's with one byte more before. */
+/**
+ * Splits a stream into messages and calls `onPiece` for each. A REST message starts with a four-byte length; gRPC has a
+ * flag byte before that.
+ */
 export function piecesOf(form: Form, onPiece: (piece: Buffer) => void): (chunk: Buffer) => void {
   const lead = form === 'rest' ? 0 : 1;
   let rest: Buffer = Buffer.alloc(0);

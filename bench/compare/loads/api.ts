@@ -1,4 +1,4 @@
-/** The Kubernetes API of one server, with JSON over HTTP/1.1. */
+/** Benchmarks the Kubernetes API of one server, with JSON over HTTP/1.1. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConfigMap } from '../../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../../src/api/types.ts';
@@ -38,7 +38,10 @@ export async function loadApi({ access }: RunningCluster, note: Note): Promise<v
   }
 }
 
-/** From the start of each write until each watcher has its event. Every watcher has a connection of its own. */
+/**
+ * Returns the delays from the start of each write until each watcher receives its event. Every watcher has its own
+ * connection.
+ */
 async function fanOutMs(client: HttpClient): Promise<number[]> {
   const key = { namespace, name: 'watched' };
   const { metadata } = await client.create<ConfigMap>(resources.configMaps, {

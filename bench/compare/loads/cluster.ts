@@ -1,4 +1,7 @@
-/** A whole cluster: all Deployments at once on simulated nodes, and then what the filled cluster costs. */
+/**
+ * Benchmarks a whole cluster: creates all Deployments at once on simulated nodes, and then measures the resource use of
+ * the full cluster.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../../e2e/support/cluster.ts';
 import type { Deployment } from '../../../src/api/generated/types/apps-v1.ts';
@@ -15,7 +18,7 @@ import { elapsedMs, inParallel } from './in-parallel.ts';
 import { memoryMiB, noteMemory } from './memory.ts';
 
 const replicasEach = 500;
-/** Trimast holds events back for up to 15 s. */
+/** Trimast delays writing events by up to 15 s. */
 const settleMs = 16_000;
 /** Covers a round of Lease renewals. */
 const idleMs = 20_000;
@@ -27,7 +30,7 @@ export const idleCpu = less('Idle CPU of the busiest master', '% of a core');
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 const cpuMs = (pids: readonly number[]) => sum(pids.map(cpuTimeMs));
 
-/** After `limitMs` only the figures so far are noted. */
+/** Runs the load. If the pods are not available within `limitMs`, it records only partial results. */
 export async function loadCluster(cluster: RunningCluster, pods: number, limitMs: number, note: Note): Promise<void> {
   const { controlPlane, masters, simulator } = cluster;
   const client = new HttpClient(cluster.access, { timeoutMs: limitMs });
@@ -43,7 +46,8 @@ export async function loadCluster(cluster: RunningCluster, pods: number, limitMs
     const cpuBefore = { controlPlane: cpuMs(controlPlane), simulator: cpuMs([simulator!]) };
     const { available, seconds } = await deploy(client, 'load', pods, limitMs);
     if (available < pods) {
-      // No rate: Deployments report late under this load, so a partial count would understate the system.
+      // No rate is reported: Deployment status lags under this load, so a partial count would understate the
+      // throughput.
       note(less('Stopped unfinished at the time limit', 's'), limitMs / 1_000);
       note(more('Available by then', 'pods'), available);
       note(peakMemory, peakMiB);
@@ -79,7 +83,7 @@ async function deploy(client: HttpClient, group: string, pods: number, limitMs: 
     return client.create(deployments, { ...deployment, metadata: { ...deployment.metadata, labels: { group } } });
   });
   for (let toldMs = startMs; ; ) {
-    // Precise to half a percent, without being a load itself.
+    // The polling interval keeps the timing error near half a percent and adds little load.
     await sleep(Math.max(200, (performance.now() - startMs) / 200));
     const selection = { namespace, labelSelector: `group=${group}` };
     const { items } = await waitFor('the Deployments', () => client.list<Deployment>(deployments, selection), limitMs);

@@ -3,7 +3,7 @@ import { less, type Note } from '../figures.ts';
 
 type Masters = readonly (readonly number[])[];
 
-/** Of each master: the sum over its processes. */
+/** Returns the memory of each master, summed over its processes. */
 export function memoryMiB(masters: Masters, part: keyof ProcessMemory): number[] {
   return masters.map((pids) => pids.reduce((sum, pid) => sum + processMemory(pid)[part], 0));
 }

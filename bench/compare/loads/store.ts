@@ -1,4 +1,4 @@
-/** etcd's API under etcd's own load generator, and its outage when the leader fails. */
+/** Benchmarks the etcd API with etcd's load generator, and measures the write outage when the leader fails. */
 import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -20,7 +20,7 @@ const put = [
 const read = ['range', 'foo', '--consistency=l'];
 const freezes = 3;
 const probeIntervalMs = 5;
-/** Before a fault, so that the last one is over. */
+/** The wait before each fault, which lets the cluster recover from the previous one. */
 const steadyMs = 2_000;
 const outageLimitMs = 30_000;
 
@@ -62,7 +62,10 @@ export async function loadStore(store: RunningStore, benchmark: string, note: No
   note(less('Write outage, leader killed', 'ms'), await outageMs(store, 'SIGKILL'));
 }
 
-/** From the signal until a follower acknowledges a write that began after it. Writes do not wait for each other. */
+/**
+ * Returns the time from the signal until a follower acknowledges a write that began after it. Writes do not wait for
+ * each other.
+ */
 async function outageMs(store: RunningStore, signal: 'SIGSTOP' | 'SIGKILL'): Promise<number> {
   await sleep(steadyMs);
   const leader = await findLeader(store);
@@ -78,7 +81,7 @@ async function outageMs(store: RunningStore, signal: 'SIGSTOP' | 'SIGKILL'): Pro
     return await new Promise<number>((resolve, reject) => {
       timer = setInterval(() => {
         if (performance.now() - startMs > outageLimitMs) reject(new Error(`no write within ${outageLimitMs} ms`));
-        // Failures are what an outage consists of.
+        // Failed writes are expected during the outage.
         write().then(
           () => resolve(performance.now() - startMs),
           () => undefined,

@@ -1,4 +1,4 @@
-/** Three members of etcd with mutual TLS. */
+/** Starts three etcd members with mutual TLS. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,10 +8,10 @@ import { PkiDirectory } from '../../../src/pki/pki-directory.ts';
 import type { Peers } from '../install-peers.ts';
 import type { RunningStore } from './types.ts';
 
-/** Trimast's election timeout. etcd wants five heartbeats in it. */
+/** Uses Trimast's election timeout. etcd requires it to be at least five heartbeat intervals. */
 const tunedFlags = ['--election-timeout=150', '--heartbeat-interval=30'];
 
-/** The certificate of `tls` is also good for an API server and its administrator. */
+/** The certificate in the returned `tls` is also valid for an API server and its administrator. */
 export async function startEtcdStore(peers: Peers, isTuned: boolean): Promise<RunningStore & { pki: PkiDirectory }> {
   const pki = new PkiDirectory(mkdtempSync(join(tmpdir(), 'trimast-bench-peer-')));
   await pki.init('peer');

@@ -1,6 +1,6 @@
 /**
- * Kubernetes on the loopback address: three members of etcd, and one API server, controller manager and scheduler. kwok
- * plays the nodes. All act as administrators, so priority and fairness limits none of them.
+ * Starts Kubernetes on the loopback address: three etcd members, and one API server, controller manager and scheduler.
+ * kwok simulates the nodes. All clients are administrators, so API Priority and Fairness limits none of them.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -29,7 +29,7 @@ const kwokOptions = { podPlayStageParallelism: 32, nodePlayStageParallelism: 32,
 const kwokStages = ['node/fast', 'node/heartbeat-with-lease', 'pod/fast'];
 
 export async function startKubernetes(peers: Peers, isTuned: boolean, nodes: number): Promise<RunningCluster> {
-  // etcd keeps its timeouts: short ones only cause elections under this load.
+  // etcd keeps its default timeouts, because short ones cause elections under this load.
   const etcd = await startEtcdStore(peers, false);
   const { pki, tls } = etcd;
   const children = new Map<ChildProcess, string>();
@@ -101,7 +101,7 @@ function kubeconfigOf(port: number, { caFile, certFile, keyFile }: TlsFiles): ob
   };
 }
 
-/** As large as a hollow node of Trimast. */
+/** Returns a Node with the same capacity as a Trimast hollow node. */
 function simulatedNode(name: string): Node {
   const capacity = { cpu: '32', memory: '256Gi', pods: '110' };
   const metadata = { name, labels: { 'kubernetes.io/hostname': name, 'kubernetes.io/os': 'linux' } };

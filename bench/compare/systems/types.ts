@@ -10,17 +10,17 @@ export interface RunningStore {
 }
 
 export interface RunningCluster {
-  /** Of one API server, without a load balancer. Of Trimast a follower. */
+  /** Direct access to one API server, without a load balancer. For Trimast, that server is a follower. */
   readonly access: ClusterAccess;
-  /** All processes of the control plane. */
+  /** The PIDs of all control plane processes. */
   readonly controlPlane: readonly number[];
-  /** The processes that would share a master's machine, for each master that runs in full. */
+  /** For each complete master, the PIDs of the processes that would share its machine. */
   readonly masters: readonly (readonly number[])[];
-  /** The process that plays the nodes. */
+  /** The PID of the process that simulates the nodes. */
   readonly simulator: number | undefined;
-  /** What all masters' heaps hold, without garbage. */
+  /** Returns the total live heap of all masters. */
   liveHeapBytes?(): Promise<number>;
-  /** SIGKILL. Resolves with the way to a master that is left. */
+  /** Kills the leader with SIGKILL, and returns access to a surviving master. */
   killLeader?(): Promise<ClusterAccess>;
   stop(): Promise<void>;
 }
