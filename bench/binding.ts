@@ -37,7 +37,7 @@ const loads: Record<string, Pick<Load, 'hopeless' | 'isFull'> & { readonly barPe
 };
 const [pods = 6_000, nodes = 5_000, there = 10_000, masters = 1] = process.argv.slice(2, 6).map(Number);
 const loadName = process.argv[6] ?? 'mixed';
-if (!loads[loadName]) throw new Error(`there is no load "${loadName}", only ${Object.keys(loads).join(', ')}`);
+if (!loads[loadName]) throw new Error(`unknown load "${loadName}": use one of ${Object.keys(loads).join(', ')}`);
 const { barPerSecond, ...more } = loads[loadName];
 /** The nodes have no agents, so the controllers would treat them as lost. */
 const disabled = ['node-lifecycle', 'node-ipam', 'pod-gc'];
@@ -107,7 +107,7 @@ function schedulingBegunMs(): number {
   const times = lines
     .filter((line) => line.includes('"scheduling begins"'))
     .map((line) => JSON.parse(line).time as number);
-  if (times.length === 0) throw new Error(`no scheduler has said that it begins, in ${logs.join(', ')}`);
+  if (times.length === 0) throw new Error(`no scheduler logged "scheduling begins" in ${logs.join(', ')}`);
   return Math.min(...times);
 }
 
@@ -115,7 +115,7 @@ try {
   const backup = await prepareState(cluster.dir, (client) =>
     fillCluster(client, { nodes, there, waiting: pods, ...more }),
   );
-  console.log(`${nodes} nodes, ${there} pods on them and ${pods} that wait are prepared`);
+  console.log(`prepared ${nodes} nodes, ${there} bound pods and ${pods} pending pods`);
   await cluster.must('backup', 'restore', join(cluster.dir, backup), '--masters', String(masters), '--workers', '0');
   disable(['scheduler', ...disabled]);
   await cluster.up();

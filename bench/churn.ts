@@ -97,7 +97,7 @@ try {
       const uids = sandboxes.map(({ pod }) => pod.uid);
       for (const { pod } of sandboxes)
         if (uids.indexOf(pod.uid) !== uids.lastIndexOf(pod.uid)) problems.push(`${pod.name} has two sandboxes`);
-      if (looked % 30 === 0) console.log(`${looked} s: ${made} pods made, ${churn.alive} there`);
+      if (looked % 30 === 0) console.log(`${looked} s: ${made} pods created, ${churn.alive} exist`);
     }
     await sleep(tickMs);
   }
@@ -114,7 +114,7 @@ try {
   const sessions = sessionEvents(cluster, agents, wallMs).filter(({ kind }) => kind === 'began');
   const full = sessions.filter((session) => session.full);
   for (const { node, atMs } of full)
-    problems.push(`${node} was told everything anew after ${Math.round((atMs - wallMs) / 1_000)} s`);
+    problems.push(`${node} needed a full resync after ${Math.round((atMs - wallMs) / 1_000)} s`);
   const refused = agents
     .flatMap((agent) => readFileSync(`${cluster.dir}/logs/${agent}.log`, 'utf8').split('\n'))
     .filter((line) => line.includes('"report refused"'));
@@ -125,7 +125,7 @@ try {
   );
   console.log(`creation to Running: p50 ${starts.p50}  p99 ${starts.p99}  max ${starts.max} ms`);
   console.log(
-    `${sessions.length} sessions resumed, ${full.length} of them with a full set; ${refused.length} reports refused`,
+    `${sessions.length} sessions resumed, ${full.length} of them with a full resync; ${refused.length} reports refused`,
   );
   for (const problem of new Set(problems)) console.log(`  ${problem}`);
   console.log(problems.length === 0 ? 'nothing lost, doubled or restarted' : `${problems.length} PROBLEMS`);

@@ -42,7 +42,7 @@ function startMaster() {
     execArgv: ['--expose-gc'],
   });
   const ended = once(child, 'exit').then(() => {
-    throw new Error('the recorded master has ended');
+    throw new Error("the benchmark's master process exited");
   });
   ended.catch(() => undefined);
   const next = async () => {

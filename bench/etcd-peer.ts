@@ -47,7 +47,7 @@ export class EtcdPeer {
     const args = ['-endpoints', endpoints, '-rate', String(writesPerSecond), '-kill-pid', pids[leader]!];
     const told = (await run(this.#gap, args)).stdout;
     const gap = /gap (\d+(?:\.\d+)?) ms/.exec(told)?.[1];
-    if (gap === undefined) throw new Error(`${this.#gap} told no gap:\n${told}`);
+    if (gap === undefined) throw new Error(`${this.#gap} printed no gap:\n${told}`);
     return Number(gap);
   }
 
@@ -66,6 +66,6 @@ async function leaderOf(endpoints: string): Promise<number> {
   const { stdout } = await run(process.env.TRIMAST_ETCDCTL ?? 'etcdctl', args);
   const statuses = JSON.parse(stdout) as EndpointStatus[];
   const found = statuses.findIndex(({ Status }) => Status.header.member_id === Status.leader);
-  if (found < 0) throw new Error('no member of etcd leads');
+  if (found < 0) throw new Error('etcd has no leader');
   return found;
 }

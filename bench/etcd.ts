@@ -44,7 +44,7 @@ interface Measure {
 }
 
 const bin = process.env.TRIMAST_ETCD_BIN;
-if (!bin) throw new Error('set TRIMAST_ETCD_BIN to the folder that holds etcd and its benchmark tool');
+if (!bin) throw new Error('set TRIMAST_ETCD_BIN to the directory that holds etcd and its benchmark tool');
 const benchmarkTool = join(bin, 'benchmark');
 const rounds = Number(process.argv[2] ?? 3);
 const chosen = process.argv.slice(3);
@@ -99,7 +99,9 @@ async function benchmark(
   const number = (pattern: RegExp) => {
     const found = pattern.exec(stdout)?.[1];
     if (found === undefined)
-      throw new Error(`${side.name}: no figure in what benchmark printed:\n${stdout.slice(-2_000)}`);
+      throw new Error(
+        `${side.name}: the expected number is missing from the output of benchmark:\n${stdout.slice(-2_000)}`,
+      );
     return Number(found);
   };
   return {
@@ -117,7 +119,8 @@ async function streamed(side: Side): Promise<Figure> {
   const args = [`--endpoints=${side.endpoints}`, ...side.tls, '--clients=100', '--seconds=8'];
   const { stdout } = await run(process.execPath, [example, ...args], { maxBuffer: maxOutputBytes });
   const [, perSecond, p50, p99] = /(\d+) writes\/s.*p50 ([\d.]+), p99 ([\d.]+)/.exec(stdout) ?? [];
-  if (perSecond === undefined) throw new Error(`no figure in what the example printed:\n${stdout}`);
+  if (perSecond === undefined)
+    throw new Error(`the expected numbers are missing from the example's output:\n${stdout}`);
   return { perSecond: Number(perSecond), p50Ms: Number(p50), p99Ms: Number(p99) };
 }
 

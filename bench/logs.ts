@@ -94,7 +94,7 @@ rmSync(folder, { recursive: true });
 console.log(
   `${lines} lines in ${writtenS.toFixed(1)} s, the last arrived after ${lastS.toFixed(1)} s; ${killed} kills`,
 );
-console.log(`${lines - arrived} missing, ${doubles} came again`);
+console.log(`${lines - arrived} missing, ${doubles} duplicates`);
 console.log(
   `agent: ${((usedMs * 1_000) / (arrived + doubles)).toFixed(2)} µs of processor time a line, at most ${peakMiB} MiB`,
 );

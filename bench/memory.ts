@@ -20,7 +20,7 @@ import { PkiDirectory } from '../src/pki/pki-directory.ts';
 import { describeMemory, largest, type ProcessMemory, processMemory } from './node/process-memory.ts';
 
 const bin = process.env.TRIMAST_ETCD_BIN;
-if (!bin) throw new Error('set TRIMAST_ETCD_BIN to the folder that holds etcd and its benchmark tool');
+if (!bin) throw new Error('set TRIMAST_ETCD_BIN to the directory that holds etcd and its benchmark tool');
 const seconds = Number(process.argv[2] ?? 300);
 const perSecond = Number(process.argv[3] ?? 2_000);
 const settleMs = 20_000;

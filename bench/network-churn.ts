@@ -237,7 +237,7 @@ async function cleanUp(): Promise<void> {
 }
 for (const signal of ['SIGINT', 'SIGTERM'])
   process.once(signal, () => {
-    console.log(`${signal}: the cluster is taken down`);
+    console.log(`${signal}: destroying the cluster`);
     void cleanUp().finally(() => process.exit(1));
   });
 

@@ -48,7 +48,7 @@ try {
     samples.push(members.map(({ pid }) => processMemory(pid!)));
     if (samples.length % tellEvery !== 0) return;
     const atS = (samples.length * sampleMs) / 1_000;
-    console.log(`after ${atS} s ${describeMemory(...samples.at(-1)!)}; ${made} pods made, ${churn.alive} there`);
+    console.log(`after ${atS} s ${describeMemory(...samples.at(-1)!)}; ${made} pods created, ${churn.alive} exist`);
   }, sampleMs);
   const startedMs = performance.now();
   let made = 0;

@@ -40,9 +40,9 @@ const cluster = new Cluster();
 const socketOf = (worker: string) => `${cluster.dir}/run/${worker}/cri.sock`;
 /** The intervals between the first request, each of containerd's four events, and the end. */
 const stretches = [
-  'until the sandbox is made',
+  'until the sandbox is created',
   'until it runs',
-  'until the container is made',
+  'until the container is created',
   'until it runs',
   'to the end',
 ];

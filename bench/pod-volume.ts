@@ -95,7 +95,7 @@ try {
     console.log(`${kind.padEnd(24)} p50 ${p50}  p90 ${p90}  max ${max} ms${i > 0 ? `  (+${more})` : ''}`);
   }
   const isMet = found[1]!.p50 - found[0]!.p50 <= bar;
-  console.log(`bar: ${bar} ms more with a volume that is there: ${isMet ? 'met' : 'MISSED'}`);
+  console.log(`bar: at most ${bar} ms more with an existing volume: ${isMet ? 'met' : 'MISSED'}`);
   save('pod volume', { rounds, masters, busy, ...Object.fromEntries(kinds.map((kind, i) => [kind, found[i]])) });
   process.exitCode = isMet ? 0 : 1;
 } finally {

@@ -25,7 +25,7 @@ const cluster = new Cluster();
 const say = (what: string, ms: number) => console.log(`${what}: ${(ms / 1000).toFixed(2)} s`);
 try {
   await cluster.up();
-  say('up, empty folder, to all nodes Ready', cluster.upMs);
+  say('up, empty directory, to all nodes Ready', cluster.upMs);
   const startedMs = performance.now();
   await cluster.kubectl('apply -f -', deployment);
   await waitFor('ten Running pods', async () => {

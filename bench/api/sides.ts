@@ -97,7 +97,7 @@ function memoryMiB(pid: number, field: 'VmRSS' | 'VmHWM'): number {
 function binFolder(): string {
   const { TRIMAST_KUBE_BIN: bin } = process.env;
   if (!bin)
-    throw new Error('set TRIMAST_KUBE_BIN to the folder that holds kubectl, kube-pod-create and the other clients');
+    throw new Error('set TRIMAST_KUBE_BIN to the directory that holds kubectl, kube-pod-create and the other clients');
   return bin;
 }
 
@@ -148,7 +148,8 @@ async function startKubernetes(up: string, dir: string): Promise<Side> {
   const all = [...stdout.matchAll(/^(\S+) pid (\d+)$/gm)].map(([, name, pid]) => ({ name: name!, pid: Number(pid) }));
   const etcds = all.filter(({ name }) => name.startsWith('etcd'));
   const apiserver = all.find(({ name }) => name.includes('apiserver'));
-  if (!apiserver || etcds.length === 0) throw new Error(`${up} told no pids of apiserver and etcd:\n${stdout}`);
+  if (!apiserver || etcds.length === 0)
+    throw new Error(`${up} did not print the PIDs of kube-apiserver and etcd:\n${stdout}`);
   const kubeconfig = join(dir, 'admin.kubeconfig');
   await makeNamespaces(kubeconfig);
   const processes = [apiserver, ...etcds];
@@ -169,7 +170,7 @@ async function makeNamespaces(kubeconfig: string): Promise<void> {
 /** Extracts a number from a client's output. */
 export function figure(output: string, pattern: RegExp): number {
   const found = pattern.exec(output)?.[1];
-  if (found === undefined) throw new Error(`no figure in:\n${output.slice(-2_000)}`);
+  if (found === undefined) throw new Error(`the expected number is missing from the output:\n${output.slice(-2_000)}`);
   return Number(found);
 }
 

@@ -95,6 +95,6 @@ export class BarePods {
 /** containerd's verbose status holds the original configuration as JSON, with the CRI's field names. */
 function configOf(info: Record<string, string>): JsonValue {
   const { config } = JSON.parse(info.info ?? '{}') as { config?: JsonValue };
-  if (!config) throw new Error('containerd does not tell the configuration of what runs');
+  if (!config) throw new Error("containerd's verbose status contains no configuration");
   return config;
 }

@@ -90,7 +90,7 @@ export class PodChurn {
       return;
     }
     const [status] = pod.status?.containerStatuses ?? [];
-    if (pod.metadata!.uid !== followed.uid) this.#problem(`${name} is another pod than was created`);
+    if (pod.metadata!.uid !== followed.uid) this.#problem(`${name} has a different UID than the pod that was created`);
     if (status?.restartCount) this.#problem(`${name} was restarted ${status.restartCount} times`);
     if (status?.containerID) {
       followed.container ??= status.containerID;
@@ -106,7 +106,7 @@ export class PodChurn {
     const code = status?.state?.terminated?.exitCode;
     if (followed.kind === 'runs')
       this.#problem(`${name} has ended: ${pod.status.reason ?? pod.status.phase} ${pod.status.message ?? ''}`);
-    else if (code !== exitCode) this.#problem(`${name} is said to have ended with ${code}, not ${exitCode}`);
+    else if (code !== exitCode) this.#problem(`${name} is reported with exit code ${code}, not ${exitCode}`);
     this.#enter(followed, 'ended');
     this.#track(this.#delete(name, followed));
   }
@@ -116,7 +116,7 @@ export class PodChurn {
     const followed = this.#pods.get(name);
     this.#early.delete(name);
     if (!followed) return;
-    if (followed.stage !== 'deleted') this.#problem(`${name} is gone, and nobody had deleted it (${followed.stage})`);
+    if (followed.stage !== 'deleted') this.#problem(`${name} disappeared without being deleted (${followed.stage})`);
     this.#pods.delete(name);
     this.#gone++;
   }
@@ -136,7 +136,7 @@ export class PodChurn {
   async #tell(name: string): Promise<void> {
     const now = await this.#client.get<Pod>(resources.pods, { namespace: 'default', name }).catch(String);
     const told = typeof now === 'string' ? now : JSON.stringify({ ...now, spec: { nodeName: now.spec?.nodeName } });
-    console.log(`${new Date().toISOString()} the API says of ${name}: ${told}`);
+    console.log(`${new Date().toISOString()} current state of ${name} in the API: ${told}`);
   }
 
   /** Waits until all pods are gone. A pod that remains is reported as a problem. */
