@@ -9,7 +9,7 @@ export function lead(etcd, name, self, work) {
   });
 }
 
-/** Rejects when nobody leads. */
+/** Returns the current leader's name. Rejects if there is no leader. */
 export async function leaderOf(etcd, name) {
   const { kv } = await ask(etcd.elections, 'Leader', { name: Buffer.from(name) });
   return kv.value.toString();

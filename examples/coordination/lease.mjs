@@ -1,4 +1,5 @@
-// What locks, elections and queues share: etcd's services, and a lease that is kept alive. Needs only stock gRPC.
+// Shared code for locks, elections and queues: clients for etcd's services, and a lease that is kept alive. Needs only
+// stock gRPC.
 import { isIP } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { loadPackageDefinition } from '@grpc/grpc-js';
@@ -10,13 +11,13 @@ const protos = loadSync(files, { includeDirs, longs: String, enums: String, defa
 const { etcdserverpb, v3lockpb, v3electionpb } = loadPackageDefinition(protos);
 const leaseSeconds = 10;
 const renewIntervalMs = 1_000;
-/** `lost` aborts this long before the lease can expire: the time that the work has to stop. */
+/** `lost` aborts this long before the lease can expire, which gives the work time to stop. */
 const marginMs = 3_000;
 
 export class Etcd {
   /** `address` is HOST:PORT, and `options` are gRPC channel options. */
   constructor(address, tls, options = {}) {
-    // Node.js takes no IP address as a TLS server name. Every master's certificate includes this name.
+    // Node.js rejects an IP address as a TLS server name. Every master's certificate includes the name `kubernetes`.
     const isAddress = isIP(address.replace(/^\[|\]?:\d+$/g, '')) !== 0;
     const pings = { 'grpc.keepalive_time_ms': 3_000, 'grpc.keepalive_timeout_ms': 3_000 };
     const channel = { ...(isAddress && { 'grpc.ssl_target_name_override': 'kubernetes' }), ...pings, ...options };
@@ -44,7 +45,10 @@ export function ask(client, name, request, signal) {
   });
 }
 
-/** The revision at which a lock or an election key was created. Each holder's is higher than its predecessor's. */
+/**
+ * Returns the revision at which a lock or election key was created. Each holder's revision is higher than its
+ * predecessor's.
+ */
 export async function fencingRevision({ kv }, key, lost) {
   const { kvs } = await ask(kv, 'Range', { key }, lost);
   if (kvs.length === 0) throw new Error('the lease has expired');
@@ -82,7 +86,7 @@ export async function withLease({ leases }, work) {
     isOver = true;
     clearInterval(renewals);
     clearTimeout(expiry);
-    // If this fails, the lease expires by itself.
+    // If the revocation fails, the lease still expires.
     await ask(leases, 'LeaseRevoke', { ID }, AbortSignal.timeout(marginMs)).catch(() => undefined);
   }
 }

@@ -1,4 +1,5 @@
-// A distributed lock. `work(lost, revision)` gets a signal that aborts before the lock can pass on, and a fencing revision.
+// A distributed lock. `work(lost, revision)` gets a fencing revision, and a signal that aborts before another client
+// can acquire the lock.
 import { ask, fencingRevision, withLease } from './lease.mjs';
 
 export function hold(etcd, name, work) {

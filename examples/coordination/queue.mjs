@@ -4,14 +4,14 @@ import { ask, withLease } from './lease.mjs';
 
 const jobsOf = (queue) => `queue/${queue}/jobs/`;
 const takenKey = (key) => Buffer.from(key.toString().replace('/jobs/', '/taken/'));
-/** All keys below `queue/NAME/`: `0` is the character behind `/`. */
+/** The range of all keys with the prefix `queue/NAME/`. `0` is the character after `/`. */
 const all = (queue) => ({ key: Buffer.from(`queue/${queue}/`), rangeEnd: Buffer.from(`queue/${queue}0`) });
 
 export function put(etcd, queue, text) {
   return ask(etcd.kv, 'Put', { key: Buffer.from(jobsOf(queue) + randomUUID()), value: Buffer.from(text) });
 }
 
-/** Waits for a job and does it: `handle(text, lost, revision)`. If that fails, the job goes to the next worker. */
+/** Waits for a job and runs `handle(text, lost, revision)`. If that throws, the job returns to the queue. */
 export function work(etcd, queue, handle) {
   return withLease(etcd, async (lease, lost) => {
     const { key, value, revision } = await take(etcd, queue, lease, lost);

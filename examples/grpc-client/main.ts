@@ -1,5 +1,6 @@
 /**
- * Creates a Deployment over Trimast's gRPC API and watches it until it is available. Exit code 0: it is; 1: it is not, and why.
+ * Creates a Deployment over Trimast's gRPC API and watches it until it is available. On failure it prints the reason
+ * and exits with code 1.
  *
  *   node examples/grpc-client/main.ts --address HOST:6444 --ca ca.crt --cert admin.crt --key admin.key
  */
@@ -66,7 +67,7 @@ function decode(object: ResourceObject | undefined): Deployment {
   return JSON.parse(new TextDecoder().decode(object.content.value)) as Deployment;
 }
 
-/** Available, and not merely still available from before the newest change. */
+/** Whether the Deployment is available at its current generation. */
 function isAvailable({ metadata, spec, status }: Deployment): boolean {
   const condition = status?.conditions?.find((candidate) => candidate.type === 'Available');
   return (

@@ -1,9 +1,11 @@
 /**
  * Bulk writes over `trimast.kv.v1`: many clients, each with one stream and many writes in flight.
  *
- *   node examples/kv-stream/main.ts --endpoints HOST:PORT[,...] --cacert F --cert F --key F [--clients 100] [--in-flight 64] [--seconds 5] [--value-bytes 256]
+ *   node examples/kv-stream/main.ts --endpoints HOST:PORT[,...] --cacert F --cert F --key F
+ *     [--clients 100] [--in-flight 64] [--seconds 5] [--value-bytes 256]
  *
- * `trimast status` prints these arguments. Every write is answered; the program counts what was committed, refused and unknown.
+ * `trimast status` prints the connection arguments. Every write gets a response: committed, refused or unknown. The
+ * program counts each outcome.
  */
 import { parseArgs } from 'node:util';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -36,7 +38,7 @@ const endMs = performance.now() + Number(values.seconds) * 1_000;
 const totals = { committed: 0, refused: 0, unknown: 0 };
 const latenciesMs: number[] = [];
 
-/** Writes until the time is over, then waits for the answers that are missing. */
+/** Writes until the time is up, and then waits for the outstanding responses. */
 function write(client: number): Promise<void> {
   const channel = new grpc.Client(addresses[client % addresses.length]!, credentials, {
     'grpc.ssl_target_name_override': 'localhost',
