@@ -1,4 +1,4 @@
-/** Sends cases to one address: connections are kept for HTTP cases, raw ones get their own. */
+/** Sends fuzz cases to one address. HTTP cases reuse connections; each raw case opens its own. */
 
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { Agent, request } from 'node:https';
@@ -11,9 +11,9 @@ export interface ClientOptions {
   tlsOf(identity: Identity): SecureContextOptions;
 }
 
-/** A stream (watch, log) is left after it has said something, or after this long. */
+/** The client closes a stream (watch, log) this long after its response headers arrive. */
 const streamMs = 40;
-/** A raw connection is listened to for this long after its last byte. */
+/** How long the client reads from a raw connection after sending the last chunk. */
 const rawMs = 60;
 const hangMs = 20_000;
 const maxKeptBytes = 16 * 1024 * 1024;
@@ -58,7 +58,7 @@ export class FuzzClient {
         if (answer.begun || !outgoing.errored) answer.end();
       });
       outgoing.on('error', () => {
-        // The server closed an idle connection just as it was taken again: the request never arrived.
+        // The server closed the idle connection just as it was reused, so the request never arrived. Send it again.
         if (outgoing.reusedSocket && !answer.begun) {
           agent.destroy();
           resolve(this.#http1(one));

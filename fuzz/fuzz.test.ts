@@ -1,4 +1,4 @@
-/** The corpus, and a few hundred requests of fixed seeds. `fuzz/main.ts` sends many more. */
+/** Replays the corpus, and sends a few hundred requests from fixed seeds. `fuzz/main.ts` runs longer sessions. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ it('nothing in a few hundred requests breaks a promise', async () => {
     const definitions = () => target.definitions();
     const { findings, statuses } = await runSession({ target, definitions, seed: 1, requests: 300 });
     expect(findings).toEqual([]);
-    // Some of them get through to the store.
+    // Some requests must be valid enough to reach the store.
     expect(statuses.get(201)).toBeGreaterThan(0);
     expect(statuses.get(200)).toBeGreaterThan(0);
   } finally {

@@ -1,4 +1,6 @@
-/** The API server in this process: the real HTTPS server, store and admission, with consensus of one and no agents. */
+/**
+ * Runs the API server in this process, with the real HTTPS server and admission, a single-member store and no agents.
+ */
 import { readFileSync } from 'node:fs';
 import type { ResourceDefinition } from '../src/api/definition.ts';
 import type { Node } from '../src/api/generated/types/core-v1.ts';
@@ -23,7 +25,7 @@ export interface InProcessTarget extends Target {
   definitions(): readonly ResourceDefinition[];
 }
 
-/** Certificates of a cluster, made once for all sessions. */
+/** Creates a cluster's certificates, which all sessions share. */
 export async function createPki(folder: string): Promise<PkiDirectory> {
   const pki = new PkiDirectory(folder);
   await pki.init('fuzz');
@@ -78,7 +80,7 @@ export async function startInProcess(pki: PkiDirectory): Promise<InProcessTarget
   };
 }
 
-/** Addresses of Services. */
+/** Creates the ServiceCIDR from which Services get their addresses. */
 async function addServiceRange(client: ApiClient): Promise<void> {
   const ranges = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' };
   const metadata = { name: 'kubernetes' };

@@ -1,12 +1,12 @@
-/** The promises that every answer is held to. Pure. */
+/** The invariants that every response must satisfy. Pure. */
 import type { Answer, FuzzCase } from './types.ts';
 
-/** Longer than any honest request takes on a busy machine: a hang, or an expression that explodes. */
+/** No normal request takes this long, even on a busy machine. Exceeding it indicates a hang or a runaway expression. */
 const maxRequestMs = 15_000;
 
 /**
- * Failures of others, and of a cluster whose ServiceCIDRs somebody deleted, which Kubernetes answers with a 500 as well: a webhook or an aggregated server that somebody configured and that is not there, a node
- * that does not answer, an unreachable conversion.
+ * Errors for which Kubernetes also returns a 500: an unreachable admission webhook, conversion webhook, aggregated
+ * server or node, or a cluster whose ServiceCIDRs were deleted.
  */
 const failuresOfOthers = [
   /failed calling webhook/,
@@ -20,7 +20,7 @@ const gatewayTimeout = 504;
 const badGateway = 502;
 const notImplemented = 501;
 
-/** What is wrong with the answer, or undefined. */
+/** Describes the invariant that the response violates, or returns undefined. */
 export function judge(request: FuzzCase, answer: Answer): string | undefined {
   if (answer.ms > maxRequestMs) return `took ${Math.round(answer.ms)} ms`;
   if (request.kind === 'raw') return judgeRaw(answer);
@@ -36,7 +36,7 @@ function isDefined(status: number, text: string): boolean {
   return failuresOfOthers.some((known) => known.test(text));
 }
 
-/** On a raw connection an answer may be several, or none; but never a 500. */
+/** A raw connection may get any number of responses, including none, but never a 500 or 505. */
 function judgeRaw(answer: Answer): string | undefined {
   const head = answer.body.toString('latin1');
   const match = /HTTP\/1\.1 (500|505)[^\r]*/.exec(head);
@@ -58,7 +58,10 @@ function judgeStatus(code: number, text: string): string | undefined {
   return undefined;
 }
 
-/** A refusal has left the state alone. Collections are deleted object by object, as far as it goes. */
+/**
+ * Whether the request was rejected and so must have left the state unchanged. DELETE is exempt, because deleting a
+ * collection can fail partway.
+ */
 export function mustNotChange(request: FuzzCase, answer: Answer): boolean {
   if (request.kind !== 'http' || answer.status < 400) return false;
   return request.method !== 'DELETE';

@@ -1,4 +1,4 @@
-/** Sends recorded requests and says which promises are broken. */
+/** Replays recorded requests and returns the invariant violations. */
 import { judge, mustNotChange } from './judge.ts';
 import type { CorpusEntry, Target } from './types.ts';
 

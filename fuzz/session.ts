@@ -1,6 +1,6 @@
 /**
- * A session: so many requests of one seed to one target, one after the other, each judged. The same seed on an empty API gives the same
- * requests (but for uids, times and tokens in what the answers show).
+ * A session sends one seed's requests to a target in sequence, and checks each response. On an empty API the same seed
+ * gives the same requests, except for UIDs, times and tokens taken from responses.
  */
 import type { ResourceDefinition } from '../src/api/definition.ts';
 import { Prng } from '../src/lib/prng.ts';
@@ -11,11 +11,11 @@ import { World } from './world.ts';
 
 export interface Finding {
   readonly seed: number;
-  /** Which request of the session. */
+  /** The request's index in the session. */
   readonly step: number;
   readonly problem: string;
   readonly request: FuzzCase;
-  /** Those that were accepted before it, the latest last. */
+  /** The most recent accepted writes before this request, oldest first. */
   readonly before: readonly FuzzCase[];
 }
 
@@ -33,7 +33,7 @@ export interface SessionOptions {
   readonly onStep?: (step: number, request: FuzzCase, answer: Answer) => void;
 }
 
-/** Enough to see what led to a finding. */
+/** The number of earlier writes kept with a finding, enough to see what led to it. */
 const maxKeptBefore = 60;
 
 export async function runSession(options: SessionOptions): Promise<SessionResult> {
@@ -77,7 +77,7 @@ function parsed(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString());
   } catch {
-    // Compressed, or cut off.
+    // The body is compressed or truncated.
     return undefined;
   }
 }

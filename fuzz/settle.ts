@@ -1,4 +1,7 @@
-/** What a session needs of the controllers, done in step with its requests: definitions get their names and are served, and what is deleted goes. */
+/**
+ * Does the CRD controllers' work synchronously between requests: it accepts the names of new definitions, and removes
+ * the finalizers of deleted ones.
+ */
 import type { CustomResourceDefinition } from '../src/api/generated/types/apiextensions-v1.ts';
 import type { TypedObject } from '../src/api/types.ts';
 import type { ApiClient } from '../src/client/types.ts';

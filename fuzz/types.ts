@@ -1,57 +1,60 @@
-/** What a fuzzed request is, and what came back. A request is plain data: it can be kept as a file of the corpus and sent again. */
+/**
+ * The types of fuzzed requests and their responses. A request is plain data, so it can be saved in the corpus and
+ * replayed.
+ */
 
-/** Who asks: a client certificate, nobody, or a token in the headers. */
+/** The client certificate to use. With `none`, the request is anonymous unless its headers carry a token. */
 export type Identity = 'admin' | 'eve' | 'node1' | 'none';
 
 export interface HttpCase {
   readonly kind: 'http';
   readonly as: Identity;
-  /** 1: a connection of HTTP/1.1; 2: a stream of HTTP/2. */
+  /** 1 for HTTP/1.1, 2 for HTTP/2. */
   readonly version: 1 | 2;
   readonly method: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Text, or bytes in base64 after `base64:`. */
+  /** Text, or Base64-encoded bytes with the prefix `base64:`. */
   readonly body?: string;
 }
 
-/** Bytes on a TLS connection, as they are. */
+/** Raw bytes to send on a TLS connection. */
 export interface RawCase {
   readonly kind: 'raw';
   readonly as: Identity;
-  /** What TLS agrees on. */
+  /** The protocol to negotiate with ALPN. */
   readonly protocol: 'http/1.1' | 'h2';
-  /** base64, sent one after the other. */
+  /** Base64-encoded chunks, sent in order. */
   readonly chunks: readonly string[];
 }
 
 export type FuzzCase = HttpCase | RawCase;
 
 export interface Answer {
-  /** 0: the connection ended without an answer. */
+  /** The HTTP status code, or 0 if the connection closed without a response. */
   readonly status: number;
   readonly contentType: string;
   readonly body: Buffer;
   readonly ms: number;
 }
 
-/** What is asked. */
+/** The server under test. */
 export interface Target {
   send(request: FuzzCase): Promise<Answer>;
-  /** Of the whole state; absent where others write, too. */
+  /** Returns a fingerprint of the whole state. Absent if the target has other writers. */
   stateMark?(): string;
-  /** Does what controllers would do for what was written; absent: there are some. */
+  /** Does the controllers' work for earlier writes. Absent if the target runs real controllers. */
   settle?(): Promise<void>;
-  /** Errors that the server logged since it was asked last. */
+  /** Returns the errors that the server has logged since the previous call. */
   loggedErrors(): string[];
   close(): Promise<void>;
 }
 
-/** One file of `corpus/`: requests that are sent one after the other to an empty API; none may break a promise. */
+/** One file in `corpus/`: requests to send in order to an empty API. None may violate an invariant. */
 export interface CorpusEntry {
-  /** What went wrong once. */
+  /** The bug that this entry reproduces. */
   readonly about: string;
-  /** `status`: what the answer has to be; absent: any that is allowed. */
+  /** `status` is the expected status code. If it is absent, any valid response passes. */
   readonly requests: readonly (FuzzCase & { readonly status?: number })[];
 }
 

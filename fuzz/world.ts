@@ -1,4 +1,7 @@
-/** What a session has learnt: the kinds that are served, and what answers showed of objects. Requests are made from it. */
+/**
+ * A session's knowledge of the server: the served kinds, and the objects seen in responses. Requests are generated from
+ * it.
+ */
 import type { ResourceDefinition } from '../src/api/definition.ts';
 import { rows } from '../src/api/kinds/testing/rows.ts';
 import { apiVersionOf, type KubernetesObject } from '../src/api/types.ts';
@@ -33,7 +36,7 @@ export class World {
   definition(): ResourceDefinition {
     const { prng } = this;
     const all = this.definitions;
-    // Most of what matters happens to a few kinds; and what is custom is rare among the built-in ones.
+    // Favor custom kinds, which are few, and the handful of built-in kinds that matter most.
     if (prng.chance(0.15)) {
       const custom = all.filter((one) => one.custom);
       if (custom.length > 0) return prng.pick(custom);
@@ -55,7 +58,7 @@ export class World {
     return this.prng.pick(names);
   }
 
-  /** A valid object of the kind as its tests have it, if they do. */
+  /** Returns the valid sample object from the kind's tests, or a minimal object if there is none. */
   sample(definition: ResourceDefinition): KubernetesObject {
     const named = `${apiVersionOf(definition)} ${definition.kind}`;
     const row = rows.find(({ kind }) => kind === named) ?? rows.find(({ kind }) => kind === definition.kind);
@@ -71,7 +74,7 @@ export class World {
     return this.known.length === 0 ? undefined : this.prng.pick(this.known);
   }
 
-  /** Learns from an answer. */
+  /** Remembers the objects, tokens and revision in a response. */
   learn(definition: ResourceDefinition | undefined, body: unknown): void {
     if (typeof body !== 'object' || body === null) return;
     const { metadata, items, status } = body as {

@@ -1,4 +1,4 @@
-/** The cells of the authorization table, in one order for who records and who compares. Pure. */
+/** Enumerates the cells of the authorization table, in the same order for recording and for comparison. Pure. */
 
 export type TableResource = readonly [group: string, resourceAndSubresource: string];
 export type PolicyKind = 'clusterroles' | 'clusterrolebindings' | 'roles' | 'rolebindings';
@@ -6,7 +6,7 @@ export type PolicyKind = 'clusterroles' | 'clusterrolebindings' | 'roles' | 'rol
 export interface Subject {
   readonly user: string;
   readonly groups: readonly string[];
-  /** Namespaces that are asked about besides the whole cluster. */
+  /** The namespaces to check, in addition to the cluster scope. */
   readonly namespaces?: readonly string[];
 }
 
@@ -23,7 +23,7 @@ export interface UrlCell {
   readonly url: string;
 }
 
-/** A question with its words. */
+/** An access review that is recorded in full, with its result. */
 export interface Explicit {
   readonly ask: {
     readonly subject: Subject;
@@ -50,7 +50,7 @@ export interface AuthorizationTable {
   readonly version: string;
   readonly resources: readonly TableResource[];
   readonly subjects: readonly Subject[];
-  /** Of each subject, {@link packBits} of its cells. */
+  /** For each subject, the decisions for its cells, encoded by {@link packBits}. */
   readonly answers: readonly string[];
   readonly explicit: readonly Explicit[];
   // biome-ignore lint/suspicious/noExplicitAny: objects of four kinds
@@ -59,7 +59,7 @@ export interface AuthorizationTable {
 
 const verbs = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete', 'deletecollection'];
 
-/** What is asked for beyond the resources that are served. */
+/** Additional verbs and resources to check, beyond the served resources. */
 const special: readonly (readonly [verb: string, group: string, resource: string])[] = [
   ['bind', 'rbac.authorization.k8s.io', 'roles'],
   ['bind', 'rbac.authorization.k8s.io', 'clusterroles'],
@@ -146,7 +146,7 @@ function cellOf(verb: string, group: string, name: string, namespace: string | u
   return { verb, group, resource, ...(subresource && { subresource }), ...(namespace && { namespace }) };
 }
 
-/** Base64, eight to a byte, the lowest bit first. */
+/** Packs the bits into bytes, lowest bit first, and encodes them as Base64. */
 export function packBits(bits: readonly boolean[]): string {
   const bytes = Buffer.alloc(Math.ceil(bits.length / 8));
   for (const [index, bit] of bits.entries()) if (bit) bytes[index >> 3]! |= 1 << (index & 7);

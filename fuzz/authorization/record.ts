@@ -1,12 +1,11 @@
 /**
- * Asks a real kube-apiserver (authorization Node,RBAC; a controller manager for the aggregated roles) what every default subject may do, and writes
- * the answers down for `table.test.ts`.
+ * Records what a real kube-apiserver allows each default subject to do, for `table.test.ts`. The server needs
+ * `Node,RBAC` authorization, and a controller manager for the aggregated roles.
  *
  *   node fuzz/authorization/record.ts KUBECONFIG
  *
- * The objects of `setup.json` are created first, where they are missing. Output, committed:
- *
- *   fuzz/authorization/kube.json.gz     discovery, subjects, and a bit for each of their cells; a few answers with their words
+ * Missing objects from `setup.json` are created first. The output, `kube.json.gz`, is committed. It holds the discovery
+ * data, the subjects, one bit per cell, and a few complete review results.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
@@ -29,7 +28,7 @@ const setup = JSON.parse(readFileSync(new URL('./setup.json', import.meta.url), 
   subjects: Subject[];
 };
 
-/** What is asked with its words is asked again. */
+/** The previous recording, whose explicit reviews are repeated. */
 const recorded: AuthorizationTable = JSON.parse(gunzipSync(readFileSync(output)).toString());
 
 interface Config {

@@ -1,6 +1,5 @@
 /**
- * What every default subject may do, cell by cell, against the recorded answers of a real kube-apiserver
- * (`record.ts`).
+ * Compares every default subject's permissions with the decisions recorded from a real kube-apiserver (`record.ts`).
  */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
@@ -51,7 +50,7 @@ function resourceOf(path: string): GroupVersionResource {
   return { group, version, resource: parts.at(-1)! };
 }
 
-/** As the controller does, until nothing is left to do. */
+/** Aggregates ClusterRoles as the controller does, until nothing changes. */
 async function aggregate(): Promise<void> {
   for (let changed = true; changed; ) {
     changed = false;
@@ -65,7 +64,7 @@ async function aggregate(): Promise<void> {
   }
 }
 
-/** Roles also speak of kinds that Trimast has built in and Kubernetes has not. */
+/** Whether the rule covers only kinds that are built into Trimast but not into Kubernetes. */
 function isOfOwnKinds({ apiGroups = [] }: PolicyRule): boolean {
   return (
     apiGroups.length > 0 &&
@@ -148,7 +147,10 @@ it('reviews answer in the words of the real one', async () => {
   expect(differences).toEqual([]);
 });
 
-/** Which of several bindings that allow something is named first is chance with the real one. */
+/**
+ * Compares two review results. If several bindings allow a request, kube-apiserver names a random one, so any binding
+ * matches.
+ */
 function isSame(ours: Explicit['status'] | undefined, real: Explicit['status']): boolean {
   const text = JSON.stringify(ours);
   // Trimast does not put the authorizer's name before a reason (docs/reference/differences.md).
@@ -158,7 +160,7 @@ function isSame(ours: Explicit['status'] | undefined, real: Explicit['status']):
   return both === true && ours?.allowed === real.allowed;
 }
 
-/** A node may ask for a pod that does not exist: that it does not is what its agent waits for. */
+/** A deliberate difference: a node may get a pod that does not exist, because its agent waits for that 404. */
 function isDeliberate({ resource, name, verb }: Explicit['ask']): boolean {
   return resource === 'pods' && name === 'nobody' && verb === 'get';
 }

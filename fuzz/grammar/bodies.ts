@@ -1,4 +1,4 @@
-/** Bodies in the forms that the API reads, sound or broken. */
+/** Generates valid and malformed request bodies in each format that the API accepts. */
 import { stringify } from 'yaml';
 import { encodeAs } from '../../src/api/codec/protobuf/encode.ts';
 import { hasProtobufForm } from '../../src/api/codec/protobuf/messages.ts';
@@ -16,7 +16,7 @@ export interface AnyBody {
 
 const protobufType = 'application/vnd.kubernetes.protobuf';
 
-/** `schema`: name of the object's definition. */
+/** `schema` is the name of the object's schema definition. */
 export function anyBody(prng: Prng, object: Json, schema: string): AnyBody {
   if (prng.chance(0.02))
     return { contentType: 'application/json', body: prng.chance(0.3) ? deepJson(prng) : text(anyJson(prng)) };
@@ -40,7 +40,7 @@ function json(prng: Prng, object: Json): AnyBody {
   return { contentType: 'application/json', body: brokenText(prng, text(object)) };
 }
 
-/** A lone surrogate cannot be sent as UTF-8, and is an escape in JSON. */
+/** Serializes as JSON, which escapes lone surrogates. They could not be sent as UTF-8. */
 export function text(value: unknown): string {
   return JSON.stringify(value) ?? 'null';
 }
@@ -68,7 +68,7 @@ export function protobuf(object: Json, schema: string): Buffer | undefined {
   try {
     return encodeAs(schema, object as unknown as KubernetesObject);
   } catch {
-    // An object that has no such form, because of a value of another type.
+    // A value of the wrong type makes the object impossible to encode as protobuf.
     return undefined;
   }
 }

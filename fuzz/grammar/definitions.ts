@@ -1,4 +1,4 @@
-/** CustomResourceDefinitions with odd schemas and rules, admission webhooks, and policies. */
+/** Generates CustomResourceDefinitions with unusual schemas and rules, admission webhooks, and admission policies. */
 import type { Prng } from '../../src/lib/prng.ts';
 import type { Json } from './objects.ts';
 import { anyJson, anyString, numbers } from './values.ts';
@@ -238,7 +238,7 @@ function conversion(prng: Prng): Json {
   ]);
 }
 
-/** What the rules of {@link anyDefinition} look at. */
+/** Generates a custom object with the fields that the rules of {@link anyDefinition} read. */
 export function customObject(prng: Prng): Json {
   return {
     spec: {
@@ -272,7 +272,7 @@ function resourceRule(prng: Prng): Json {
   };
 }
 
-/** Only of what is named `hooked`, so that a session can go on. */
+/** Webhooks and policies match only objects labeled `hooked`, so that they cannot block the whole session. */
 const narrow = { matchLabels: { hooked: 'yes' } };
 
 export function anyWebhooks(prng: Prng): Json {

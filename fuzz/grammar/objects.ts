@@ -1,4 +1,4 @@
-/** Objects: by schema, or a valid one with something wrong in it. */
+/** Generates objects, either from the schema or by mutating a valid object. */
 import type { ResourceDefinition } from '../../src/api/definition.ts';
 import { builtInSchemas, type Schema, type SchemaSet, specialTypes } from '../../src/api/schema/schema.ts';
 import { apiVersionOf } from '../../src/api/types.ts';
@@ -37,7 +37,7 @@ export function bySchema(prng: Prng, definition: ResourceDefinition): Json {
   return { ...rest, apiVersion: apiVersionOf(definition), kind: definition.kind, metadata };
 }
 
-/** Mostly of the right type. */
+/** Generates a value that usually has the schema's type. */
 export function valueBySchema(prng: Prng, schemas: SchemaSet, schema: Schema, depth: number): unknown {
   if (prng.chance(0.02)) return anyJson(prng);
   if (schema.$ref) {
@@ -92,7 +92,7 @@ function specialValue(prng: Prng, ref: string): unknown {
   }
 }
 
-/** Changes one place of `root`. */
+/** Makes one random change to `root`, in place. */
 export function mutate(prng: Prng, root: Json, schema?: Schema): void {
   const schemas = builtInSchemas();
   let at: Json | unknown[] = root;
@@ -135,7 +135,7 @@ export function mutate(prng: Prng, root: Json, schema?: Schema): void {
   }
 }
 
-/** `__proto__` as a field of its own, as a parser of JSON makes it. */
+/** Sets an own property, even for the key `__proto__`, as a JSON parser does. */
 function setOwn(target: Json, key: string, value: unknown): void {
   Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true });
 }

@@ -1,4 +1,4 @@
-/** Patches of every type, for an object that may be there. */
+/** Generates patches of every type for an object that may exist. */
 import type { Prng } from '../../src/lib/prng.ts';
 import { type Json, managedFields, mutate } from './objects.ts';
 import { anyJson, anyString, numbers } from './values.ts';
@@ -60,7 +60,7 @@ function pointer(prng: Prng, object: Json): unknown {
   return path;
 }
 
-/** Some of the object's own fields, changed, removed, or of another type. */
+/** Returns a random subset of the object's fields, with some values changed, set to null or given another type. */
 function mergeOf(prng: Prng, object: Json, depth: number): Json {
   const result: Json = {};
   for (const [key, value] of Object.entries(object)) {

@@ -51,7 +51,7 @@ export function anyQuery(world: World, method: string, hint: { patch?: boolean }
   const flag = () => prng.pick(['true', 'false', '1', '', 'x', 'True']);
   const revision = () => {
     if (prng.chance(0.5)) return String(world.revision);
-    // The server waits for a revision of the future.
+    // Future revisions are rare, because the server waits for them.
     if (prng.chance(0.03)) return prng.pick(['999999999999', String(world.revision + 1)]);
     return prng.pick(['0', '', '1', '-1', 'x', '1.5', '0x1', '18446744073709551616']);
   };
@@ -111,7 +111,7 @@ function continueToken(world: World): string {
   return prng.chance(0.8) ? Buffer.from(made).toString('base64url') : anyString(prng);
 }
 
-/** The first of {@link accepts} are what every kind can give, custom ones perhaps not in protobuf. */
+/** The number of leading entries in {@link accepts} that every kind supports. Custom kinds may lack protobuf. */
 const soundAccepts = 10;
 
 const accepts = [

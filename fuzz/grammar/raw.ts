@@ -1,4 +1,4 @@
-/** Bytes below HTTP: broken HTTP/1.1, handshakes of WebSocket and SPDY, frames of HTTP/2. */
+/** Generates raw bytes: malformed HTTP/1.1, WebSocket and SPDY handshakes, and HTTP/2 frames. */
 import type { Prng } from '../../src/lib/prng.ts';
 import type { RawCase } from '../types.ts';
 import type { World } from '../world.ts';
@@ -176,7 +176,7 @@ function frame(type: number, flags: number, stream: number, payload: Buffer, len
   return Buffer.concat([head, payload]);
 }
 
-/** A request for `/version`, as HPACK literals. */
+/** Generates a header block of HPACK literals, sometimes with missing or invalid fields. */
 function headersBlock(prng: Prng): Buffer {
   const literal = (name: string, value: string) =>
     Buffer.concat([Buffer.from([0, name.length]), Buffer.from(name), Buffer.from([value.length]), Buffer.from(value)]);

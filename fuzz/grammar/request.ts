@@ -1,4 +1,4 @@
-/** The next request of a session. */
+/** Generates the next request of a fuzz session. */
 import type { ResourceDefinition } from '../../src/api/definition.ts';
 import { apiVersionOf } from '../../src/api/types.ts';
 import type { FuzzCase, HttpCase, Identity } from '../types.ts';
@@ -13,7 +13,7 @@ import { anyJson, anyString } from './values.ts';
 
 export interface Planned {
   readonly request: FuzzCase;
-  /** The kind that the answer is probably of. */
+  /** The kind of object that the response is expected to hold. */
   readonly definition: ResourceDefinition | undefined;
 }
 
@@ -162,7 +162,7 @@ function remove(world: World, known: KnownObject | undefined, definition: Resour
     : undefined;
   const sent = body ? { ...typed(body.contentType), body: body.body } : {};
   const collection = prng.chance(0.25);
-  // Namespaces and definitions go one by one: without their controllers nothing would be left to do.
+  // Namespaces and RBAC objects are deleted only one at a time, because the session needs them to continue.
   const whole =
     collection &&
     !['namespaces', 'clusterroles', 'clusterrolebindings', 'roles', 'rolebindings'].includes(own.resource);
@@ -182,7 +182,7 @@ function read(world: World, known: KnownObject | undefined, definition: Resource
   return { request: http(world, method, `${path}${anyQuery(world, 'GET')}`), definition: own };
 }
 
-/** Of the kinds by which the API itself is changed. */
+/** Generates a write that reconfigures the API itself: a CRD, a webhook configuration or an admission policy. */
 function configuration(world: World): Planned {
   const { prng } = world;
   const [resource, object] = prng.pick<() => readonly [string, Json]>([
@@ -226,7 +226,7 @@ const virtualPaths = [
   '/api/v1/namespaces/default/pods/a/eviction',
 ] as const;
 
-/** What is answered and not stored. */
+/** Generates a request whose body is not stored, such as a review, token request, binding or eviction. */
 function virtual(world: World): Planned {
   const { prng } = world;
   const path = prng.pick(virtualPaths);

@@ -1,4 +1,4 @@
-/** Values that programs stumble over. */
+/** Edge-case values that commonly break programs. */
 import type { Prng } from '../../src/lib/prng.ts';
 
 export const strings: readonly string[] = [
@@ -88,7 +88,7 @@ export function anyString(prng: Prng): string {
   return prng.pick(strings);
 }
 
-/** Any JSON, mostly small. */
+/** Generates a random JSON value, usually a small one. */
 export function anyJson(prng: Prng, depth = 0): unknown {
   const kind = prng.integer(0, depth > 3 ? 5 : 8);
   switch (kind) {
@@ -111,7 +111,7 @@ export function anyJson(prng: Prng, depth = 0): unknown {
   }
 }
 
-/** So deep that whoever recurses without a limit falls over. */
+/** Generates JSON nested deeply enough to overflow the stack of code that recurses without a limit. */
 export function deepJson(prng: Prng): string {
   const depth = prng.pick([200, 1000, 9000, 20_000, 100_000]);
   return prng.chance(0.5) ? '['.repeat(depth) + ']'.repeat(depth) : `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;

@@ -1,9 +1,9 @@
-/** Seeded bytes, damage to them, and a peer that sends them. */
+/** Helpers that generate seeded bytes, corrupt them, and simulate a peer that sends them. */
 import { Duplex } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Prng } from '../../src/lib/prng.ts';
 
-/** How much a peer that never reads sends, and how much may wait for it afterwards. */
+/** The bytes that a non-reading peer sends, and the most response bytes that may be queued for it. */
 export const floodBytes = 8 * 2 ** 20;
 export const maxUnsentBytes = 2 * 2 ** 20;
 
@@ -23,7 +23,10 @@ export function uint32(...values: number[]): Buffer {
   return bytes;
 }
 
-/** A copy with up to four changes. A third of the copies have none, so that cases get deep into a conversation. */
+/**
+ * Returns a copy with up to four random changes. A third of the copies are unchanged, so that some cases get deep into
+ * the protocol.
+ */
 export function damage(prng: Prng, valid: Uint8Array): Buffer {
   let bytes = Buffer.from(valid);
   for (let left = prng.pick([0, 0, 1, 1, 2, 4]); left > 0 && bytes.length > 0; left--) {
@@ -42,7 +45,7 @@ export function damage(prng: Prng, valid: Uint8Array): Buffer {
   return bytes;
 }
 
-/** As a network may cut them. */
+/** Splits the bytes into chunks of random size, as a network might. */
 export function* chunks(prng: Prng, bytes: Buffer): Generator<Buffer> {
   const maxLength = Math.max(prng.pick([3, 40, 1_500, 65_536]), Math.min(65_536, bytes.length >> 6));
   for (let at = 0; at < bytes.length; ) {
@@ -52,12 +55,16 @@ export function* chunks(prng: Prng, bytes: Buffer): Generator<Buffer> {
   }
 }
 
-/** Our end of a connection whose peer takes everything that we write, or nothing. */
+/** Returns our end of a connection whose peer reads either everything or nothing. */
 export function connectionTo(peer: { readonly reads: boolean }): Duplex {
   return new Duplex({ read: () => undefined, write: (_, __, done) => peer.reads && done() });
 }
 
-/** Sends until our end stops reading, and never reads. @throws Error if our end queues responses without a limit */
+/**
+ * Acts as a peer that never reads, and sends until our end stops reading or `floodBytes` are sent.
+ *
+ * @throws Error if our end queues responses without a limit
+ */
 export async function flood(connection: Duplex, next: () => Buffer): Promise<string> {
   for (let sent = 0; sent < floodBytes; ) {
     const bytes = Buffer.concat(times(500, next));

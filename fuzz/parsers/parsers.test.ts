@@ -8,7 +8,7 @@ import { parserNames, type Target } from './types.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
-/** Seeds that once found a fault. */
+/** Seeds that have found a bug. */
 const regressions: Readonly<Record<string, readonly number[]>> = {
   spdy: [268],
   bgp: [268],

@@ -26,7 +26,7 @@ const places = new Set<string>();
 const endMs = performance.now() + job.durationMs;
 let baselineMib: number | undefined;
 let measureAtMs = 0;
-// A case that waits for something that never comes must hang, not end the process.
+// Keeps the process alive, so that a case that never resolves is reported as a hang.
 const keepAlive = setInterval(() => undefined, measureEveryMs);
 for (let isLast = false; !isLast; ) {
   const seed = job.seed + report.cases++;

@@ -1,4 +1,4 @@
-/** Our answer beside the other one. */
+/** Compares Trimast's result with that of the Go libraries. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Answer, Topic } from './types.ts';
 
@@ -17,7 +17,7 @@ export function ourAnswer(topic: Topic, input: unknown): Answer {
   }
 }
 
-/** Undefined where both say the same. */
+/** Returns the difference, or undefined if the results are equal or both are errors. */
 export function compare(topic: Topic, input: unknown, opinion: Answer): Difference | undefined {
   const ours = ourAnswer(topic, input);
   const theirs = 'value' in opinion && topic.opinion ? { value: plain(topic.opinion(opinion.value, input)) } : opinion;
@@ -28,5 +28,5 @@ export function compare(topic: Topic, input: unknown, opinion: Answer): Differen
   return same ? undefined : { topic: topic.name, input, ours, theirs };
 }
 
-/** As JSON has it. */
+/** Normalizes a value by a round trip through JSON. */
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value ?? null));

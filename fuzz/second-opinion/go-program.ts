@@ -1,11 +1,11 @@
-/** The Go program beside this file, built and asked. */
+/** Builds and queries the Go program in `go/`. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Answer } from './types.ts';
 
-/** @throws Error with what the compiler said */
+/** @throws Error with the compiler's output */
 export function buildProgram(go: string, file: string): void {
   const built = spawnSync(go, ['build', '-o', file, '.'], {
     cwd: join(import.meta.dirname, 'go'),
@@ -16,7 +16,7 @@ export function buildProgram(go: string, file: string): void {
   if (built.status !== 0) throw new Error(`go build failed:\n${built.stderr}`);
 }
 
-/** One answer for each question, in their order. */
+/** Returns one result per input, in order. */
 export async function ask(program: string, topic: string, inputs: Iterable<unknown>): Promise<Answer[]> {
   const child = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
   const answers: Answer[] = [];

@@ -1,4 +1,6 @@
-/** Objects of any shape that fits a kind's schema, from so few names and values that two of them have much in common. */
+/**
+ * Generates random objects that fit a kind's schema. They use few names and values, so that two objects overlap a lot.
+ */
 import { decodeBySchema } from '../../src/api/schema/decode.ts';
 import { builtInSchemas, type Schema, specialTypes } from '../../src/api/schema/schema.ts';
 import type { KubernetesObject } from '../../src/api/types.ts';
@@ -9,7 +11,7 @@ export type Json = Record<string, unknown>;
 const words = ['a', 'b', 'c', 'TCP', 'UDP'] as const;
 const maxDepth = 8;
 
-/** As its kind's decoder has it: what is empty is absent, so that Go's structs and our objects say the same. */
+/** Decodes the object by its kind's schema. That drops empty values, so the result is comparable with Go's structs. */
 export function typedObject(object: Json): KubernetesObject {
   const schemas = builtInSchemas();
   const { apiVersion, kind } = object as { apiVersion: string; kind: string };
@@ -17,7 +19,7 @@ export function typedObject(object: Json): KubernetesObject {
   return { ...value, apiVersion, kind };
 }
 
-/** Without what a Go struct has anyway: empty objects, lists and texts, zeros (of quantities, too), false. */
+/** Removes Go's zero values: empty objects, lists and strings, zeros (including quantities) and false. */
 export function withoutEmpty(value: unknown): unknown {
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map((item) => withoutEmpty(item) ?? null);
   if (typeof value !== 'object' || value === null) return value === '0' ? undefined : value || undefined;
@@ -29,9 +31,12 @@ export function withoutEmpty(value: unknown): unknown {
 }
 
 export interface ObjectOptions {
-  /** Of fields that are optional. */
+  /** The probability that an optional field is set. */
   readonly likely: number;
-  /** What a Go struct always has is there, with something in it: what fills in the rest is another matter. */
+  /**
+   * Sets every field that a Go struct always has to a non-empty value, so that defaulting does not affect the
+   * comparison.
+   */
   readonly complete?: boolean;
 }
 
@@ -43,7 +48,7 @@ const special: Readonly<Record<string, (prng: Prng) => unknown>> = {
 };
 const freeForm = /\.(RawExtension|FieldsV1|JSON|JSONSchemaProps\w*)$/;
 
-/** Undefined: nothing fits. */
+/** Generates a value that fits the schema. Returns undefined if it generates none. */
 export function fittingValue(prng: Prng, schema: Schema, options: ObjectOptions, depth = 0): unknown {
   const { $ref } = schema;
   if ($ref !== undefined) {
@@ -75,10 +80,10 @@ export function fittingValue(prng: Prng, schema: Schema, options: ObjectOptions,
     }
   }
   for (const [name, property] of Object.entries(own.properties ?? {})) {
-    // Of an object in an object they get lost in protobuf.
+    // Protobuf drops these fields from an embedded object.
     if (own['x-kubernetes-group-version-kind'] && (name === 'apiVersion' || name === 'kind')) continue;
     const always = options.complete && (isAlwaysThere(property) || nullWhenAbsent.has(name));
-    // So deep that nothing would fit below it.
+    // These fields are nested so deeply that their contents would exceed `maxDepth`.
     if (options.complete && (name === 'ephemeral' || name === 'projected')) continue;
     if (depth > 0 && !always && !own.required?.includes(name) && !prng.chance(options.likely)) continue;
     let value = fittingValue(prng, property, options, depth + 1);
@@ -93,12 +98,12 @@ export function fittingValue(prng: Prng, schema: Schema, options: ObjectOptions,
 /** Fields that Go writes as null. */
 const nullWhenAbsent: ReadonlySet<string> = new Set(['apiGroup', 'names']);
 
-/** A Go struct, a time or a port has them whether somebody wrote them or not. */
+/** Whether Go always serializes the field, even if it was not set: structs, times and int-or-string values. */
 function isAlwaysThere({ $ref, default: value }: Schema): boolean {
   return value !== undefined || $ref === specialTypes.time || $ref === specialTypes.intOrString;
 }
 
-/** Items of a list with keys, or of a set, are there once. */
+/** Generates a list without duplicate items or duplicate keys. */
 function listOf(prng: Prng, schema: Schema, own: Schema, options: ObjectOptions, depth: number): unknown {
   const marked = schema['x-kubernetes-list-type'] ? schema : own;
   const mergeKey = schema['x-kubernetes-patch-merge-key'];

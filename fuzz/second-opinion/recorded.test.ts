@@ -1,4 +1,7 @@
-/** What the official Go libraries answered to some thousand cases, without Go: `main.ts --record` asked them. */
+/**
+ * Compares Trimast with recorded results of the official Go libraries, so it needs no Go. `main.ts --record` updates
+ * the recording.
+ */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';

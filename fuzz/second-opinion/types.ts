@@ -1,17 +1,20 @@
-/** A topic on which the official Go libraries have an opinion, too: cases from a seed, and what we make of each. */
+/**
+ * A topic is a behavior that the official Go libraries also implement. It generates cases from a seed, and computes
+ * Trimast's result for each.
+ */
 import type { Prng } from '../../src/lib/prng.ts';
 
-/** A refusal is an answer; its words are compared nowhere here. */
+/** An error counts as a result. Error messages are not compared. */
 export type Answer = { readonly value: unknown } | { readonly error: string };
 
 export interface Topic<Input = unknown> {
-  /** What `go/main.go` calls it. */
+  /** The topic's name in `go/main.go`. */
   readonly name: string;
   make(prng: Prng): Input;
-  /** Throws what is refused. */
+  /** Returns Trimast's result. Throws if the input is rejected. */
   answer(input: Input): unknown;
-  /** What the Go program is asked, where it needs more than the case. */
+  /** Builds the Go program's input, if it needs more than the case itself. */
   question?(input: Input): unknown;
-  /** Where the Go program tells more than what is compared. */
+  /** Reduces the Go program's output to the part that is compared. */
   opinion?(value: unknown, input: Input): unknown;
 }

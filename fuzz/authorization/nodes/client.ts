@@ -1,4 +1,4 @@
-/** Fills an API server, ours or Kubernetes', and sends it a node's requests. */
+/** Creates the test objects in an API server, Trimast's or Kubernetes', and sends it a node's requests. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -21,7 +21,7 @@ export class NodeClient {
   readonly #admin: Agent;
   readonly #node: Agent;
 
-  /** `pki` has the certificate `admin`. */
+  /** `pki` must contain the certificate `admin`. */
   static async connect(port: number, pki: PkiDirectory): Promise<NodeClient> {
     await pki.ensure('own', agentCertificate('own', ['127.0.0.1']));
     return new NodeClient(port, agentOf(pki, 'admin'), agentOf(pki, 'own'));

@@ -1,4 +1,4 @@
-/** A node's requests against the recorded responses of a real kube-apiserver (`record.ts`). */
+/** Compares the responses to a node's requests with those recorded from a real kube-apiserver (`record.ts`). */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -38,7 +38,9 @@ test('there is a volume of every type in the schemas', () => {
   );
 });
 
-/** Kubernetes authorizes before it looks whether a resource has the verb. Trimast looks first. */
+/**
+ * Kubernetes authorizes a request before it checks that the resource supports the verb. Trimast checks the verb first.
+ */
 const isRefusal = (code: number) => code === 403 || code === 405;
 
 test(`what ${real.version} forbids is refused, and what it serves is served`, async () => {
@@ -47,7 +49,7 @@ test(`what ${real.version} forbids is refused, and what it serves is served`, as
   const differences = Object.entries(codes)
     .filter(([id, code]) => isRefusal(code) !== isRefusal(real.codes[id]!) || (real.codes[id]! < 300 && code >= 300))
     .map(([id, code]) => `${id}: ${code}, not ${real.codes[id]}`);
-  // Both are in docs/security/model.md.
+  // docs/security/model.md documents both differences.
   expect(differences).toEqual([
     'GET /api/v1/namespaces/default/pods/absent: 404, not 403',
     'POST /api/v1/namespaces/default/serviceaccounts/own/token own [registry.trimast.io]: 201, not 403',
@@ -58,7 +60,7 @@ test('of the kinds that Kubernetes does not have, a node reaches only log pipeli
   const known = new Set(real.served.map(({ root, name }) => `${root}/${name}`));
   const own = (await client.discover()).filter(({ root, name }) => !known.has(`${root}/${name}`));
   const codes = await client.ask(own.flatMap((one) => ofResource(one, stored)));
-  // It is told that these do not exist.
+  // The node passes authorization for these, and gets a 404 because they do not exist.
   const pipelines = '/apis/logs.trimast.io/v1/namespaces/default/logpipelines';
   const expected = sides.flatMap((name) => [`GET ${pipelines}/${name}`, `PUT ${pipelines}/${name}/status`]);
   expect(

@@ -1,10 +1,13 @@
-/** What both servers hold. Everything exists twice: `own…` belongs to the node `own`, and `other…` to `other`. */
+/**
+ * The test objects in both servers. Each exists twice: `own…` belongs to the node `own`, and `other…` to the node
+ * `other`.
+ */
 import { persistentSources, podSources, typeOf } from './volumes.ts';
 
 export const sides = ['own', 'other'] as const;
 
 export interface Placed {
-  /** Of the collection. */
+  /** The path of the object's collection. */
   readonly path: string;
   readonly object: { readonly metadata: { readonly name: string }; readonly [field: string]: unknown };
 }
@@ -27,7 +30,7 @@ export function volumeSpec(variant: string, name: string): object {
   return { volumes: [{ name: 'v', [typeOf(variant)]: podSources(name)[variant] }] };
 }
 
-/** Parts of a pod's spec and of its container that name objects without a volume. */
+/** Fragments of a pod spec and its container that reference objects other than through a volume. */
 export function otherReferences(name: string): Record<string, [spec: object, container?: object]> {
   const env = (valueFrom: object) => ({ env: [{ name: 'A', valueFrom }] });
   return {
@@ -54,7 +57,7 @@ function persistent(node: string, name: string, source: object): Placed[] {
   ];
 }
 
-/** The node, and one object of its name of each kind that the node authorizer has a rule for. */
+/** Returns the node, and an object with the same name for each kind that the node authorizer has a rule for. */
 function namesakes(name: string): Placed[] {
   const [storage, resource] = ['/apis/storage.k8s.io/v1', '/apis/resource.k8s.io/v1'];
   const attachment = { attacher: 'example.com', nodeName: name, source: { persistentVolumeName: name } };

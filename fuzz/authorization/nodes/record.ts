@@ -18,9 +18,9 @@ import { NodeClient, type Recording } from './client.ts';
 import { requestsOf } from './requests.ts';
 
 const startSeconds = 300;
-/** The node authorizer learns of objects through informers. */
+/** Gives the node authorizer's informers time to see the new objects. */
 const settleMs = 5_000;
-/** With these, the server keeps every type of volume. */
+/** Without these feature gates, the server would drop some volume types. */
 const gates = 'ImageVolume=true,ClusterTrustBundle=true,ClusterTrustBundleProjection=true,PodCertificateRequest=true';
 
 const [apiServer, etcd] = process.argv.slice(2);

@@ -1,4 +1,4 @@
-/** Everything that the node `own` asks. Writes are dry runs, so no request depends on another. */
+/** Builds all requests that the node `own` sends. Writes are dry runs, so no request depends on another. */
 import { core, nameOf, objectsOf, otherReferences, type Placed, podOn, sides, volumeSpec } from './objects.ts';
 import { persistentSources, podSources } from './volumes.ts';
 
@@ -6,7 +6,7 @@ export interface NodeRequest {
   readonly method: string;
   readonly path: string;
   readonly body?: object | undefined;
-  /** Tells apart requests with the same method and path. */
+  /** Distinguishes requests with the same method and path. */
   readonly about?: string | undefined;
 }
 
@@ -41,7 +41,7 @@ function token(stored: Stored, account: string, pod: string | undefined, audienc
   return { method: 'POST', path: core(`serviceaccounts/${account}/token`), body, about: `${pod} [${audiences}]` };
 }
 
-/** What a pod's references entitle a node to, and which of them a mirror pod may have. */
+/** Requests that test which referenced objects a node may access, and which references a mirror pod may have. */
 function ofVolumes(stored: Stored): NodeRequest[] {
   const inPods = [...Object.keys(podSources('')), ...Object.keys(otherReferences(''))];
   const names = sides.flatMap((side) => [
@@ -64,7 +64,9 @@ function ofVolumes(stored: Stored): NodeRequest[] {
   ];
 }
 
-/** Every verb on a resource or subresource, for an object of the node and for one of the other node. */
+/**
+ * Returns requests with every verb on a resource or subresource, for the node's own object and for the other node's.
+ */
 export function ofResource({ root, name, namespaced }: Served, stored: Stored): NodeRequest[] {
   const [resource, subresource] = name.split('/');
   const namespace = resource === 'leases' ? 'kube-node-lease' : 'default';
@@ -106,7 +108,7 @@ function bodyOf(subresource: string, name: string): object | undefined {
   }[subresource];
 }
 
-/** Rules that depend on what is written. */
+/** Requests that test the rules that depend on the request body. */
 function ofContents(stored: Stored): NodeRequest[] {
   const label = (key: string) => ({ metadata: { labels: { [key]: 'x' } } });
   const owned = { metadata: { ownerReferences: [reference(stored, core('pods'), 'Pod', 'other')] } };

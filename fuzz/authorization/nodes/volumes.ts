@@ -1,8 +1,12 @@
-/** A valid source of every volume type, which names every Secret, ConfigMap or claim that the type can name. */
+/**
+ * A valid source for every volume type. Each references every Secret, ConfigMap or claim that its type can reference.
+ */
 
 type Source = Record<string, unknown>;
 
-/** Of pods and of PersistentVolumes. `secretRef` has a namespace in the latter. */
+/**
+ * The sources that both pods and PersistentVolumes support. In a PersistentVolume, `secretRef` includes a namespace.
+ */
 function sharedSources(name: string, secretRef: object): Record<string, Source> {
   return {
     awsElasticBlockStore: { volumeID: 'v' },
@@ -28,7 +32,7 @@ function sharedSources(name: string, secretRef: object): Record<string, Source> 
   };
 }
 
-/** By `TYPE` or `TYPE-VARIANT`. Each names objects called `name`. */
+/** Returns the pod volume sources, keyed by `TYPE` or `TYPE-VARIANT`. Each references objects called `name`. */
 export function podSources(name: string): Record<string, Source> {
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const projected = (source: object) => ({ sources: [source] });

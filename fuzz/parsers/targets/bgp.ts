@@ -1,4 +1,4 @@
-/** A BGP session that announces addresses to a router which says anything. */
+/** Fuzzes a BGP session that announces addresses to a router, which sends arbitrary messages. */
 import type { Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ManualClock } from '../../../src/lib/clock.ts';
@@ -66,7 +66,7 @@ export const target: Target = async (prng) => {
       connection.push(Buffer.concat([open(prng), keepalive]));
       return await flood(connection, () => refresh);
     }
-    // Damage within a correct frame reaches the options.
+    // Corrupt only the body of the OPEN message, so that the parser gets as far as the options.
     const first = message(1, damage(prng, open(prng).subarray(19)).subarray(0, 4_000));
     const rest = Buffer.concat(times(prng.integer(0, 10), () => anyMessage(prng)));
     await turn();

@@ -31,7 +31,7 @@ function value(prng: Prng, depth: number): Buffer {
   return kind === 5 ? array(...times(prng.integer(0, 3), () => value(prng, depth + 1))) : record(prng, depth);
 }
 
-/** Values that take far more memory or stack than bytes. */
+/** Generates a value that needs far more memory or stack to decode than its size suggests. */
 function expensive(prng: Prng): Buffer {
   const count = prng.pick([100_000, 500_000, 3_900_000, 30_000_000]);
   if (prng.chance(0.2)) return Buffer.concat([Buffer.alloc(count, 0x91), typed(0)]);

@@ -26,7 +26,7 @@ function varint(value: number): Buffer {
 
 const nested = (field: number, bytes: Buffer) => Buffer.concat([varint(field * 8 + 2), varint(bytes.length), bytes]);
 
-/** Well-formed fields with low numbers, which every schema has. */
+/** Generates well-formed fields with low field numbers, which every schema has. */
 function anyMessage(prng: Prng, depth = 0): Buffer {
   const field = () => {
     const number = prng.chance(0.7) ? prng.integer(1, 4) : prng.integer(1, 14);
@@ -37,7 +37,7 @@ function anyMessage(prng: Prng, depth = 0): Buffer {
   return Buffer.concat(times(prng.integer(0, 4), field));
 }
 
-/** Two fields within each other, or groups, deeper than any stack. */
+/** Generates messages or groups that are nested deeply enough to overflow the stack of a recursive reader. */
 function deepMessage(prng: Prng): Buffer {
   if (prng.chance(0.2)) return Buffer.alloc(100_000, prng.integer(1, 15) * 8 + 3);
   const fields = [prng.integer(1, 4), prng.integer(1, 4)];
@@ -92,7 +92,8 @@ export const target: Target = (prng) => {
     return `${name} accepted`;
   } catch (error) {
     if (error instanceof ProtobufError || error instanceof GrpcError) return `${name} refused`;
-    // The Raft port ends the stream for a damaged pack of entries, or a configuration that is no JSON.
+    // The Raft port handles these errors by closing the stream: corrupt entries, or a configuration that is not valid
+    // JSON.
     if (name === 'raft' && (error instanceof EntryCorruptError || error instanceof SyntaxError)) return 'raft refused';
     throw error;
   }

@@ -13,7 +13,7 @@ function control(type: number, flags: number, payload: Buffer): Buffer {
   return Buffer.concat([uint32(0x8003_0000 | type, (flags << 24) | payload.length), payload]);
 }
 
-/** Damaged before compression, since damage after it seldom inflates. */
+/** Corrupts the headers before compression, because corrupt compressed data would rarely inflate. */
 function oddHeaders(prng: Prng): Buffer {
   const sized = (bytes: Buffer) => Buffer.concat([uint32(bytes.length), bytes]);
   const name = Buffer.from(prng.pick(['streamtype', '__proto__', '']));
@@ -71,7 +71,7 @@ export const target: Target = async (prng) => {
   }
   connection.push(null);
   await turn();
-  // A stream that nobody reads may hold the session back for good.
+  // An unread stream may block the session forever, so do not wait for it to close.
   const failure = await Promise.race([session.closed, turn()]);
   session.destroy();
   await session.closed;

@@ -1,4 +1,7 @@
-/** Server-side apply: several managers apply and update one object; who owns what after each step, and which applies conflict. */
+/**
+ * Server-side apply: several managers apply and update one object. Compares field ownership after each step, and the
+ * conflicts.
+ */
 import type { ManagedFieldsEntry } from '../../../src/api/generated/types/meta-v1.ts';
 import {
   applyConfiguration,
@@ -88,7 +91,7 @@ export const applies: Topic<ApplyCase> = {
     const steps = Array.from({ length: prng.integer(2, 6) }, () => {
       const apply = prng.chance(0.75);
       const object: Json = { ...head, ...(fittingValue(prng, schema, { likely: 0.2, complete: true }) as Json) };
-      // An object has a name, and what the server writes is not applied.
+      // The object needs a name, and must not include metadata that the server sets.
       object.metadata = { ...pick(object.metadata, ['labels', 'annotations', 'finalizers']), name: 'a' };
       return { manager: prng.pick(['one', 'two', 'three']), apply, force: apply && prng.chance(0.4), object };
     });
@@ -100,7 +103,7 @@ export const applies: Topic<ApplyCase> = {
     return steps.map((step) => {
       try {
         state = take(versions, state, step);
-        // As it is stored and read again.
+        // Round-trip the state, as storing and reading it would.
         state = {
           object: typedObject(state.object as Json),
           managers: decodeManagers(encodeManagers(state.managers), true) ?? [],

@@ -1,4 +1,4 @@
-/** Patches of the three types on objects that fit their kind, with all directives of the strategic ones. */
+/** Applies JSON, merge and strategic merge patches to schema-valid objects, using every strategic directive. */
 import type { ResourceDefinition } from '../../../src/api/definition.ts';
 import { patchObject } from '../../../src/api/patch/apply.ts';
 import { createKindRegistry } from '../../../src/api/registry.ts';
@@ -16,7 +16,7 @@ interface PatchCase {
   readonly patch: unknown;
 }
 
-/** Those whose objects have lists and maps worth merging. */
+/** Kinds with lists and maps that exercise the merge logic. */
 const kinds = [
   'Pod',
   'Deployment',
@@ -39,12 +39,12 @@ function schemaOf({ schema }: Pick<ResourceDefinition, 'schema'>): Schema {
   return { $ref: schema };
 }
 
-/** Puts directives, nulls and orders into a patch. */
+/** Adds directives, nulls and element orders to a patch, in place. */
 function direct(prng: Prng, patch: unknown, schema: Schema, key?: string): void {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return;
   const fields = patch as Json;
   const own = schemas.resolve(schema);
-  // In a map they could be values, and what is below them is taken as values.
+  // Add directives only to structs. In a map, they and everything below them would be treated as values.
   if (own.properties && prng.chance(0.04)) {
     fields.$patch = prng.pick(['replace', 'delete']);
     return;
@@ -69,7 +69,7 @@ function directList(prng: Prng, fields: Json, name: string, list: unknown[], sch
   for (const item of list) direct(prng, item, resolved.items ?? {}, key);
   if (key === undefined) {
     if (schema['x-kubernetes-patch-strategy'] !== 'merge') return;
-    // What a patch adds and removes at once is there or not, as it happens.
+    // Never add and remove the same item in one patch, because the result is unspecified.
     const others = ['a', 'b', 'c'].filter((word) => !list.includes(word) && prng.chance(0.6));
     if (prng.chance(0.2)) fields[`$deleteFromPrimitiveList/${name}`] = others;
     if (prng.chance(0.2)) fields[`$setElementOrder/${name}`] = prng.chance(0.8) ? [...new Set([...list, 'b'])] : ['c'];
@@ -78,7 +78,7 @@ function directList(prng: Prng, fields: Json, name: string, list: unknown[], sch
   const keys = list.map((item) => (item as Json)[key]).filter((value) => value !== undefined);
   if (prng.chance(0.15)) list.push({ [key]: prng.pick(['a', 'b', 80]), $patch: 'delete' });
   if (prng.chance(0.05)) list.push({ $patch: 'replace' });
-  // Beside directives upstream's order depends on how its slices grow.
+  // Combined with `$patch` directives, upstream's order depends on how its slices grow, so avoid that case.
   if (prng.chance(0.3) && !list.some((item) => (item as Json).$patch)) {
     const order = prng.chance(0.8) ? [...new Set(['b', ...keys, 'a'])] : keys.slice(1);
     fields[`$setElementOrder/${name}`] = order.map((value) => ({ [key]: value }));
@@ -94,7 +94,7 @@ function pointers(value: unknown, at = ''): string[] {
 }
 
 function operations(prng: Prng, object: Json): Json[] {
-  // What an object is cannot be patched.
+  // The root, `apiVersion` and `kind` cannot be patched.
   const known = ['/metadata', ...pointers(object)].filter((pointer) => !['', '/apiVersion', '/kind'].includes(pointer));
   const place = (): string => {
     const pointer = prng.pick(known);

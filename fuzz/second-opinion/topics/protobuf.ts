@@ -1,4 +1,7 @@
-/** The protobuf form of every kind: what Go reads in our bytes is what it reads in its own, and we read in Go's what Go does. */
+/**
+ * Checks the protobuf encoding of every kind: Go must decode Trimast's bytes like its own, and Trimast must decode Go's
+ * bytes as Go does.
+ */
 import { decodeProtobuf } from '../../../src/api/codec/protobuf/decode.ts';
 import { encodeProtobuf } from '../../../src/api/codec/protobuf/encode.ts';
 import { hasProtobufForm } from '../../../src/api/codec/protobuf/messages.ts';
@@ -9,7 +12,7 @@ import { fittingValue, type Json, typedObject, withoutEmpty } from '../objects.t
 import type { Topic } from '../types.ts';
 
 const schemas = builtInSchemas();
-/** Of other Go modules than the rest. */
+/** These groups are skipped, because their types are in other Go modules. */
 const elsewhere = ['apiextensions.k8s.io', 'apiregistration.k8s.io'];
 const definitions = createKindRegistry().definitions.filter(
   ({ schema, group }) => hasProtobufForm(schema) && !elsewhere.includes(group),

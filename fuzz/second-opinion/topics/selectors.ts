@@ -1,4 +1,4 @@
-/** Selectors in their string form, right and wrong ones, and what they match. */
+/** Compares the parsing and matching of valid and invalid selector strings. */
 import { type FieldTerms, parseFieldSelector } from '../../../src/api/meta/field-selector.ts';
 import { matchesLabels, parseLabelSelector } from '../../../src/api/meta/label-selector.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
@@ -27,7 +27,7 @@ function labelTerm(prng: Prng): string {
   }
 }
 
-/** Something in it that should not be there, or is missing. */
+/** Sometimes inserts, replaces or removes one character. */
 function damaged(prng: Prng, text: string): string {
   if (prng.chance(0.8)) return text;
   const at = prng.integer(0, text.length);
