@@ -35,7 +35,7 @@ for (const file of readdirSync(corpus)) {
   });
 }
 
-it('nothing in a few hundred requests breaks a promise', async () => {
+it('300 generated requests violate no invariant', async () => {
   const target = await startInProcess(pki);
   try {
     const definitions = () => target.definitions();
@@ -49,7 +49,7 @@ it('nothing in a few hundred requests breaks a promise', async () => {
   }
 });
 
-it('the same seed asks the same', async () => {
+it('the same seed gives the same request kinds and response codes', async () => {
   const first: string[] = [];
   for (let run = 0; run < 2; run++) {
     const target = await startInProcess(pki);

@@ -72,7 +72,7 @@ function isOfOwnKinds({ apiGroups = [] }: PolicyRule): boolean {
   );
 }
 
-it(`the roles and bindings are those of ${table.version}`, async () => {
+it(`the default roles and bindings match Kubernetes ${table.version}`, async () => {
   for (const kind of ['clusterroles', 'clusterrolebindings', 'roles', 'rolebindings'] as const) {
     const all = (await test.client.list<TypedObject & { rules?: PolicyRule[] }>(rbac(kind))).items;
     const items = all.filter(({ rules = [] }) => rules.length === 0 || !rules.every(isOfOwnKinds));
@@ -102,7 +102,7 @@ function ruleText(rule: object): string {
   return JSON.stringify(Object.entries(rule).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-it('every cell has the answer of the real one', async () => {
+it("every authorization decision matches kube-apiserver's", async () => {
   const differences: string[] = [];
   let count = 0;
   for (const [index, subject] of table.subjects.entries()) {
@@ -128,7 +128,7 @@ function attributesOf(cell: Cell | UrlCell) {
   return { verb, resource: { group, version: '*', resource }, subresource, namespace, path: '' };
 }
 
-it('reviews answer in the words of the real one', async () => {
+it('access reviews return the same status and reason as kube-apiserver', async () => {
   const differences: object[] = [];
   for (const { ask, status } of table.explicit) {
     const { subject, url, ...resourceAttributes } = ask;

@@ -15,12 +15,15 @@ const regressions: Readonly<Record<string, readonly number[]>> = {
   msgpack: [1_174, 5_538, 12_482],
 };
 
-test.each(parserNames)('%s accepts some generated cases, refuses others and fails on none', async (name) => {
-  const { target }: { target: Target } = await import(`./targets/${name}.ts`);
-  const outcomes = new Set<string>();
-  for (const seed of [...Array(100).keys(), ...(regressions[name] ?? [])]) outcomes.add(await target(new Prng(seed)));
-  expect(outcomes.size).toBeGreaterThan(1);
-});
+test.each(parserNames)(
+  'the %s parser has more than one outcome on generated cases, and never crashes',
+  async (name) => {
+    const { target }: { target: Target } = await import(`./targets/${name}.ts`);
+    const outcomes = new Set<string>();
+    for (const seed of [...Array(100).keys(), ...(regressions[name] ?? [])]) outcomes.add(await target(new Prng(seed)));
+    expect(outcomes.size).toBeGreaterThan(1);
+  },
+);
 
 test('a small compressed log message cannot unpack into millions of objects', async () => {
   const count = 1_000_000;

@@ -25,7 +25,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-test('there is a volume of every type in the schemas', () => {
+test('the test objects cover every volume type in the schemas', () => {
   const typesIn = (name: string) =>
     Object.entries(builtInSchemas().definitions.get(`io.k8s.api.core.v1.${name}`)!.properties!)
       .filter(([, { $ref = '' }]) => /(Source|Projection)$/.test($ref))
@@ -43,7 +43,7 @@ test('there is a volume of every type in the schemas', () => {
  */
 const isRefusal = (code: number) => code === 403 || code === 405;
 
-test(`what ${real.version} forbids is refused, and what it serves is served`, async () => {
+test(`a node's requests are refused and allowed as in Kubernetes ${real.version}`, async () => {
   const codes = await client.ask(requestsOf(real.served, stored));
   expect(Object.keys(codes)).toEqual(Object.keys(real.codes));
   const differences = Object.entries(codes)
@@ -56,7 +56,7 @@ test(`what ${real.version} forbids is refused, and what it serves is served`, as
   ]);
 });
 
-test('of the kinds that Kubernetes does not have, a node reaches only log pipelines', async () => {
+test("among Trimast's own kinds, a node can access only log pipelines", async () => {
   const known = new Set(real.served.map(({ root, name }) => `${root}/${name}`));
   const own = (await client.discover()).filter(({ root, name }) => !known.has(`${root}/${name}`));
   const codes = await client.ask(own.flatMap((one) => ofResource(one, stored)));
