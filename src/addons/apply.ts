@@ -19,13 +19,13 @@ export interface Wanted {
 
 export interface Applied {
   readonly live?: TypedObject;
-  /** For the inventory. */
+  /** The fingerprint to record in the inventory. */
   readonly applied?: string;
   readonly isShared?: boolean;
   readonly problem?: Problem;
 }
 
-/** Manifests are cached between passes, and some are large. */
+/** Caches digests, because manifests are reused between passes and some are large. */
 const digests = new WeakMap<Manifest, string>();
 
 function digestOf(manifest: Manifest): string {
@@ -35,7 +35,7 @@ function digestOf(manifest: Manifest): string {
 
 function fingerprint(manifest: Manifest, live: TypedObject): string {
   if (isJob(manifest)) return jobMark(digestOf(manifest), live);
-  // The generation ignores status updates, but also changes of labels and annotations.
+  // Use the generation, which ignores status updates. It also ignores labels and annotations, so add those.
   const { uid, generation, resourceVersion, labels, annotations } = live.metadata!;
   const version = generation ? [generation, labels, annotations] : resourceVersion;
   return sha256(JSON.stringify([digestOf(manifest), uid, version])).slice(0, 16);
@@ -61,7 +61,7 @@ export async function applyObject(
     if (isOwn) {
       const applied = fingerprint(manifest, found);
       if (before === applied && isJob(manifest) && hasEnded(found)) await letExpire(cluster, manifest, found);
-      // An apply could create a Job again that has just been deleted.
+      // Do not apply an unchanged Job again: that could recreate one that has just been deleted.
       const isSameJob = isJob(manifest) && before?.startsWith(jobMark(digestOf(manifest)));
       if (before === applied || isSameJob) return { live: found, applied };
     }
@@ -70,20 +70,21 @@ export async function applyObject(
     const options = { fieldManager, force: true };
     const applying = cluster.client.patch(resource, reference, 'apply', configuration, undefined, options);
     const live = await applying.catch(async (error: unknown) => {
-      // The Job of an earlier manifest is in the way.
+      // The Job from an earlier manifest blocks the apply. Set its TTL so that it can expire.
       if (isOwn && isJob(manifest) && isReason(error, 'Invalid')) await letExpire(cluster, manifest, found);
       throw error;
     });
     return { live, applied: fingerprint(manifest, live) };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    // For example, a webhook of the same add-on is not serving yet, or a namespace is still being deleted.
+    // These errors are transient: for example, the add-on's own webhook is not serving yet, or a namespace is
+    // terminating.
     const isPassing = error.code >= 429 || error.code === 409 || /being terminated/.test(error.message);
     return { ...kept, problem: (isPassing ? waiting : failure)(error.message) };
   }
 }
 
-/** Unlike an apply, this cannot create the Job again. */
+/** Sets the manifest's TTL on the Job with a merge patch, which unlike an apply cannot recreate a deleted Job. */
 async function letExpire({ client }: ClusterObjects, manifest: Manifest, job: TypedObject): Promise<void> {
   const ttlSecondsAfterFinished = timeToLiveOf(manifest);
   if (ttlSecondsAfterFinished === undefined || ttlSecondsAfterFinished === timeToLiveOf(job)) return;

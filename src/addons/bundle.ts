@@ -9,7 +9,7 @@ import { AddonError, type AddonSpec, type Manifest, systemNamespace } from './ty
 
 export const maxObjects = 1_000;
 const maxJsonBytes = 16 * 1024 * 1024;
-/** The limit of a Secret's data. */
+/** The size limit of a Secret's data. */
 const maxPackedBytes = 1024 * 1024;
 const dataKey = 'manifests.json.gz';
 
@@ -37,7 +37,7 @@ export function packManifests(name: string, manifests: readonly Manifest[]): { s
   return { secret, reference };
 }
 
-/** @throws AddonError if the Secret is missing or is not the pinned one */
+/** @throws AddonError if the Secret is missing, does not match the digest, or cannot be read */
 export function unpackManifests(secret: Secret | undefined, reference: Reference): Manifest[] {
   const refuse = (why: string) =>
     new AddonError(`Secret ${systemNamespace}/${reference.secret} ${why}; enable the add-on again from its files`);

@@ -27,7 +27,7 @@ export class ClusterObjects {
     return [...this.#builtIn, ...this.#custom().map((one) => ({ ...one, isCustom: true }))];
   }
 
-  /** In the version that the cluster stores, whichever the reference names. */
+  /** Returns the served kind with the cluster's storage version, regardless of the version in the reference. */
   kindOf({ apiVersion, kind }: Pick<ObjectReference, 'apiVersion' | 'kind'>): ServedKind | undefined {
     const group = groupOf(apiVersion);
     return this.kinds().find((one) => one.group === group && one.kind === kind);

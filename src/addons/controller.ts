@@ -29,7 +29,7 @@ import {
 const workers = 2;
 /** Bounds the work when another controller keeps changing a field of an add-on's object. */
 const restMs = 300;
-/** No event says that a refused write would succeed now. */
+/** Rejected writes are retried on a timer, because no event signals that they would succeed. */
 const retryMs = 3_000;
 const failedRetryMs = 30_000;
 const maxNotes = 100;
@@ -40,7 +40,7 @@ export class AddonController implements Runnable {
   readonly #builtIns: readonly BuiltInAddon[];
   readonly #pods: Informer<Pod>;
   readonly #watched = new WeakSet<object>();
-  /** By add-on, for one UID and generation. */
+  /** The rendered manifests of each add-on, valid for one UID and generation. */
   readonly #rendered = new Map<string, { readonly version: string; readonly rendered: Rendered }>();
 
   constructor(context: ControllerContext, cluster: ClusterObjects, builtIns: readonly BuiltInAddon[]) {
@@ -89,7 +89,8 @@ export class AddonController implements Runnable {
     const references = wanted.map(({ reference }) => reference);
     const extended = extendInventory(old, references);
     if (extended.length > old.length) {
-      // If the leader changes half way, its successor still knows what to prune. The write wakes the next pass.
+      // Record new objects before applying them, so that a new leader knows what to prune. This write triggers the next
+      // pass.
       await this.#report(addon, { phase: 'Progressing', message: 'applying', inventory: extended });
       return undefined;
     }
@@ -134,7 +135,7 @@ export class AddonController implements Runnable {
     return { requeueAfterMs: refused.some((one) => one.isFailure) ? failedRetryMs : retryMs };
   }
 
-  /** @returns whether it has written the Addon, which wakes the next pass */
+  /** @returns whether it patched the Addon, which triggers the next pass */
   async #changeImage(addon: Addon, builtIn: BuiltInAddon): Promise<boolean> {
     const podsIn = (namespace: string) => this.#pods.byNamespace(namespace);
     const { patch, afterMs } = planImage(addon, builtIn, podsIn, this.#loop.context.clock.nowMs());
@@ -169,7 +170,7 @@ export class AddonController implements Runnable {
     return rendered;
   }
 
-  /** Sorts the manifests into the order of applying, apart from those whose kind is not served. */
+  /** Sorts the manifests into apply order. Those whose kind is not served are returned as problems. */
   #locate(manifests: readonly Manifest[]): { wanted: Wanted[]; unknown: Problem[] } {
     const wanted: Wanted[] = [];
     const unknown: Problem[] = [];
@@ -188,7 +189,9 @@ export class AddonController implements Runnable {
     return { wanted: wanted.sort((a, b) => stage(a) - stage(b)), unknown };
   }
 
-  /** A change of an object wakes its add-on. The garbage collector has an informer for every kind already. */
+  /**
+   * Reconciles an add-on when one of its objects changes. This reuses the garbage collector's informer for the kind.
+   */
   #watch({ reference }: Pick<Wanted, 'reference'>): void {
     const kind = this.#cluster.kindOf(reference);
     const informer = kind && this.#loop.context.informers.of(resourceOf(kind));
@@ -205,7 +208,7 @@ export class AddonController implements Runnable {
     return pods.filter(({ metadata }) => selector.every(([key, value]) => metadata?.labels?.[key] === value));
   }
 
-  /** Notes add up within one generation. */
+  /** Writes the status. Notes accumulate within one generation. */
   #report({ status: old, ...addon }: Addon, change: AddonStatus): Promise<void> {
     const observedGeneration = addon.metadata?.generation;
     const earlier = old?.observedGeneration === observedGeneration ? (old?.notes ?? []) : [];

@@ -13,7 +13,7 @@ const pullPatienceMs = 90_000;
 export interface ImageStep {
   /** A merge patch for the Addon. */
   readonly patch?: { readonly metadata?: object; readonly spec?: object };
-  /** When to decide again. */
+  /** The delay until the next check. */
   readonly afterMs?: number;
 }
 
@@ -57,7 +57,7 @@ export function planImage(
   return afterMs > 0 ? { afterMs } : { patch: { spec: { options: { image: previous } } } };
 }
 
-/** What the add-on's status says while it runs its previous image. */
+/** Returns the status message for an add-on that has fallen back to its previous image. */
 export function fallbackMessage(addon: Addon, { name, options }: BuiltInAddon): string | undefined {
   const previous = previousImageOf(addon);
   if (!previous || previous !== addon.spec.options?.image) return undefined;

@@ -15,7 +15,7 @@ export interface AddonsOptions {
   readonly builtIns?: readonly BuiltInAddon[] | undefined;
 }
 
-/** They run until the context's signal aborts. */
+/** Starts the add-on controllers, which run until the context's signal aborts. */
 export async function startAddons(context: ControllerContext, options: AddonsOptions = {}): Promise<void> {
   const custom = new CustomResources(context);
   const cluster = () => {

@@ -1,9 +1,9 @@
 /**
- * A Job runs once for each version of its manifest, also if it is deleted afterwards, as its time to live does. Its
- * inventory entry remembers that as `job DIGEST`, with ` failed` after it if it failed.
+ * A Job runs once for each version of its manifest, even if it is deleted afterwards, for example by its TTL. Its
+ * inventory entry records the run as `job DIGEST`, followed by ` failed` if it failed.
  *
- * The Job gets its time to live only once it has ended and the inventory says so. Otherwise it could vanish before
- * any leader has recorded it. The time counts from the Job's end either way. Pure.
+ * The TTL is set only after the Job has finished and the inventory records that. Otherwise the Job could disappear
+ * before any leader has recorded it. The TTL counts from the Job's end either way. Pure.
  */
 import type { Job } from '../api/generated/types/batch-v1.ts';
 import type { TypedObject } from '../api/types.ts';
@@ -27,7 +27,10 @@ export function withoutTimeToLive(job: Manifest): Manifest {
   return { ...job, spec };
 }
 
-/** What to record for a Job that does not exist. Undefined: create it. */
+/**
+ * Returns the inventory entry for a Job that has already run and no longer exists, or undefined if the Job should be
+ * created.
+ */
 export function earlierRun(
   addon: Addon,
   manifest: Manifest,
@@ -37,12 +40,13 @@ export function earlierRun(
   const ran = jobMark(digest);
   if (before === ran) return { applied: ran };
   if (before === `${ran} failed`) {
-    // Without a time to live, a user has deleted it to try again.
+    // If the Job has no TTL, a user deleted it to run it again.
     const expires = timeToLiveOf(manifest) !== undefined;
     const text = 'it failed, and has been deleted. Change its manifest to run it again';
     return expires ? { applied: before, problem: failure(text) } : undefined;
   }
-  // The entries of release 21eb6bf do not name the manifest. It is the same one if the add-on has not changed since.
+  // Entries written by release 21eb6bf do not identify the manifest. It is the same manifest if the add-on has not
+  // changed since.
   const isUnchanged = addon.status?.phase === 'Ready' && addon.status.observedGeneration === addon.metadata?.generation;
   return before && !before.startsWith('job ') && isUnchanged ? { applied: ran } : undefined;
 }

@@ -9,12 +9,12 @@ import { keepAnnotation, type ObjectReference } from './types.ts';
 
 const volumeKinds = new Set(['PersistentVolumeClaim', 'PersistentVolume', 'VolumeSnapshot', 'VolumeSnapshotContent']);
 const systemNamespaces = new Set(['default', 'kube-system', 'kube-public', 'kube-node-lease']);
-/** Controllers leave these in a namespace by themselves. */
+/** Controllers create these objects automatically, so they do not keep a namespace from being pruned. */
 const byproductKinds = new Set(['Event', 'Lease', 'Endpoints']);
 const byproducts = new Set(['ServiceAccount/default', 'ConfigMap/kube-root-ca.crt']);
 const maxOwnerDepth = 8;
 
-/** Answers for one round of deletions: it reads the owners of a namespace's claims only once. */
+/** The decisions for one round of deletions. An instance caches the owners of each namespace's claims. */
 export class KeepRules {
   readonly #cluster: ClusterObjects;
   readonly #claimOwners = new Map<string | undefined, Promise<Map<string, string>>>();
@@ -23,7 +23,11 @@ export class KeepRules {
     this.#cluster = cluster;
   }
 
-  /** Why the object must stay, or undefined. @throws ApiError when that cannot be determined */
+  /**
+   * Returns why the object must be kept, or undefined.
+   *
+   * @throws ApiError if that cannot be determined
+   */
   async reason({ kind, namespace, name }: ObjectReference, live: TypedObject): Promise<string | undefined> {
     if (live.metadata?.annotations?.[keepAnnotation] === 'true') return `it has the annotation ${keepAnnotation}`;
     if (volumeKinds.has(kind)) return 'it is a volume or a snapshot of one';
@@ -49,7 +53,7 @@ export class KeepRules {
       const { kind, namespaced } = served;
       if (!namespaced || byproductKinds.has(kind)) continue;
       const { items } = await this.#cluster.client.list(resourceOf(served), { namespace, lean: true });
-      // An owner in the namespace is either being deleted or counts by itself.
+      // Owned objects are ignored, because their owner in the namespace is either being deleted or is checked itself.
       const held = items.find(
         ({ metadata }) =>
           volumeKinds.has(kind) ||
@@ -64,7 +68,10 @@ export class KeepRules {
     return undefined;
   }
 
-  /** By UID, the direct and indirect owners of claims. A pod's claims are ephemeral, so pods do not count. */
+  /**
+   * Maps the UID of each direct or indirect owner of a claim to that claim. Pods are skipped, because their claims are
+   * ephemeral.
+   */
   async #findClaimOwners(inNamespace: string | undefined): Promise<Map<string, string>> {
     const owners = new Map<string, string>();
     const climb = async (object: TypedObject, claim: ObjectReference, depth: number): Promise<void> => {

@@ -1,10 +1,13 @@
-/** The order in which an add-on's objects are applied and pruned, and who may change an object. Pure. */
+/**
+ * Decides the order in which an add-on's objects are applied and pruned, and whether the add-on may change an object.
+ * Pure.
+ */
 import type { TypedObject } from '../api/types.ts';
 import { AddonError, type InventoryEntry, type Manifest, type ObjectReference, ownerLabel } from './types.ts';
 
 export const groupOf = (apiVersion: string): string => apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
 
-/** The same in every API version, so that a change of version prunes nothing. */
+/** Identifies an object regardless of its API version, so that a change of version prunes nothing. */
 export const identityOf = ({ apiVersion, kind, namespace = '', name }: ObjectReference): string =>
   [groupOf(apiVersion), kind, namespace, name].join('/');
 
@@ -39,12 +42,16 @@ const stageByKind = new Map<string, number>([
   ),
 ]);
 
-/** Objects are applied by rising stage and pruned by falling stage. */
+/** Objects are applied in ascending stage order, and pruned in descending order. */
 export function stageOf(kind: string, isCustom: boolean): number {
   return isCustom ? stages.customResources : (stageByKind.get(kind) ?? stages.configuration);
 }
 
-/** The old entries stay until their objects are pruned. @throws AddonError if an object is listed twice */
+/**
+ * Adds the new objects to the inventory. Old entries stay until their objects are pruned.
+ *
+ * @throws AddonError if an object is listed twice
+ */
 export function extendInventory(old: readonly InventoryEntry[], wanted: readonly ObjectReference[]): InventoryEntry[] {
   const known = new Set(old.map(identityOf));
   const seen = new Set<string>();
@@ -59,7 +66,10 @@ export const ownerOf = (object: TypedObject): string | undefined => object.metad
 
 export type Claim = 'apply' | 'share' | { readonly refused: string };
 
-/** `share`: others depend on the object too, so it is used as it is and never pruned. */
+/**
+ * Decides whether the add-on may write an object. `share` means that others depend on it too, so it is used unchanged
+ * and never pruned.
+ */
 export function claim(addon: string, adopt: boolean, stage: number, live: TypedObject | undefined): Claim {
   const owner = live && ownerOf(live);
   if (!live || owner === addon || (adopt && owner === undefined)) return 'apply';
@@ -68,7 +78,10 @@ export function claim(addon: string, adopt: boolean, stage: number, live: TypedO
   return { refused: `it belongs to the add-on ${owner}; remove its label ${ownerLabel} and pass --adopt to move it` };
 }
 
-/** The manifest as it is sent: labelled, and without the fields that an export from a cluster carries. */
+/**
+ * Returns the configuration to apply: the manifest with the owner label, and without the server-set fields of an
+ * exported object.
+ */
 export function configurationOf(addon: string, manifest: Manifest, { namespace }: ObjectReference): Manifest {
   const { status: _status, metadata, ...content } = manifest;
   const { name, labels, annotations } = metadata;
@@ -85,7 +98,7 @@ export function configurationOf(addon: string, manifest: Manifest, { namespace }
   };
 }
 
-/** The images of all containers, for an air gap. */
+/** Returns the images of all containers, for an air-gapped installation. */
 export function imagesOf(value: unknown): string[] {
   if (typeof value !== 'object' || value === null) return [];
   const images = Object.entries(value).flatMap(([field, inner]) =>

@@ -14,7 +14,9 @@ export interface Pruned {
   readonly notes: readonly string[];
 }
 
-/** Custom resources go first and must be gone before the rest, because their finalizers need their operator. */
+/**
+ * Custom resources are deleted first and must be gone before the rest, because their finalizers need their operator.
+ */
 export async function prune(
   cluster: ClusterObjects,
   addon: string,

@@ -1,4 +1,4 @@
-/** Reads and writes Addons, for the commands. */
+/** Reads and writes Addon objects for the CLI commands. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Secret } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
@@ -62,7 +62,10 @@ export async function saveAddon(
   return addon;
 }
 
-/** The Secret is immutable, and one with the same name may have been tampered with. */
+/**
+ * Creates the Secret. One with the same name but other data is deleted first, because it is immutable and may have been
+ * tampered with.
+ */
 async function replaceSecret(client: ApiClient, secret: Secret): Promise<void> {
   const key = { namespace: systemNamespace, name: secret.metadata!.name! };
   const found = await gone(client.get<Secret>(resources.secrets, key));

@@ -10,7 +10,7 @@ export const ownerLabel = `${addonGroup}/name`;
 /** An object on which this is "true" is never pruned. */
 export const keepAnnotation = `${addonGroup}/keep`;
 export const pruneFinalizer = `${addonGroup}/prune`;
-/** Holds the Secrets with users' manifests, and Helm's Jobs. */
+/** The namespace of the Secrets with users' manifests, and of Helm's Jobs. */
 export const systemNamespace = 'kube-system';
 
 export interface Manifest {
@@ -28,7 +28,7 @@ export interface Manifest {
 /** Why an object is not ready. */
 export interface Problem {
   readonly message: string;
-  /** Waiting alone is unlikely to resolve it. */
+  /** Whether the problem is unlikely to resolve without intervention. */
   readonly isFailure: boolean;
 }
 
@@ -38,7 +38,7 @@ export interface AddonOption {
   readonly description: string;
   readonly default?: string;
   readonly required?: boolean;
-  /** A value that is not empty must match. `expected` puts the pattern into words: "an e-mail address". */
+  /** A non-empty value must match this pattern. `expected` describes it for error messages: "an e-mail address". */
   readonly pattern?: RegExp;
   readonly expected?: string;
 }
@@ -46,14 +46,22 @@ export interface AddonOption {
 export interface BuiltInAddon {
   readonly name: string;
   readonly description: string;
-  /** Raise it when `render` changes. During an upgrade, a leader leaves alone what a higher revision has applied. */
+  /**
+   * Increment this when `render` changes. During an upgrade, a leader does not change an add-on that a higher revision
+   * has applied.
+   */
   readonly revision: number;
   readonly options: Readonly<Record<string, AddonOption>>;
-  /** By earlier revision, the default of the option `image`. Add an entry whenever that default changes. */
+  /** The default of the option `image` in each earlier revision. Add an entry whenever that default changes. */
   readonly earlierImages?: Readonly<Record<number, string>>;
-  /** Pure; the order does not matter. Every option is present, as an empty string if it has no value. */
+  /**
+   * Returns the manifests, in any order. Must be pure. Every option is present, as an empty string if it has no value.
+   */
   render(options: OptionValues): readonly Manifest[];
-  /** Why one of its custom resources is not ready. Default: it has the condition `Ready=False` or `Failed=True`. */
+  /**
+   * Returns why one of the add-on's custom resources is not ready. By default, the conditions `Ready=False` and
+   * `Failed=True` count as problems.
+   */
   customProblem?(object: TypedObject): Problem | undefined;
 }
 
@@ -86,7 +94,7 @@ export interface AddonStatus {
   readonly message?: string | undefined;
   /** Objects that were left alone instead of being pruned or taken over, and why. */
   readonly notes?: readonly string[] | undefined;
-  /** Everything that may have been created. An entry is written before its object. */
+  /** Every object that may have been created. An entry is written before its object is created. */
   readonly inventory?: readonly InventoryEntry[] | undefined;
 }
 

@@ -5,7 +5,7 @@ import type { TypedObject } from '../../api/types.ts';
 import { failure, type Problem, waiting } from '../health.ts';
 import type { AddonOption, BuiltInAddon, Manifest, OptionValues } from '../types.ts';
 
-/** Of the chart that tools/addons/import-cert-manager.ts rendered. */
+/** The version of the chart that tools/addons/import-cert-manager.ts rendered. */
 export const certManagerVersion = 'v1.21.3';
 const namespace = 'cert-manager';
 const solverImageFlag = '--acme-http01-solver-image=';

@@ -5,7 +5,10 @@ import { type BuiltInAddon, keepAnnotation, type Manifest, systemNamespace } fro
 
 const rbac = 'rbac.authorization.k8s.io';
 const admission = 'admissionregistration.k8s.io/v1';
-/** The definitions outlast the add-on while they have objects, so their guard must too. */
+/**
+ * The CRDs remain after the add-on is disabled if they have objects, so the admission policy that guards them must
+ * remain too.
+ */
 const guard = { name: 'trimast-helm-charts', annotations: { [keepAnnotation]: 'true' } };
 
 const objects: readonly Manifest[] = [

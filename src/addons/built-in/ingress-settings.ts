@@ -1,11 +1,12 @@
 /** Traefik's configuration, chosen so that no request fails in a rollout, and none is repeated. */
 
-/** By entry point. `traefik` serves the probes and Prometheus metrics, and is not published. */
+/** The port of each entry point. `traefik` serves the probes and Prometheus metrics, and is not published. */
 export const ports = { web: 80, websecure: 443, traefik: 8080 } as const;
 
 /**
- * A stopping Traefik closes idle connections, which fails a request that a client is just sending. So it serves on for
- * longer than a connection may be reused, and every busy connection has ended with `Connection: close` by then.
+ * A stopping Traefik closes idle connections, which fails any request that a client is just sending. It therefore keeps
+ * serving for longer than a connection may be reused. By then, every busy connection has been closed with `Connection:
+ * close`.
  */
 const keepAliveSeconds = 10;
 const acceptGraceSeconds = 15;
@@ -52,7 +53,7 @@ export function traefikArguments(
     `--serversTransport.forwardingTimeouts.idleConnTimeout=${idleBackendTimeout}`,
     '--providers.providersThrottleDuration=300ms',
     `--providers.file.filename=${configDirectory}/trimast.yaml`,
-    // Without endpoints, a route answers 503 instead of falling through to another route.
+    // A route without endpoints returns 503 instead of falling through to another route.
     '--providers.kubernetesCRD.allowEmptyServices=true',
     '--providers.kubernetesIngress.allowEmptyServices=true',
     '--providers.kubernetesIngress.strictPrefixMatching=true',

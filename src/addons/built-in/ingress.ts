@@ -135,7 +135,8 @@ function daemonSet({ image, nodes, args = '' }: OptionValues): Manifest {
     command: ['traefik'],
     args: traefikArguments({ namespace, name }, configDirectory, args.split(/\s+/).filter(Boolean)),
     ports: Object.entries(ports).map(([port, containerPort]) => ({ name: port, containerPort })),
-    // The providers for Ingress and Gateway API start together with the one that is probed; they get time to finish.
+    // The Ingress and Gateway API providers start together with the probed CRD provider. Requiring two successes gives
+    // them time to finish.
     readinessProbe: {
       httpGet: { path: '/ready', port: 'traefik' },
       periodSeconds: 2,

@@ -3,13 +3,13 @@ import { AddonError } from '../types.ts';
 import { type ChartValues, chartLabel, type HelmChart, releaseOf } from './types.ts';
 
 export const inputDirectory = '/input';
-/** All files travel in one Secret. */
+/** All files are passed in one Secret, so its size limit applies. */
 const maxInputBytes = 1024 * 1024;
 
 export interface HelmCommand {
-  /** As a container's `args`, in which `$(NAME)` is a variable. */
+  /** The container's `args`, in which `$(NAME)` expands to an environment variable. */
   readonly args: readonly string[];
-  /** In Base64, by their name in {@link inputDirectory}. */
+  /** The Base64 content of each file, by its name in {@link inputDirectory}. */
   readonly files: Readonly<Record<string, string>>;
 }
 
@@ -70,9 +70,9 @@ export function installCommand(chart: HelmChart, config: ChartValues | undefined
   const flags = [
     `--namespace=${namespace}`,
     `--labels=${chartLabel}=${metadata?.uid}`,
-    // The object is the whole truth, so the values of earlier revisions must not carry over.
+    // The HelmChart defines all values, so those of earlier revisions must not carry over.
     '--reset-values',
-    // As in k3s, a field that somebody has edited does not make an upgrade fail.
+    // As in k3s, a manually edited field must not make an upgrade fail.
     '--server-side=false',
     !content && spec.repo && `--repo=${spec.repo}`,
     !content && spec.version && `--version=${spec.version}`,

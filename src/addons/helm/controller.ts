@@ -46,9 +46,12 @@ import { unusedConfigWarnings } from './unused-configs.ts';
 import { lastUnverified, verifyRevisions } from './verify.ts';
 
 const workers = 2;
-/** No watch covers a release's revisions or objects, so a chart that they hold up is polled. */
+/** No watch covers a release's revisions or objects, so a chart that is blocked by them is polled. */
 const recheckMs = 30_000;
-/** A write that another master admitted just before it saw a new guard must be stored before revisions are counted. */
+/**
+ * The wait between creating a guard and counting revisions. It lets writes finish that another master admitted before
+ * it saw the guard.
+ */
 const guardSettleMs = 2_000;
 /** An object that was copied from k3s still has its finalizer. */
 const ownFinalizers = [uninstallFinalizer, 'wrangler.cattle.io/on-helm-chart-remove'];
@@ -61,7 +64,7 @@ export class HelmController implements Runnable {
   readonly #definitions: Informer<TypedObject>;
   readonly #configs: Informer<HelmChartConfig>;
   readonly #unusedConfigs: Runnable;
-  /** By chart key: when this controller first saw the guard that it is about to record. */
+  /** For each chart key, when this controller first saw a guard that is not yet recorded in the status. */
   readonly #newGuards = new Map<string, { readonly id: string; readonly sinceMs: number }>();
 
   constructor(context: ControllerContext, cluster: ClusterObjects) {
@@ -107,7 +110,7 @@ export class HelmController implements Runnable {
   }
 
   async #reconcile(chart: HelmChart): Promise<ReconcileResult | undefined> {
-    // Somebody else's definition means that somebody else's controller runs.
+    // If the helm add-on does not own the CRD, another controller handles these charts.
     const definition = this.#definitions.get(`${helmResources.charts.resource}.${helmGroup}`);
     if (!definition || ownerOf(definition) !== helmAddonName) return undefined;
     const { finalizers = [], deletionTimestamp, resourceVersion } = chart.metadata!;
@@ -117,7 +120,7 @@ export class HelmController implements Runnable {
       if (deletionTimestamp) return this.#finish(chart);
       return this.#report(chart, chart.status?.run, failure('run "trimast addon enable helm" first'));
     }
-    // The policy that guards these kinds is in place only then.
+    // Wait for Ready, because only then is the admission policy for these kinds in place.
     if (addon.status?.phase !== 'Ready') return undefined;
     if (!deletionTimestamp && !finalizers.includes(uninstallFinalizer)) {
       await this.#loop.patch(chart, { metadata: { resourceVersion, finalizers: [...finalizers, uninstallFinalizer] } });
@@ -138,7 +141,7 @@ export class HelmController implements Runnable {
     const { client } = this.#cluster;
     const { run } = chart.status ?? {};
     const isDeleted = chart.metadata?.deletionTimestamp !== undefined;
-    // Not from the caches: a Job that they do not show yet would get a second Helm beside it.
+    // Bypass the caches: if they missed a new Job, a second Helm would run beside it.
     const own = { namespace: systemNamespace, labelSelector: `${chartLabel}=${chart.metadata?.uid}` };
     const name = jobNameOf(chart, run?.number ?? 0);
     const job = await gone(client.get<Job>(resources.jobs, { namespace: systemNamespace, name }));
@@ -148,7 +151,7 @@ export class HelmController implements Runnable {
     const isHelmRunning = allPods.some(({ status }) => status?.phase === 'Running');
     if (isDeleted && !isHelmRunning) {
       const revisions = await listRevisions(client, releaseOf(chart));
-      // A release that this chart has never written belongs to somebody else.
+      // Do not uninstall a release that this chart has never written.
       if (!revisions.some((one) => isWrittenFor(one, chart.metadata?.uid))) return this.#finish(chart);
     }
 
@@ -194,7 +197,7 @@ export class HelmController implements Runnable {
   }
 
   async #installCommand(chart: HelmChart): Promise<HelmCommand> {
-    // Not from the cache: a config that it shows late would count as a change, and upgrade an adopted release.
+    // Bypass the cache: a config that appeared there late would count as a change, and upgrade an adopted release.
     const { namespace, name = '' } = chart.metadata!;
     const config = (await gone(this.#cluster.client.get<HelmChartConfig>(helmResources.configs, { namespace, name })))
       ?.spec;
@@ -261,7 +264,7 @@ export class HelmController implements Runnable {
   }
 }
 
-/** The last error stays visible while Helm tries again. */
+/** Returns why the chart is not ready. The last error stays visible while Helm retries. */
 function problemOf(chart: HelmChart, run: ChartRun, inputs: string, pods: readonly Pod[]): Problem | undefined {
   if (run.inputs !== inputs) return waiting('waiting for the previous run of Helm');
   if (run.state === 'Succeeded') return undefined;

@@ -16,7 +16,7 @@ const group = 'admissionregistration.k8s.io';
 const policies = { group, version: 'v1', resource: 'validatingadmissionpolicies' };
 const bindings = { group, version: 'v1', resource: 'validatingadmissionpolicybindings' };
 export const guardResources = [policies, bindings];
-/** On the policy and its binding: the key of the HelmChart. */
+/** An annotation on the policy and its binding. Its value is the key of the HelmChart. */
 export const guardedAnnotation = `${addonGroup}/guards-chart`;
 
 const nameOf = (chartKey: string) => `trimast-helm-release-${sha256(chartKey).slice(0, 16)}`;
@@ -53,7 +53,8 @@ function policySpec(chart: HelmChart): object {
   const isSame = (field: string) => `object.${field} == oldObject.${field}`;
   const hasNoNew = (list: string) =>
     `object.metadata.?${list}.orValue([]).all(one, one in oldObject.metadata.?${list}.orValue([]))`;
-  // Tools that rewrite, annotate or release all Secrets of a namespace change nothing that Helm reads.
+  // Allow updates that change nothing that Helm reads, such as those of tools that rewrite or annotate every Secret or
+  // remove finalizers.
   const isHarmless = [
     "request.operation == 'UPDATE'",
     ...['?data', '?immutable', 'metadata.?labels'].map(isSame),

@@ -1,6 +1,6 @@
 /**
- * The Job that runs Helm once. It runs in kube-system whatever the chart's namespace, because whoever can create pods
- * beside it can use its account. Pure.
+ * Builds the Job that runs Helm once. It always runs in kube-system, because any user who can create pods in the Job's
+ * namespace can use its service account. Pure.
  */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Container, Pod, Secret } from '../../api/generated/types/core-v1.ts';

@@ -1,4 +1,4 @@
-/** When Helm runs for a chart. At most one Job runs at a time, and one that has started is never interrupted. Pure. */
+/** Decides when Helm runs for a chart. At most one Job runs at a time, and a started Job is never interrupted. Pure. */
 import type { JobState } from './job.ts';
 import type { ChartRun } from './types.ts';
 
@@ -7,16 +7,16 @@ const maxRetryMs = 15 * 60_000;
 
 export interface Observation {
   readonly run: ChartRun | undefined;
-  /** Of that run. Undefined: there is no such Job. */
+  /** The state of that run's Job, or undefined if the Job does not exist. */
   readonly job: JobState | undefined;
-  /** The digest of what Helm should be given now. */
+  /** The digest of Helm's current desired inputs. */
   readonly inputs: string;
   readonly maxRetries: number | undefined;
   readonly nowMs: number;
 }
 
 export type Step =
-  /** Record this run; for a new one, delete the old Job first. */
+  /** Record the run in the status. For `start`, delete the old Job first. */
   | { readonly action: 'record' | 'start'; readonly run: ChartRun }
   /** Create the Job and its Secret unless they exist. */
   | { readonly action: 'ensure' }
@@ -40,7 +40,7 @@ export function planRun({ run, job, inputs, maxRetries = Number.POSITIVE_INFINIT
   if (!isCurrent) return fresh;
   if (run.state === 'Succeeded') return { action: 'wait' };
   const retry: Step = { action: 'start', run: { ...run, number, state: 'Running' } };
-  // Deleting the failed Job asks for a retry.
+  // A user requests a retry by deleting the failed Job.
   if (!job) return retry;
   if (run.failures > maxRetries) return { action: 'wait' };
   const afterMs = Date.parse(run.failedAt ?? '') + Math.min(maxRetryMs, firstRetryMs * 2 ** (run.failures - 1)) - nowMs;

@@ -26,7 +26,7 @@ interface Release {
 
 export const labelOf = ({ metadata }: Secret, key: string): string => metadata?.labels?.[key] ?? '';
 
-/** The newest first. */
+/** Returns the release's revisions, newest first. */
 export async function listRevisions(client: ApiClient, { namespace, name }: ReleaseKey): Promise<Secret[]> {
   const { items } = await client.list<Secret>(resources.secrets, { namespace, labelSelector: 'owner=helm' });
   return items
@@ -49,17 +49,23 @@ export async function adoptRelease(client: ApiClient, chart: HelmChart): Promise
   await client.patch(resources.secrets, { namespace, name: latest.metadata!.name! }, 'merge', patch);
 }
 
-/** For an adopted chart that names no version: the deployed one, so that a change of values is not an upgrade. */
+/**
+ * Returns the deployed version for an adopted chart that names none, so that a change of values does not also upgrade
+ * the chart.
+ */
 export function adoptedVersion({ metadata, spec }: HelmChart, revisions: readonly Secret[]): string | undefined {
   if (metadata?.annotations?.[adoptAnnotation] !== 'true' || spec.version || spec.chartContent) return undefined;
   const deployed = revisions.find((one) => labelOf(one, 'status') === 'deployed');
   const { name, version } = (deployed && decode(deployed).chart?.metadata) ?? {};
-  // Another chart has other versions, and a tag or an archive's URL names its own.
+  // The version applies only to the same chart. A tagged reference or an archive URL already determines the version.
   const isSameChart = name === spec.chart?.split('/').at(-1);
   return isSameChart && typeof version === 'string' && /^v?\d[\w.+-]*$/.test(version) ? version : undefined;
 }
 
-/** Helm refuses to touch a release whose last operation seems to be in progress. Call this only when no Job runs. */
+/**
+ * Marks a pending revision as failed, because Helm refuses to change a release whose last operation seems to be in
+ * progress. Call this only when no Job runs.
+ */
 export async function failInterrupted(client: ApiClient, revision: Secret): Promise<void> {
   if (!labelOf(revision, 'status').startsWith('pending-')) return;
   const release = decode(revision);
@@ -67,7 +73,10 @@ export async function failInterrupted(client: ApiClient, revision: Secret): Prom
   await store(client, revision, { ...release, info }, { status: 'failed' });
 }
 
-/** Before an upgrade: Helm does not delete an object that a chart has dropped if the live object has this annotation. */
+/**
+ * Annotates the live objects that must be kept, before an upgrade. Helm then does not delete them if the chart drops
+ * them.
+ */
 export async function annotateKept(cluster: ClusterObjects, revisions: readonly Secret[]): Promise<void> {
   const current = revisions.find((one) => labelOf(one, 'status') === 'deployed') ?? revisions[0];
   if (!current) return;
@@ -78,7 +87,10 @@ export async function annotateKept(cluster: ClusterObjects, revisions: readonly 
     }
 }
 
-/** Before an uninstall, which goes by the stored manifest alone: takes out what must stay, and returns a note on each. */
+/**
+ * Removes the objects that must be kept from the stored manifest, which is all that an uninstall reads. Returns a note
+ * on each.
+ */
 export async function releaseKept(cluster: ClusterObjects, latest: Secret): Promise<string[]> {
   const release = decode(latest);
   const documents = await examine(cluster, latest, release);
@@ -115,7 +127,11 @@ function objectsIn(text: string, revision: Secret) {
   }
 }
 
-/** The revision's JSON. @throws AddonError */
+/**
+ * Returns the revision's JSON.
+ *
+ * @throws AddonError if it cannot be decoded
+ */
 export function textOf(revision: Secret): string {
   try {
     const packed = Buffer.from(Buffer.from(revision.data?.release ?? '', 'base64').toString('latin1'), 'base64');

@@ -1,4 +1,4 @@
-/** The kinds with which k3s describes Helm releases, as far as Trimast reads them. */
+/** The types of k3s' HelmChart and HelmChartConfig, limited to the fields that Trimast reads. */
 import type { PodSecurityContext, SecurityContext } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { addonGroup } from '../types.ts';
@@ -12,11 +12,17 @@ export const helmResources = {
 export const helmAddonName = 'helm';
 export const helmServiceAccount = 'trimast-helm';
 export const uninstallFinalizer = `${addonGroup}/uninstall`;
-/** On a chart's Jobs and on the revisions of its release: the UID of the HelmChart. */
+/** A label on a chart's Jobs and on the revisions of its release. Its value is the UID of the HelmChart. */
 export const chartLabel = `${addonGroup}/chart`;
-/** On a HelmChart that was copied with its release, with the value "true": Helm does not run until its inputs change. */
+/**
+ * Set to "true" on a HelmChart that was copied together with its release. Helm does not run until the chart's inputs
+ * change.
+ */
 export const adoptAnnotation = `${addonGroup}/adopt`;
-/** On a HelmChart: an administrator has reviewed the revisions up to this number, which must be `lastUnverified`. */
+/**
+ * An annotation on a HelmChart. It states that an administrator has reviewed the revisions up to this number, which
+ * must equal `lastUnverified`.
+ */
 export const trustAnnotation = `${addonGroup}/trust-revisions`;
 
 interface Named {
@@ -60,12 +66,12 @@ export interface ChartCondition {
 
 /** The latest Job. It is recorded before it is created. */
 export interface ChartRun {
-  /** 0: the release was adopted, and no Job has run. */
+  /** The run's sequence number. 0 means that the release was adopted and no Job has run. */
   readonly number: number;
-  /** A digest of everything that Helm is given. */
+  /** A digest of all of Helm's inputs. */
   readonly inputs: string;
   readonly state: 'Running' | 'Succeeded' | 'Failed';
-  /** Failed runs in a row with these inputs, and the last one's error and end. */
+  /** The number of consecutive failed runs with these inputs. `error` and `failedAt` describe the last one. */
   readonly failures: number;
   readonly error?: string | undefined;
   readonly failedAt?: string | undefined;

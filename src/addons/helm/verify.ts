@@ -1,6 +1,6 @@
 /**
- * Checks the revisions that were stored before their guard existed, which anybody with rights in the namespace may have
- * written. Helm may act on such a revision only if it names nothing but the release's own objects and runs no hook.
+ * Checks the revisions that were stored before their guard existed, which any user with rights in the namespace may
+ * have written. Helm may act on such a revision only if it lists only the release's own objects and runs no hook.
  */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
@@ -22,15 +22,15 @@ interface StoredRelease {
   readonly hooks?: readonly { readonly events?: readonly string[] }[];
 }
 
-/** Helm's own numbers start at 1, so any other label counts as 1. */
+/** Returns the revision number. Helm's numbers start at 1, and an invalid label counts as 1. */
 function numberOf(revision: Secret): number {
   const label = labelOf(revision, 'version');
   return /^[1-9]\d{0,8}$/.test(label) ? Number(label) : 1;
 }
 
-/** When the guard has just been created: the highest number of a revision that needs checking, or 0. */
+/** Returns the highest revision number that needs verification, or 0. Called just after the guard is created. */
 export function lastUnverified(chart: HelmChart, revisions: readonly Secret[], lastJob: Job | undefined): number {
-  // Whoever writes Secrets there can get a token of Helm's account anyway.
+  // A user who can write Secrets in kube-system can get a token for Helm's service account anyway.
   if (releaseOf(chart).namespace === systemNamespace) return 0;
   const writtenAt = ({ metadata }: TypedObject) => Number(metadata?.resourceVersion);
   const isUntouched =
@@ -41,7 +41,7 @@ export function lastUnverified(chart: HelmChart, revisions: readonly Secret[], l
   return isUntouched ? 0 : revisions.reduce((highest, one) => Math.max(highest, numberOf(one)), 0);
 }
 
-/** @throws AddonError if the next Job could be steered by a revision that is not verified */
+/** @throws AddonError if an unverified revision could influence the next Job */
 export async function verifyRevisions(
   cluster: ClusterObjects,
   chart: HelmChart,
@@ -89,7 +89,10 @@ async function requireOwned(cluster: ClusterObjects, object: Manifest, release: 
     throw new AddonError(`it lists ${describe(reference)}, which does not belong to the release`);
 }
 
-/** Refuses JSON that Go would read differently: it ignores the case of keys, and merges repeated ones. */
+/**
+ * Parses a revision. Rejects JSON that Go would read differently, because Go ignores the case of keys and merges
+ * repeated keys.
+ */
 function read(revision: Secret, { name, namespace }: ReleaseKey): StoredRelease {
   const text = textOf(revision);
   const release: StoredRelease = parsed(() => JSON.parse(text)) ?? {};
@@ -117,7 +120,10 @@ function countKeys(json: string): number {
   return count;
 }
 
-/** Helm splits a manifest at each line that starts with three dashes, whatever YAML says. */
+/**
+ * Returns the manifest's objects. Like Helm, it splits at every line that starts with three dashes, regardless of YAML
+ * syntax.
+ */
 function objectsIn(manifest: string): Manifest[] {
   const flatten = (value: unknown): Manifest[] => {
     const { items } = (value ?? {}) as { items?: unknown };

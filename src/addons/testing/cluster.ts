@@ -18,7 +18,7 @@ export async function addonCluster(options: AddonsOptions = {}) {
   let term = new AbortController();
   onTestFinished(() => term.abort());
 
-  /** Ends the controllers and starts new ones, as a change of leader does. */
+  /** Stops the controllers and starts new ones, as a change of leader does. */
   const lead = async (next: AddonsOptions = options, client: ApiClient = api.client) => {
     term.abort();
     term = new AbortController();
