@@ -31,14 +31,14 @@ it('options are checked and defaulted', () => {
   expect(() => resolveOptions(ingress, { args: 'debug' })).toThrow(/option args: expected flags/);
 });
 
-it('no entry point has a middleware, and routes can still name the retry', () => {
+it('no entry point has a middleware, but the retry middleware is defined for routes to use', () => {
   expect(traefikArguments({ namespace: 'a', name: 'b' }, '/c', []).filter((flag) => /middlewares/.test(flag))).toEqual(
     [],
   );
   expect(dynamicConfiguration.http.middlewares).toHaveProperty('retry');
 });
 
-it("a user's flag replaces the add-on's, in any case", () => {
+it("a user's flag replaces the add-on's flag, ignoring letter case", () => {
   const flags = traefikArguments({ namespace: 'a', name: 'b' }, '/c', ['--METRICS.prometheus=false']);
   expect(flags.filter((flag) => /metrics/i.test(flag))).toEqual(['--METRICS.prometheus=false']);
 });

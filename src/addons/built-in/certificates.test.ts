@@ -28,7 +28,7 @@ describe('render', () => {
     });
   });
 
-  test('another server, its CA and an IngressClass reach the issuer', () => {
+  test('a custom server, its CA and an IngressClass are set on the issuer', () => {
     expect(issuerSpec({ server: 'https://ca.internal/acme', ca: pem, 'ingress-class': 'nginx' })).toMatchObject({
       acme: {
         server: 'https://ca.internal/acme',
@@ -46,7 +46,7 @@ describe('render', () => {
     expect(JSON.stringify(manifests)).not.toContain('quay.io');
   });
 
-  test('Gateway API is passed to the controller alone, and only on request', () => {
+  test('only the controller gets --enable-gateway-api, and only if the option is set', () => {
     const having = (options?: Record<string, string>) =>
       render(options).filter((one) => JSON.stringify(one).includes('"--enable-gateway-api"'));
     expect(having()).toEqual([]);

@@ -19,7 +19,7 @@ const encode = (text: string | Buffer) => Buffer.from(text).toString('base64');
 const none = { secrets: new Map(), configMaps: new Map() };
 
 describe('installCommand', () => {
-  it("keeps a user's text as text", () => {
+  it('passes user text literally, without flag injection or variable expansion', () => {
     const set = { a: 'x,y', b: '$(password)', c: 3, d: 'true', e: '{x,y}' };
     const { args } = installCommand(chartOf({ chart: '--post-renderer=sh', set }, 'u'), undefined, none);
     expect(args.slice(-8)).toEqual([
@@ -28,7 +28,7 @@ describe('installCommand', () => {
     ]);
   });
 
-  it('gives the values of a HelmChartConfig last, and credentials by variable', () => {
+  it('passes HelmChartConfig values last, and credentials through environment variables', () => {
     const secrets = new Map<string, Record<string, string>>([
       ['more', { 'values.yaml': encode('two') }],
       ['login', { username: encode('me'), password: encode('secret') }],
@@ -103,7 +103,7 @@ describe('the controller', { timeout: 60_000 }, () => {
     return { ...cluster, job, storeRevision };
   }
 
-  it('lets no namespace administrator write a chart', async () => {
+  it('forbids a namespace administrator to write a HelmChart', async () => {
     const { client, clientFor } = await setUp();
     const rbac = (resource: string) => ({ group: 'rbac.authorization.k8s.io', version: 'v1', resource });
     const rules = [{ apiGroups: ['*'], resources: ['*'], verbs: ['*'] }];
