@@ -1,4 +1,4 @@
-/** What a migration knows about a cluster, and the marks by which it finds its own work again. */
+/** The model of a cluster during a migration, and the labels and annotations that record the migration's progress. */
 import { qualifiedResource } from '../api/status.ts';
 import type { KubernetesObject, TypedObject } from '../api/types.ts';
 import type { DiscoveredResource } from '../client/discovery.ts';
@@ -7,11 +7,14 @@ import type { DiscoveredResource } from '../client/discovery.ts';
 export const marks = {
   /** Annotation of every copied object: the ID of its source cluster. */
   source: 'migrate.trimast.io/source',
-  /** Label of an object that still lacks its status or field managers. Unlike an annotation, no ReplicaSet inherits it. */
+  /**
+   * Label of an object that still lacks its status or field managers. It is a label because a ReplicaSet would inherit
+   * an annotation.
+   */
   unfinished: 'migrate.trimast.io/unfinished',
   /** Annotation of a CronJob that is suspended only because it still runs in the source. */
   held: 'migrate.trimast.io/held',
-  /** Annotation of every copied object: a digest of its original at that time. */
+  /** Annotation of every copied object: a digest of its original at the time of the copy. */
   digest: 'migrate.trimast.io/digest',
   /** Annotations of a claim, described in `volumes/claim-mark.ts`. */
   data: 'migrate.trimast.io/data',
@@ -47,13 +50,13 @@ export function itemOf(resource: DiscoveredResource, object: KubernetesObject): 
   return { id: idOf(type, namespace, name), type, namespace, name, resource, object };
 }
 
-/** The objects of one cluster at one time. */
+/** A snapshot of one cluster's objects. */
 export class Inventory {
-  /** The UID of `kube-system`. */
+  /** Identifies the cluster: the UID of its `kube-system` namespace. */
   readonly id: string;
   readonly resources: readonly DiscoveredResource[];
   readonly items: readonly Item[];
-  /** Why a type could not be listed. */
+  /** The types that could not be listed, each with the reason. */
   readonly unreadable: ReadonlyMap<string, string>;
   readonly #byId: ReadonlyMap<string, Item>;
   readonly #byUid: ReadonlyMap<string | undefined, Item>;
@@ -96,19 +99,19 @@ export class Inventory {
 }
 
 export interface MigrationOptions {
-  /** Empty: all. */
+  /** The namespaces to migrate. An empty list selects all. */
   readonly namespaces: readonly string[];
   readonly exclude: readonly string[];
   readonly include: readonly string[];
-  /** From the source's name to the target's. */
+  /** Maps names in the source to names in the target. */
   readonly storageClasses: ReadonlyMap<string, string>;
   readonly nodes: ReadonlyMap<string, string>;
   readonly copyLive: boolean;
   /** `NAMESPACE/NAME` of claims whose earlier copy may be replaced although it has changed in the target. */
   readonly overwrite?: readonly string[];
-  /** Only examine the volumes, for which their writers need not stop. */
+  /** Only checks the volumes, which does not require stopping their writers. */
   readonly checkVolumes?: boolean;
-  /** The user knows that the values of Traefik's HelmChartConfig do not move. */
+  /** The user accepts that the values of Traefik's HelmChartConfig are not migrated. */
   readonly dropTraefikConfig?: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Creates the planned objects in the target. Every step can be repeated, and none replaces what somebody else made. */
+/**
+ * Creates the planned objects in the target. Every step is idempotent, and none replaces an object that the migration
+ * did not create.
+ */
 import type { Job } from '../api/generated/types/batch-v1.ts';
 import type { Service } from '../api/generated/types/core-v1.ts';
 import type { OwnerReference } from '../api/generated/types/meta-v1.ts';
@@ -18,7 +21,7 @@ export class ObjectWriter {
   readonly #client: HttpClient;
   readonly #plan: Plan;
   readonly #warn: (text: string) => void;
-  /** By ID, what this run has created or found. */
+  /** The objects that this run has created or found, by ID. */
   readonly #written = new Map<string, KubernetesObject>();
 
   constructor(client: HttpClient, plan: Plan, warn: (text: string) => void) {
@@ -27,7 +30,7 @@ export class ObjectWriter {
     this.#warn = warn;
   }
 
-  /** @returns the target's object, which is somebody else's if they created it since the plan was made */
+  /** @returns the target's object, which may be one that another client has created since the plan was computed */
   async write(copy: Copy): Promise<KubernetesObject> {
     const object = copy.present ?? (await this.#create(copy));
     this.#written.set(copy.id, object);
@@ -61,7 +64,10 @@ export class ObjectWriter {
     }).catch(unlessGone);
   }
 
-  /** Only owners that exist: the garbage collector deletes an object whose owners' UIDs are unknown. */
+  /**
+   * Returns references only to owners that exist in the target, because the garbage collector deletes an object whose
+   * owners' UIDs are unknown.
+   */
   #ownersOf({ object }: Item): OwnerReference[] {
     return (object.metadata?.ownerReferences ?? []).flatMap((reference) => {
       const id = this.#plan.source.withUid(reference.uid)?.id ?? '';
@@ -101,12 +107,14 @@ export class ObjectWriter {
   async #finish({ item, status, resume }: Copy): Promise<void> {
     let object = await this.#get(item);
     const isJob = item.type === jobType;
-    // A CronJob that somebody has resumed has later runs on record than the source.
+    // Keep the status of a CronJob that a user has resumed in the target, because it records later runs than the
+    // source's.
     const hasOwnStatus = isJob ? isJobFinished(object as Job) : item.type === cronJobType && !specOf(object).suspend;
     if (status && !hasOwnStatus) object = await this.#client.update(item.resource, { ...object, status }, 'status');
     if (isJob && resume && !isJobFinished(object as Job))
       throw new MigrationError('the target did not accept that it has finished, so it stays suspended');
-    // Server-side apply, as by Helm 4 or Flux, would otherwise conflict with the migration on every field.
+    // Restore the field managers. Otherwise server-side apply, as used by Helm 4 or Flux, would conflict with the
+    // migration on every field.
     const managedFields = item.object.metadata?.managedFields?.filter(({ subresource }) => subresource !== 'status');
     await this.#patch(item, {
       metadata: {
@@ -119,7 +127,10 @@ export class ObjectWriter {
     });
   }
 
-  /** Gives the `default` account that the target made the settings of the source's, where it has none. */
+  /**
+   * Copies settings from the source's `default` service account to the one that the target created, without overwriting
+   * any.
+   */
   async #completeAccount({ item, object }: Copy): Promise<void> {
     const { metadata, ...present } = await this.#get(item);
     const { [marks.unfinished]: _, ...labels } = object.metadata?.labels ?? {};
@@ -143,12 +154,15 @@ export class ObjectWriter {
   }
 }
 
-/** A controller may delete an object at once, such as a finished Job after its time to live. */
+/** Ignores NotFound: a controller may delete an object at once, such as a finished Job whose TTL has passed. */
 function unlessGone(error: unknown): void {
   if (!isReason(error, 'NotFound')) throw error;
 }
 
-/** Removes from the Service what the target has refused to allocate, and names it. */
+/**
+ * Removes the cluster IP or node port that the target refused to allocate from the Service, and returns which one it
+ * was.
+ */
 function releaseAddress(service: Service, error: unknown): string | undefined {
   if (!(error instanceof ApiError) || error.reason !== 'Invalid') return undefined;
   const before = JSON.stringify(service);

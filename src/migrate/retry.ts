@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError, type StatusReason } from '../api/status.ts';
 import { backoffMs } from '../client/backoff.ts';
 
-/** About 10 s in all, which outlasts a leader election. */
+/** The retries take about 10 s in total, which outlasts a leader election. */
 const maxAttempts = 8;
 const passing: readonly StatusReason[] = [
   'ServiceUnavailable',
@@ -12,7 +12,7 @@ const passing: readonly StatusReason[] = [
   'Conflict',
 ];
 
-/** Repeats an idempotent step after a failure that may pass. */
+/** Retries an idempotent step after transient failures. */
 export async function retrying<T>(step: () => Promise<T>, alsoIf?: (error: ApiError) => boolean): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {

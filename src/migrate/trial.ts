@@ -1,4 +1,6 @@
-/** Has the target validate the planned objects with dry runs, so that a rejection shows before the source is stopped. */
+/**
+ * Validates the planned objects in the target with dry runs, so that rejections are found before the source is stopped.
+ */
 import { ApiError } from '../api/status.ts';
 import { findKind } from '../client/discovery.ts';
 import type { HttpClient } from '../client/http-client.ts';
@@ -9,11 +11,11 @@ import type { Copy, Plan } from './plan/plan.ts';
 
 const maxParallelRequests = 16;
 
-/** Objects of a CRD that is still to be copied cannot be tried. Services are not, since their addresses can give way. */
+/** Skips objects whose CRD has not been copied yet. Also skips Services, because a rejected address can be replaced. */
 export async function withTrial(plan: Plan, target: HttpClient): Promise<Plan> {
   const findings = new Findings();
   const attempt = async ({ id, item, object }: Copy) => {
-    // A namespace that does not exist yet would reject everything.
+    // Use `default` if the namespace does not exist yet, because the target would reject every object in it.
     const isMoved = item.namespace !== undefined && !plan.target.get(`namespaces/${item.namespace}`);
     const namespace = isMoved ? 'default' : item.namespace;
     const onWarning = (text: string) => {
@@ -28,7 +30,8 @@ export async function withTrial(plan: Plan, target: HttpClient): Promise<Plan> {
       });
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      // Other failures, and policies, may depend on what does not exist yet. The real creation reports them.
+      // Other failures, including policy denials, may be caused by objects that do not exist yet. The real create
+      // reports them.
       const isInvalid =
         ['Invalid', 'BadRequest'].includes(error.reason) && !/admission ?(webhook|policy)/i.test(error.message);
       if (isInvalid)

@@ -1,4 +1,7 @@
-/** Earlier copies are never updated. This finds those whose original has changed or gone since. */
+/**
+ * Finds the objects whose original has changed or been deleted since they were copied. Earlier copies are never
+ * updated.
+ */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -7,9 +10,9 @@ import { isOurs, type PlanContext } from './context.ts';
 import type { Copy } from './plan.ts';
 import { isHistory } from './select.ts';
 
-/** What each cluster fills in for itself, and what users change to stop the source. */
+/** Spec fields that each cluster fills in itself, or that users change to stop the source's workloads. */
 const volatileSpec = ['suspend', 'clusterIP', 'clusterIPs', 'volumeName', 'claimRef'];
-/** Types whose deletion takes no other data with it. */
+/** Types whose objects can be deleted without losing other data. */
 const disposable = /^(configmaps|secrets|services|deployments\.apps|daemonsets\.apps|ingresses\.networking\.k8s\.io)$/;
 
 function contentOf({ apiVersion, metadata, status, spec, ...rest }: KubernetesObject): object {
@@ -33,7 +36,9 @@ function isMap(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The target may have added defaults. */
+/**
+ * Whether `whole` contains everything in `part`. Extra fields are allowed, because the target may have added defaults.
+ */
 function isPartOf(part: unknown, whole: unknown): boolean {
   if (Array.isArray(part))
     return Array.isArray(whole) && part.length === whole.length && part.every((one, i) => isPartOf(one, whole[i]));
@@ -58,7 +63,8 @@ export function checkChanges(copies: readonly Copy[], { source, target, options,
   }
   for (const { id, type, namespace, object } of target.items) {
     const isSelected = !namespace || options.namespaces.length === 0 || options.namespaces.includes(namespace);
-    // Some objects inherit their owner's annotations, and a class can be the migration's own invention.
+    // Skip owned objects, which may inherit their owner's annotations, and storage classes, which the migration may
+    // have created without an original.
     const isCopy = isOurs(object, source) && !object.metadata?.ownerReferences?.length && type !== classType;
     if (isSelected && isCopy && !source.get(id) && !source.unreadable.has(type))
       findings.add('warning', 'These were copied earlier, and the source no longer has them', id);

@@ -1,4 +1,7 @@
-/** A HelmChart moves or stays together with what it needs. Alone, it would install its application on empty volumes. */
+/**
+ * A HelmChart is copied only together with the objects that it needs. Alone, it would install its application on empty
+ * volumes.
+ */
 
 import { type HelmChart, type HelmChartConfig, releaseOf } from '../../addons/helm/types.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
@@ -9,7 +12,7 @@ import { claimsOfSet, podSpecOf } from './workloads.ts';
 
 export const chartType = 'helmcharts.helm.cattle.io';
 export const chartConfigType = 'helmchartconfigs.helm.cattle.io';
-/** The controller makes its keys itself, so no release lists them. */
+/** The Sealed Secrets controller generates its own keys, so no release lists them. */
 const sealingKeyLabel = 'sealedsecrets.bitnami.com/sealed-secrets-key';
 
 export interface ChartSelection {
@@ -20,7 +23,7 @@ export interface ChartSelection {
 }
 
 export interface UserSelection {
-  /** By `--namespace` or `--exclude`. */
+  /** Whether `--namespace` or `--exclude` leaves the item out. */
   isLeftOut(item: Item): boolean;
   isIncluded(item: Item): boolean;
 }

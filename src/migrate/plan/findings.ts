@@ -12,7 +12,7 @@ export interface Finding {
   readonly subjects: string[];
 }
 
-/** Collects findings, so that each text is reported once with all that it applies to. */
+/** Collects findings, so that each text is reported once with all its subjects. */
 export class Findings {
   readonly #byText = new Map<string, Finding>();
   readonly #known = new Set<string>();

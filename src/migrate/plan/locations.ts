@@ -1,6 +1,6 @@
 /**
- * Finds from the objects alone that a claim would get storage that is not its own, so that a dry run can say so. Two
- * names can still lead to one directory, which only the copier can see. Pure.
+ * Detects claims that would get storage that is already in use. It reads only API objects, so it works in a dry run.
+ * Two different paths can still lead to one directory, which only the copier can detect. Pure.
  */
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -28,7 +28,7 @@ function overlaps(a: Location | undefined, b: Location | undefined): boolean {
   return contains(a, b) || contains(b, a);
 }
 
-/** The NFS and SMB drivers use the same keys in a class and in a volume, in any case. */
+/** The NFS and SMB drivers use the same case-insensitive keys in a class and in a volume. */
 function shareOf(attributes: Record<string, string> = {}): Location | undefined {
   const lowered = Object.fromEntries(Object.entries(attributes).map(([key, value]) => [key.toLowerCase(), value]));
   const { server, share, source, subdir = '' } = lowered;
@@ -40,7 +40,8 @@ function locationOf({ spec }: PersistentVolume): Location | undefined {
   const path = (spec?.hostPath ?? spec?.local)?.path;
   if (path) return at('node', path);
   if (spec?.nfs?.server) return at(`nfs ${spec.nfs.server}`, spec.nfs.path);
-  // Handles are not compared between clusters: two installations of one driver can hand out the same one.
+  // Volume handles are not compared between clusters, because two installations of one driver can assign the same
+  // handle.
   return shareOf(spec?.csi?.volumeAttributes);
 }
 
@@ -61,7 +62,7 @@ function shareMachine({ source, target }: Clusters): boolean {
 const inSource = (location: Location | undefined, source: Inventory) =>
   volumesOf(source).find((other) => overlaps(location, locationOf(other)));
 
-/** Why the claim must not be copied to this volume of the target. */
+/** Returns why the claim must not be copied to this volume of the target, or undefined. */
 export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: Clusters): string | undefined {
   const { source, target } = clusters;
   const name = volume.metadata?.name;
@@ -74,7 +75,8 @@ export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: 
   const owner = namesake?.spec?.claimRef;
   if (owner && !isFor(namesake, claim))
     return `PersistentVolume ${name} belongs to the claim ${owner.namespace}/${owner.name} in the source`;
-  // A volume around this one is no conflict: a provisioner mounts the directory in which it makes the others.
+  // A volume that contains this one is not a conflict: a provisioner mounts the parent directory of the volumes that it
+  // creates.
   const neighbor = volumesOf(target).find(
     (other) =>
       other.metadata?.name !== name &&
@@ -86,8 +88,9 @@ export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: 
 }
 
 /**
- * Checks all that a new claim could be bound to.
- * @returns the name of the target's volume that has the name of the claim's volume in the source, if it is free
+ * Checks every volume that a new claim could be bound to.
+ *
+ * @returns the name of the claim's source volume, if the target has a free volume with that name
  */
 export function checkNewVolume(claim: Item, className: string, context: PlanContext): string | undefined {
   const { source, target, findings } = context;
@@ -118,7 +121,10 @@ export function checkNewVolume(claim: Item, className: string, context: PlanCont
   return reserved ? undefined : chosen?.metadata?.name;
 }
 
-/** Without `subDir`, the directory is named after the new volume. */
+/**
+ * Returns the location that the class would provision for the claim. Without `subDir`, the directory is named after the
+ * new volume.
+ */
 function provisionedAt(storageClass: StorageClass | undefined, { namespace = '', name }: Item): Location | undefined {
   const entries = Object.entries(storageClass?.parameters ?? {}).map(([key, value]) => [
     key.toLowerCase(),

@@ -1,4 +1,4 @@
-/** From the inventories of both clusters to what must be done, and what the user must know first. Pure. */
+/** Computes the migration's steps and findings from the inventories of both clusters. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -15,7 +15,10 @@ import { isCustom, type Transformed, transform } from './transform.ts';
 import { planRechecks, planVolumes, type VolumeGroup } from './volumes.ts';
 import { workloadTypes } from './workloads.ts';
 
-/** In order. Nothing that can start a pod, which includes an operator's objects, comes before the volume data. */
+/**
+ * The stages, in execution order. Volume data is copied before anything that can start a pod, including an operator's
+ * custom resources.
+ */
 export const stages = [
   'namespaces and definitions',
   'service accounts',
@@ -24,12 +27,12 @@ export const stages = [
   'configuration',
   'custom resources',
   'workload history',
-  // Before their operators, which would otherwise create them anew.
+  // These come before their operators, which would otherwise create them again.
   'workloads of operators',
   'webhook servers',
   'webhooks',
   'workloads',
-  // These could reject or rescale what comes before.
+  // These come last, because they could reject or rescale the earlier objects.
   'quotas, autoscalers, policies and charts',
 ] as const;
 export type Stage = (typeof stages)[number];
@@ -47,9 +50,9 @@ export interface Plan {
   readonly target: Inventory;
   readonly record: SourceRecord;
   readonly copies: readonly Copy[];
-  /** Those whose data is not there yet. */
+  /** The volumes whose data has not been copied yet. */
   readonly volumes: readonly VolumeGroup[];
-  /** Those that an earlier run has finished, and whose source may have changed since. */
+  /** The volumes that an earlier run has copied, and whose source may have changed since. */
   readonly rechecks?: readonly VolumeGroup[];
   /** IDs of finished claims that the source still writes to. */
   readonly stale?: readonly string[];
@@ -95,7 +98,10 @@ export function planMigration(
   return { source, target, record: context.record, copies, volumes, ...finished, findings: findings.all() };
 }
 
-/** The target makes this account itself in each namespace that the migration creates. */
+/**
+ * Whether this is the `default` account that the target creates automatically in a namespace that the migration
+ * created.
+ */
 function isDefaultAccount({ type, name, namespace }: Item, { source, target }: PlanContext): boolean {
   return (
     type === 'serviceaccounts' && name === 'default' && isOurs(target.get(`namespaces/${namespace}`)?.object, source)
@@ -121,7 +127,7 @@ function stageOf(
   if (firstTypes.includes(type)) return 'namespaces and definitions';
   if (type === 'serviceaccounts') return 'service accounts';
   if (type === claimType || type === 'persistentvolumes') return 'volumes';
-  // Otherwise another Service could be given their address at random.
+  // Services with a fixed address come early, or another Service could be assigned that address at random.
   if (type === 'services' && (object as Service).spec?.clusterIP) return 'services with their addresses';
   if (lastTypes.test(type)) return 'quotas, autoscalers, policies and charts';
   if (backendsOf(item).length > 0 || type.includes('webhookconfigurations.')) return 'webhooks';

@@ -1,4 +1,7 @@
-/** Users stop the source's workloads before their data is copied. The record remembers how they ran until then. */
+/**
+ * Users stop the source's workloads before their data is copied. The record keeps the workloads' state from before they
+ * were stopped.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { claimType, cronJobType, type Inventory, idOf } from '../model.ts';
@@ -6,10 +9,10 @@ import { scalableTypes, specOf } from './workloads.ts';
 
 /** Keyed by the IDs of the source's objects. */
 export interface SourceRecord {
-  /** The last count above zero. */
+  /** Each workload's last non-zero replica count. */
   readonly replicas: Readonly<Record<string, number>>;
   readonly activeCronJobs: Readonly<Record<string, true>>;
-  /** Where a claim was last mounted. */
+  /** The node on which each claim was last mounted. */
   readonly claimNodes: Readonly<Record<string, string>>;
 }
 

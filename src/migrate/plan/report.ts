@@ -1,9 +1,9 @@
-/** The plan as text for people, and as JSON. */
+/** Renders the plan as text and as JSON. */
 import type { Level } from './findings.ts';
 import type { Plan } from './plan.ts';
 import { storedRelease } from './system-objects.ts';
 
-/** Of a warning. JSON has them all. */
+/** The most subjects printed for a finding that is not a blocker. The JSON output lists them all. */
 const maxSubjects = 8;
 const headings: Readonly<Record<Level, string>> = {
   blocker: 'Must be resolved first',

@@ -45,7 +45,7 @@ export function planStorage(selected: readonly Item[], context: PlanContext): St
   const copied = new Set<string>();
   const shared = new Set<string>();
   const sharedVolumes = new Set<string | undefined>();
-  /** Classes that keep their name, with Trimast's driver behind it: charts and claim templates then stay valid. */
+  /** Classes that keep their name but use Trimast's driver, so that charts and claim templates stay valid. */
   const aliases = new Set<string>();
   for (const item of selected)
     if (item.type === classType && nodeLocalProvisioners.has((item.object as unknown as StorageClass).provisioner))
@@ -142,7 +142,7 @@ function checkClassNames({ source, target, options, findings }: PlanContext): vo
   }
 }
 
-/** Changes `claim` in place. */
+/** Checks that the target has the claim's class, and adapts the access modes of `claim` in place. */
 function fitToClass(
   id: string,
   claim: PersistentVolumeClaim,

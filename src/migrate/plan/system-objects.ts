@@ -1,4 +1,7 @@
-/** What belongs to the source cluster itself: state that every cluster makes anew, and what k3s brings along. */
+/**
+ * Identifies objects that belong to the source cluster itself: state that every cluster generates, and k3s' bundled
+ * components.
+ */
 import { guardedAnnotation } from '../../addons/helm/guard.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
@@ -21,7 +24,10 @@ const runtimeTypes = new Set([
 ]);
 const systemGroups = /(^|\.)(k3s\.cattle\.io|trimast\.io|internal\.apiserver\.k8s\.io|storagemigration\.k8s\.io)$/;
 
-/** A second pod network or Service proxy would break the target's own. */
+/**
+ * Includes the namespaces of network plugins, because a second pod network or service proxy would break the target's
+ * own.
+ */
 export const systemNamespaces: ReadonlySet<string> = new Set([
   'kube-system',
   'kube-public',
@@ -32,7 +38,7 @@ export const systemNamespaces: ReadonlySet<string> = new Set([
   'tigera-operator',
 ]);
 
-/** The manifests that k3s writes itself. Those that users put beside them have other names. */
+/** The manifests that k3s writes itself. Users' manifests in the same directory have other names. */
 const k3sManifests =
   /^(ccm|coredns|local-storage|rolebindings|runtimes|traefik|aggregated-metrics-reader|auth-delegator|auth-reader|resource-reader|metrics-(apiservice|server-deployment|server-service))$/;
 const k3sReleases = /^traefik(-crd)?$/;

@@ -1,4 +1,4 @@
-/** The ingress add-on is no Helm chart, so the values that configure k3s' Traefik have no effect in the target. */
+/** The ingress add-on is not a Helm chart, so the values that configure k3s' Traefik have no effect in the target. */
 import type { HelmChartConfig } from '../../addons/helm/types.ts';
 import { readYaml } from '../../lib/yaml/index.ts';
 import { chartConfigType, chartType } from './charts.ts';
@@ -8,10 +8,13 @@ export const traefikConfigId = `${chartConfigType}/kube-system/traefik`;
 const maxSettingChars = 200;
 const restrictsAccess =
   /middleware|allowlist|whitelist|sourcerange|trustedips|auth|tls|redirect|expose|hostip|loadbalancer|service\.(type|annotations|enabled)|networkpolicy|plugin|asdefault|namespaces|ingressclass/i;
-/** The report may end up in a log. */
+/** Values that are hidden in the report, because it may end up in a log. */
 const isConfidential = /^env\b|\.(string)?data\.|authorization|token|secret|passw|key|credential|hmac|users/i;
 
-/** @param selected IDs of what is copied. A user's own chart of that name takes the values along */
+/**
+ * @param selected the IDs of the copied objects. If they include a user's own `traefik` chart and its config, no values
+ * are lost
+ */
 export function checkTraefikConfig(selected: ReadonlySet<string>, { source, options, findings }: PlanContext): void {
   const config = source.get(traefikConfigId)?.object as HelmChartConfig | undefined;
   if (!config || (selected.has(`${chartType}/kube-system/traefik`) && selected.has(traefikConfigId))) return;

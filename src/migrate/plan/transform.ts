@@ -18,7 +18,7 @@ export interface Transformed {
 }
 
 const bindingAnnotations = /^(pv|volume|volume\.beta)\.kubernetes\.io\/(?!mount-options)/;
-/** Their controllers stay behind, or add them again. */
+/** Finalizers to drop: their controllers either do not run in the target, or add them again there. */
 const sourceFinalizers =
   /^(kubernetes\.io\/|service\.kubernetes\.io\/|wrangler\.cattle\.io\/|batch\.kubernetes\.io\/|external-(provisioner|attacher))/;
 
@@ -45,7 +45,8 @@ export function transform(item: Item, context: PlanContext): Transformed {
       retainVolume(object as PersistentVolume);
       break;
     case chartType:
-      // Helm would otherwise run at once, and upgrade a chart without a version to the newest.
+      // Adopt the release. Otherwise Helm would run at once, and upgrade a chart that has no pinned version to the
+      // newest one.
       if (revisionsOf(item, context.source).length > 0) object.metadata!.annotations![adoptAnnotation] = 'true';
       break;
     case 'secrets':
@@ -58,7 +59,8 @@ export function transform(item: Item, context: PlanContext): Transformed {
       if (context.target.ofType(item.type).length > 0) dropAnnotations(object, /\/is-default-class$/);
       break;
   }
-  // Operators keep facts there that they cannot observe again, such as that a pipeline has run.
+  // Keep a custom resource's status. Operators store facts there that they cannot observe again, such as that a
+  // pipeline has run.
   const keepsStatus = isCustom(item, context) && item.resource.group !== 'helm.cattle.io' && status !== undefined;
   if (!keepsStatus) return { object };
   if (!item.resource.subresources.includes('status')) return { object: { ...object, status } };
@@ -108,7 +110,9 @@ function resetGenerations(value: unknown, generation: number | undefined): unkno
   );
 }
 
-/** Every Job is created suspended. A finished one gets its result, after which it starts no pod. */
+/**
+ * Every Job is created suspended. A finished Job then gets its final status, so it starts no pod when it is resumed.
+ */
 function transformJob(item: Item, object: KubernetesObject, { findings, target }: PlanContext): Transformed {
   const { spec, metadata } = object as Job;
   const original = item.object as Job;

@@ -1,4 +1,6 @@
-/** Groups the claims that must share a node, chooses that node, and refuses copies that would be wrong. */
+/**
+ * Groups the claims that must share a node, chooses that node, and reports blockers for copies that would be unsafe.
+ */
 import type { Node, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { claimType, type Item, idOf, labelOf } from '../model.ts';
@@ -12,17 +14,19 @@ import { findWriters, howToStop } from './writers.ts';
 
 export interface VolumeCopy {
   readonly claim: Copy;
-  /** Absent: the scheduler follows the volume's node affinity. */
+  /** The node for the source's helper pod. If absent, the scheduler follows the volume's node affinity. */
   readonly sourceNode: string | undefined;
   /** Whether `--overwrite-volume` names it. */
   readonly overwrite?: boolean;
 }
 
-/** Claims that some pod mounts together. One helper pod mounts them all in the target, so they get one node. */
+/**
+ * Claims that a pod mounts together. One helper pod mounts them all in the target, so they are placed on the same node.
+ */
 export interface VolumeGroup {
   readonly namespace: string;
   readonly volumes: readonly VolumeCopy[];
-  /** Where all their workloads may run. The first is preferred. */
+  /** The nodes on which all workloads of these claims may run. The first is preferred. */
   readonly nodes: readonly string[];
 }
 
@@ -35,7 +39,7 @@ const isDone = ({ present }: Copy) => present !== undefined && markOf(present).s
 const isOverwritten = ({ item }: Copy, { options }: PlanContext) =>
   options.overwrite?.includes(`${item.namespace}/${item.name}`) ?? false;
 
-/** The claims that have not been handed to their workloads yet. */
+/** Plans the copies of the claims that have not been released to their workloads yet. */
 export function planVolumes(copies: readonly Copy[], storage: StoragePlan, context: PlanContext): VolumeGroup[] {
   const { target, findings } = context;
   const withData = copies.filter(({ id }) => storage.copied.has(id));
@@ -69,8 +73,8 @@ export function planVolumes(copies: readonly Copy[], storage: StoragePlan, conte
 }
 
 /**
- * Claims that were handed over by an earlier run. Those that the source still writes to are `stale`. The others are
- * `rechecks`: the copier compares them with the source.
+ * Classifies the claims that an earlier run has released. A claim is `stale` if the source still writes to it. The
+ * others are `rechecks`, which the copier compares with the source.
  */
 export function planRechecks(
   copies: readonly Copy[],
@@ -81,7 +85,7 @@ export function planRechecks(
   const done = copies.filter((copy) => storage.copied.has(copy.id) && isDone(copy));
   const isStale = (copy: Copy) => writers.has(copy.id) && !isOverwritten(copy, context);
   const settled = new Map(done.filter((copy) => !isStale(copy)).map((copy) => [copy.id, copy]));
-  // Their volumes exist, so the scheduler finds their node.
+  // These volumes already exist, so allow all nodes and let the scheduler pick the right one.
   const nodes = context.target.ofType('nodes').map(({ name }) => name);
   const rechecks = groupUses([...settled.keys()], claimUses(copies, context)).map(({ claims }) => {
     const volumes = claims.map((id) => volumeCopyOf(settled.get(id)!, context));
@@ -138,7 +142,7 @@ function claimUses(copies: readonly Copy[], context: PlanContext): ClaimUse[] {
     const ordinals = item.type === 'statefulsets.apps' ? claimsOfSet(item, context) : [];
     return [[], ...ordinals].map((own) => ({ claims: [...own, ...named(item, spec)], spec }));
   });
-  // Operators' pods have no template that we could read.
+  // An operator's pods have no readable template, so use the pods themselves.
   const ofOperators = source.ofType('pods').flatMap((pod) => {
     const controller = source.controllerOf(pod);
     if (!controller || workloadTypes.includes(controller.type)) return [];
@@ -149,7 +153,7 @@ function claimUses(copies: readonly Copy[], context: PlanContext): ClaimUse[] {
   return [...ofWorkloads, ...ofOperators];
 }
 
-/** The connected components of claims, joined by their uses. */
+/** Groups the claims into connected components, where claims that are used together are connected. */
 function groupUses(ids: readonly string[], uses: readonly ClaimUse[]): { claims: string[]; specs: PodSpec[] }[] {
   const groupOf = new Map(ids.map((id) => [id, { claims: [id], specs: [] as PodSpec[] }]));
   for (const { claims, spec } of uses) {
@@ -173,7 +177,7 @@ function sourceNodeOf({ id }: Copy, context: PlanContext): string | undefined {
     .ofType('pods')
     .some(({ namespace, object }) => claimNames(object).some((name) => idOf(claimType, namespace, name) === id));
   if (spec?.nodeAffinity || !spec?.hostPath) return isMounted ? record.claimNodes[id] : undefined;
-  // On any other node, the helper would find an empty directory and copy that.
+  // The node must be known: on any other node, the helper would find an empty directory and copy that.
   if (!record.claimNodes[id] && source.ofType('nodes').length > 1)
     findings.add(
       'blocker',
@@ -192,7 +196,10 @@ function originOf({ claim }: VolumeCopy, context: PlanContext): string {
   );
 }
 
-/** Volumes of different source nodes go to different nodes while there are enough, so replicas stay apart. */
+/**
+ * Chooses the preferred node. Volumes from different source nodes go to different nodes if there are enough, so that
+ * replicas stay apart.
+ */
 function preferNode(
   origin: string,
   eligible: readonly string[],

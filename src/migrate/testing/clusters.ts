@@ -1,4 +1,4 @@
-/** Inventories made from a few lines, for tests of the plan. */
+/** Builds small inventories for tests of the plan. */
 import type { KubernetesObject, ObjectMeta } from '../../api/types.ts';
 import type { DiscoveredResource } from '../../client/discovery.ts';
 import { classType, Inventory, type Item, itemOf, type MigrationOptions, marks } from '../model.ts';
@@ -44,7 +44,7 @@ export const copiedEarlier = (annotations = {}): ObjectMeta => ({
 export const node = (name: string) =>
   item(`nodes/${name}`, { metadata: { labels: { 'kubernetes.io/hostname': name } } });
 
-/** A bound claim in `shop` with its volume, as k3s makes them. */
+/** Returns a bound claim in the namespace `shop` and its volume, as k3s creates them. */
 export function claim(name: string, volumeSpec: object = onNode('old-1'), spec: object = {}): Item[] {
   return [
     item(`persistentvolumeclaims/shop/${name}`, {
@@ -110,7 +110,7 @@ export function plan(items: readonly Item[], scene: Scene = {}): Plan {
 export const idsOf = ({ copies }: Plan) => copies.map(({ id }) => id);
 export const copyOf = ({ copies }: Plan, id: string) => copies.find((copy) => copy.id === id)!;
 
-/** `LEVEL: TEXT: SUBJECTS` of each finding, a line each. */
+/** Formats each finding as one line: `LEVEL: TEXT: SUBJECTS`. */
 export function findingsOf({ findings }: Plan): string {
   return findings.map(({ level, text, subjects }) => `${level}: ${text}: ${subjects.join(', ')}`).join('\n');
 }

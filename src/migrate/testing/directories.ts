@@ -20,13 +20,16 @@ type Side = 'source' | 'target';
 export const shell = (directory: string, script: string) =>
   execFileSync('bash', ['-ec', script], { cwd: directory, encoding: 'utf8' });
 
-/** Independent of the migration's own checksums. `format` is for find's `-printf`. */
+/**
+ * Lists a directory's files and hashes, independently of the migration's own checksums. `format` is for find's
+ * `-printf`.
+ */
 export const contentsOf = (directory: string, format = '%y %m %Ts %l') =>
   shell(directory, `find . -printf '%p ${format}\\n' | sort; find . -type f -exec md5sum {} + | sort`);
 
 export class Directories {
   readonly root = mkdtempSync(join(tmpdir(), 'trimast-copier-'));
-  /** By the claim's name. A test may point them elsewhere. */
+  /** The directory of each claim, by name. A test may change these paths. */
   readonly source: Record<string, string> = {};
   readonly target: Record<string, string> = {};
   /** The target's claims, by name. */
@@ -37,7 +40,7 @@ export class Directories {
   sourceUid: string | undefined;
   readonly volumePatches: object[] = [];
   readonly messages: string[] = [];
-  /** Called before and after each script and each write to the API. It may throw, or change files. */
+  /** Called before and after each script and each API write. It may throw, or change files. */
   onStep: (step: string) => void = () => undefined;
   /** Replaces a script before it runs. */
   rewrite = (script: string): string => script;
@@ -51,7 +54,7 @@ export class Directories {
       }
   }
 
-  /** Gives the target a claim that an earlier run has left with these annotations. */
+  /** Creates a target claim with these annotations, as if an earlier run had left it. */
   leave(name: string, annotations: object): void {
     this.claims.set(name, { metadata: copiedEarlier(annotations), status: { phase: 'Bound' } });
   }
@@ -60,7 +63,11 @@ export class Directories {
     return this.claims.get(name)?.metadata?.annotations?.[marks.data];
   }
 
-  /** The volume steps of one run. @returns the claims whose copy is behind the source */
+  /**
+   * Runs the volume steps of one migration.
+   *
+   * @returns the claims whose copy is stale
+   */
   async migrate(scene: Scene = {}): Promise<string[]> {
     const target = [...this.claims].map(([name, object]) =>
       item(idOf(claimType, 'shop', name), structuredClone(object)),

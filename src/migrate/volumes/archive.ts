@@ -1,13 +1,13 @@
 /**
- * Reads a volume as a tar archive. When a command ends while its reader is behind, Kubernetes can drop the rest of the
- * output and still report success. So the command ends the archive with a trailer, and waits until that has arrived.
+ * Reads a volume as a tar archive. If a command exits while its reader lags, Kubernetes can drop the rest of the output
+ * and still report success. The command therefore appends a trailer, and waits for the reader to acknowledge it.
  */
 import { randomUUID } from 'node:crypto';
 import { MigrationError } from '../model.ts';
 import type { Helper } from './helper-pods.ts';
 import { scripts } from './scripts.ts';
 
-/** The trailer is part of the output. tar ignores what follows an archive. */
+/** Yields the archive followed by the trailer, which tar ignores. */
 export async function* readArchive(helper: Pick<Helper, 'stream'>, claim: string): AsyncIterable<Buffer> {
   const trailer = Buffer.from(randomUUID());
   const arrival = Promise.withResolvers<void>();

@@ -1,9 +1,14 @@
 /**
- * How far a claim of the target is, as kept in its annotations.
+ * The copy progress of a claim in the target, as stored in its annotations.
  *
- *   migrate.trimast.io/data   `copying`: created, and not written yet. `copying HELPER`: being written.
- *                             `copied SOURCE-STAMP TARGET-STAMP`: verified. `done`: handed to its workloads.
- *   migrate.trimast.io/copy   A `CopyRecord` in JSON, with `copied` and `done`. Release 21eb6bf does not write it.
+ * `migrate.trimast.io/data` is one of:
+ * - `copying`: created, and not written yet.
+ * - `copying HELPER`: being written.
+ * - `copied SOURCE-STAMP TARGET-STAMP`: verified.
+ * - `done`: released to its workloads.
+ *
+ * `migrate.trimast.io/copy` is a `CopyRecord` in JSON, in the states `copied` and `done`. Release 21eb6bf does not
+ * write it.
  */
 import type { TypedObject } from '../../api/types.ts';
 import { annotationOf, marks } from '../model.ts';
@@ -14,18 +19,18 @@ export interface Snapshot {
   readonly checksums: string;
 }
 
-/** The source before a copy, and the target after it. */
+/** Snapshots of the source before a copy, and of the target after it. */
 export interface CopyRecord {
   readonly source: Snapshot;
   readonly target: Snapshot;
-  /** Of the claim in the source. */
+  /** The UID of the claim in the source. */
   readonly sourceUid?: string | undefined;
 }
 
 export interface ClaimMark {
   readonly state: 'new' | 'copying' | 'copied' | 'done';
   readonly record?: CopyRecord | undefined;
-  /** Of the state `copied`. */
+  /** The target's stamp, present in the state `copied`. */
   readonly targetStamp?: string | undefined;
 }
 
@@ -35,14 +40,17 @@ export function isSame(a: Snapshot | undefined, b: Snapshot): boolean {
   return b.checksums !== '' && a?.checksums === b.checksums && a.stamp === b.stamp;
 }
 
-/** A claim without the annotation was copied before it had a volume. Its workloads may have used it since. */
+/**
+ * A claim without the annotation counts as done: it was copied before it had a volume, and its workloads may have used
+ * it since.
+ */
 export function markOf(claim: TypedObject | undefined): ClaimMark {
   const [state, second, targetStamp] = (annotationOf(claim, marks.data) ?? 'done').split(' ');
   if (state === 'copying') return { state: second ? 'copying' : 'new' };
   return { state: state === 'copied' ? 'copied' : 'done', record: recordOf(claim), targetStamp };
 }
 
-/** A damaged record proves nothing, just as a missing one. */
+/** A corrupt record is treated like a missing one. */
 function recordOf(claim: TypedObject | undefined): CopyRecord | undefined {
   try {
     const record = JSON.parse(annotationOf(claim, marks.copy) ?? '') as CopyRecord;

@@ -1,6 +1,6 @@
 /**
- * The claims that a run copies, as the two APIs show them. Each change of a claim's mark requires the value before it,
- * so of two runs at once only the later one can finish.
+ * Reads and marks the claims that a run copies. Each change of a mark is conditional on its previous value, so if two
+ * runs overlap, only the later one can finish.
  */
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
@@ -17,7 +17,7 @@ export const nameOf = ({ namespace, name }: Item): string => `${namespace}/${nam
 export class Claims {
   readonly #source: Pick<ApiClient, 'list'>;
   readonly #target: ApiClient;
-  /** By ID, the target's claim as this run knows it. */
+  /** The last state of each target claim that this run has seen, by ID. */
   readonly #known = new Map<string, TypedObject>();
 
   constructor(source: Pick<ApiClient, 'list'>, target: ApiClient) {
@@ -50,7 +50,7 @@ export class Claims {
     this.#known.set(claim.id, { metadata: { annotations } });
   }
 
-  /** The claim must be bound, as it is while a helper mounts it. */
+  /** Returns the claim's PersistentVolume. The claim must be bound, which it is while a helper mounts it. */
   volumeOf(claim: Item): Promise<PersistentVolume> {
     return retrying(async () => {
       const { spec } = await this.#target.get<PersistentVolumeClaim>(resources.persistentVolumeClaims, claim);

@@ -22,7 +22,7 @@ const describeError = ({ message, cause }: Error): string =>
   `${message}${cause ? `: ${describeError(cause as Error)}` : ''}`;
 const failureOf = (run: Promise<unknown>) => run.then(() => 'no failure', describeError);
 
-/** The run fails with `reason`, and changes no file on either side. */
+/** Expects the run to fail with `reason` and to change no file on either side. */
 async function expectRefusal(world: Directories, reason: RegExp, scene = {}): Promise<void> {
   const before = contentsOf(world.root, withChangeTimes);
   expect(await failureOf(world.migrate(scene))).toMatch(reason);
@@ -225,7 +225,7 @@ describe('interruptions', () => {
     expect(world.stateOf()).toBe('done');
   });
 
-  /** The kernel ends tar with SIGXFSZ in the middle of the large file. */
+  /** The kernel kills tar with SIGXFSZ in the middle of the large file. */
   async function killedInTar() {
     const parts = filled();
     parts.world.rewrite = (script) => (script === scripts.unpack ? `ulimit -c 0 -f 100; ${script}` : script);

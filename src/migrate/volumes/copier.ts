@@ -1,11 +1,11 @@
 /**
  * Copies volumes from a helper pod in the source to one in the target, through this process, in three steps.
  *
- * 1. `check` looks at both sides of every volume, and refuses the run before any file is written.
- * 2. `copyGroup` looks again, copies, and compares the copy with the source as it was before.
- * 3. `release` makes sure that no source has changed since, and hands the claims to their workloads.
+ * 1. `check` examines both sides of every volume, and refuses the run before any file is written.
+ * 2. `copyGroup` examines them again, copies, and compares the copy with a prior snapshot of the source.
+ * 3. `release` verifies that no source has changed since, and releases the claims to their workloads.
  *
- * Files of the target are deleted only if `decide` has proof that this migration wrote them, or the user's consent.
+ * Files in the target are deleted only if `decide` has proof that this migration wrote them, or the user's consent.
  */
 import type { PersistentVolumeClaim, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { parseQuantity, unitValue } from '../../api/meta/quantity.ts';
@@ -37,7 +37,7 @@ export interface CopierParts {
   readonly copyLive: boolean;
   readonly tell: (text: string) => void;
   readonly warn: (text: string) => void;
-  /** Lets the copier compare the PersistentVolume that a claim has got with those of both clusters. */
+  /** Lets the copier compare a claim's new PersistentVolume with the existing volumes of both clusters. */
   readonly clusters?: Pick<Plan, 'source' | 'target'>;
 }
 
@@ -59,7 +59,7 @@ interface Examined {
 interface Root {
   readonly identity: string;
   readonly extId?: string | undefined;
-  /** For messages. */
+  /** The name to show in messages. */
   readonly name: string;
 }
 
@@ -71,7 +71,7 @@ export class VolumeCopier {
   readonly stale: string[] = [];
   readonly #parts: CopierParts;
   readonly #claims: Claims;
-  /** By ID, the latest snapshots of this run. */
+  /** The latest snapshots of this run, by claim ID. */
   readonly #sources = new Map<string, Snapshot>();
   readonly #targets = new Map<string, Snapshot>();
   /** Groups that an earlier run has finished, and whose source is unchanged. */
@@ -82,10 +82,14 @@ export class VolumeCopier {
     this.#claims = new Claims(parts.source, parts.target);
   }
 
-  /** Creates the claims and writes nothing to them. @throws MigrationError with every volume that is refused */
+  /**
+   * Creates the claims and checks them, without writing any files.
+   *
+   * @throws MigrationError that lists every refused volume
+   */
   async check(groups: readonly VolumeGroup[]): Promise<void> {
     const refusals = new Map<VolumeCopy['claim'], string>();
-    /** By identity, the directories that no target may be. */
+    /** The directories that must not be used as a target, keyed by identity. */
     const taken = new Map<string, Root[]>();
     const roots = new Map<VolumeCopy['claim'], Root>();
     for (const group of groups)
@@ -96,7 +100,7 @@ export class VolumeCopier {
         for (const reading of readings) await this.#createClaim(reading);
         if (await this.#isCurrent(readings)) return void this.#current.add(group);
         for (const { claim } of readings) {
-          // Without a record, only a look at the files can tell whether the volume is current.
+          // Without a record, the files must be examined first, because the volume may be up to date.
           const user = this.#claims.markOf(claim.item).record && (await this.#claims.userOf(claim.item));
           if (user) refusals.set(claim, inUse(user.metadata!.name!, nameOf(claim.item)));
         }
@@ -114,7 +118,8 @@ export class VolumeCopier {
       });
     for (const [claim, root] of roots) {
       const alike = taken.get(root.identity) ?? [];
-      // mkfs.ext4 gives every root the inode number 2, and a change time in whole seconds.
+      // Different ext4 roots can have the same identity: mkfs.ext4 gives each the inode number 2, and a change time in
+      // whole seconds. Compare the file system IDs too.
       const other = alike.find(({ extId }) => !extId || !root.extId || extId === root.extId)?.name;
       if (other) refusals.set(claim, (await this.#notOurs(claim, `${sameStorage} ${other}. ${giveAnother}`)).message);
       else taken.set(root.identity, [...alike, root]);
@@ -138,7 +143,7 @@ export class VolumeCopier {
   /** Hands the claims over to their workloads. */
   async release(groups: readonly VolumeGroup[]): Promise<void> {
     const volumes = groups.flatMap((group) => group.volumes);
-    // The first volume may have been copied hours ago.
+    // Check every source again, because the first volume may have been copied hours ago.
     for (const volume of volumes) {
       const { id, item } = volume.claim;
       const stamp = await this.#inSource(volume, (from) => from.stamp());
@@ -163,7 +168,10 @@ export class VolumeCopier {
     );
   }
 
-  /** Runs `work` while each volume has a helper in the source. One each, since they may be on different nodes. */
+  /**
+   * Runs `work` while each volume is mounted in a source helper pod. Each volume has its own helper, because they may
+   * be on different nodes.
+   */
   async #reading(
     rest: readonly VolumeCopy[],
     open: readonly Reading[],
@@ -212,7 +220,10 @@ export class VolumeCopier {
       throw new MigrationError(`somebody else has created ${claim.id} in the target: migrate again`);
   }
 
-  /** The volumes of one pod are judged together, so that it never gets old data in one and new data in another. */
+  /**
+   * Whether all volumes of a group are up to date. They are checked together, so that a pod never gets old data in one
+   * and new data in another.
+   */
   async #isCurrent(readings: readonly Reading[]): Promise<boolean> {
     for (const { claim, from, overwrite } of readings) {
       const { state, record } = this.#claims.markOf(claim.item);
@@ -258,7 +269,10 @@ export class VolumeCopier {
     return { verdict, source, target };
   }
 
-  /** The user's next step is to delete the claim, which must not delete somebody else's files. */
+  /**
+   * Retains the volume before refusing it. The user's next step is to delete the claim, which must not delete files
+   * that are not the migration's.
+   */
   async #notOurs({ item }: VolumeCopy['claim'], reason: string): Promise<Refused> {
     await this.#claims.retainVolume(item);
     return new Refused(reason);
@@ -298,7 +312,8 @@ export class VolumeCopier {
 
   async #clear({ claim, from, to }: Pair, { verdict, target }: Examined): Promise<void> {
     if (verdict === 'copy') await to.run(scripts.startJournal);
-    // Some file systems give a directory another inode number on each machine. The journal shows through those too.
+    // Detect shared storage by looking for the journal in the source. This also works on file systems whose inode
+    // numbers differ between machines.
     const isShared = await from.hasJournal();
     if (isShared || (await to.stamp()) !== target.stamp) {
       if (verdict === 'copy') await to.run(scripts.removeJournal);
@@ -312,7 +327,7 @@ export class VolumeCopier {
     await to.run(scripts.clearOwn);
   }
 
-  /** The journal goes only once the record has replaced it as the proof. */
+  /** Records the copy. The journal is removed only afterwards, when the record has replaced it as proof. */
   async #finish({ claim, to }: Pair, source: Snapshot, target: Snapshot, isDone: boolean): Promise<void> {
     const state = isDone ? 'done' : `copied ${source.stamp || 'unverified'} ${target.stamp}`;
     await this.#claims.mark(claim.item, state, { source, target, sourceUid: claim.item.object.metadata?.uid });

@@ -10,7 +10,7 @@ import type { ObjectKey } from '../../client/types.ts';
 import { MigrationError } from '../model.ts';
 
 const channels = { stdin: 0, stdout: 1, stderr: 2, status: 3, close: 255 } as const;
-/** Only the first can close the input. Trimast has it, and nothing that runs in the source needs it. */
+/** Only v5 can close standard input. Trimast supports it, and no command that runs in the source needs it. */
 const protocols = ['v5.channel.k8s.io', 'v4.channel.k8s.io'];
 const maxMessageBytes = 16 * 1024 * 1024;
 const maxErrorChars = 2_000;
@@ -25,7 +25,7 @@ export interface ExecOptions {
   readonly signal: AbortSignal;
 }
 
-/** The command's output. It ends without an error only if the server has reported exit code 0. */
+/** Yields the command's output. The stream ends without an error only if the server reports exit code 0. */
 export async function* exec(access: ClusterAccess, pod: ObjectKey, options: ExecOptions): AsyncIterable<Buffer> {
   const socket = await connect(access, pod, options);
   const output = new Readable({ highWaterMark: outputBufferBytes, read: () => socket.isPaused && socket.resume() });

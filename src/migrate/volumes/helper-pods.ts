@@ -1,4 +1,7 @@
-/** Pods that mount claims and wait for commands. They are all that a migration ever creates or deletes in the source. */
+/**
+ * Manages the pods that mount claims and run commands. They are the only objects that a migration creates or deletes in
+ * the source.
+ */
 import type { Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -17,7 +20,10 @@ const hopeless = /^(ImagePullBackOff|InvalidImageName|ErrImageNeverPull|CreateCo
 export interface HelperSettings {
   readonly side: 'source' | 'target';
   readonly image: string;
-  /** The label's value: helpers of a migration to another cluster are left alone. */
+  /**
+   * The value of the helper label. Helpers of a migration to another cluster have a different value and are not
+   * touched.
+   */
   readonly targetId: string;
   readonly signal: AbortSignal;
   readonly tell: (text: string) => void;
@@ -26,7 +32,7 @@ export interface HelperSettings {
 export interface Helper {
   readonly name: string;
   stream(script: string, claim: string, stdin?: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
-  /** For scripts with a short output. */
+  /** Runs a script with a short output, and returns that output. */
   text(script: string, claim: string, stdin?: AsyncIterable<Buffer>): Promise<string>;
 }
 
@@ -76,7 +82,7 @@ export class HelperPods {
     return result;
   }
 
-  /** Removes what an earlier run has left, which also ends any copy that it still makes. */
+  /** Removes the helper pods of an earlier run, which also stops any copy still in progress. */
   async removeLeftovers(pods: readonly Pod[]): Promise<void> {
     const ours = pods.filter(({ metadata }) => metadata?.labels?.[marks.helper] === this.#settings.targetId);
     for (const { metadata } of ours) await this.#remove(metadata!.namespace!, metadata!.name!);
@@ -132,7 +138,10 @@ export class HelperPods {
   }
 }
 
-/** It meets the baseline Pod Security Standard. It has no `fsGroup`, which would change the files' owners. */
+/**
+ * Builds a helper pod that meets the baseline Pod Security Standard. It has no `fsGroup`, which would change the files'
+ * owners.
+ */
 export function helperPod(
   namespace: string,
   claims: readonly string[],
@@ -163,7 +172,7 @@ export function helperPod(
           image,
           imagePullPolicy: 'IfNotPresent',
           command: ['sleep', 'infinity'],
-          // A quota may demand both.
+          // A ResourceQuota may require both requests and limits.
           resources: { requests: { cpu: '10m', memory: '32Mi' }, limits: { cpu: '1', memory: '512Mi' } },
           securityContext: {
             runAsUser: 0,

@@ -36,7 +36,7 @@ export class MountedVolume {
     return (await this.#read(scripts.emptiness, /^(empty|filled)$/)) === 'empty';
   }
 
-  /** Empty if the volume is live and could not be read. */
+  /** Returns the volume's stamp, or an empty string if the volume is live and could not be read. */
   stamp(): Promise<string> {
     return this.#unlessLive(this.#read(scripts.stamp, /^\w{32}$/), '');
   }
@@ -53,12 +53,15 @@ export class MountedVolume {
     return this.#read(scripts.identity, /^\d+:[\d.]+$/);
   }
 
-  /** The ID of an ext2, ext3 or ext4 file system. The IDs of other types can differ between two mounts of one. */
+  /**
+   * Returns the ID of an ext2, ext3 or ext4 file system. Other types are ignored, because their IDs can differ between
+   * two mounts of the same file system.
+   */
   async extId(): Promise<string | undefined> {
     return /^ext\S+ (\w+)$/.exec(await this.run(scripts.fileSystem))?.[1];
   }
 
-  /** Whether the directory with this identity is the volume's root, or lies below it. */
+  /** Whether the directory with this identity is the volume's root or is below it. */
   async contains(identity: string): Promise<boolean> {
     const found = await this.run(findDirectory(BigInt(identity.split(':')[0]!)));
     return found.split('\n').includes(identity);

@@ -1,9 +1,9 @@
 /**
- * What helper pods run in a volume's directory. They need bash, GNU tar, find, xargs and coreutils.
+ * The scripts that helper pods run in a volume's directory. They need bash, GNU tar, find, xargs and coreutils.
  *
- * While a target volume is filled, its root holds a journal: one line for each name that the migration is about to
- * delete or write, with a slash after a directory, and a last line `./` if no file is half written. After a kill, the
- * journal tells the migration's files from anybody else's.
+ * While a target volume is filled, its root holds a journal. It has one line for each name that the migration is about
+ * to delete or write, with a slash after a directory, and a last line `./` if no file is half written. After a kill,
+ * the journal distinguishes the migration's files from all others.
  */
 
 const tar = `tar --numeric-owner --acls --xattrs --xattrs-include='user.*' --xattrs-include=security.capability`;
@@ -16,7 +16,10 @@ const isData = `! -path ${journal} ! \\( -path ./lost+found -type d -empty \\)`;
 const names = `find . -mindepth 1 ${isData} \\( -type d -printf '%p/\\n' -o -print \\)`;
 const distinctLines = 'sort -u -S 64M | wc -l';
 const identity = `-printf '%i:%C@\\n'`;
-/** Files of a live volume vanish during a search. One that cannot be read fails the checksums later. */
+/**
+ * Ignores errors, because files in a live volume can vanish during a search. An unreadable file fails the checksums
+ * later.
+ */
 const search = (expression: string) => `{ find . ${expression} || true; }`;
 const keepingRootTime = (script: string) => `time=$(find . -maxdepth 0 -printf %T@); ${script}; touch -m -d "@$time" .`;
 const maxEmptyDirectories = 100_000;
@@ -34,7 +37,10 @@ const clear = `find . -mindepth 1 ${isData} -delete`;
 export const scripts = {
   /** Allocated bytes, then the number of files. It is an estimate, so files may vanish meanwhile. */
   measure: `{ du -s -B1 . || true; } | cut -f1; ${search('-printf .')} | wc -c`,
-  /** Changes with any change of a file, without reading it. Not comparable between volumes. */
+  /**
+   * A digest of names, sizes and change times, which detects any change without reading the files. It is not comparable
+   * between volumes.
+   */
   stamp: `find . -mindepth 1 ! -path ${journal} -printf '%C@ %s %p\\0' | ${sorted} | ${digest}`,
   /** `empty` or `filled`. */
   emptiness: `first=$(find . -mindepth 1 ${isData} -printf filled -quit); echo "\${first:-empty}"`,
@@ -42,9 +48,9 @@ export const scripts = {
   identity: `find . -maxdepth 0 ${identity}`,
   /** The file system's type and ID. */
   fileSystem: `stat -f -c '%T %i' .`,
-  /** The identities of empty directories, which is what a new volume inside this one looks like. */
+  /** The identities of empty directories. A new target volume that is nested in this one would be among them. */
   emptyDirectories: `n=0; ${search(`-type d -empty ${identity}`)} | while read -r line; do ((n++ >= ${maxEmptyDirectories})) || echo "$line"; done`,
-  /** Exit code 1 says that a file changed while it was read, which the verification finds too. */
+  /** Exit code 1 means that a file changed while it was read. It is ignored, because verification detects that too. */
   pack: `${tar} --format=posix --sparse --blocking-factor=128 --warning=no-file-ignored -cf - . || [ $? = 1 ]`,
   /** `ours` if the journal lists every file, and none but the last was written after the journal. */
   authorship: `${accounted}; if is_accounted; then echo ours; else echo unknown; fi`,
@@ -58,8 +64,8 @@ export const scripts = {
   /** tar lists each name before it creates the file. `cat` reads the archive's padding, so the sender is not cut off. */
   unpack: `${tar} --same-owner --same-permissions --delay-directory-restore --warning=no-timestamp -v --quoting-style=literal --index-file=${journal} -xf - && echo ./ >>${journal} && cat >/dev/null && sync -f .`,
   /**
-   * A digest of names, types, modes, owners, times and link targets, then one of contents. tar skips sockets, and the
-   * journal disturbs the root's time.
+   * Prints a digest of names, types, modes, owners, times and link targets, and then a digest of the contents. Sockets
+   * are excluded because tar skips them, and the root's time because the journal changes it.
    */
   checksums: [
     `find . -path . -printf '%m %U %G\\0' -o ! -type s ${isData} -printf '%y %m %U %G %Ts %l %p\\0' | ${sorted} | ${digest}`,

@@ -1,9 +1,12 @@
-/** `local-path` ignores a claim's size, so its data may be larger. Trimast enforces it. */
+/**
+ * Computes the size that a copied claim needs. `local-path` does not enforce a claim's size, so the data may exceed it,
+ * but Trimast does.
+ */
 
 const mib = 1024 * 1024;
 /** The default of mkfs.ext4. */
 const bytesPerInode = 16 * 1024;
-/** For the journal and inode tables, and some room to go on writing. */
+/** Allows for the journal, the inode tables and some free space. */
 const overheadFactor = 1.25;
 const overheadBytes = 8 * mib;
 
@@ -12,7 +15,7 @@ export interface Usage {
   readonly files: number;
 }
 
-/** The size in MiB that holds the data, or undefined if the requested size does. */
+/** Returns the size in MiB that the data needs, or undefined if the requested size is enough. */
 export function enlargedMib(requestedBytes: number, { bytes, files }: Usage): number | undefined {
   const needed = Math.max(bytes, files * bytesPerInode) * overheadFactor + overheadBytes;
   return needed > requestedBytes ? Math.ceil(needed / mib) : undefined;

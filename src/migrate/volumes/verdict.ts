@@ -1,4 +1,4 @@
-/** Whether a volume is copied, kept or refused, given what both sides hold. Pure. */
+/** Decides whether a volume is copied, kept or refused, from the contents of both sides. Pure. */
 import { type ClaimMark, isSame, type Snapshot } from './claim-mark.ts';
 
 export interface Contents extends Snapshot {
@@ -11,14 +11,17 @@ export interface Evidence {
   readonly target: Contents;
   /** Whether the target's journal accounts for all its files. */
   readonly isAccounted: boolean;
-  /** Of the claim in the source. */
+  /** The UID of the claim in the source. */
   readonly sourceUid?: string | undefined;
   /** Whether `--overwrite-volume` names the claim. */
   readonly overwrite: boolean;
 }
 
 export type Refusal = 'occupied' | 'unaccounted' | 'diverged' | 'emptied' | 'replaced';
-/** `resume` clears what the journal lists. `copy` clears all that the target holds. */
+/**
+ * `resume` deletes only the files that the journal lists before copying. `copy` deletes everything in the target volume
+ * first.
+ */
 export type Verdict = 'keep' | 'resume' | 'copy' | Refusal;
 
 export function decide({ mark, source, target, isAccounted, sourceUid, overwrite }: Evidence): Verdict {
