@@ -61,7 +61,7 @@ const ownedBy = ({ apiVersion, kind, metadata }: KubernetesObject) => [
   { apiVersion: apiVersion!, kind: kind!, name: metadata!.name!, uid: metadata!.uid! },
 ];
 
-test('a migration that dies after each of its writes ends complete, and is safe at every point', async () => {
+test('a migration that is killed after each of its writes completes when resumed, and is safe at every point', async () => {
   const key = (name: string) => ({ namespace: 'shop', name });
   await createNamespace('shop');
   const job = await source.create<KubernetesObject>(resources.jobs, {
@@ -136,7 +136,7 @@ test('no workload is created after the target has rejected an object', async () 
   expect((await target.list(resources.jobs, { namespace: 'strict' })).items).toEqual([]);
 });
 
-test('a trial finds invalid objects and unknown fields, and stores nothing', async () => {
+test('the dry run finds invalid objects and unknown fields, and stores nothing', async () => {
   await createNamespace('newer');
   for (const name of ['fine', 'invalid', 'unknown'])
     await source.create(resources.configMaps, {

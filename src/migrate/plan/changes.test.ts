@@ -15,11 +15,14 @@ function changesSince(original: Item, now: Item[], hasDigest: boolean): string {
   return findingsOf(plan(now, { target, record }));
 }
 
-test.each([true, false])('a changed or deleted original is reported, but not a stopped one (digest: %s)', (digest) => {
-  expect(changesSince(web('v1'), [web('v2', 0)], digest)).toMatch(/differ from their earlier copies.*shop\/web/);
-  expect(changesSince(web('v1'), [], digest)).toMatch(/no longer has them.*shop\/web/);
-  expect(changesSince(web('v1'), [web('v1', 0)], digest)).toBe('');
-});
+test.each([true, false])(
+  'reports an original that was changed or deleted, but not one that was scaled to zero (digest: %s)',
+  (digest) => {
+    expect(changesSince(web('v1'), [web('v2', 0)], digest)).toMatch(/differ from their earlier copies.*shop\/web/);
+    expect(changesSince(web('v1'), [], digest)).toMatch(/no longer has them.*shop\/web/);
+    expect(changesSince(web('v1'), [web('v1', 0)], digest)).toBe('');
+  },
+);
 
 test('a field that was removed from the original is reported', () => {
   expect(changesSince(web('v1', 2, { paused: true }), [web('v1')], true)).toContain('differ');

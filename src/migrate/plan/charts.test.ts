@@ -30,7 +30,7 @@ function application(namespace: string) {
 
 describe('a HelmChart', () => {
   test.each(['kube-system', 'site'])(
-    'moves with its release, claims and Secrets in %s, and adopts them',
+    'is copied with its release, claims and Secrets in %s, and is marked to adopt the release',
     (namespace) => {
       const items = application(namespace);
       const result = plan([...items, item('secrets/kube-system/unrelated')]);
@@ -47,7 +47,7 @@ describe('a HelmChart', () => {
     ['site', { exclude: ['secrets/site/vault.v1'] }],
     ['kube-system', { exclude: ['persistentvolumeclaims/kube-system/data'] }],
     ['kube-system', { exclude: ['secrets/kube-system/more-values'] }],
-  ])('for %s stays behind with %o', (namespace, scene) => {
+  ])('with a release in %s is not copied when the options are %o', (namespace, scene) => {
     const result = plan(application(namespace), scene);
     expect(idsOf(result).filter((id) => id.includes('/kube-system/'))).toEqual([]);
     expect(findingsOf(result)).toMatch(/HelmCharts stay behind.*kube-system\/vault/);
@@ -74,19 +74,22 @@ extraObjects: [{kind: Secret, stringData: {auth: hunter2}}, {spec: {headers: {Au
 additionalArguments: [--entryPoints.web.http.middlewares=office@file, --providers.consul.token=hunter2]`;
   const config = item(id, { spec: { valuesContent, valuesSecrets: [{ name: 'more' }] } });
 
-  test.each([{}, { include: [id] }, { exclude: [id] }, { namespaces: ['site'] }])('blocks with %o', (scene) => {
-    const findings = findingsOf(plan([config, item('namespaces/site')], scene));
-    expect(findings).toMatch(/^blocker: .*--drop-traefik-config: MAY RESTRICT ACCESS: .*office@file.*level: DEBUG/m);
-    expect(findings).toContain('Secret kube-system/more');
-    expect(findings).not.toMatch(/hunter2|--include/);
-  });
+  test.each([{}, { include: [id] }, { exclude: [id] }, { namespaces: ['site'] }])(
+    'blocks the migration with the options %o',
+    (scene) => {
+      const findings = findingsOf(plan([config, item('namespaces/site')], scene));
+      expect(findings).toMatch(/^blocker: .*--drop-traefik-config: MAY RESTRICT ACCESS: .*office@file.*level: DEBUG/m);
+      expect(findings).toContain('Secret kube-system/more');
+      expect(findings).not.toMatch(/hunter2|--include/);
+    },
+  );
 
-  test('is a warning once its loss is confirmed, and no finding without values', () => {
+  test('is only a warning with --drop-traefik-config, and is not reported if it has no values', () => {
     expect(findingsOf(plan([config], { dropTraefikConfig: true }))).toMatch(/^warning: .*office@file[^\n]*$/);
     expect(findingsOf(plan([item(id, { spec: { valuesContent: '# nothing\n' } })]))).toBe('');
   });
 
-  test('blocks if its values cannot be read', () => {
+  test('blocks the migration if its values cannot be parsed', () => {
     expect(findingsOf(plan([item(id, { spec: { valuesContent: 'a: [' } })]))).toMatch(/^blocker: .*not valid YAML/);
   });
 });

@@ -25,7 +25,7 @@ test.each([
   expect(blockers).toEqual(Array(count).fill(expect.stringContaining('same storage as photos of the source')));
 });
 
-test('the same path blocks on the same machine, and is a warning on another', () => {
+test('the same host path is a blocker on the same machine, and a warning on another', () => {
   const path = { hostPath: { path: '/nas/photos' } };
   const source = [...photos(path), machine('boot')];
   const target = (bootID: string) => [nasClass(), volume('photos', path), machine(bootID)];
@@ -46,7 +46,7 @@ test("a claim keeps its volume's name, and cannot get another application's volu
   expect(blockersOf(source, target)).toEqual([expect.stringContaining('same storage as music of the target')]);
 });
 
-test("a provisioner's own volume, which holds all that it provisions, is no conflict", () => {
+test("a provisioner's own volume, which contains all volumes that it provisions, is not a conflict", () => {
   const root = volume('provisioner', { ...share(''), claimRef: { name: 'provisioner' } }, 'Bound');
   expect(
     blockersOf(photos({ hostPath: { path: '/photos' } }), [nasClass(), volume('photos', share('a')), root]),

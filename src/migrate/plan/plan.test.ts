@@ -17,7 +17,7 @@ const fromAddon = (name: string) => ({
 const widgets = item(`${crdType}/widgets.example.test`, { spec: { versions: [{ name: 'v1', served: true }] } });
 
 describe('selection', () => {
-  test("k3s' own objects stay behind without a word, and a user's manifests and charts move", () => {
+  test("k3s' own objects are skipped silently, and a user's manifests and charts are copied", () => {
     const result = plan([
       item('clusterroles.rbac.authorization.k8s.io/local-path-provisioner-role', {
         metadata: fromAddon('local-storage'),
@@ -40,13 +40,13 @@ describe('selection', () => {
     expect(result.findings).toEqual([]);
   });
 
-  test('other objects of system namespaces are named, and move with --include', () => {
+  test('other objects in system namespaces are reported, and copied with --include', () => {
     const items = [item('secrets/kube-system/sealed-secrets-key1')];
     expect(findingsOf(plan(items))).toMatch(/--include: secrets\/kube-system\/sealed-secrets-key1/);
     expect(idsOf(plan(items, { include: ['*sealed-secrets*'] }))).toEqual([items[0]!.id]);
   });
 
-  test('excluding a namespace excludes its contents, and nothing with a longer name', () => {
+  test('excluding a namespace excludes its contents, but not a namespace whose name starts the same', () => {
     const items = ['namespaces/a', 'namespaces/ab', 'secrets/a/x', 'secrets/ab/x'].map((id) => item(id));
     expect(idsOf(plan(items, { exclude: ['namespaces/a'] }))).toEqual(['namespaces/ab', 'secrets/ab/x']);
     expect(idsOf(plan(items, { namespaces: ['a'] }))).toEqual(['namespaces/a', 'secrets/a/x']);
@@ -58,7 +58,7 @@ describe('selection', () => {
     { namespaces: ['shpo'] },
     { nodes: new Map([['a', 'b']]) },
     { storageClasses: new Map([['a', 'local']]) },
-  ])('a misspelt option blocks: %o', (scene) =>
+  ])('an option that matches nothing is a blocker: %o', (scene) =>
     expect(findingsOf(plan([item('secrets/shop/a')], scene))).toMatch(/^blocker: --/),
   );
 
@@ -80,7 +80,7 @@ describe('selection', () => {
     expect(plan([widgets, ...items], scene).copies).toHaveLength(21);
   });
 
-  test('a kind that an add-on provides names the add-on', () => {
+  test('the finding for a missing kind names the add-on that provides it', () => {
     const result = plan([item('middlewares.traefik.io/shop/auth')], { lacking: ['middlewares.traefik.io'] });
     expect(findingsOf(result)).toContain('Run "trimast addon enable ingress"');
   });
@@ -104,7 +104,7 @@ describe('selection', () => {
 });
 
 describe('workloads', () => {
-  test('one that was scaled to zero since an earlier run gets its replicas back', () => {
+  test('a workload that was scaled to zero since an earlier run gets its replicas back', () => {
     const { record } = plan([deployment('shop/web', 3)]);
     const stopped = [deployment('shop/web', 0)];
     expect(plan(stopped, { record: plan(stopped, { record }).record }).copies[0]!.object.spec).toMatchObject({
@@ -113,7 +113,7 @@ describe('workloads', () => {
     expect(findingsOf(plan(stopped))).toContain('will have none in the target');
   });
 
-  test('history starts no pods, and is not added to a workload that exists', () => {
+  test('old ReplicaSets are copied with zero replicas, and not at all if the workload exists in the target', () => {
     const set = item('replicasets.apps/shop/web-1', {
       metadata: controlledBy('deployments.apps/shop/web'),
       spec: { replicas: 2, template },
@@ -146,7 +146,7 @@ describe('workloads', () => {
     );
   });
 
-  test("a selector for a source's node is reported, or replaced", () => {
+  test('a selector for a source node is reported unless the node is mapped to a target node', () => {
     const items = [deployment('shop/web', 1, { nodeSelector: { 'kubernetes.io/hostname': 'old-1' } })];
     expect(findingsOf(plan(items))).toContain('No node of the target matches');
     expect(findingsOf(plan(items, { nodes: new Map([['old-1', 'new-2']]) }))).not.toContain('No node');

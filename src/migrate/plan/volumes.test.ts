@@ -30,7 +30,7 @@ const statefulSet = (spec: object = {}) =>
   });
 
 describe('classes', () => {
-  test('local-path keeps its name, gets the local driver and is not a second default', () => {
+  test('local-path keeps its name, gets the local driver and does not become a second default class', () => {
     const metadata = { annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' } };
     const result = plan([
       ...claim('data'),
@@ -68,7 +68,7 @@ describe('writers', () => {
   const pod = (fields: object = {}) =>
     item('pods/shop/db-0', { metadata: controlledBy(statefulSet().id), spec: mounting(['data']), ...fields });
 
-  test('a writer blocks unless told otherwise, but not a reader or a pod that has ended', () => {
+  test('a pod that writes to a claim is a blocker without --copy-live, but a reader or a finished pod is not', () => {
     const items = [...claim('data'), statefulSet()];
     expect(blockersOf([...items, pod()])).toContain('kubectl scale -n shop statefulset/db --replicas=0');
     expect(blockersOf([...items, pod()], { copyLive: true })).toBe('');
@@ -111,15 +111,15 @@ test.each([
     [item('namespaces/shop', { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'restricted' } } })],
     'run as root',
   ],
-])('%s blocks', (_, items, target, text) => expect(blockersOf(items, { target })).toContain(text));
+])('%s is a blocker', (_, items, target, text) => expect(blockersOf(items, { target })).toContain(text));
 
-test('a claim that is done is never copied again', () => {
+test('a claim marked done is not planned for copying, but one marked copied is', () => {
   const withState = (state: string) => ({ target: [item(id, { metadata: copiedEarlier({ [marks.data]: state }) })] });
   expect(plan(claim('data'), withState('done')).volumes).toEqual([]);
   expect(plan(claim('data'), withState('copied a b')).volumes).toHaveLength(1);
 });
 
-test("a pod's claims stay together, and replicas stay apart", () => {
+test("a pod's claims go to one node, and the claims of different replicas go to different nodes", () => {
   const claims = [0, 1].flatMap((ordinal) =>
     ['data', 'wal'].flatMap((name) => claim(`${name}-db-${ordinal}`, onNode(`old-${ordinal}`))),
   );

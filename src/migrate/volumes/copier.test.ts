@@ -75,14 +75,14 @@ describe('a target volume is refused before anything is written', () => {
   test.each([
     ['different', '$RANDOM$RANDOM', /no failure/],
     ['the same', '1f', /same storage/],
-  ])('unless two new ext4 roots, made in one second, are on different file systems: %s', async (_, id, result) => {
+  ])('unless two ext4 roots with the same identity are on different file systems: %s', async (_, id, result) => {
     const { world } = filled(['data', 'other']);
     const stat = `stat() { echo "ext2/ext3 ${id}"; }`;
     world.rewrite = (script) => (script === scripts.identity ? 'echo 2:1700000000.0000000000' : `${stat}; ${script}`);
     expect(await failureOf(world.migrate())).toMatch(result);
   });
 
-  test('but not for an empty lost+found, which stays', async () => {
+  test('but not for an empty lost+found, which is kept', async () => {
     const { world, to } = filled();
     shell(to, 'mkdir lost+found');
     await world.migrate();
@@ -90,7 +90,7 @@ describe('a target volume is refused before anything is written', () => {
   });
 });
 
-test('shared storage whose inode numbers differ between the clusters is found before it is cleared', async () => {
+test('if it shares storage with the source, even when the inode numbers differ between the clusters', async () => {
   const { world, from } = filled();
   world.target.data = from;
   world.leave('data', { 'migrate.trimast.io/data': 'copying helper' });
@@ -115,7 +115,7 @@ test('an image without GNU find is named as the cause, before anything is writte
 });
 
 describe('verification', () => {
-  test('a file that is damaged on its way fails the copy', async () => {
+  test('a file that is corrupted in transit fails the copy', async () => {
     const { world, from, to } = filled();
     at(world, `after target ${scripts.unpack}`, to, `echo two >d/file; touch -r ${from}/d/file d/file`);
     expect(await failureOf(world.migrate())).toMatch(/contents of its files differ after the copy/);
@@ -136,7 +136,7 @@ describe('verification', () => {
     await expectCopy(world);
   });
 
-  test('--copy-live reports such a source as stale', async () => {
+  test('--copy-live reports a source that changes during the copy as stale', async () => {
     const { world, from } = filled();
     at(world, `before source ${scripts.pack}`, from, 'echo two >d/file');
     expect(await world.migrate({ copyLive: true })).toEqual(['persistentvolumeclaims/shop/data']);
@@ -144,7 +144,7 @@ describe('verification', () => {
   });
 });
 
-describe('after a rehearsal', () => {
+describe('after an earlier completed migration', () => {
   async function rehearsed() {
     const parts = filled();
     await parts.world.migrate({ copyLive: true });
@@ -157,7 +157,7 @@ describe('after a rehearsal', () => {
     await expectCopy(world);
   });
 
-  test("an unchanged source leaves the target's own writes alone", async () => {
+  test('if the source is unchanged, writes made in the target are kept', async () => {
     const { world, to } = await rehearsed();
     shell(to, 'echo ours >d/file');
     world.used.push('data');
@@ -205,25 +205,28 @@ describe('interruptions', () => {
   /** Steps that only read leave the same state as the write before them. */
   const isWrite = (step: string) => /^after (create|mark|target .*(-delete|-xf|>))/s.test(step);
 
-  test.each(['first', 'repeated'])('a %s copy that dies after each of its writes ends complete', async (kind) => {
-    const { world, from } = filled();
-    if (kind === 'repeated') await world.migrate();
-    shell(from, 'echo two >d/file; rm large');
-    const before = contentsOf(from, withChangeTimes);
-    const seen = new Set<string>();
-    for (let isDead = true; isDead; ) {
-      isDead = false;
-      world.onStep = (step) => {
-        if (!isDead && isWrite(step) && !seen.has(step)) isDead = Boolean(seen.add(step));
-        if (isDead) throw new Error('killed');
-      };
-      expect(await failureOf(world.migrate())).toMatch(isDead ? /killed/ : /no failure/);
-      expect(contentsOf(from, withChangeTimes)).toBe(before);
-    }
-    expect(seen.size).toBeGreaterThanOrEqual(7);
-    expect(contentsOf(world.target.data!)).toBe(contentsOf(from));
-    expect(world.stateOf()).toBe('done');
-  });
+  test.each(['first', 'repeated'])(
+    'a %s copy that is killed after each of its writes completes when resumed',
+    async (kind) => {
+      const { world, from } = filled();
+      if (kind === 'repeated') await world.migrate();
+      shell(from, 'echo two >d/file; rm large');
+      const before = contentsOf(from, withChangeTimes);
+      const seen = new Set<string>();
+      for (let isDead = true; isDead; ) {
+        isDead = false;
+        world.onStep = (step) => {
+          if (!isDead && isWrite(step) && !seen.has(step)) isDead = Boolean(seen.add(step));
+          if (isDead) throw new Error('killed');
+        };
+        expect(await failureOf(world.migrate())).toMatch(isDead ? /killed/ : /no failure/);
+        expect(contentsOf(from, withChangeTimes)).toBe(before);
+      }
+      expect(seen.size).toBeGreaterThanOrEqual(7);
+      expect(contentsOf(world.target.data!)).toBe(contentsOf(from));
+      expect(world.stateOf()).toBe('done');
+    },
+  );
 
   /** The kernel kills tar with SIGXFSZ in the middle of the large file. */
   async function killedInTar() {
@@ -241,14 +244,14 @@ describe('interruptions', () => {
     await expectCopy(world);
   });
 
-  test('a file that somebody has added to an unfinished copy is kept', async () => {
+  test('a file that a user has added to an unfinished copy is kept', async () => {
     const { world, to } = await killedInTar();
     shell(to, 'echo ours >added');
     await expectRefusal(world, /--overwrite-volume/);
     await expectCopy(world, overwrite);
   });
 
-  test('a file that somebody has changed in an unfinished copy is kept', async () => {
+  test('a file that a user has changed in an unfinished copy is kept', async () => {
     const { world, to } = filled();
     world.onStep = (step) => {
       if (step === `after target ${scripts.unpack}`) throw new Error('killed');
@@ -263,13 +266,16 @@ describe('interruptions', () => {
 describe('the marks of release 21eb6bf', () => {
   const fixture = JSON.parse(readFileSync(new URL('../fixtures/claim-marks-21eb6bf.json', import.meta.url), 'utf8'));
 
-  test.each(['copying', 'copied', 'done'])('"%s" is no proof that the data is current, or ours', async (state) => {
-    const { world, to } = filled();
-    world.leave('data', fixture[state]);
-    shell(to, 'echo old >file');
-    await expectRefusal(world, /--overwrite-volume/);
-    await expectCopy(world, overwrite);
-  });
+  test.each(['copying', 'copied', 'done'])(
+    '"%s" does not prove that the migration wrote the target\'s files, so replacing them needs --overwrite-volume',
+    async (state) => {
+      const { world, to } = filled();
+      world.leave('data', fixture[state]);
+      shell(to, 'echo old >file');
+      await expectRefusal(world, /--overwrite-volume/);
+      await expectCopy(world, overwrite);
+    },
+  );
 
   test('a claim that was only created is filled', async () => {
     const { world } = filled();
@@ -277,7 +283,7 @@ describe('the marks of release 21eb6bf', () => {
     await expectCopy(world);
   });
 
-  test('an equal copy is accepted, and later changes of the source are copied', async () => {
+  test('an identical copy is accepted, and later changes in the source are copied', async () => {
     const { world, from, to } = filled();
     world.leave('data', fixture.done);
     shell(from, `cp -a . ${to}`);

@@ -39,7 +39,7 @@ test.each([
   'touch d/file',
   'ln -sfn hole link',
   'mv hole other',
-])('checksums and stamp notice: %s', (change) => {
+])('the checksums and the stamp detect the change: %s', (change) => {
   const [from, to] = copied();
   const stamp = run(scripts.stamp, to);
   run(change, to);
