@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 const maxColumns = 120;
 const generatedPath = /^src\/(gen|api\/generated)\/|(^|\/)testdata\//;
 const generatedHeader = /^(\/\/|\/\*+) *(@generated|(Code )?[Gg]enerated (by|from)\b)/;
-/** A tool reads these only if they are on one line. */
+/** Directives cannot be wrapped, because tools recognize them only on a single line. */
 const directive = /^(biome-ignore|@ts-(expect-error|ignore)\b|<reference )/;
 
 /** Returns the numbers, counted from 1, of the lines that hold only a comment and should be wrapped. */

@@ -13,7 +13,7 @@ const manualPage = /(?<!\w\/?)(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g;
 
 const withoutCode = (markdown: string) => markdown.replace(/^```.*?^```/gms, '');
 
-/** As GitHub derives them from headings. */
+/** Derives anchors from the headings, as GitHub does. */
 function anchorsOf(markdown: string): string[] {
   const headings = withoutCode(markdown).match(/(?<=^#+ ).*/gm) ?? [];
   return headings.map((heading) =>

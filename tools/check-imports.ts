@@ -1,7 +1,6 @@
 /**
- * Who may import whom: downward only, as `tools/import-rules.json` says folder by folder (a folder may always import itself; the most
- * specific rule counts). Test files may import anything of their own folder's dependencies plus test helpers of others and
- * certificates (src/pki).
+ * Checks that imports follow the layering in `tools/import-rules.json`. A directory may always import from itself, and
+ * the most specific rule applies. Test files may also import any test helper and src/pki.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -10,7 +9,7 @@ const root = resolve(import.meta.dirname, '..');
 const importPattern =
   /(?:^|\n)\s*(?:import|export)\s[^'"]*?from\s+['"](\.[^'"]+)['"]|import\(\s*['"](\.[^'"]+)['"]\s*\)|(?:^|\n)import\s+['"](\.[^'"]+)['"]/g;
 
-/** Begins a module that only keeps a released import path alive. Our own code imports the module that it names. */
+/** The first words of a module that only preserves a released import path. Our own code must import the real module. */
 const forwardingMark = '/** @deprecated A released import path.';
 
 /** Within `src/cli`, the local cluster and the installer share only `host/`. */
@@ -49,7 +48,7 @@ export function checkImports(
   }
   return violations;
 
-  /** A folder does not cover a part of it that has stricter rules of its own: the part may be imported, but not the other way round. */
+  /** Whether the target is in a parent directory that the subdirectory's own, stricter rule does not allow. */
   function isForeignRule(target: string, folder: string): boolean {
     const owner = folders.find((candidate) => within(target, candidate));
     return (

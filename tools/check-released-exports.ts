@@ -15,7 +15,7 @@ const declaration = /^export (?:async )?(?:function\*?|(?:abstract )?class|const
 const list = /^export (?:const )?\{([^}]*)\}/gm;
 const wildcard = /^export \* from '(\.[^']+)'/gm;
 
-/** The names that exist at run time; types are left out. */
+/** Returns the module's runtime exports, without types. */
 export function exportsOf(path: string, modules: Modules): string[] {
   const text = modules.get(path) ?? '';
   const captured = (pattern: RegExp) => [...text.matchAll(pattern)].map((match) => match[1]!);

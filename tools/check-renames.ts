@@ -1,8 +1,11 @@
-/** A rename without a sync leaves an empty or missing file after a power cut, so `src` renames through one writer. */
+/**
+ * A rename without a sync can leave an empty or missing file after a power cut, so `src` must rename only through
+ * durable-file.ts.
+ */
 import { globSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-/** By file or directory, with the reason. */
+/** The exempt files and directories, each with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
   'src/lib/fs/durable-file.ts': 'the writer',
   'src/raft/': 'has its own file layer, with fault injection',

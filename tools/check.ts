@@ -1,4 +1,7 @@
-/** Everything that is checked without running the product: format and lint, types, contracts, import direction. Stops at nothing, reports all. */
+/**
+ * Runs all static checks: format and lint, types, contracts and import direction. It continues after a failure, so that
+ * all are reported.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -35,7 +38,7 @@ for (const release of releases) {
   checks.push([`exports of release ${release}`, process.execPath, ['tools/check-released-exports.ts', release]]);
 }
 
-/** The tools' launchers ask for `node` by name: that must be this one, not an older one of the system. */
+/** The tools' launchers find `node` on PATH. It must be this Node.js, not an older system one. */
 const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}` };
 
 let failed = 0;

@@ -78,7 +78,7 @@ export class GoTypes {
     return this.#text(this.#start + this.#file.readUInt32LE(this.#offset(type + at.name))).name.replace(/^\*/, '');
   }
 
-  /** Of a pointer, slice or map. */
+  /** Returns the element type of a pointer, slice or map. */
   element(type: number): number {
     return this.#pointer(type + (this.kind(type) === goKinds.map ? at.mapElement : at.element));
   }
@@ -90,7 +90,7 @@ export class GoTypes {
     });
   }
 
-  /** A byte of flags, then the name and the tag, each after its length as a varint. */
+  /** Decodes a name: a flags byte, then the name and the tag, each preceded by its length as a varint. */
   #text(address: number): Omit<GoField, 'type'> {
     let offset = this.#offset(address);
     const flags = this.#file[offset++]!;

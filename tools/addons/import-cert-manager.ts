@@ -1,7 +1,10 @@
 /**
- * Writes the objects of cert-manager's chart, as its makers render their static manifests, for the `certificates`
- * add-on. Needs `go` and `helm`: node tools/addons/import-cert-manager.ts v1.21.3
- * Afterwards, change the version and raise the revision in src/addons/built-in/certificates.ts.
+ * Renders cert-manager's chart for the `certificates` add-on, with the settings of upstream's static manifests. Needs
+ * `go` and `helm`:
+ *
+ *   node tools/addons/import-cert-manager.ts v1.21.3
+ *
+ * Afterwards, update the version and increment the revision in src/addons/built-in/certificates.ts.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

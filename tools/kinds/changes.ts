@@ -1,7 +1,7 @@
 /**
- * Prints what is new, changed and gone in a Kubernetes release. It changes no file.
+ * Prints what a Kubernetes release adds, changes and removes. It modifies no file.
  *
- *   node tools/kinds/changes.ts TO         from the release that the tree was generated from
+ *   node tools/kinds/changes.ts TO         compares with the release that the tree was generated from
  *   node tools/kinds/changes.ts FROM TO
  */
 import { compareReleases, type Facts } from './compare.ts';

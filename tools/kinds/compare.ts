@@ -1,4 +1,4 @@
-/** What is new, changed and gone between two releases, as Markdown. Pure. */
+/** Describes the differences between two releases, as Markdown. Pure. */
 import { type Gate, isStable, type Resource } from './read-resources.ts';
 import type { Schema, Schemas } from './read-schemas.ts';
 
@@ -9,7 +9,7 @@ export interface Facts {
   readonly gates: Readonly<Record<string, Gate>>;
 }
 
-/** Each entry's name, and its properties as texts. Two entries are equal if all their texts are. */
+/** Maps each entry's name to its properties as strings. Two entries are equal if all their properties are. */
 type Listing = Map<string, Record<string, string>>;
 
 export function compareReleases(from: Facts, to: Facts): string {

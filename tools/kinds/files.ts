@@ -11,7 +11,7 @@ export const generatedFolder = join(projectRoot, 'src/api/generated');
 export interface ReleaseRecord {
   /** The release that the files were generated from. */
   readonly version: string;
-  /** By minor release and definition: the fields that it added to existing types. */
+  /** The fields that each minor release added to existing types, by release and definition. */
   readonly addedFields: Record<string, Record<string, string[]>>;
 }
 

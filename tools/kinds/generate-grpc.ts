@@ -1,5 +1,6 @@
 /**
- * Writes `proto/trimast/api/GROUP/VERSION/GROUP.proto` from the contracts of the typed calls. What a call does is said where it stands first.
+ * Writes `proto/trimast/api/GROUP/VERSION/GROUP.proto` from the contracts of the typed calls. Calls with the same
+ * description get a comment only on the first of them.
  *
  *   node tools/kinds/generate-grpc.ts
  */

@@ -39,7 +39,7 @@ function generate(version: string): void {
   console.log('Next: define the new kinds, then run node tools/kinds/generate-grpc.ts');
 }
 
-/** The form in which the discovery test compares resources. */
+/** Formats a resource as the discovery test compares it. */
 function discoveryLine(resource: Resource): string {
   const { groupVersion, name, kind, namespaced, singularName, shortNames = [], categories = [] } = resource;
   const verbs = resource.verbs.join(',');

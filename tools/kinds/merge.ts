@@ -20,7 +20,8 @@ export function mergeRelease(served: Generated, upstream: Upstream): Generated {
   for (const [name, before] of Object.entries(served.schemas)) {
     const after = upstream.schemas[name];
     if (!before.properties || !after?.properties) continue;
-    // `required` stays as it is: the codecs derive from it which empty values are stored, and the types are released.
+    // Keep `required` unchanged: the codecs derive from it which empty values are stored, and the generated types are
+    // part of a release.
     const properties = sorted({ ...before.properties, ...after.properties });
     const { required: _, ...rest } = after;
     const merged = { ...(before.required ? { ...after, required: before.required } : rest), properties };

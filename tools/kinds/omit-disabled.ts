@@ -1,6 +1,6 @@
 /**
- * Leaves out the new fields whose feature gate is off by default, and the types that only they use. Kubernetes drops
- * such fields on write and may still change them, whereas a field in Trimast's gRPC contracts stays for good. Pure.
+ * Omits new fields whose feature gate is off by default, and the types that only they use. Kubernetes drops such fields
+ * on write and may still change them, whereas a field in Trimast's gRPC contracts is permanent. Pure.
  */
 import type { FieldGates, Messages } from './read-messages.ts';
 import type { Gate } from './read-resources.ts';
@@ -53,7 +53,7 @@ function reachable(schemas: Schemas, served: Schemas): Set<string> {
     if (schema.$ref) names.add(schema.$ref);
     [schema.items, schema.additionalProperties, ...Object.values(schema.properties ?? {})].forEach(visit);
   };
-  // A set's iterator also visits what is added meanwhile.
+  // A Set's iterator also visits elements that are added during the loop.
   for (const name of names) visit(schemas[name]);
   return names;
 }

@@ -60,7 +60,7 @@ export function readMessages(release: Release, schemas: Schemas): { messages: Me
   return { messages, fieldGates };
 }
 
-/** Of alpha and beta versions only the types that have a schema. */
+/** Whether a type is served. For alpha and beta versions, only types with a schema are. */
 function isServed(name: string, schemas: Schemas): boolean {
   if (/\/v\d+(alpha|beta)\d+\.\w+$/.test(name)) return Object.hasOwn(schemas, definitionName(name));
   return /\/v\d+\.\w+$/.test(name) && !/testapigroup|imagepolicy|\/examples?\//.test(name);

@@ -15,7 +15,7 @@ export interface Resource {
   readonly verbs: readonly string[];
   readonly shortNames?: readonly string[];
   readonly categories?: readonly string[];
-  /** Of a subresource whose kind is in another group-version. */
+  /** Set for a subresource whose kind is in another group-version. */
   readonly group?: string;
   readonly version?: string;
 }

@@ -24,10 +24,12 @@ export interface Schema {
 export type Schemas = Record<string, Schema>;
 
 const refPrefix = '#/components/schemas/';
-/** Alpha and beta versions are off by default upstream. One of them can be enabled here. */
+/**
+ * Alpha and beta versions are off by default upstream. Trimast can enable only admissionregistration.k8s.io/v1beta1.
+ */
 const servedVersion = /(__v\d+|__admissionregistration\.k8s\.io__v1beta1|^version)_openapi\.json$/;
 
-/** The definitions as published. One that several documents hold comes once for each. */
+/** Yields the definitions as published. A definition that appears in several documents is yielded once for each. */
 export function* publishedSchemas(release: Release): Iterable<[name: string, schema: Schema]> {
   const folder = join(release.module('kubernetes'), 'api/openapi-spec/v3');
   for (const file of readdirSync(folder).sort()) {
@@ -47,7 +49,10 @@ export function readSchemas(release: Release): Schemas {
   return schemas;
 }
 
-/** A type that every group has, such as DeleteOptions, names in each document only that document's group. */
+/**
+ * Merges the group-version-kinds of two schemas. A shared type such as DeleteOptions lists only one group in each
+ * document.
+ */
 export function withKindsOf(schema: Schema, other: Schema): Schema {
   const key = 'x-kubernetes-group-version-kind';
   const kinds = [schema[key], other[key]].flatMap((list) => (list as object[] | undefined) ?? []);

@@ -33,7 +33,8 @@ function download(module: string): string {
   if (existsSync(directory)) return directory;
   console.error(`downloading ${module}`);
   const { stderr } = go('mod', 'download', module);
-  // Go unpacks a module that needs a newer compiler and then reports an error, so the exit status does not decide.
+  // Check the directory instead of the exit status: Go unpacks a module that needs a newer compiler, and then reports
+  // an error.
   if (!existsSync(directory)) throw new Error(`cannot download ${module}: ${stderr.trim()}`);
   return directory;
 }

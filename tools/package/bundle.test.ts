@@ -37,7 +37,7 @@ test('the built program runs where there are no sources and no packages', async 
     expect(run('pki', 'init', '--pki', join(folder, 'pki'))).toContain('ca.crt');
     expect(readFileSync(join(folder, 'src/api/generated/descriptions.json'), 'utf8')).toContain('core.v1.PodSpec');
 
-    // What stays must not miss a file when another version has taken its place.
+    // A long-running program must load no further files, because an upgrade may replace them.
     for (const name of ['master', 'agent', 'lb', 'worker', 'log-writer-thread']) {
       const code = readFileSync(join(folder, `${name}.mjs`), 'utf8');
       const imported = [...code.matchAll(/^import .*? from "([^"]+)"|\bimport\(["'`]([^"'`]+)/gm)].map(
@@ -46,7 +46,7 @@ test('the built program runs where there are no sources and no packages', async 
       expect(imported).toContain('node:fs');
       expect(imported.filter((from) => !from!.startsWith('node:'))).toEqual([]);
       const read = [...code.matchAll(/readFileSync\(new URL\("([^"]*)/g)].map(([, file]) => file);
-      // Only an npm installation gets as far as dashboard.json; a package has the dashboard inside.
+      // Only an npm installation reads dashboard.json. A package has the dashboard inlined.
       const allowed = ['../generated/descriptions.json', '../../../dashboard.json'];
       expect(read.filter((file) => !allowed.includes(file!))).toEqual([]);
     }

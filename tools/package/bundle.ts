@@ -1,14 +1,14 @@
 /**
- * The program as files of plain JavaScript, since Node.js strips no types below `node_modules`. The folder stands for the repository: modules look for what
- * lies beside them (`import.meta.url`), so every file that is not code has there the path that it has in the sources.
+ * Bundles the program as plain JavaScript, because Node.js does not strip types below `node_modules`. Modules find data
+ * files through `import.meta.url`, so each data file has the same relative path in the output as in the repository.
  *
- *   main.mjs             the command line, with parts that its commands load
- *   member-main.mjs      members that `up` starts
- *   master.mjs, …        each program that stays, thread and process of its own (`new URL('./NAME.ts', import.meta.url)`), whole
- *   src/…                what modules read
+ *   main.mjs             the CLI, with chunks that its commands load
+ *   member-main.mjs      the members that `up` starts
+ *   master.mjs, …        one self-contained file per long-running program, worker thread or child process
+ *   src/…                data files
  *
- * **What runs needs no file of the installation any more.** A program that stays is one file, with the JSON that it reads, and has loaded it when it starts.
- * So packages can be replaced below it, as often as one likes.
+ * A long-running program is a single file with its JSON inlined, and is fully loaded at startup. The package can
+ * therefore be replaced while the program runs.
  */
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -22,11 +22,11 @@ const entries = ['src/cli/main.ts', 'src/cli/member-main.ts'];
 /** Files that are read at run time. */
 const data = ['src/api/generated/descriptions.json', 'src/chaos/shims/*.c'];
 
-/** Replaces what is in `folder`. `version`: that the program says it has, instead of the repository's. */
+/** Replaces the contents of `folder`. `version` overrides the version in the repository's package.json. */
 export async function bundleProgram(folder: string, version?: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  // The bundle takes it in, as all JSON that is read.
+  // Build the dashboard first, because the bundle inlines it like every JSON file that is read.
   await buildPages();
   const modules: string[] = [];
   const whole = new Set<string>();
@@ -37,7 +37,7 @@ export async function bundleProgram(folder: string, version?: string): Promise<v
     }
   };
   write(await bundle(entries, whole));
-  // Grows while they name others.
+  // The set grows during the loop when a bundle references further entry points.
   for (const file of whole) write(await bundle([file], whole));
   for (const file of globSync(data, { cwd: repository })) cpSync(join(repository, file), join(folder, file));
   const { name, version: own, license } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
@@ -46,7 +46,10 @@ export async function bundleProgram(folder: string, version?: string): Promise<v
   writeFileSync(join(folder, 'LICENSES.txt'), collectLicenses(modules));
 }
 
-/** `whole`: takes the modules that are to be files by themselves; one of them becomes one file, commands are split into parts. */
+/**
+ * `whole` collects the modules that must become self-contained files. Such a module is bundled into one file; other
+ * inputs are split into chunks.
+ */
 async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[]> {
   const isWhole = whole.has(input[0]!);
   const build = await rolldown({
@@ -54,7 +57,7 @@ async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[
     input,
     platform: 'node',
     external: [leftOut, /^rolldown$/, /^\.\/[\w-]+\.mjs$/],
-    // All files of the package lie side by side, whichever directory the importing module is in.
+    // All bundles are in one directory, regardless of the directory of the importing module.
     makeAbsoluteExternalsRelative: false,
     plugins: [
       {
@@ -82,8 +85,8 @@ async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[
 }
 
 /**
- * Modules go on finding what lies beside them, from whichever file of the package they are in. `place`: of the module in the repository; `started`: takes a
- * module that becomes a file of its own, and gives its name.
+ * Rewrites a module's relative paths so that they resolve in the package. `place` is the module's path in the
+ * repository. `started` registers a module that becomes its own file, and returns that file's name.
  */
 export function placesInPackage(code: string, place: string, started: (file: string) => string): string {
   const folder = dirname(place);
@@ -93,7 +96,7 @@ export function placesInPackage(code: string, place: string, started: (file: str
     })
     .replace(/readFileSync\(new URL\('([^']+\.json)', import\.meta\.url\), 'utf8'\)/g, (call, name: string) => {
       const file = join(repository, folder, name);
-      // Made with the package, and missed by nobody.
+      // Inline the JSON file, so that it is not needed at run time.
       return existsSync(file) ? JSON.stringify(JSON.stringify(JSON.parse(readFileSync(file, 'utf8')))) : call;
     })
     .replace(

@@ -1,4 +1,6 @@
-/** The Debian package: the program folder below /usr/lib/trimast, and the command. `debian/` has what happens when it comes and goes. */
+/**
+ * Builds the Debian package: the program in /usr/lib/trimast, and the command. The maintainer scripts are in `debian/`.
+ */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +10,10 @@ import { must } from './run.ts';
 
 export const debianArchitectures: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
-/** What every machine needs: Node.js its libraries, a master with a virtual address `ip`. Masters check for glibc 2.34 when they start. The last three are for local volumes and their backups. */
+/**
+ * The packages that every machine needs: Node.js' libraries, `ip` for a master's virtual IP, and the tools for local
+ * volumes and their backups. Masters also check for glibc 2.34 when they start.
+ */
 export const depends = [
   'libc6 (>= 2.28)',
   'libstdc++6',
@@ -20,7 +25,10 @@ export const depends = [
   'passwd',
   'restic',
 ];
-/** Of workers, and of `trimast up`; masters do without. The launcher's find_missing looks for the same. */
+/**
+ * The packages that workers and `trimast up` need, but masters do not. The launcher's find_missing checks the same
+ * list.
+ */
 export const recommends = [
   'containerd',
   'runc',
@@ -37,7 +45,11 @@ export const recommends = [
 /** Without it, needrestart would restart all masters together after a parallel upgrade of the package. */
 const needrestartFile = '/etc/needrestart/conf.d/trimast.conf';
 
-/** `program`: made by `makeProgramFolder`. @throws Error without dpkg-deb, or when it fails */
+/**
+ * `program` is the output of `makeProgramFolder`.
+ *
+ * @throws Error if dpkg-deb is missing or fails
+ */
 export async function makeDebianPackage(program: string, file: string, options: PackageOptions): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'trimast-deb-'));
   try {

@@ -28,7 +28,7 @@ const suite = 'bookworm';
 const basics = 'base-files bash ca-certificates coreutils dash findutils grep gzip libc-bin mawk sed socat tar'.split(
   ' ',
 );
-/** What mmdebstrap takes from the building host, and what nobody reads in a container. Copyright files stay. */
+/** The paths to omit: files that mmdebstrap copies from the build host, and documentation. Copyright files are kept. */
 const dropped = 'dev etc/apt etc/fstab etc/hostname etc/resolv.conf usr/share/info usr/share/locale usr/share/man';
 const stateDirectory = '/var/lib/trimast';
 
@@ -41,11 +41,15 @@ const runConfig = {
     `TRIMAST_DIR=${stateDirectory}/cluster`,
   ],
   ExposedPorts: { '8443/tcp': {} },
-  // containerd's overlays cannot lie on the container's own overlay.
+  // A volume, because containerd's overlay mounts cannot be stacked on the container's own overlay.
   Volumes: { [stateDirectory]: {} },
 };
 
-/** `program`: made by `makeProgramFolder`. @throws Error without mmdebstrap or a Debian mirror */
+/**
+ * `program` is the output of `makeProgramFolder`.
+ *
+ * @throws Error without mmdebstrap or a Debian mirror
+ */
 export async function makeImage(program: string, file: string, options: PackageOptions): Promise<void> {
   const work = mkdtempSync(join(tmpdir(), 'trimast-image-'));
   try {
@@ -70,7 +74,7 @@ async function unpackDebian(root: string, { architecture }: PackageOptions): Pro
   await must('mmdebstrap', ['--quiet', '--variant=extract', ...selection, suite, `${root}.tar`]);
   mkdirSync(root);
   await must('tar', ['-C', root, ...dropped.split(' ').map((path) => `--exclude=./${path}`), '-xpf', `${root}.tar`]);
-  // The rest is what the packages' scripts would do.
+  // The rest does the work of the packages' maintainer scripts, which are not run.
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/bash\nnobody:x:65534:65534::/:/bin/sh\n');
   writeFileSync(join(root, 'etc/group'), 'root:x:0:\nnogroup:x:65534:\n');
   symlinkSync('mawk', join(root, 'usr/bin/awk'));

@@ -1,4 +1,4 @@
-/** The licenses of what goes into the program beside our own code. */
+/** Collects the licenses of the third-party code in the bundle. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

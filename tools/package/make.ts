@@ -1,11 +1,11 @@
 /**
- * `./trimast package`: packages that hold everything, for machines without Node.js, npm and a registry.
+ * `./trimast package` builds self-contained packages, for machines without Node.js, npm or a registry.
  *
- *   --out FOLDER     where they go (default: packages)
- *   --format LIST    of tar, deb, rpm and image (default: tar,deb)
- *   --arch x64|arm64 (default: of this machine)
- *   --version TEXT   (default: of package.json)
- *   --quick          larger files in a few seconds
+ *   --out FOLDER       the output directory (default: packages)
+ *   --format LIST      any of tar, deb, rpm and image (default: tar,deb)
+ *   --arch x64|arm64   (default: this machine's)
+ *   --version TEXT     (default: from package.json)
+ *   --quick            faster compression, larger files
  */
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';

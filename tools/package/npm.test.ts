@@ -1,4 +1,4 @@
-/** What `npm install -g` gives, from a file of `npm pack` or from git: npm packs a clone the same way. */
+/** Tests the result of `npm install -g` from an `npm pack` file. npm packs a git clone in the same way. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,11 +1,11 @@
-/** npm packages with machine code, of which npm installs only those for this machine. */
+/** Finds npm packages with native code. npm installs only those for the current platform. */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from './bundle.ts';
 import { must } from './run.ts';
 
-/** The package's directory: where it is installed, else `scratch`, into which the lock file's version is fetched. */
+/** Returns the package's directory. If it is not installed, the lock file's version is fetched into `scratch`. */
 export async function platformPackage(name: string, scratch: string): Promise<string> {
   const installed = join(repository, 'node_modules', name);
   if (existsSync(installed)) return installed;

@@ -1,8 +1,8 @@
 /**
- * The program with all that it needs beside a Debian system, as one folder that runs from any place:
+ * Builds the program as one relocatable directory, with everything that it needs beyond a Debian system:
  *
  *   trimast         the launcher
- *   dist            the built program (bundle.ts) with RocksDB
+ *   dist            the bundled program (bundle.ts) with RocksDB
  *   node/bin/node   Node.js
  *   examples, LICENSE, README.md
  */
@@ -14,24 +14,24 @@ import { platformPackage } from './platform-package.ts';
 import { bundleRocksdb } from './rocksdb.ts';
 import { checkSymbolVersions } from './symbol-versions.ts';
 
-/** As Node.js names them. */
+/** The architectures, with Node.js' names. */
 export type Architecture = 'x64' | 'arm64';
 
 export interface PackageOptions {
   readonly architecture: Architecture;
   readonly version: string;
-  /** Small packages take a minute of processor time, quick ones a second. */
+  /** Uses fast compression, which takes a second of CPU time instead of a minute. */
   readonly isQuick: boolean;
 }
 
-/** Puts a program folder, and the command, into the file tree of a package. */
+/** Copies the program directory into a package's file tree, and links the command. */
 export function installProgram(program: string, root: string): void {
   mkdirSync(join(root, 'usr/bin'), { recursive: true });
   cpSync(program, join(root, 'usr/lib/trimast'), { recursive: true });
   symlinkSync('../lib/trimast/trimast', join(root, 'usr/bin/trimast'));
 }
 
-/** @throws Error when npm has no machine code for that architecture, or it would not run on RHEL 9 */
+/** @throws Error if npm has no native code for the architecture, or that code would not run on RHEL 9 */
 export async function makeProgramFolder(folder: string, architecture: Architecture, version: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   const built = join(folder, 'dist');
@@ -41,7 +41,7 @@ export async function makeProgramFolder(folder: string, architecture: Architectu
   mkdirSync(join(folder, 'node/bin'), { recursive: true });
   const node = await platformPackage(`node-linux-${architecture}`, join(folder, 'node/package'));
   const program = join(folder, 'node/bin/node');
-  // Symbols for debuggers are a fifth of it. Without binutils, or with those of another architecture, they stay.
+  // Debug symbols are a fifth of the binary. They are kept if `strip` is missing or does not support the architecture.
   const stripped = spawnSync('strip', ['--strip-unneeded', '-o', program, join(node, 'bin/node')]);
   if (stripped.status !== 0) cpSync(join(node, 'bin/node'), program);
   checkSymbolVersions(readFileSync(program), 'Node.js');

@@ -1,4 +1,4 @@
-/** The RocksDB binding in a package: its JavaScript as one file, and its machine code for one architecture. */
+/** Bundles the RocksDB binding for a package: its JavaScript as one file, and its native code for one architecture. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -11,7 +11,11 @@ const binding = '@harperfast/rocksdb-js';
 const machineCode = 'rocksdb-js.node';
 const notice = `${machineCode} was changed: it binds std::condition_variable::wait at version GLIBCXX_3.4.11.\n`;
 
-/** `modules`: the package's node_modules. @throws Error when the machine code would not run on RHEL 9 */
+/**
+ * `modules` is the package's node_modules.
+ *
+ * @throws Error if the native code would not run on RHEL 9
+ */
 export async function bundleRocksdb(modules: string, architecture: string): Promise<void> {
   const bundle = await rolldown({
     input: createRequire(import.meta.url).resolve(binding),

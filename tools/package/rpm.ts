@@ -1,4 +1,4 @@
-/** The RPM: the same files as the Debian package, and its scripts for installation and removal. RPM has no purge. */
+/** Builds the RPM, with the same files and maintainer scripts as the Debian package. RPM has no purge step. */
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,14 +31,18 @@ const recommends = [
 ];
 const completions = { ...completionPaths, zsh: 'usr/share/zsh/site-functions/_trimast' };
 
-/** A hyphen would end the version. After a tilde, a pre-release sorts before its release. */
+/** RPM versions cannot contain a hyphen. With a tilde, a pre-release sorts before its release. */
 export function rpmVersion(version: string): string {
   return version.replaceAll('-', '~');
 }
 
-/** `program`: made by `makeProgramFolder`. @throws Error without rpmbuild, or when it fails */
+/**
+ * `program` is the output of `makeProgramFolder`.
+ *
+ * @throws Error if rpmbuild is missing or fails
+ */
 export async function makeRpm(program: string, file: string, options: PackageOptions): Promise<void> {
-  // Beside the result, so that it can be renamed.
+  // Work next to the output file, so that the result can be renamed into place.
   const work = mkdtempSync(`${file}.`);
   const root = mkdtempSync(join(tmpdir(), 'trimast-rpm-'));
   try {

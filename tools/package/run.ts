@@ -3,7 +3,11 @@ import { promisify } from 'node:util';
 
 const execute = promisify(execFile);
 
-/** @throws Error with what the program said when it fails */
+/**
+ * Runs a program and returns its standard output.
+ *
+ * @throws Error with the program's error output if it fails
+ */
 export async function must(program: string, args: readonly string[]): Promise<string> {
   return (await execute(program, args, { maxBuffer: 1 << 26 })).stdout;
 }

@@ -15,7 +15,7 @@ const conditionWait = '_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE
 
 interface NeededVersion {
   readonly name: string;
-  /** Of its Elf64_Vernaux: u32 hash, u16 flags, u16 index, u32 name, u32 next. */
+  /** The file offset of its Elf64_Vernaux: u32 hash, u16 flags, u16 index, u32 name, u32 next. */
   readonly offset: number;
   readonly symbols: readonly string[];
 }
@@ -68,7 +68,7 @@ function neededVersions(elf: Buffer): NeededVersion[] {
     }));
 }
 
-/** Offsets of records that hold the distance to the next one at byte 12. */
+/** Returns the offsets of a linked list of records, each of which holds the distance to the next at byte 12. */
 function chain(elf: Buffer, offset: number): number[] {
   const next = elf.readUInt32LE(offset + 12);
   return next === 0 ? [offset] : [offset, ...chain(elf, offset + next)];

@@ -51,7 +51,7 @@ async function release(): Promise<void> {
   console.log(`${sums.length} files and SHA256SUMS are in ${out}`);
 }
 
-/** Lists what the archive holds, which is less than the lock file does. */
+/** Writes the SBOM from the archive's contents, because the lock file also lists packages that are not shipped. */
 async function writeSbom(out: string, architecture: string): Promise<void> {
   const base = join(out, `trimast-${product.version}-linux-${architecture}`);
   const licenses = await must('tar', ['-xzOf', `${base}.tar.gz`, '--wildcards', '*/LICENSES.txt']);

@@ -7,7 +7,9 @@ export const unitPattern = '{src,web,tools,sim,fuzz}/**/*.test.ts';
 export const e2ePattern = 'e2e/**/*.e2e.ts';
 export const longSuffix = '.full.e2e.ts';
 
-/** Paths relative to the repository that contain one of `filters`; all of them if there is no filter. */
+/**
+ * Returns the test files whose repository-relative path contains one of `filters`, or all files if there is no filter.
+ */
 export function findTestFiles(filters: readonly string[]): Record<'unit' | 'e2e' | 'long', string[]> {
   const find = (pattern: string) =>
     globSync(pattern, { cwd: root, exclude: ['**/node_modules'] })

@@ -9,7 +9,7 @@ const goVersion = '1.25';
 const toolsDirectory = join(root, 'node_modules/.cache/test-tools');
 const installTimeoutMs = 20 * 60_000;
 
-/** Whether `go` is on PATH afterwards. */
+/** Installs Go if it is missing. Returns whether `go` is on PATH afterwards. */
 export function installGo(): boolean {
   const go = isOnPath('go') ? undefined : installConda('go-nocgo', goVersion);
   if (go) process.env.PATH += `:${go}`;

@@ -41,7 +41,7 @@ const fullTools: readonly DebianTool[] = [
 const helmVersion = '3.19.0';
 const grpcVersion = '1.76.0';
 const seaweedVersion = '4.18';
-/** Debian's is on PATH; volume backups are tested with both. */
+/** Volume backups are tested with this version and with Debian's older one, which is on PATH. */
 const newResticVersion = '0.18.1';
 
 const policyFile = '/usr/sbin/policy-rc.d';
@@ -51,7 +51,7 @@ export function installTestTools(full: boolean): void {
   if (kubectl) process.env.PATH += `:${kubectl}`;
   const helm = installConda('kubernetes-helm', helmVersion);
   if (helm) process.env.TRIMAST_HELM ??= join(helm, 'helm');
-  // Debian's kubectl is old, and so the last resort.
+  // Debian's kubectl is old, so it is installed only if no other is on PATH.
   installDebian([...gateTools, ['kubectl', 'kubernetes-client']]);
   if (full) installFullTools();
 }

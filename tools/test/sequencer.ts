@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 export class PathSequencer extends BaseSequencer {
-  /** Users of the shared cluster come last, because it keeps running until the run ends. */
+  /** Files that use the shared cluster come last, because that cluster keeps running until the run ends. */
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = files.toSorted((a, b) => a.moduleId.localeCompare(b.moduleId, 'en'));
     const sharing = sorted.filter(({ moduleId }) => readFileSync(moduleId, 'utf8').includes('/shared-cluster.ts'));
