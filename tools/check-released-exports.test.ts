@@ -11,7 +11,7 @@ test('a module that moved without a forwarding module is reported', () => {
   ]);
 });
 
-test('wildcards and aliases keep exports, but a type does not stand for a value', () => {
+test('wildcard and aliased re-exports count, but a type-only export does not replace a value', () => {
   const moved = { 'src/b/a.ts': 'export class New {}\nexport function walk() {}' };
   const forward = (names: string) => `export { ${names} } from './b/a.ts';\nexport * from './b/a.ts';`;
   expect(missingExports(released, modules({ ...moved, 'src/a.ts': forward('New as Old') }))).toEqual([]);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { bundleProgram, placesInPackage } from './bundle.ts';
 
-test('modules find what lies beside them from any file of the package', () => {
+test('rewrites paths relative to import.meta so that they resolve in the package', () => {
   const started: string[] = [];
   const note = (file: string) => {
     started.push(file);
@@ -26,7 +26,7 @@ test('modules find what lies beside them from any file of the package', () => {
   expect(started).toEqual(['src/a/worker.ts']);
 });
 
-test('the built program runs where there are no sources and no packages', async () => {
+test('the bundled program runs without the sources and node_modules', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-package-'));
   try {
     await bundleProgram(folder);

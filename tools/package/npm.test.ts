@@ -39,13 +39,13 @@ test('the package holds the sources, and nothing that only developers need', () 
   );
 });
 
-test('nothing is built: with one of these scripts npm would install development tools, and with -g to a wrong place', () => {
+test('package.json has no build script, which would make npm install development tools, and with -g in the wrong place', () => {
   const { scripts } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
   const building = ['preinstall', 'install', 'postinstall', 'build', 'prepack', 'prepare'];
   expect(building.filter((name) => name in scripts)).toEqual([]);
 });
 
-test('the command runs its sources below node_modules', () => {
+test('the command runs from its TypeScript sources inside node_modules', () => {
   symlinkSync(join(repository, 'node_modules'), join(installed, 'node_modules'));
   mkdirSync(join(work, 'bin'));
   const command = join(work, 'bin/trimast');
@@ -56,7 +56,7 @@ test('the command runs its sources below node_modules', () => {
   expect(run('pki', 'init')).toContain('ca.crt');
 });
 
-test('programs import its client, and TypeScript knows the types', () => {
+test('programs can import trimast/client with its TypeScript types', () => {
   const cwd = join(work, 'lib');
   const program = `
     import { connect, kinds } from 'trimast/client';

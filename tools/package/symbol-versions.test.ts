@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { bindEarlierConditionWait, checkSymbolVersions, isInBaseline } from './symbol-versions.ts';
 
-test('isInBaseline compares by number and refuses what it does not know', () => {
+test('isInBaseline compares versions numerically and rejects unknown families', () => {
   const present = ['GLIBC_2.4', 'GLIBC_2.34', 'GLIBCXX_3.4', 'GLIBCXX_3.4.9', 'GCC_3.0'];
   const absent = ['GLIBC_2.35', 'GLIBCXX_3.4.30', 'CXXABI_1.3.14', 'GLIBC_ABI_DT_RELR', 'OPENSSL_3.0.0'];
   expect([...present, ...absent].filter(isInBaseline)).toEqual(present);

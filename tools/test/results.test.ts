@@ -13,7 +13,7 @@ test.each([
   ['a.test.ts', /Java/, true, false, '2 passed, 1 failed, 0 skipped'],
   ['b.test.ts', /Go/, true, false, '2 passed, 1 failed, 0 skipped'],
   ['b.test.ts', /Go/, false, true, '2 passed, 0 failed, 1 skipped'],
-])('a skip, when %s may skip %s and strict is %s', (file, name, strict, ok, counts) => {
+])('judges a skipped test when the allowed skip is %s, %s and strict is %s', (file, name, strict, ok, counts) => {
   expect(summarize([result], [{ file, test: name, reason: 'no compiler' }], strict)).toMatchObject({ ok, counts });
 });
 
